@@ -93,6 +93,7 @@ func MergeAttributes(current, set Pairs) Pairs {
 			merged = merged.With(p.Name, p.Value)
 		}
 	}
+
 	if key, _ := set.Get(AttrKMSMasterKeyID); key != "" {
 		merged = merged.With(AttrManagedSSE, "false")
 	}
@@ -139,6 +140,7 @@ func DifferingAttribute(current, given Pairs) string {
 		if !found {
 			value = a.absent
 		}
+
 		if value != p.Value && !(a.json && sameJSON(value, p.Value)) {
 			return p.Name
 		}
@@ -160,12 +162,14 @@ func canonicalAttributes(attributes Pairs, fifo bool) *Error {
 		case a.fifo && !fifo:
 			return Errorf(InvalidAttributeName, "Unknown Attribute %s. It needs a queue with FifoQueue true.", p.Name)
 		}
+
 		value, err := a.canonical(p.Name, p.Value)
 		if err != nil {
 			return err
 		}
 		p.Value = value
 	}
+
 	key, _ := attributes.Get(AttrKMSMasterKeyID)
 	managed, _ := attributes.Get(AttrManagedSSE)
 	if key != "" && managed == "true" {

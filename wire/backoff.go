@@ -42,6 +42,7 @@ func ParseBackoff(text string) (Backoff, error) {
 	if strings.Contains(text, ",") {
 		return Backoff{}, errors.New("a tag cannot contain commas: separate the values with spaces")
 	}
+
 	b, given := defaultBackoff, map[string]bool{}
 	for i, word := range words {
 		name, value, isNamed := strings.Cut(word, "=")
@@ -55,11 +56,13 @@ func ParseBackoff(text string) (Backoff, error) {
 		case given[name]:
 			return Backoff{}, fmt.Errorf("%s is given twice", name)
 		}
+
 		if err := b.set(name, value); err != nil {
 			return Backoff{}, err
 		}
 		given[name] = true
 	}
+
 	switch {
 	case !given["initial"]:
 		return Backoff{}, errors.New("the initial delay is missing")
@@ -68,6 +71,7 @@ func ParseBackoff(text string) (Backoff, error) {
 	case b.Max < b.Initial:
 		return Backoff{}, errors.New("max is shorter than the initial delay")
 	}
+
 	return b, nil
 }
 
@@ -79,6 +83,7 @@ func canonicalBackoff(text string) (string, error) {
 	if b, err := ParseBackoff(text); err == nil {
 		return b.String(), nil
 	}
+
 	text = spacedEquals.ReplaceAllString(strings.Join(strings.Fields(text), " "), "=")
 	b, err := ParseBackoff(backoffDuration.ReplaceAllStringFunc(text, func(match string) string {
 		start := strings.Index(match, "=") + 1
@@ -104,6 +109,7 @@ func (b *Backoff) set(name, value string) (err error) {
 	default:
 		return fmt.Errorf("%q is not initial, factor, max or jitter", name)
 	}
+
 	if err != nil {
 		return fmt.Errorf("%s %w", name, err)
 	}
@@ -150,6 +156,7 @@ func parseDuration(text string) (time.Duration, bool) {
 		days, _ = strconv.Atoi(m[1])
 		text = cmp.Or(m[2], "0")
 	}
+
 	rest, err := time.ParseDuration(text)
 	d := (time.Duration(days)*24*time.Hour + rest).Round(time.Millisecond)
 	return d, err == nil && rest >= 0 && d > 0

@@ -11,6 +11,7 @@ func (r *SendMessageBatchRequest) content() *Error {
 	if err != nil {
 		return err
 	}
+
 	total := 0
 	for i := range r.Entries {
 		total += plainSize(&r.Entries[i].NewMessage)
@@ -19,12 +20,14 @@ func (r *SendMessageBatchRequest) content() *Error {
 		return Errorf(BatchRequestTooLong, "Batch requests cannot be longer than %d bytes. You have sent %d bytes.",
 			MaxMessageBytes, total)
 	}
+
 	fifo := IsFIFO(r.Name)
 	for i := range r.Entries {
 		if fifo && r.Entries[i].MessageGroupID == "" {
 			return Errorf(InvalidParameterValue, "The request must contain the parameter MessageGroupId.")
 		}
 	}
+
 	for i := range r.Entries {
 		e := &r.Entries[i]
 		e.Err = e.check(fifo)
@@ -59,11 +62,13 @@ func (r *ChangeMessageVisibilityBatchRequest) content() *Error {
 	if err := r.Mode.Check(); err != nil {
 		return err
 	}
+
 	for i := range r.Entries {
 		e := &r.Entries[i]
 		single := ChangeMessageVisibilityRequest{ReceiptHandle: e.ReceiptHandle, VisibilityTimeout: e.VisibilityTimeout}
 		e.Err = Validate(&single)
 	}
+
 	return checkBatch(len(r.Entries), "ChangeMessageVisibilityBatchRequestEntry",
 		func(i int) string { return r.Entries[i].ID })
 }
@@ -77,12 +82,14 @@ func checkBatch(n int, entryType string, id func(i int) string) *Error {
 		return Errorf(TooManyEntriesInBatchRequest, "Maximum number of entries per request is %d. You have sent more.",
 			MaxBatchEntries)
 	}
+
 	for i := range n {
 		if len(id(i)) > MaxBatchIDLength || !IsWord(id(i)) {
 			return Errorf(InvalidBatchEntryID, "A batch entry id can have 1 to %d letters, digits, "+
 				"hyphens and underscores.", MaxBatchIDLength)
 		}
 	}
+
 	for i := range n {
 		for j := range i {
 			if id(i) == id(j) {

@@ -61,6 +61,7 @@ func ParseRate(text string) (r Rate, err error) {
 	case len(m[2]) == 3 && strings.Trim(m[1], "0") != "":
 		return Rate{}, fmt.Errorf("%s.%s is ambiguous: omit the thousands separator, or give at most two decimals", m[1], m[2])
 	}
+
 	decimals := strings.TrimRight(m[2], "0")
 	if r.Count, err = parseLimit(m[1] + decimals); err != nil {
 		return Rate{}, err
@@ -71,6 +72,7 @@ func ParseRate(text string) (r Rate, err error) {
 	if time.Duration(r.Count)*time.Microsecond > r.Period {
 		return Rate{}, errors.New("the rate must be at most 1000000/s")
 	}
+
 	if r.Burst, err = parseLimit(cmp.Or(m[5], strconv.Itoa(r.defaultBurst()))); err != nil {
 		return Rate{}, fmt.Errorf("the burst must be from 1 to %d", maxLimit)
 	}
@@ -82,6 +84,7 @@ func parsePeriod(number, unitName string) (time.Duration, error) {
 	if unit == 0 {
 		return 0, fmt.Errorf("%q is not a second, minute, hour or day", unitName)
 	}
+
 	n, _ := strconv.ParseInt(number, 10, 64)
 	if n == 0 || n > int64(maxRatePeriod/unit) {
 		return 0, errors.New("the period must be from 1ms to 31 days, for a whole number of messages")
@@ -106,6 +109,7 @@ func (r Rate) String() string {
 	if r.Count == 0 {
 		return ""
 	}
+
 	var period string
 	for _, name := range []string{"ms", "s", "min", "h", "d"} { // the largest unit that fits
 		if unit := rateUnits[name]; r.Period == unit {

@@ -28,6 +28,7 @@ func AttributesMD5(attributes MessageAttributes) string {
 	if len(attributes) == 0 {
 		return ""
 	}
+
 	var chunk [1024]byte
 	h := md5.New()
 	writeLength := func(n int) { h.Write(binary.BigEndian.AppendUint32(chunk[:0], uint32(n))) }
@@ -38,6 +39,7 @@ func AttributesMD5(attributes MessageAttributes) string {
 			s = s[n:]
 		}
 	}
+
 	for i := range attributes {
 		a := &attributes[i]
 		writeSized(a.Name)
@@ -51,6 +53,7 @@ func AttributesMD5(attributes MessageAttributes) string {
 			writeSized(a.StringValue)
 		}
 	}
+
 	return hexDigest([md5.Size]byte(h.Sum(chunk[:0])))
 }
 
@@ -65,6 +68,7 @@ func DeduplicationID(m *NewMessage, contentBased bool) (string, *Error) {
 		return "", Errorf(InvalidParameterValue, "The queue should either have ContentBasedDeduplication enabled or "+
 			"MessageDeduplicationId provided explicitly.")
 	}
+
 	if head, _, encrypted := ParseEncryptedHeader(m.MessageBody); encrypted {
 		return head.ContentID, nil
 	}

@@ -31,6 +31,7 @@ func ParseDuration(text string) (time.Duration, error) {
 	if bareNumber.MatchString(rest) {
 		rest += "s"
 	}
+
 	var sum big.Rat // exact, so that every platform computes the same result
 	previous := time.Duration(math.MaxInt64)
 	for more := true; more; more = rest != "" {
@@ -38,6 +39,7 @@ func ParseDuration(text string) (time.Duration, error) {
 		if m == nil {
 			return 0, errors.New("a duration is a number and a unit, such as 90s, 5min, 2h or 30d")
 		}
+
 		unit, err := durationUnit(m[2])
 		if err != nil {
 			return 0, err
@@ -45,10 +47,12 @@ func ParseDuration(text string) (time.Duration, error) {
 		if unit >= previous { // a list such as "1s 5s 30s" is not a sum
 			return 0, errors.New("the units of a duration must decrease, as in 1h30m")
 		}
+
 		n, _ := new(big.Rat).SetString(m[1])
 		sum.Add(&sum, n.Mul(n, big.NewRat(unit.Milliseconds(), 1)))
 		rest, previous = rest[len(m[0]):], unit
 	}
+
 	if !sum.IsInt() || sum.Cmp(big.NewRat((100*year).Milliseconds(), 1)) > 0 {
 		return 0, errors.New("a duration must be a whole number of milliseconds, and at most 100 years")
 	}

@@ -63,6 +63,7 @@ func checkExtensions(attributes Pairs) *Error {
 			return BadAttribute(name)
 		}
 	}
+
 	pause, _ := attributes.Get(AttrPaused)
 	_, err := validPause(AttrPaused, pause)
 	return err

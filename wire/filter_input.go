@@ -16,12 +16,14 @@ func (f *FilterInputs) For(p *filter.Policy, onBody bool) *filter.Input {
 	if onBody {
 		scope = &f.body
 	}
+
 	if p.IsLegacy() {
 		if scope.legacy == nil {
 			scope.legacy = filter.NewLegacyInput(f.Paths, f.Entry.filterInput(onBody, filter.DecodeLegacy, decodeLegacyArray))
 		}
 		return scope.legacy
 	}
+
 	if scope.current == nil {
 		scope.current = filter.NewInput(f.Paths, f.Entry.FilterInput(onBody))
 	}

@@ -36,6 +36,7 @@ type formState struct {
 func ParseForm(texts ...string) (*Form, *Error) {
 	f := &Form{state: new(formState)}
 	f.state.absent.state = f.state
+
 	for _, text := range texts {
 		for text != "" {
 			var parameter string
@@ -43,6 +44,7 @@ func ParseForm(texts ...string) (*Form, *Error) {
 			if parameter == "" {
 				continue
 			}
+
 			if f.state.parameters++; f.state.parameters > MaxFormParameters {
 				return nil, Errorf(InvalidParameterValue, "A request can have at most %d parameters.", MaxFormParameters)
 			}
@@ -52,6 +54,7 @@ func ParseForm(texts ...string) (*Form, *Error) {
 			}
 		}
 	}
+
 	return f, nil
 }
 
@@ -67,6 +70,7 @@ func (f *Form) add(parameter string) bool {
 	if strings.Count(name, ".") >= maxFormDepth {
 		return true
 	}
+
 	for part := range strings.SplitSeq(name, ".") {
 		next := f.child(part)
 		if next == nil {
@@ -74,6 +78,7 @@ func (f *Form) add(parameter string) bool {
 		}
 		f = next
 	}
+
 	if !f.given {
 		f.text, f.given = text, true
 	}
@@ -85,6 +90,7 @@ func unescapeForm(s string) (text string, ok bool) {
 	if strings.IndexByte(s, '%') < 0 && strings.IndexByte(s, '+') < 0 {
 		return s, utf8.ValidString(s)
 	}
+
 	out, n := make([]byte, len(s)), 0
 	for i := 0; i < len(s); i, n = i+1, n+1 {
 		c := s[i]
@@ -98,6 +104,7 @@ func unescapeForm(s string) (text string, ok bool) {
 		}
 		out[n] = c
 	}
+
 	return unsafe.String(&out[0], n), utf8.Valid(out[:n])
 }
 
@@ -126,14 +133,17 @@ func (f *Form) addChild(name string) *Form {
 	if len(s.spare) == 0 {
 		s.spare = make([]Form, min(8+s.parameters, 64))
 	}
+
 	s.spare[0] = Form{name: name, older: f.newest, state: s}
 	f.newest, s.spare = &s.spare[0], s.spare[1:]
+
 	if f.children++; f.children == maxListed+1 {
 		f.index = map[string]*Form{}
 	}
 	for part := f.newest; f.index != nil && len(f.index) < int(f.children); part = part.older {
 		f.index[part.name] = part
 	}
+
 	return f.newest
 }
 
@@ -173,6 +183,7 @@ func (f *Form) integer(name string) OptInt {
 	if text == "" {
 		return OptInt{}
 	}
+
 	value, ok := parseInt(text)
 	if !ok {
 		f.fail(BadValue(name, text, "Must be an integer."))
@@ -186,6 +197,7 @@ func (f *Form) bytes(name string) []byte {
 	if text == "" {
 		return nil
 	}
+
 	value, err := base64.StdEncoding.DecodeString(text)
 	if err != nil {
 		f.fail(Errorf(Serialization, "The parameter %s is not valid base64.", name))
@@ -200,6 +212,7 @@ func (f *Form) list(name string, limit int) []*Form {
 		index int32
 		part  *Form
 	}
+
 	list := f.at(name)
 	elements := make([]element, 0, maxListed)
 	for part := list.newest; part != nil; part = part.older {
@@ -210,10 +223,12 @@ func (f *Form) list(name string, limit int) []*Form {
 	if len(elements) == 0 && (list.given || list.children > 0) {
 		return []*Form{list}
 	}
+
 	slices.Reverse(elements) // most are sorted then
 	slices.SortFunc(elements, func(a, b element) int {
 		return cmp.Or(cmp.Compare(a.index, b.index), cmp.Compare(a.part.name, b.part.name))
 	})
+
 	parts := make([]*Form, 0, min(len(elements), limit))
 	for _, e := range elements[:min(len(elements), limit)] {
 		parts = append(parts, e.part)
@@ -236,6 +251,7 @@ func (f *Form) pairs(list, name, value string) Pairs {
 	for _, part := range f.list(list, MaxPairs+1) {
 		pairs = append(pairs, Pair{part.Get(name), part.Get(value)})
 	}
+
 	slices.SortFunc(pairs, comparePairs)
 	for i := 1; i < len(pairs); i++ {
 		if pairs[i].Name == pairs[i-1].Name {
@@ -261,6 +277,7 @@ func (f *Form) attributesUpTo(list string, limit int) MessageAttributes {
 			lists:       value.child("StringListValue") != nil || value.child("BinaryListValue") != nil,
 		})
 	}
+
 	slices.SortFunc(attributes, compareAttributes)
 	for i := 1; i < len(attributes); i++ {
 		if attributes[i].Name == attributes[i-1].Name {

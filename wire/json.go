@@ -18,9 +18,11 @@ func DecodeJSON(body []byte, req Request) *Error {
 	if decodeFast(body, req) {
 		return nil
 	}
+
 	if err := CheckJSON(body); err != nil {
 		return Errorf(Serialization, "The request body is not valid. Reason: %v.", err)
 	}
+
 	err := unmarshalObject(body, req)
 	if err != nil && utf8.Valid(body) && replaceLoneSurrogates(body) {
 		err = unmarshalObject(body, req)
@@ -40,6 +42,7 @@ func describeJSONError(err error) string {
 		}
 		return fmt.Sprintf("the member %s has the wrong type or format.", where)
 	}
+
 	if syntaxErr, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 		return fmt.Sprintf("invalid JSON at byte %d.", syntaxErr.ByteOffset)
 	}
@@ -63,13 +66,14 @@ func replaceLoneSurrogates(body []byte) bool {
 		if body[i] != '\\' {
 			continue
 		}
+
 		switch unit := escapedUnit(body[i:]); {
 		case unit < 0:
 			i++ // skip a single-character escape such as \n
 		case unit < 0xD800 || unit > 0xDFFF:
-			i += 5
+			i += 5 // not a surrogate
 		case unit < 0xDC00 && escapedUnit(body[i+6:])&^0x3FF == 0xDC00:
-			i += 11
+			i += 11 // a complete surrogate pair
 		default:
 			copy(body[i+2:], "FFFE")
 			found = true
@@ -84,6 +88,7 @@ func escapedUnit(text []byte) int {
 	if len(text) < 6 || text[0] != '\\' || text[1] != 'u' {
 		return -1
 	}
+
 	unit := 0
 	for _, c := range text[2:6] {
 		if hexValues[c] > 15 {

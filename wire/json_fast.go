@@ -63,6 +63,7 @@ func decodeMembers[R any](body []byte, req *R, member func(r *jsonReader, name s
 			member(r, name)
 		}
 	}
+
 	r.require(utf8.Valid(body))
 	r.object(read)
 	r.require(len(r.in) == 0)
@@ -70,6 +71,7 @@ func decodeMembers[R any](body []byte, req *R, member func(r *jsonReader, name s
 		*req = before
 		return false
 	}
+
 	if used := len(body) - len(r.free); len(r.free) > max(used, maxSpare) {
 		r.in, r.free = body, make([]byte, used+8) // text writes whole words
 		r.object(read)
@@ -154,6 +156,7 @@ func (r *jsonReader) attributes() MessageAttributes {
 			}
 		})
 	})
+
 	slices.SortFunc(all, compareAttributes)
 	return append(MessageAttributes(nil), all...)
 }
@@ -199,6 +202,7 @@ func (r *jsonReader) sequence(begin, end byte, limit int, read func(i int)) {
 		if i > 0 {
 			r.separator(',')
 		}
+
 		r.require(i < limit)
 		if r.declined {
 			return
@@ -225,6 +229,7 @@ func (r *jsonReader) integer() OptInt {
 	if r.skip('0') {
 		return Int(0)
 	}
+
 	var value int32
 	for ; len(r.in) > 0 && r.in[0]-'0' <= 9 && value < 1e8; r.in = r.in[1:] {
 		value = 10*value + int32(r.in[0]-'0')
@@ -253,6 +258,7 @@ func (r *jsonReader) text() string {
 			plain := bits.TrailingZeros64(special) / 8
 			i, n = i+plain, n+plain
 		}
+
 		switch c := in[i]; {
 		case c == '\\' && i+1 < len(in) && unescaped[in[i+1]] != 0:
 			out[n] = unescaped[in[i+1]]
@@ -272,6 +278,7 @@ func (r *jsonReader) text() string {
 			i, n = i+size, n+utf8.EncodeRune(out[n:], char)
 		}
 	}
+
 	r.require(false)
 	return ""
 }

@@ -27,6 +27,7 @@ func AppendJSON(b []byte, resp Response) ([]byte, error) {
 		b = appendJSONList(b, "Failed", resp.Failed, appendJSONFailed)
 		return append(b, '}'), nil
 	}
+
 	text, err := json.Marshal(resp)
 	return append(b, text...), err
 }
@@ -71,6 +72,7 @@ func appendJSONMessage(b []byte, m *Message) []byte {
 	b = appendJSONMember(b, "ReceiptHandle", m.ReceiptHandle)
 	b = appendJSONMember(b, "MD5OfBody", m.MD5OfBody)
 	b = appendJSONMember(b, "Body", m.Body)
+
 	if len(m.Attributes) > 0 {
 		b = appendJSONPairs(appendJSONName(b, "Attributes"), m.Attributes)
 	}
@@ -109,6 +111,7 @@ func appendJSONList[E any](b []byte, name string, list []E, members func([]byte,
 	if len(list) == 0 {
 		return b
 	}
+
 	b = append(appendJSONName(b, name), '[')
 	for i := range list {
 		if i > 0 {

@@ -26,6 +26,7 @@ func (o *OptInt) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 	if err != nil {
 		return err
 	}
+
 	switch token.Kind() {
 	case 'n':
 		*o = OptInt{}
@@ -57,6 +58,7 @@ func parseInt(text string) (value int32, ok bool) {
 	if !IsDigits(digits) {
 		return 0, false
 	}
+
 	wide, err := strconv.ParseInt(text, 10, 64)
 	if err != nil && text[0] == '-' {
 		wide = math.MinInt32
@@ -81,6 +83,7 @@ func (p *Pairs) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 		if len(*p) > MaxPairs {
 			return dec.SkipValue()
 		}
+
 		token, err := dec.ReadToken()
 		switch {
 		case err != nil:
@@ -93,6 +96,7 @@ func (p *Pairs) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 		}
 		return nil
 	})
+
 	slices.SortFunc(*p, comparePairs)
 	return err
 }
@@ -119,6 +123,7 @@ func (m *MessageAttributes) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 		if len(*m) > MaxPairs || dec.PeekKind() == 'n' {
 			return dec.SkipValue()
 		}
+
 		var a attributeJSON
 		if err := json.UnmarshalDecode(dec, &a); err != nil {
 			return err
@@ -127,6 +132,7 @@ func (m *MessageAttributes) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 		*m = append(*m, MessageAttribute{name, a.DataType, a.StringValue, a.BinaryValue, lists})
 		return nil
 	})
+
 	slices.SortFunc(*m, compareAttributes)
 	return err
 }
@@ -216,6 +222,7 @@ func readMembers(dec *jsontext.Decoder, read func(name string) error) error {
 	if begin.Kind() != '{' {
 		return errWrongType
 	}
+
 	for dec.PeekKind() != '}' {
 		name, err := dec.ReadToken()
 		if err != nil {
@@ -225,6 +232,7 @@ func readMembers(dec *jsontext.Decoder, read func(name string) error) error {
 			return err
 		}
 	}
+
 	_, err = dec.ReadToken()
 	return err
 }
@@ -238,6 +246,7 @@ func readList[E any](dec *jsontext.Decoder, keep int) ([]E, error) {
 	if begin.Kind() != '[' {
 		return nil, errWrongType
 	}
+
 	var list []E
 	for dec.PeekKind() != ']' {
 		if len(list) == keep {
@@ -246,6 +255,7 @@ func readList[E any](dec *jsontext.Decoder, keep int) ([]E, error) {
 			}
 			continue
 		}
+
 		if list == nil {
 			list = make([]E, 0, MaxBatchEntries)
 		}
@@ -254,6 +264,7 @@ func readList[E any](dec *jsontext.Decoder, keep int) ([]E, error) {
 			return nil, err
 		}
 	}
+
 	_, err = dec.ReadToken()
 	return list, err
 }

@@ -56,6 +56,7 @@ func (m *NewMessage) check(fifo bool) *Error {
 		return Errorf(InvalidMessageContents, "Invalid binary character '%s' was found in the message body, the set of allowed characters "+
 			"is #x9 | #xA | #xD | [#x20-#xD7FF] | [#xE000-#xFFFD] | [#x10000-#x10FFFF].", characterAt(m.MessageBody, at))
 	}
+
 	if fifo || !m.HasLongDelay() { // otherwise the queue decides, with CheckDelay
 		if err := checkRange("DelaySeconds", m.DelaySeconds, 0, MaxDelaySeconds); err != nil {
 			return err
@@ -65,12 +66,14 @@ func (m *NewMessage) check(fifo bool) *Error {
 		return BadValue("DelaySeconds", strconv.Itoa(int(m.DelaySeconds.Value)),
 			"A FIFO queue supports only a queue-level delay.")
 	}
+
 	if err := checkAttributes(m.MessageAttributes); err != nil {
 		return err
 	}
 	if err := checkSystemAttributes(m.MessageSystemAttributes); err != nil {
 		return err
 	}
+
 	m.expandExponents()
 	m.dropBadTrace()
 	return m.checkIDs(fifo)
@@ -83,6 +86,7 @@ func (m *NewMessage) expandExponents() {
 		if baseType(a.DataType) != "Number" || !strings.ContainsAny(a.StringValue, "eE") {
 			continue
 		}
+
 		if m.attributesMD5 == "" {
 			m.attributesMD5, m.MessageAttributes = AttributesMD5(m.MessageAttributes), slices.Clone(m.MessageAttributes)
 		}
@@ -101,6 +105,7 @@ func (m *NewMessage) dropBadTrace() {
 func (m *NewMessage) checkIDs(fifo bool) *Error {
 	emptyGroup, emptyDedup := m.emptyGroupID, fifo && m.emptyDedupID
 	m.emptyGroupID, m.emptyDedupID = false, false
+
 	if isMalformed := m.MessageGroupID != "" && !isGroupID(m.MessageGroupID); emptyGroup || isMalformed {
 		return BadValue("MessageGroupId", m.MessageGroupID, groupIDRule)
 	}
@@ -140,6 +145,7 @@ func textEnd(s string) int {
 			i++
 			continue
 		}
+
 		if c < utf8.RuneSelf {
 			if c != '\t' && c != '\n' && c != '\r' {
 				return i
@@ -147,6 +153,7 @@ func textEnd(s string) int {
 			i += 1 + escape.PlainEnd(s[i+1:])
 			continue
 		}
+
 		r, size := utf8.DecodeRuneInString(s[i:])
 		if isInvalidUTF8 := r == utf8.RuneError && size == 1; isInvalidUTF8 || r == 0xFFFE || r == 0xFFFF {
 			return i
@@ -171,6 +178,7 @@ func checkAttributes(attributes MessageAttributes) *Error {
 		return Errorf(InvalidParameterValue, "Number of message attributes exceeds the allowed maximum %d.",
 			MaxMessageAttributes)
 	}
+
 	for i := range attributes {
 		if err := attributes[i].check(); err != nil {
 			return err
@@ -188,11 +196,13 @@ func (a *MessageAttribute) check() *Error {
 		return Errorf(UnsupportedOperation, "Message attribute %s: StringListValues and BinaryListValues "+
 			"are not supported.", Clip(a.Name))
 	}
+
 	base, label, labelled := strings.Cut(a.DataType, ".")
 	hasEmptyLabel := labelled && label == ""
 	if hasEmptyLabel || utf8.RuneCountInString(a.DataType) > MaxAttributeNameLength || !isText(label) {
 		return badAttribute(a.Name, "The data type can have a label after a dot and at most 256 characters in total.")
 	}
+
 	switch base {
 	case "Binary":
 		if len(a.BinaryValue) == 0 || a.StringValue != "" {
@@ -206,6 +216,7 @@ func (a *MessageAttribute) check() *Error {
 	default:
 		return badAttribute(a.Name, "The data type must be String, Number or Binary.")
 	}
+
 	if !isText(a.StringValue) {
 		return badAttribute(a.Name, "The value has a character that is not allowed.")
 	}
@@ -224,6 +235,7 @@ func isAttributeName(name string) bool {
 		hasPrefixFold(name, "aws.") || hasPrefixFold(name, "amazon.") {
 		return false
 	}
+
 	for _, r := range name {
 		switch {
 		case r == '_' || r == '-' || r == '.':
@@ -233,6 +245,7 @@ func isAttributeName(name string) bool {
 			return false
 		}
 	}
+
 	return utf8.RuneCountInString(name) <= MaxAttributeNameLength
 }
 
@@ -260,6 +273,7 @@ func IsTraceHeader(value string) bool {
 	if len(value) > MaxTraceHeaderBytes || !isText(value) {
 		return false
 	}
+
 	for field := range strings.SplitSeq(value, ";") {
 		if id, ok := strings.CutPrefix(strings.TrimSpace(field), "Root=1-"); ok {
 			began, random, _ := strings.Cut(id, "-")
@@ -283,6 +297,7 @@ func isNumber(text string) bool {
 		exponent, _ = strconv.Atoi(power)
 		mantissa = mantissa[:i]
 	}
+
 	whole, fraction, _ := strings.Cut(mantissa, ".")
 	digits := whole + fraction
 	if !IsDigits(digits) {
@@ -292,6 +307,7 @@ func isNumber(text string) bool {
 	if significant == "" {
 		return true
 	}
+
 	leading := exponent + len(whole) - 1 - (len(digits) - len(significant)) // power of ten of the first significant digit
 	significant = strings.TrimRight(significant, "0")
 	isLargest := leading == MaxNumberExponent && significant == "1"
@@ -304,6 +320,7 @@ func plainNumber(text string) string {
 	if text[0] == '-' {
 		sign = "-"
 	}
+
 	i := strings.IndexAny(mantissa, "eE")
 	exponent, _ := strconv.Atoi(mantissa[i+1:])
 	whole, fraction, _ := strings.Cut(mantissa[:i], ".")
@@ -311,8 +328,10 @@ func plainNumber(text string) string {
 	if strings.Trim(digits, "0") == "" {
 		return "0"
 	}
+
 	digits = strings.Repeat("0", max(0, 1-point)) + digits + strings.Repeat("0", max(0, point-len(digits)))
 	point = max(1, point)
+
 	whole, fraction = strings.TrimLeft(digits[:point], "0"), digits[point:]
 	if whole == "" {
 		whole = "0"

@@ -27,6 +27,7 @@ func ParseTaskHandle(text string) (h TaskHandle, ok bool) {
 	if len(text) > MaxTaskHandleLength {
 		return TaskHandle{}, false
 	}
+
 	raw, err := base64.StdEncoding.Strict().DecodeString(text)
 	if err != nil || json.Unmarshal(raw, &h) != nil {
 		return TaskHandle{}, false
@@ -57,6 +58,7 @@ func (r *StartMessageMoveTaskRequest) content() *Error {
 	if err := readARN("SourceArn", r.SourceARN, &r.Source); err != nil {
 		return err
 	}
+
 	if r.DestinationARN != "" {
 		if err := readARN("DestinationArn", r.DestinationARN, &r.Destination); err != nil {
 			return err
@@ -68,6 +70,7 @@ func (r *StartMessageMoveTaskRequest) content() *Error {
 			return BadValue("DestinationArn", r.DestinationARN, "Source and destination must be queues of the same type.")
 		}
 	}
+
 	if len(r.Positions) > MaxMovePositions || !slices.IsSorted(r.Positions) {
 		return Errorf(InvalidParameterValue, "A move task can select at most %d messages, listed in send order.", MaxMovePositions)
 	}

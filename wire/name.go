@@ -82,6 +82,7 @@ func decodePageToken(token string, maxLength int) (after string, ok bool) {
 	if len(token) > maxLength {
 		return "", false
 	}
+
 	raw, err := base64.RawURLEncoding.Strict().DecodeString(token)
 	if err != nil || len(raw) == 0 || raw[0] != tokenVersion {
 		return "", false

@@ -41,6 +41,7 @@ func parseNotification(text string) (n Notification, ok bool) {
 	if len(part) != 7 || !isText(text) {
 		return n, false
 	}
+
 	published, _ := strconv.ParseInt(part[4], 10, 64)
 	n = Notification{part[1], part[2], part[3], Time(published), part[5], part[6]}
 	_, _, _, ok = ParseTopicARN(n.TopicARN)
@@ -72,6 +73,7 @@ func (n *Notification) envelope(subject, body string, attributes MessageAttribut
 	region, _, _, _ := ParseTopicARN(n.TopicARN)
 	host := "https://sns." + region + ".amazonaws.com/"
 	b := append(make([]byte, 0, len(body)+1024), '{')
+
 	line := func(indent, name string) {
 		if b[len(b)-1] != '{' {
 			b = append(b, ',')
@@ -85,6 +87,7 @@ func (n *Notification) envelope(subject, body string, attributes MessageAttribut
 			b = appendJSONString(b, value)
 		}
 	}
+
 	member("Type", "Notification")
 	member("MessageId", n.MessageID)
 	member("SequenceNumber", n.SequenceNumber)
@@ -98,6 +101,7 @@ func (n *Notification) envelope(subject, body string, attributes MessageAttribut
 		member("SigningCertURL", host+"SimpleNotificationService-00000000000000000000000000000000.pem")
 	}
 	member("UnsubscribeURL", host+"?Action=Unsubscribe&SubscriptionArn="+n.TopicARN+":"+n.SubscriptionID)
+
 	if len(attributes) > 0 {
 		line("  ", "MessageAttributes")
 		b = append(b, '{')
@@ -110,18 +114,21 @@ func (n *Notification) envelope(subject, body string, attributes MessageAttribut
 		}
 		b = append(b, "\n  }"...)
 	}
+
 	return string(append(b, "\n}"...))
 }
 
-// checkDelivered validates and removes the attributes that only a topic delivery may have, so that the rest of the message can be
+// checkDelivered validates and removes the attributes that only a copy from a topic may have, so that the rest of the message can be
 // validated as a SendMessage.
 func (m *NewMessage) checkDelivered() *Error {
 	attributes, subject := m.MessageAttributes.cut(subjectAttribute)
 	system, notification := m.MessageSystemAttributes.cut(notificationAttribute)
 	m.MessageAttributes, m.MessageSystemAttributes = attributes, system
+
 	if !isSubject(subject) {
 		return badAttribute(subjectAttribute, "It is not a subject.")
 	}
+
 	if notification == "" {
 		return nil
 	}

@@ -25,9 +25,11 @@ func PauseEnd(text string, now Time) (Time, error) {
 	case "true":
 		return Forever, nil
 	}
+
 	if d, ok := parseDuration(text); ok && d <= MaxPause {
 		return now + Time(d.Milliseconds()), nil
 	}
+
 	at, err := time.Parse(time.RFC3339, strings.ToUpper(text))
 	switch end := Time(at.UnixMilli()); {
 	case err != nil || at.UTC().Year() > 9999: // FormatPause could not write that year

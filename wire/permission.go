@@ -34,6 +34,7 @@ func (r *AddPermissionRequest) content() *Error {
 	if err := checkLabel(r.Label); err != nil {
 		return err
 	}
+
 	if len(r.Actions) > MaxStatementActions {
 		return Errorf(OverLimit, "A permission can have at most %d actions, but this one has %d.", MaxStatementActions, len(r.Actions))
 	}
@@ -42,6 +43,7 @@ func (r *AddPermissionRequest) content() *Error {
 			return BadValue("ActionName", action, "This action cannot be granted to other accounts.")
 		}
 	}
+
 	if len(r.AWSAccountIDs) == 0 {
 		return Errorf(InvalidParameterValue, "The request must contain at least one element of the parameter AWSAccountIds.")
 	}
@@ -73,6 +75,7 @@ func AddStatement(policyText, queueARN string, grant *AddPermissionRequest, inFo
 	if policyText == "" {
 		policyText = `{"Version":"2008-10-17","Id":"` + queueARN + `/SQSDefaultPolicy","Statement":[]}`
 	}
+
 	p, err := parsePolicy(policyText)
 	if err != nil {
 		return "", err
@@ -80,6 +83,7 @@ func AddStatement(policyText, queueARN string, grant *AddPermissionRequest, inFo
 	if p.find(grant.Label) >= 0 {
 		return "", BadValue("Label", grant.Label, "Already exists.")
 	}
+
 	p.statements = append(p.statements, statement("SQS", queueARN, grant.Label, grant.AWSAccountIDs, grant.Actions))
 	text := p.text()
 	switch {
@@ -101,14 +105,17 @@ func RemoveStatement(policyText, label string) (string, *Error) {
 	if policyText == "" {
 		return "", unknown
 	}
+
 	p, err := parsePolicy(policyText)
 	if err != nil {
 		return "", err
 	}
+
 	i := p.find(label)
 	if i < 0 {
 		return "", unknown
 	}
+
 	p.statements = slices.Delete(p.statements, i, i+1)
 	if len(p.statements) == 0 {
 		return "", nil
@@ -137,6 +144,7 @@ func parsePolicy(text string) (*policyParts, *Error) {
 		if err != nil {
 			return err
 		}
+
 		value = value.Clone()
 		p.members = append(p.members, policyMember{name, value})
 		switch {
@@ -148,6 +156,7 @@ func parsePolicy(text string) (*policyParts, *Error) {
 		}
 		return nil
 	})
+
 	if err != nil {
 		return nil, BadAttribute(AttrPolicy)
 	}
@@ -171,6 +180,7 @@ func (p *policyParts) text() string {
 			text = append(text, m.value...)
 			continue
 		}
+
 		text = append(text, '[')
 		for i, s := range p.statements {
 			if i > 0 {
@@ -180,6 +190,7 @@ func (p *policyParts) text() string {
 		}
 		text = append(text, ']')
 	}
+
 	whole := jsontext.Value(append(text, '}'))
 	whole.Compact() // cannot fail: the parts are valid
 	return string(whole)
@@ -194,6 +205,7 @@ func statement(service, resource, label string, accountIDs, actions Names) jsont
 	for _, action := range actions {
 		names = append(names, service+":"+action)
 	}
+
 	text := appendJSONMember([]byte{'{'}, "Sid", label)
 	text = appendJSONMember(text, "Effect", "Allow")
 	text = appendOneOrList(append(appendJSONName(text, "Principal"), '{'), "AWS", accounts)

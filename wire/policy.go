@@ -86,11 +86,13 @@ func explainJSONError(text string, err error) error {
 			line, _, _ := strings.Cut(first, "\n")
 			return fmt.Errorf("it must begin with {, not with %q", Clip(line))
 		}
+
 		before := text[:min(int(syntaxErr.ByteOffset), len(text))]
 		line := before[strings.LastIndexByte(before, '\n')+1:]
 		return fmt.Errorf("line %d, character %d: %w%s",
 			strings.Count(before, "\n")+1, len([]rune(line))+1, syntaxErr.Err, syntaxHint(text[len(before):]))
 	}
+
 	if semanticErr, ok := errors.AsType[*json.SemanticError](err); ok {
 		switch {
 		case errors.Is(err, json.ErrUnknownName):
@@ -122,9 +124,11 @@ func policy(name, value string) (string, *Error) {
 	bad := func(format string, args ...any) (string, *Error) {
 		return "", Errorf(InvalidAttributeValue, "Invalid value for the parameter %s. Reason: "+format+".", append([]any{name}, args...)...)
 	}
+
 	if len(value) > MaxPolicyBytes {
 		return "", policyTooLarge(len(value))
 	}
+
 	p, err := ReadPolicy(value)
 	switch n := len(p.Statement); {
 	case err != nil && IsStoredPolicy(value): // tolerate unknown elements and unexpected types
@@ -136,11 +140,13 @@ func policy(name, value string) (string, *Error) {
 	case n > MaxPolicyStatements:
 		return "", tooMany("the policy", n, MaxPolicyStatements, "statements")
 	}
+
 	for i := range p.Statement {
 		s, where := &p.Statement[i], fmt.Sprintf("statement %d", i+1)
 		if err := s.checkActions(where); err != nil {
 			return "", err
 		}
+
 		conditions := 0
 		for _, keys := range s.Condition {
 			conditions += len(keys)
@@ -148,6 +154,7 @@ func policy(name, value string) (string, *Error) {
 		principals := s.principals()
 		hasEmptyPrincipal := s.Principal != nil && len(*s.Principal) == 0
 		hasEmptyNotPrincipal := s.NotPrincipal != nil && len(*s.NotPrincipal) == 0
+
 		switch {
 		case s.Effect != "Allow" && s.Effect != "Deny":
 			return bad("%s: its Effect must be Allow or Deny, not %q", where, Clip(s.Effect))
@@ -158,10 +165,12 @@ func policy(name, value string) (string, *Error) {
 		case conditions > MaxPolicyConditions:
 			return "", tooMany(where, conditions, MaxPolicyConditions, "conditions")
 		}
+
 		if err := s.checkPrincipals(isWellFormedPrincipal); err != nil {
 			return bad("%s: %v", where, err)
 		}
 	}
+
 	return value, nil
 }
 
@@ -187,6 +196,7 @@ func (s *PolicyStatement) principals() (all []string) {
 			}
 		}
 	}
+
 	slices.Sort(all)
 	return slices.Compact(all)
 }
@@ -205,6 +215,7 @@ func (s *PolicyStatement) checkActions(where string) *Error {
 	if len(all) > MaxStatementActions {
 		return tooMany(where, len(all), MaxStatementActions, "actions")
 	}
+
 	for _, action := range all {
 		name, ok := strings.CutPrefix(strings.ToLower(string(action)), "sqs:")
 		isKnown := name == "*" || slices.ContainsFunc(PermissionNames(), func(known string) bool { return strings.EqualFold(known, name) })
@@ -227,6 +238,7 @@ func WithRoots(text string) string {
 	if !strings.Contains(text, `"AWS"`) {
 		return text
 	}
+
 	var b strings.Builder
 	dec, written := jsontext.NewDecoder(strings.NewReader(text)), 0
 	for {
@@ -237,11 +249,13 @@ func WithRoots(text string) string {
 		if token.Kind() != '"' || token.String() != "AWS" || !strings.HasSuffix(string(dec.StackPointer()), "rincipal/AWS") {
 			continue
 		}
+
 		value, err := dec.ReadValue()
 		var given OneOrMore[string]
 		if err != nil || json.Unmarshal(value, &given) != nil {
 			continue
 		}
+
 		if names := distinctRoots(given); !slices.Equal(names, given) {
 			end := int(dec.InputOffset())
 			b.WriteString(text[written : end-len(value)])
@@ -285,9 +299,11 @@ func (p *Policy) normalized() []string {
 				conditions[operator][strings.ToLower(key)] = sorted(values)
 			}
 		}
+
 		all = append(all, fmt.Sprintf("%s not=%v %q %q %q %q %q %q", s.Effect, s.NotPrincipal != nil, s.principals(),
 			sorted(lower(s.Action)), sorted(lower(s.NotAction)), sorted(s.Resource), sorted(s.NotResource), conditions))
 	}
+
 	slices.Sort(all)
 	return all
 }

@@ -22,6 +22,7 @@ func LintPolicy(kind Kind, text string) error {
 	if err != nil {
 		return err
 	}
+
 	for i, s := range p.Statement {
 		switch {
 		case (s.Principal == nil) == (s.NotPrincipal == nil):
@@ -29,12 +30,14 @@ func LintPolicy(kind Kind, text string) error {
 		case (len(s.Action) == 0) == (len(s.NotAction) == 0):
 			return fmt.Errorf("statement %d must have either Action or NotAction", i+1)
 		}
+
 		for _, action := range lower(s.Action) { // validation has checked those of a queue
 			if kind == TopicKind && !strings.HasPrefix(string(action), "sns:") && (action != "*" || s.Effect != "Deny") {
 				return fmt.Errorf("statement %d: the action %q has no effect on a topic: it must be sns:* or an SNS action", i+1, Clip(string(action)))
 			}
 		}
 	}
+
 	return p.Lint()
 }
 
@@ -54,6 +57,7 @@ func (s *PolicyStatement) Lint() error {
 	if err := s.checkPrincipals(isPossiblePrincipal); err != nil {
 		return err
 	}
+
 	actions := slices.Concat(s.Action, s.NotAction)
 	publishes := slices.Contains(lower(actions), "sns:publish")
 	for _, action := range actions {
@@ -62,11 +66,13 @@ func (s *PolicyStatement) Lint() error {
 			return err
 		}
 	}
+
 	for _, resource := range slices.Concat(s.Resource, s.NotResource) {
 		if !isResource(string(resource)) {
 			return fmt.Errorf("invalid resource %q: it must be * or an ARN such as arn:aws:sqs:us-east-1:000000000000:jobs", Clip(string(resource)))
 		}
 	}
+
 	for _, operator := range slices.Sorted(maps.Keys(s.Condition)) {
 		if !operatorPattern.MatchString(operator) {
 			return fmt.Errorf("unknown condition operator %q; names are case sensitive, as in StringEquals", Clip(operator))
@@ -79,6 +85,7 @@ func (s *PolicyStatement) Lint() error {
 			}
 		}
 	}
+
 	return nil
 }
 
@@ -89,6 +96,7 @@ func lintAction(action string) error {
 		found, _ := path.Match(pattern, strings.ToLower(name)) // a malformed pattern matches nothing
 		return found && !strings.ContainsAny(pattern, `[\`)    // policies have only * and ?
 	}
+
 	switch {
 	case strings.ContainsFunc(action, unicode.IsSpace):
 		return fmt.Errorf("the action %q has an extra space", Clip(action))
@@ -114,6 +122,7 @@ func (s *PolicyStatement) checkPrincipals(isValid func(kind, name string) bool) 
 		if listed == nil {
 			continue
 		}
+
 		for _, kind := range slices.Sorted(maps.Keys(*listed)) {
 			if !slices.Contains(principalKinds, kind) {
 				return fmt.Errorf("unknown principal type %q: it must be one of %s", Clip(kind), strings.Join(principalKinds, ", "))
@@ -141,10 +150,12 @@ func isPrincipalName(text string) bool {
 	if text == "*" || IsAccount(text) {
 		return true
 	}
+
 	part := strings.SplitN(text, ":", 6)
 	if !isAWSPrincipal(text) || part[1] != strings.ToLower(part[1]) || hasSpaceAround(text) || strings.Contains(part[5], "arn:") {
 		return false
 	}
+
 	kind, name, _ := strings.Cut(part[5], "/")
 	if part[2] == "iam" {
 		isUserOrRole := (kind == "user" || kind == "role") && name != ""
@@ -169,6 +180,7 @@ func isResource(text string) bool {
 	if part[0] != "arn" || hasSpaceAround(text) {
 		return false
 	}
+
 	isQueue := len(part) > 2 && part[2] == "sqs"
 	isTopic := len(part) > 2 && part[2] == "sns" && !mobileResource.MatchString(text)
 	isOurs := isQueue || isTopic

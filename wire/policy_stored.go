@@ -15,6 +15,7 @@ func IsStoredPolicy(value string) bool {
 	if len(value) > MaxPolicyBytes || json.Unmarshal([]byte(value), &document) != nil {
 		return false
 	}
+
 	var statements []policyStatement
 	switch document.Statement.Kind() {
 	case '{':
@@ -27,9 +28,11 @@ func IsStoredPolicy(value string) bool {
 			return false
 		}
 	}
+
 	if len(statements) == 0 || len(statements) > MaxPolicyStatements {
 		return false
 	}
+
 	principals, conditions := 0, 0
 	for i := range statements {
 		s := &statements[i]
@@ -37,12 +40,14 @@ func IsStoredPolicy(value string) bool {
 		for _, keys := range s.Condition {
 			conditions += len(keys)
 		}
+
 		hasEffect := s.Effect == "Allow" || s.Effect == "Deny"
 		if !hasEffect || count(s.Action)+count(s.NotAction) > MaxStatementActions ||
 			!isPrincipal(s.Principal) || !isPrincipal(s.NotPrincipal) {
 			return false
 		}
 	}
+
 	return principals <= MaxPolicyPrincipals && conditions <= MaxPolicyConditions
 }
 
@@ -59,10 +64,12 @@ func isPrincipal(part any) bool {
 	if !ok {
 		return part == nil || part == "*"
 	}
+
 	for kind, names := range kinds {
 		if !slices.Contains(principalKinds, kind) {
 			return false
 		}
+
 		list, ok := names.([]any)
 		if !ok {
 			list = []any{names}
@@ -74,6 +81,7 @@ func isPrincipal(part any) bool {
 			}
 		}
 	}
+
 	return len(kinds) > 0
 }
 

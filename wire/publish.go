@@ -76,9 +76,11 @@ func (r *PublishRequest) readForm(f *Form) {
 	} else if target != "" && target != r.TopicARN {
 		f.fail(Invalid("TopicArn", "Both TopicArn and TargetArn specified. Use only one or the other."))
 	}
+
 	if f.Get("PhoneNumber") != "" {
 		f.fail(Invalid("PhoneNumber", "sqsd does not support SMS."))
 	}
+
 	r.Entries = make([]PublishEntry, len(parts))
 	for i, part := range parts {
 		e, subject := &r.Entries[i], part.at("Subject")
@@ -95,12 +97,14 @@ func (r *PublishRequest) content() *Error {
 			return err
 		}
 	}
+
 	for i := range r.Entries {
 		r.Entries[i].Size = uint32(plainSize(&r.Entries[i].NewMessage))
 	}
 	if err := r.CheckSize(MaxMessageBytes); err != nil {
 		return err
 	}
+
 	for i := range r.Entries { // unlike in SQS, one invalid entry rejects the whole batch
 		if err := r.Entries[i].check(IsFIFO(r.Name)); err != nil {
 			return err
@@ -133,6 +137,7 @@ func (e *PublishEntry) check(fifo bool) *Error {
 	if err := e.selectText(); err != nil {
 		return err
 	}
+
 	switch at := textEnd(e.MessageBody); {
 	case e.MessageBody == "":
 		return Invalid("Message", "Empty message")
@@ -145,12 +150,14 @@ func (e *PublishEntry) check(fifo bool) *Error {
 	case !fifo && e.MessageDeduplicationID != "":
 		return Invalid("MessageDeduplicationId", "The request includes MessageDeduplicationId parameter that is not valid for this topic type")
 	}
+
 	if err := e.checkIDs(fifo); err != nil {
 		return err
 	}
 	if err := checkPublishedAttributes(e.MessageAttributes); err != nil {
 		return err
 	}
+
 	e.EnvelopeOnly = len(e.MessageAttributes) > MaxMessageAttributes
 	if e.subject != "" {
 		e.MessageAttributes = e.MessageAttributes.with(subjectAttribute, e.subject)
@@ -171,6 +178,7 @@ func (e *PublishEntry) selectText() *Error {
 	if !strings.EqualFold(e.structure, "json") {
 		return Invalid("MessageStructure", "It must be json.")
 	}
+
 	texts := filter.TopLevelStrings(e.MessageBody, "default", "sqs")
 	text, hasDefault := texts["default"]
 	switch {
@@ -179,12 +187,14 @@ func (e *PublishEntry) selectText() *Error {
 	case !hasDefault:
 		return Invalid("Message Structure", "No default entry in JSON message body")
 	}
+
 	if forQueues := texts["sqs"]; forQueues != "" {
 		text = forQueues
 	}
 	if strings.ContainsRune(text, utf8.RuneError) && !isStrictJSON(e.MessageBody) {
 		return Invalid("Message Structure", "JSON message body failed to parse: a queue cannot deliver a lone surrogate")
 	}
+
 	e.MessageBody = text
 	return nil
 }
@@ -198,11 +208,13 @@ func checkPublishedAttributes(attributes MessageAttributes) *Error {
 	if len(attributes) > MaxPublishAttributes {
 		return Errorf(InvalidAttributeValue, "A message can have at most %d attributes.", MaxPublishAttributes)
 	}
+
 	for i := range attributes {
 		a := &attributes[i]
 		if a.DataType == "" {
 			return Errorf(ValidationError, "The message attribute %s must have a DataType.", Truncate(a.Name, maxEchoedName))
 		}
+
 		err := a.check()
 		if err == nil && utf8.RuneCountInString(a.Name) != len(a.Name) {
 			err = badAttribute(a.Name, "The name can have only ASCII characters.")
@@ -223,6 +235,7 @@ func (e *PublishEntry) filterInput(onBody bool, decodeBody, decodeArray func(str
 	if onBody {
 		return decodeBody(e.MessageBody)
 	}
+
 	object := map[string]any{}
 	for i := range e.MessageAttributes {
 		switch a := &e.MessageAttributes[i]; {

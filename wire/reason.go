@@ -38,6 +38,7 @@ func (e *Error) Reason() Reason {
 	if e == nil || e.Code != ServiceUnavailable {
 		return UnknownReason
 	}
+
 	for r := range reasons {
 		for _, format := range reasons[r].texts {
 			if matchesFormat(e.Text, format) {
@@ -54,6 +55,7 @@ func matchesFormat(text, format string) bool {
 	if !hasVerb {
 		return text == literal
 	}
+
 	text, found := strings.CutPrefix(text, literal)
 	for found {
 		if literal, format, hasVerb = strings.Cut(format[1:], "%"); !hasVerb {

@@ -22,6 +22,7 @@ func ParseRedrivePolicy(text string) (RedrivePolicy, *Error) {
 	reject := func(why string) (RedrivePolicy, *Error) {
 		return RedrivePolicy{}, BadValue(AttrRedrivePolicy, text, why)
 	}
+
 	var document struct {
 		Target string `json:"deadLetterTargetArn"`
 		Count  OptInt `json:"maxReceiveCount"`
@@ -29,6 +30,7 @@ func ParseRedrivePolicy(text string) (RedrivePolicy, *Error) {
 	if err := json.Unmarshal([]byte(text), &document); err != nil {
 		return reject("It is not a JSON object with deadLetterTargetArn and maxReceiveCount: " + explainJSONError(text, err).Error() + ".")
 	}
+
 	if !isQueueARN(document.Target) {
 		return reject("deadLetterTargetArn is not a queue ARN.")
 	}
@@ -87,6 +89,7 @@ func ParseRedriveAllowPolicy(text string) (RedriveAllowPolicy, *Error) {
 	if text == "" {
 		return RedriveAllowPolicy{}, nil
 	}
+
 	var document struct {
 		Permission string   `json:"redrivePermission"`
 		Sources    []string `json:"sourceQueueArns"`
@@ -94,6 +97,7 @@ func ParseRedriveAllowPolicy(text string) (RedriveAllowPolicy, *Error) {
 	if err := json.Unmarshal([]byte(text), &document); err != nil {
 		return reject("It is not a JSON object with redrivePermission and sourceQueueArns: " + explainJSONError(text, err).Error() + ".")
 	}
+
 	switch document.Permission {
 	case allowAll, denyAll:
 		if document.Sources != nil {
@@ -107,6 +111,7 @@ func ParseRedriveAllowPolicy(text string) (RedriveAllowPolicy, *Error) {
 		return RedriveAllowPolicy{}, Errorf(InvalidAttributeValue, "Invalid value for the parameter %s. "+
 			"redrivePermission must be allowAll, denyAll or byQueue, not %q.", AttrRedriveAllowPolicy, Clip(document.Permission))
 	}
+
 	if slices.ContainsFunc(document.Sources, func(arn string) bool { return !isQueueARN(arn) }) {
 		return reject("sourceQueueArns has an element that is not a queue ARN.")
 	}
@@ -118,6 +123,7 @@ func canonicalRedriveAllow(name, value string) (string, *Error) {
 	if _, err := ParseRedriveAllowPolicy(value); err != nil {
 		return "", err
 	}
+
 	text := jsontext.Value(value)
 	if text.Compact() != nil {
 		return "", BadValue(name, value, "It is not valid JSON.")

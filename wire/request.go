@@ -46,7 +46,7 @@ type Access struct {
 	// Allowed is true if the caller's identity policies allow the request. The resource policy can still deny an allowed request, or allow
 	// one that they do not cover.
 	Allowed bool
-	// SourceARN is the topic's ARN if the request is a delivery from a topic, and empty otherwise.
+	// SourceARN is the topic's ARN if the request is a copy from a topic, and empty otherwise.
 	SourceARN string
 }
 

@@ -100,6 +100,7 @@ func (s QueueSetting) AttributeAfter(format byte, previous, text string) string 
 	if format < typedValuesFormat && s.original != nil {
 		parse = s.original
 	}
+
 	value, err := parse(text)
 	if err != nil && format >= typedValuesFormat {
 		value = previous
@@ -145,6 +146,7 @@ func PortableTag(name, text string) string {
 	if s.original == nil {
 		return text
 	}
+
 	_, unknown := s.original(text)
 	if value, err := s.canonical(text); err == nil && unknown != nil {
 		return value
@@ -157,6 +159,7 @@ func HasUnportableTag(req Request, format byte) bool {
 	if format >= typedValuesFormat {
 		return false
 	}
+
 	for s := range QueueSettings() {
 		if text, found := TagIn(req, s.Name); found && PortableTag(s.Name, text) != text {
 			return true

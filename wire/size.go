@@ -23,15 +23,18 @@ func ParseSize(text string) (int64, error) {
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil && n >= 0 {
 		return n, nil
 	}
+
 	m := sizePattern.FindStringSubmatch(text)
 	if m == nil {
 		return 0, errors.New("must be a number of bytes, such as 262144 or 256KiB")
 	}
+
 	unit := strings.ToLower(m[2])
 	n, _ := strconv.ParseFloat(m[1], 64)
 	if bytes := n * float64(sizeUnits[unit]); bytes > 0 && bytes < math.MaxInt64 && bytes == math.Trunc(bytes) {
 		return int64(bytes), nil
 	}
+
 	if len(unit) <= 2 && strings.Contains("kmg", unit[:1]) {
 		return 0, fmt.Errorf("has an ambiguous unit (1000 or 1024): write %s%siB, or the number of bytes", m[1], strings.ToUpper(unit[:1]))
 	}
@@ -89,10 +92,12 @@ func canonicalSizeLimit(text string) (string, error) {
 	if bytes, err := originalSizeLimit(text); err == nil {
 		return bytes, nil
 	}
+
 	m := typedSize.FindStringSubmatch(text)
 	if m == nil {
 		return "", errors.New("a size is a number without separators and with at most two decimals, and a unit such as MB or GiB")
 	}
+
 	n, _ := new(big.Rat).SetString(m[1])
 	n.Mul(n, big.NewRat(sizePrefixes[m[2]], 1))
 	bytes := new(big.Int).Quo(n.Num(), n.Denom())

@@ -200,10 +200,12 @@ func (c *SubscriptionChange) checkFilter(a *Pair) *Error {
 	if a.Value == "" {
 		return nil
 	}
+
 	p, err := filter.Parse(a.Value)
 	if err != nil {
 		return Invalid("Attributes", "%s: %v.", a.Name, err)
 	}
+
 	c.NestedFilter = p.IsNested()
 	if p.IsEmpty() {
 		a.Value = ""

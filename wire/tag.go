@@ -66,6 +66,7 @@ func checkTags(parameter string, tags Pairs) *Error {
 	if err := checkTagCount(tags); err != nil {
 		return err
 	}
+
 	for _, tag := range tags {
 		if err := checkTagKey(parameter, tag.Name); err != nil {
 			return err

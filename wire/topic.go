@@ -181,6 +181,7 @@ func CheckTopicExists(ctx context.Context, b Backend, req Request) *Error {
 	default:
 		return nil
 	}
+
 	if _, err := b.Do(ctx, lookup); err != nil && (err.Code == NotFound || err.Code == ResourceNotFound) {
 		return err
 	}
@@ -201,18 +202,21 @@ func (r *CreateTopicRequest) content() *Error {
 		return Invalid("Topic Name", "It can have 1 to %d letters, digits, hyphens and underscores; the name of a FIFO topic ends in .fifo.",
 			MaxTopicNameLength)
 	}
+
 	flag, given := r.Attributes.Get(AttrFIFOTopic)
 	fifo := strings.EqualFold(flag, "true")
 	isMalformed := given && !fifo && !strings.EqualFold(flag, "false")
 	if fifo != IsFIFO(r.Name) || isMalformed {
 		return Invalid("Topic Name", "Fifo Topic names must end with .fifo, and FifoTopic must be true exactly for those.")
 	}
+
 	r.Attributes = r.Attributes.Without(AttrFIFOTopic) // not stored: the name determines the type
 	for i := range r.Attributes {
 		if err := canonicalTopicAttribute(r.Name, &r.Attributes[i]); err != nil {
 			return err
 		}
 	}
+
 	return checkTopicTags(r.Tags)
 }
 
@@ -228,6 +232,7 @@ func (p *PageRequest) check() *Error {
 	if p.NextToken == "" {
 		return nil
 	}
+
 	after, ok := decodePageToken(p.NextToken, maxPageToken)
 	if !ok || !utf8.ValidString(after) {
 		return Invalid("NextToken", "It is not a token that this operation returned.")

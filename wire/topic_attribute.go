@@ -107,6 +107,7 @@ func canonicalTopicAttribute(topic string, a *Pair) *Error {
 	} else if m != nil {
 		rule = textUpTo(MaxKMSKeyIDLength)
 	}
+
 	if err := canonicalize(rule, a); err != nil {
 		return err
 	}
@@ -123,6 +124,7 @@ func canonicalize(rule attributeRule, a *Pair) *Error {
 	if a.Value == "" {
 		return nil
 	}
+
 	value, why := rule(a.Value)
 	if why != "" {
 		return Invalid("Attributes", "%s: Invalid value [%s]. %s", a.Name, Truncate(a.Value, maxEchoedName), why)
@@ -140,6 +142,7 @@ func SetAttributes(current Pairs, set ...Pair) Pairs {
 			current = current.With(a.Name, a.Value)
 		}
 	}
+
 	if len(current) == 0 {
 		return nil // decoding yields nil too, so a stored record equals the one in memory
 	}

@@ -16,6 +16,7 @@ func GrantedTopics(policyText string) (arns []string) {
 	if err != nil {
 		return nil
 	}
+
 	var grant PolicyStatement
 	if i := p.find(topicGrantLabel); i >= 0 && json.Unmarshal(p.statements[i], &grant) == nil {
 		for _, arn := range grant.Condition["ArnEquals"]["aws:SourceArn"] {
@@ -35,6 +36,7 @@ func GrantTopics(policyText, queueARN string, topicARNs []string) (string, *Erro
 	if err != nil {
 		return "", err
 	}
+
 	if i := p.find(topicGrantLabel); i >= 0 {
 		p.statements = slices.Delete(p.statements, i, i+1)
 	}
@@ -44,6 +46,7 @@ func GrantTopics(policyText, queueARN string, topicARNs []string) (string, *Erro
 		text = appendOneOrList(text, "aws:SourceArn", slices.Compact(slices.Sorted(slices.Values(topicARNs))))
 		p.statements = append(p.statements, append(text, "}}}"...))
 	}
+
 	if len(p.statements) == 0 {
 		return "", nil
 	}
@@ -56,6 +59,7 @@ func (s *PolicyStatement) LocalizeGrant(region string) {
 	if s.Sid != topicGrantLabel {
 		return
 	}
+
 	for _, arns := range [][]PolicyWord{s.Resource, s.Condition["ArnEquals"]["aws:SourceArn"]} {
 		for i, arn := range arns {
 			if _, account, name, ok := ParseARN(string(arn)); ok {

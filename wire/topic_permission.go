@@ -32,10 +32,12 @@ func topicPolicy(value string) (canonical, why string) {
 	if len(value) > MaxTopicPolicyBytes {
 		return "", "It can have at most " + strconv.Itoa(MaxTopicPolicyBytes) + " bytes."
 	}
+
 	p, err := ReadPolicy(value)
 	if err != nil {
 		return "", "It is not a policy: " + err.Error() + "."
 	}
+
 	for i := range p.Statement {
 		if s := &p.Statement[i]; s.Effect != "Allow" && s.Effect != "Deny" {
 			return "", "The Effect of statement " + strconv.Itoa(i+1) + " must be Allow or Deny."
@@ -73,9 +75,11 @@ func (r *AddTopicPermissionRequest) AddTo(policyText, topicARN string) (string, 
 	if err != nil {
 		return "", err
 	}
+
 	if p.find(r.Label) >= 0 {
 		return "", Invalid("Label", "Statement already exists")
 	}
+
 	if !slices.ContainsFunc(p.members, func(m policyMember) bool { return m.name == statementMember }) {
 		p.members = append(p.members, policyMember{name: statementMember})
 	}

@@ -42,6 +42,7 @@ func (r *CreateQueueRequest) content() *Error {
 	if err := checkQueueName(r.QueueName); err != nil {
 		return err
 	}
+
 	flag, _ := r.Attributes.Get(AttrFIFOQueue)
 	_, bad := onlyTrue(AttrFIFOQueue, flag)
 	switch fifo := bad == nil; {
@@ -50,12 +51,14 @@ func (r *CreateQueueRequest) content() *Error {
 	case !IsFIFO(r.QueueName) && fifo:
 		return BadValue("QueueName", r.QueueName, "The name of a FIFO queue must end in .fifo.")
 	}
+
 	if _, found := r.Attributes.Get(AttrPaused); found {
 		return Errorf(InvalidAttributeName, "Unknown Attribute %s. Only SetQueueAttributes can pause a queue.", AttrPaused)
 	}
 	if _, found := r.Attributes.Get(AttrRetryNow); found {
 		return UnknownAttribute(AttrRetryNow)
 	}
+
 	if err := canonicalAttributes(r.Attributes, IsFIFO(r.QueueName)); err != nil {
 		if err.Code == OverLimit { // the API model does not list OverLimit for CreateQueue
 			err.Code = InvalidParameterValue
@@ -65,6 +68,7 @@ func (r *CreateQueueRequest) content() *Error {
 	if err := CheckAttributes(MergeAttributes(DefaultAttributes(IsFIFO(r.QueueName)), r.Attributes)); err != nil {
 		return err
 	}
+
 	return cmp.Or(checkSettingTags(r.QueueName, r.Tags), checkTags("tags", r.Tags))
 }
 
@@ -77,6 +81,7 @@ func (r *CreateQueueRequest) Difference(attributes, tags Pairs, inFormat1 bool) 
 	if wanted, _ := given.Get(AttrPolicy); wanted != "" && !inFormat1 && samePolicy(current, wanted) {
 		given = given.Without(AttrPolicy)
 	}
+
 	if name := DifferingAttribute(attributes, given); name != "" {
 		return "attribute " + name
 	}
@@ -127,6 +132,7 @@ func readPage(maxResults OptInt, token string, after *string) *Error {
 	if token == "" {
 		return nil
 	}
+
 	name, ok := parsePageToken(token)
 	if !ok {
 		return BadValue("NextToken", token, "It is not a token that this operation returned.")
@@ -199,11 +205,13 @@ func (r *ReceiveMessageRequest) content() *Error {
 	if err := checkRange("WaitTimeSeconds", r.WaitTimeSeconds, 0, MaxWaitTimeSeconds); err != nil {
 		return err
 	}
+
 	if !IsFIFO(r.Name) {
 		r.ReceiveRequestAttemptID = "" // standard queues accept and ignore it
 	} else if r.ReceiveRequestAttemptID != "" && !isGroupID(r.ReceiveRequestAttemptID) {
 		return BadValue("ReceiveRequestAttemptId", r.ReceiveRequestAttemptID, groupIDRule)
 	}
+
 	if err := checkNames("AttributeNames", r.AttributeNames); err != nil {
 		return err
 	}

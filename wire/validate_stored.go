@@ -9,6 +9,7 @@ func ValidateStored(req Request) *Error {
 		send := *req
 		return cmp.Or(send.checkDelivered(), Validate(&send))
 	}
+
 	attributes, tags := queueDefinition(req)
 	if attributes != nil {
 		if err := checkExtensions(*attributes); err != nil {
@@ -19,6 +20,7 @@ func ValidateStored(req Request) *Error {
 		}
 		defer setAside(attributes, AttrPaused)()
 	}
+
 	for _, name := range SettingTags() {
 		if attributes != nil {
 			defer setAside(attributes, name)()
@@ -27,6 +29,7 @@ func ValidateStored(req Request) *Error {
 			defer exempt(tags, name)()
 		}
 	}
+
 	if err := req.(validator).required(); err != nil {
 		return err
 	}

@@ -63,6 +63,7 @@ func (m *Map[K, V]) Put(key K, value V, size int) {
 	if m.index == nil {
 		m.index = map[K]int{}
 	}
+
 	m.Delete(key)
 	m.clock++
 	m.size += size
@@ -79,6 +80,7 @@ func (m *Map[K, V]) Trim(limit int, evicted func(V)) {
 		if other := (i + 1 + m.random.Uint64()%(n-1)) % n; m.entries[other].used < m.entries[i].used {
 			i = other
 		}
+
 		if evicted != nil {
 			evicted(m.entries[i].value)
 		}

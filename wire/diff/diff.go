@@ -52,6 +52,7 @@ func compare(path string, got, want reflect.Value) (m *Mismatch) {
 		}
 		return m
 	}
+
 	if a, b := valueText(got), valueText(want); a != b {
 		return &Mismatch{path, excerpt(a, b), excerpt(b, a)}
 	}
@@ -86,6 +87,7 @@ func excerpt(text, other string) string {
 	for same < min(len(text), len(other)) && text[same] == other[same] {
 		same++
 	}
+
 	if max(len(text), len(other)) > limit && same > before {
 		text = "…" + text[same-before:]
 	}

@@ -15,6 +15,7 @@ func (p *Policy) CheckComplexity() error {
 		}
 		total += sum * patterns
 	}
+
 	if hasWildcard && total > maxPoints {
 		return fmt.Errorf("the filter policy is too complex: its wildcard complexity is %d points, and can be at most %d", total, maxPoints)
 	}

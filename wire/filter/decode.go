@@ -48,6 +48,7 @@ func Equal(a, b string) bool {
 	if a == b {
 		return true
 	}
+
 	if max(len(a), len(b)) > maxSmallBytes {
 		largeParse.Lock()
 		defer largeParse.Unlock()
@@ -151,6 +152,7 @@ func (d *decoder) step() (value any, isComplete bool, err error) {
 	if d.strict && changesType(previous, token.Kind()) {
 		return nil, false, errors.New("a repeated name has another type")
 	}
+
 	switch token.Kind() {
 	case '{':
 		object, isRepeated := previous.(map[string]any)
@@ -163,6 +165,7 @@ func (d *decoder) step() (value any, isComplete bool, err error) {
 		d.open = append(d.open, container{array: []any{}})
 		return nil, false, nil
 	}
+
 	value, err = d.scalar(token)
 	return value, true, err
 }
@@ -240,6 +243,7 @@ func limitDepth(text string) string {
 	if strings.Count(text, "[")+strings.Count(text, "{") <= maxDepth {
 		return text
 	}
+
 	var out strings.Builder
 	depth, consumed, inString := 0, 0, false
 	for i := 0; i < len(text); i++ {
@@ -261,5 +265,6 @@ func limitDepth(text string) string {
 			}
 		}
 	}
+
 	return out.String() + text[consumed:]
 }

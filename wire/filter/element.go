@@ -57,6 +57,7 @@ func (in *Input) addNode(parent int32, isArray bool) (id int32) {
 	if in.nodes == nil {
 		in.nodes = []node{{parent: -1, satisfiable: onlyEmptySet}}
 	}
+
 	id = int32(len(in.nodes))
 	n := node{parent: parent, runStart: id, isArray: isArray, satisfiable: onlyEmptySet}
 	if previous := in.nodes[id-1]; previous.parent == parent {
@@ -84,6 +85,7 @@ func (p *Policy) alternatives() [][]term {
 		}
 		all = product
 	}
+
 	for _, c := range p.conditions {
 		var options [][]term
 		if c.matches != nil {
@@ -94,6 +96,7 @@ func (p *Policy) alternatives() [][]term {
 		}
 		multiply(options)
 	}
+
 	for _, choice := range p.choices {
 		var options [][]term
 		for _, branch := range choice {
@@ -101,6 +104,7 @@ func (p *Policy) alternatives() [][]term {
 		}
 		multiply(options)
 	}
+
 	return all
 }
 
@@ -114,10 +118,12 @@ func (in *Input) elementsAgree(ctx context.Context, p *Policy) bool {
 	if in.nodes == nil {
 		return true
 	}
+
 	below := in.belowArrays(p)
 	if min(len(below), p.keys) < 2 && !slices.ContainsFunc(below, func(c *condition) bool { return c.absent }) {
 		return true
 	}
+
 	owners := map[term]bitmap{} // because alternatives share terms
 	return slices.ContainsFunc(p.alternatives(), func(terms []term) bool {
 		slices.SortStableFunc(terms, func(a, b term) int { return strings.Compare(a.path, b.path) })
@@ -127,6 +133,7 @@ func (in *Input) elementsAgree(ctx context.Context, p *Policy) bool {
 				owners[t] = newBitmap(len(in.nodes))
 				in.field(t.condition).markOwners(ctx, t, owners[t])
 			}
+
 			marks[key] = owners[t]
 			if t.byAbsence {
 				absent |= 1 << key
@@ -134,6 +141,7 @@ func (in *Input) elementsAgree(ctx context.Context, p *Policy) bool {
 				return false
 			}
 		}
+
 		return ctx.Err() != nil || in.join(marks, absent)
 	})
 }
@@ -143,6 +151,7 @@ func (in *Input) elementsAgree(ctx context.Context, p *Policy) bool {
 func (in *Input) join(marks []bitmap, absent keySet) bool {
 	pending := newBitmap(len(in.nodes))
 	pending.add(0)
+
 	for w := len(pending) - 1; ; w-- {
 		for _, m := range marks {
 			pending[w] |= m[w]
@@ -152,9 +161,11 @@ func (in *Input) join(marks []bitmap, absent keySet) bool {
 			n := &in.nodes[w*64+bit]
 			own, alike := keysAt(marks, w, bit)
 			pending[w] &^= 1 << bit
+
 			if n.satisfiable == onlyEmptySet && n.present == 0 {
 				pending[w] &^= alike & (^uint64(0) << max(0, int(n.runStart)-w*64)) // these siblings would contribute the same
 			}
+
 			satisfiable, present := n.finish(own, absent)
 			if n.parent < 0 {
 				required := keySet(1<<len(marks)-1) &^ absent
@@ -193,6 +204,7 @@ func (n *node) addChild(satisfiable keySets, present keySet) {
 func (n *node) finish(own, absent keySet) (satisfiable keySets, present keySet) {
 	satisfiable, present = n.satisfiable, n.present|own&absent
 	n.satisfiable, n.present = onlyEmptySet, 0
+
 	switch {
 	case own&absent != 0:
 		return 0, present
@@ -200,6 +212,7 @@ func (n *node) finish(own, absent keySet) (satisfiable keySets, present keySet) 
 		// As in event-ruler, a key must be absent from all elements, unless a key that sorts before it has selected one.
 		return satisfiable.withKeyBefore(bits.TrailingZeros8(uint8(present))), present
 	}
+
 	for key := range ones(uint64(own)) {
 		satisfiable |= satisfiable.unions(1 << (1 << key))
 	}

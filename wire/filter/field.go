@@ -35,6 +35,7 @@ func (f *field) with(value any, owner int32) *field {
 		if owner != 0 {
 			f.owners = append(append(f.owners, make([]int32, len(f.leaves)-len(f.owners))...), owner)
 		}
+
 		text, _ := value.(string)
 		large, _ := value.(number)
 		f.leaves, f.cost = append(f.leaves, value), f.cost+leafCost+len(text)+len(large.digits)
@@ -70,6 +71,7 @@ func (f *field) matchesAny(ctx context.Context, matchers []matcher) bool {
 			}
 			continue
 		}
+
 		for _, leaf := range f.leaves {
 			if m.accepts(leaf) {
 				return true
@@ -107,6 +109,7 @@ func (f *field) markMatching(ctx context.Context, matchers []matcher, nodes bitm
 			}
 		}
 	}
+
 	if f.index != nil {
 		if f.byValue == nil {
 			f.byValue = newOwnerIndex(f)

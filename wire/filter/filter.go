@@ -70,6 +70,7 @@ func (r Rules) Parse(text string) (*Policy, error) {
 		return nil, errors.New("failed to parse JSON: a filter policy cannot have a lone surrogate, a number beyond 1e308, " +
 			"a repeated key with another type, or more than 10,000 levels")
 	}
+
 	selectsLegacy := cutLegacyMember(object) && r == SelectedRules
 	p := &Policy{combinations: 1, legacy: selectsLegacy || r == LegacyRules}
 	if p.legacy {
@@ -98,6 +99,7 @@ func (p *Policy) addObject(object map[string]any, prefix string, depth int) erro
 	if depth > maxCombinations {
 		return errTooComplex
 	}
+
 	for _, key := range slices.Sorted(maps.Keys(object)) {
 		var err error
 		switch value := object[key].(type) {
@@ -116,6 +118,7 @@ func (p *Policy) addObject(object map[string]any, prefix string, depth int) erro
 		default:
 			err = fmt.Errorf("%.100q must be an object or an array", key)
 		}
+
 		if err != nil {
 			return err
 		}
@@ -139,11 +142,13 @@ func (p *Policy) addChoice(list []any, prefix string, depth int) error {
 		if err := branch.addObject(member.(map[string]any), prefix, depth); err != nil {
 			return err
 		}
+
 		choice, p.nested = append(choice, branch), p.nested || branch.nested
 		if keys, combinations = max(keys, branch.keys), combinations+branch.combinations; combinations > maxCombinations {
 			return errTooComplex
 		}
 	}
+
 	p.choices = append(p.choices, choice)
 	return p.count(keys, combinations)
 }
@@ -155,18 +160,21 @@ func (p *Policy) addCondition(path string, list []any, depth int) error {
 	if err := p.count(1, len(list)*depth); err != nil {
 		return err
 	}
+
 	c := &condition{path: path}
 	for _, member := range list {
 		if requiresAbsence(member) {
 			c.absent = true
 			continue
 		}
+
 		match, err := parseMatcher(member)
 		if err != nil {
 			return fmt.Errorf("%.100q: %w", path, err)
 		}
 		c.matches = append(c.matches, match)
 	}
+
 	p.conditions = append(p.conditions, c)
 	return nil
 }

@@ -51,6 +51,7 @@ func newIndex(leaves []any) *index {
 		if _, known := x.ids[key]; known {
 			continue
 		}
+
 		x.ids[key] = len(x.texts) // final only for a text
 		switch key := key.(type) {
 		case string:
@@ -61,6 +62,7 @@ func newIndex(leaves []any) *index {
 			rest = append(rest, key)
 		}
 	}
+
 	slices.SortFunc(x.numbers, decimal.compare)
 	for i, n := range x.numbers {
 		x.ids[n] = len(x.texts) + i
@@ -68,6 +70,7 @@ func newIndex(leaves []any) *index {
 	for i, value := range rest {
 		x.ids[value] = len(x.texts) + len(x.numbers) + i
 	}
+
 	x.addresses, x.folded, x.substrings = sync.OnceValue(x.sortAddresses), sync.OnceValue(x.groupByFold), sync.OnceValue(x.indexSubstrings)
 	return x
 }
@@ -107,12 +110,14 @@ func (x *index) matching(p *pattern) bitset {
 	if cached {
 		return set
 	}
+
 	var candidates []int
 	if p.operator == ignoreCase {
 		candidates = x.folded()[p.operand]
 	} else {
 		candidates = x.substrings().candidates(p.parts)
 	}
+
 	for _, id := range candidates {
 		if p.acceptsText(x.texts[id]) {
 			if len(set) == 0 || set[len(set)-1].position != id/64 {
@@ -121,6 +126,7 @@ func (x *index) matching(p *pattern) bitset {
 			set[len(set)-1].bits |= 1 << (id % 64)
 		}
 	}
+
 	if len(candidates) > 0 {
 		x.results.Put(p.patternKey, set, len(set))
 		x.results.Trim(maxResultWords*len(x.texts), nil)
@@ -166,12 +172,14 @@ func (s *substrings) candidates(parts []string) []int {
 			if part == "" {
 				continue
 			}
+
 			if i == 0 {
 				part = boundary + part
 			}
 			if i == len(parts)-1 {
 				part += boundary
 			}
+
 			if found := s.Lookup([]byte(part), limit); len(found) < limit {
 				for j, offset := range found {
 					found[j] = int(s.owners[offset])

@@ -100,6 +100,7 @@ func (in *Input) collectObject(pending []subtree, s subtree, object map[string]a
 		if i == s.end || !strings.HasPrefix(in.paths[i][s.offset:], key) {
 			continue
 		}
+
 		if in.paths[i][s.offset:] == key {
 			in.fields[i] = in.fields[i].with(child, s.owner)
 		}
@@ -123,6 +124,7 @@ func (in *Input) Mismatch(ctx context.Context, p *Policy) (keys []string) {
 	if len(failed) == 0 && !in.elementsAgree(ctx, p) {
 		failed = in.belowArrays(p)
 	}
+
 	for _, c := range failed {
 		keys = append(keys, c.path)
 	}

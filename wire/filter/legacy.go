@@ -60,10 +60,12 @@ func DecodeLegacy(text string) any {
 func NewLegacyInput(paths Paths, value any) *Input {
 	in := NewInput(paths, value)
 	in.nodes = nil
+
 	for _, f := range in.fields {
 		if f == nil {
 			continue
 		}
+
 		f.owners = nil
 		for i, leaf := range f.leaves {
 			if n, isLarge := legacyNumber(leaf); isLarge {
@@ -142,11 +144,13 @@ func Change(text string, onBody bool) string {
 	if err != nil || p.legacy {
 		return ""
 	}
+
 	var t translator
 	t.policy(Decode(text).(map[string]any))
 	if onBody && slices.ContainsFunc(p.alternatives(), shareParent) {
 		t.changes = append(t.changes, "keys below an array must match in the same element")
 	}
+
 	slices.Sort(t.changes)
 	return strings.Join(slices.Compact(t.changes), ", and ")
 }

@@ -70,6 +70,7 @@ func (p *pattern) acceptsText(text string) bool {
 		}
 		return p.operator == ignoreCase && strings.EqualFold(text, p.operand)
 	}
+
 	rest, ok := strings.CutPrefix(text, p.parts[0])
 	if ok {
 		rest, ok = strings.CutSuffix(rest, p.parts[last])
@@ -95,6 +96,7 @@ func (e excludedPatterns) search(x *index, visit visitor) bool {
 	if visit.span(len(x.texts), len(x.ids), nil) {
 		return true
 	}
+
 	excluded, left := x.blank(), len(x.texts)
 	for i := 0; i < len(e) && left > 0; i++ {
 		for _, w := range x.matching(e[i]) {

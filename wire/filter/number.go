@@ -63,6 +63,7 @@ func asNumber(leaf any) (number, bool) {
 		n, ok := leaf.(number)
 		return n, ok
 	}
+
 	if units, fits := scaled(f); fits {
 		return number{decimal{scaled: units}, f}, true
 	}
@@ -75,6 +76,8 @@ func parseLarge(text string, nearest float64) number {
 	digits := strings.TrimLeft(whole+fraction, "0")
 	exponent, _ := strconv.ParseInt(power, 10, 32) // 0 if absent; saturates far beyond any number that a policy can have
 	exponent += int64(len(digits) - len(fraction))
+
+	// Round half up to five decimals.
 	if keep := max(0, exponent+decimals); keep < int64(len(digits)) {
 		switch head := strings.TrimRight(digits[:keep], "9"); {
 		case digits[keep] < '5':
@@ -85,5 +88,6 @@ func parseLarge(text string, nearest float64) number {
 			digits = head[:len(head)-1] + string(head[len(head)-1]+1)
 		}
 	}
+
 	return number{decimal{math.Copysign(math.Inf(1), nearest), exponent, strings.TrimRight(digits, "0")}, nearest}
 }

@@ -103,6 +103,7 @@ func parseAnythingBut(operand any) (matcher, error) {
 	if object, isObject := operand.(map[string]any); isObject {
 		return parseNegatedOperator(object)
 	}
+
 	excluded := excludedValues{}
 	for _, value := range asList(operand) {
 		switch value.(type) {
@@ -128,10 +129,12 @@ func parseNegatedOperator(object map[string]any) (matcher, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	list := asList(operand)
 	if len(list) > maxCombinations {
 		return nil, errTooComplex
 	}
+
 	excluded := make(excludedPatterns, len(list))
 	for i, value := range list {
 		if value == "" {
@@ -154,6 +157,7 @@ func parseNumeric(list []any) (matcher, error) {
 	if len(list) != 2 && len(list) != 4 {
 		return nil, errors.New(`numeric must have the form ["=", 5] or [">", 0, "<=", 5]`)
 	}
+
 	var all numericRange
 	for i := 0; i < len(list); i += 2 {
 		operator, _ := list[i].(string)
@@ -161,6 +165,7 @@ func parseNumeric(list []any) (matcher, error) {
 		operand, isNumber := asNumber(list[i+1])
 		isEmpty := i == 2 && operand.nearest <= all[0].operand.nearest // as float64, so that nodes of release 0.3.0 accept the same ranges
 		isMisplaced := len(list) == 4 && !strings.HasPrefix(operator, "><"[i/2:i/2+1])
+
 		switch {
 		case !isNumber:
 			return nil, errors.New("each operator of numeric must be followed by a number")

@@ -14,12 +14,14 @@ type ownerIndex struct {
 func newOwnerIndex(f *field) *ownerIndex {
 	ids := f.index.ids
 	o := &ownerIndex{make([]int32, len(f.leaves)), make([]int32, len(ids)+1), map[[2]int]bitmap{}}
+
 	for _, leaf := range f.leaves {
 		o.starts[ids[setKey(leaf)]]++
 	}
 	for id := range len(ids) {
 		o.starts[id+1] += o.starts[id]
 	}
+
 	for i, leaf := range f.leaves {
 		start := &o.starts[ids[setKey(leaf)]]
 		*start--
@@ -47,6 +49,7 @@ func (o *ownerIndex) markBlock(from, to int, nodes bitmap) {
 		}
 		return
 	}
+
 	block := o.blocks[[2]int{from, to}]
 	if block == nil {
 		block = make(bitmap, len(nodes))
@@ -55,6 +58,7 @@ func (o *ownerIndex) markBlock(from, to int, nodes bitmap) {
 		}
 		o.blocks[[2]int{from, to}] = block
 	}
+
 	for w := range nodes {
 		nodes[w] |= block[w]
 	}

@@ -14,6 +14,7 @@ func (h *Handler) admit(r *http.Request, req wire.Request) *wire.Error {
 	if req.Resource().Kind == wire.TopicKind {
 		return h.admitSNS(r, req)
 	}
+
 	queue, _ := req.(wire.QueueRequest)
 	if queue != nil && queue.Ref().QueueURL == "" {
 		return h.noQueueURL(r, "")
@@ -21,6 +22,7 @@ func (h *Handler) admit(r *http.Request, req wire.Request) *wire.Error {
 	if err := wire.ValidateRequired(req); err != nil {
 		return err
 	}
+
 	if queue != nil {
 		name, ok := h.queueName(queue.Ref().QueueURL)
 		if !ok {
@@ -28,6 +30,7 @@ func (h *Handler) admit(r *http.Request, req wire.Request) *wire.Error {
 		}
 		queue.Ref().Name = name
 	}
+
 	switch req := req.(type) {
 	case *wire.GetQueueURLRequest:
 		if req.QueueOwnerAWSAccountID != "" && req.QueueOwnerAWSAccountID != h.config.Account {
@@ -46,6 +49,7 @@ func (h *Handler) admit(r *http.Request, req wire.Request) *wire.Error {
 			inheritTraceHeader(r, &req.Entries[i].NewMessage)
 		}
 	}
+
 	err := wire.ValidateContent(req)
 	if err != nil && h.keepsPolicy(r.Context(), req) {
 		err = wire.ValidateStored(req)
@@ -56,6 +60,7 @@ func (h *Handler) admit(r *http.Request, req wire.Request) *wire.Error {
 	if err != nil {
 		return err
 	}
+
 	h.toServerRegion(r, req)
 	switch req := req.(type) {
 	case *wire.CreateQueueRequest:
@@ -118,6 +123,7 @@ func (h *Handler) keepsPolicy(ctx context.Context, req wire.Request) bool {
 	case *wire.SetQueueAttributesRequest:
 		attributes = req.Attributes
 	}
+
 	text, _ := attributes.Get(wire.AttrPolicy)
 	return wire.IsStoredPolicy(text) && h.hasPolicy(ctx, req, text)
 }
@@ -139,6 +145,7 @@ func elasticMQName(url string) (name string, ok bool) {
 	if _, rest, hasHost := strings.Cut(url, "://"); hasHost {
 		_, path, _ = strings.Cut(rest, "/")
 	}
+
 	name = strings.TrimSuffix(strings.TrimPrefix(path, "/"), "/")
 	if prefix, rest, found := strings.Cut(name, "/"); found && wire.IsWord(prefix) && !wire.IsAccount(prefix) {
 		name = rest

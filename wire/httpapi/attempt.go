@@ -43,10 +43,12 @@ func attemptOf(r *http.Request, by *wire.Caller, number int, payload *[sha256.Si
 			number = 1 // a proxy may replay any send with an invocation ID, and a first attempt matches only its own replays
 		}
 	}
+
 	id := firstHeader(r.Header, invocationIDHeaders)
 	if id == "" || number < 1 {
 		return wire.Attempt{}
 	}
+
 	text := make([]byte, 0, 256)
 	for _, part := range [...]string{by.Identity, id, r.URL.Path, r.URL.RawQuery} { // the URL may name the queue
 		text = append(append(text, part...), '\n')

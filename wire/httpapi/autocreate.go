@@ -30,6 +30,7 @@ func (h *Handler) createAndRetry(r *http.Request, req wire.Request, requestID st
 	if send, ok := req.(*wire.SendMessageRequest); ok && send.HasLongDelay() {
 		return nil, wire.CheckDelay(&send.NewMessage, 0) // the new queue would reject it
 	}
+
 	create := &wire.CreateQueueRequest{Caller: wire.Caller{Identity: req.By().Identity}, QueueName: req.Resource().Name}
 	if h.config.Policies {
 		create.Access = NewAccess(r)
@@ -37,12 +38,14 @@ func (h *Handler) createAndRetry(r *http.Request, req wire.Request, requestID st
 	if wire.IsFIFO(create.QueueName) {
 		create.Attributes = wire.Pairs{{Name: wire.AttrFIFOQueue, Value: "true"}}
 	}
+
 	_, err := h.backend.Do(r.Context(), create)
 	if h.config.Observe != nil {
 		action, _ := wire.LookUpAction(wire.QueueKind, create.Action())
 		c := call{name: create.Action(), action: action, req: create, caller: create.Caller}
 		h.config.Observe(r, c.observed(requestID, err))
 	}
+
 	switch {
 	case err == nil:
 		return h.backend.Do(r.Context(), req)

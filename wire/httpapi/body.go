@@ -24,6 +24,7 @@ func (h *Handler) readBody(w http.ResponseWriter, r *http.Request, flow Flow, ac
 	if r.ContentLength > limit {
 		return new(bytes.Buffer), bodyTooLong(limit)
 	}
+
 	in := http.MaxBytesReader(w, r.Body, limit)
 	size, ahead := int(r.ContentLength), startBytes
 	if size < 0 {
@@ -32,14 +33,17 @@ func (h *Handler) readBody(w http.ResponseWriter, r *http.Request, flow Flow, ac
 	if size <= smallBody {
 		return readRest(nil, in, size)
 	}
+
 	start := bytes.NewBuffer(make([]byte, 0, startBytes+bytes.MinRead))
 	if _, err := start.ReadFrom(io.LimitReader(in, int64(ahead))); err != nil || start.Len() < ahead {
 		return start, readError(err)
 	}
+
 	if err := flow.Admit(r, Upload{Bytes: size, Resource: h.guessResource(r, start.Bytes()), AccessKey: accessKey}); err != nil {
 		_, _ = io.Copy(io.Discard, in) // most clients read no response until they have sent the body
 		return start, err
 	}
+
 	body, err := readRest(start.Bytes(), progressReader{in, flow}, max(int(r.ContentLength), ahead))
 	if err != nil {
 		return body, err

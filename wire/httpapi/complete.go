@@ -41,6 +41,7 @@ func (v *view) complete(req wire.Request, resp wire.Response) wire.Response {
 	if req.Resource().Kind == wire.TopicKind {
 		return v.snsResult(req, resp)
 	}
+
 	switch r := resp.(type) {
 	case *wire.CreateQueueResponse:
 		r.QueueURL = v.url(r.QueueURL)
@@ -75,6 +76,7 @@ func (v *view) completePage(names []string, last string, maxResults wire.OptInt)
 	for i, name := range names {
 		names[i] = v.url(name)
 	}
+
 	if !maxResults.Set || last == "" {
 		return ""
 	}

@@ -64,6 +64,7 @@ func decodeExchange(f *wire.Form) (call, *wire.Error) {
 	invalid := func(format string, args ...any) (call, *wire.Error) {
 		return c, wire.Errorf(wire.ValidationError, format, args...)
 	}
+
 	if text := f.Get("DurationSeconds"); text != "" {
 		seconds, err := strconv.ParseInt(text, 10, 32)
 		if err != nil || seconds < minExchangeSeconds {
@@ -71,6 +72,7 @@ func decodeExchange(f *wire.Form) (call, *wire.Error) {
 		}
 		req.Duration = time.Duration(seconds) * time.Second
 	}
+
 	switch {
 	case !roleARNPattern.MatchString(req.roleARN):
 		return invalid("RoleArn must have the form arn:aws:iam::ACCOUNT:role/NAME, without a path.")
@@ -81,6 +83,7 @@ func decodeExchange(f *wire.Form) (call, *wire.Error) {
 	case f.Has("Policy") || f.Has("PolicyArns"): // ignoring them would grant too much
 		return invalid("Session policies (Policy and PolicyArns) are not supported: use a role with narrower policies.")
 	}
+
 	req.Role = roleARNPattern.FindStringSubmatch(req.roleARN)[2]
 	return c, nil
 }
@@ -105,11 +108,13 @@ func (h *Handler) exchange(ctx context.Context, c *call, req *ExchangeRequest) (
 	if account := roleARNPattern.FindStringSubmatch(req.roleARN)[1]; account != h.config.Account && h.config.Verifier != nil {
 		return nil, wire.Errorf(wire.AccessDenied, "RoleArn names the account %s, but this server's is %s.", account, h.config.Account)
 	}
+
 	e, err := h.config.Exchange(ctx, req)
 	if err != nil {
 		return nil, err
 	}
 	c.session = &e.Session
+
 	resp := &exchangeResponse{Subject: e.Subject, Provider: e.Issuer, Audience: e.Audience}
 	keys := &resp.Credentials
 	keys.AccessKeyID, keys.SecretAccessKey, keys.SessionToken = e.AccessKey, e.Secret, e.SessionToken
@@ -130,10 +135,12 @@ func (x *xmlWriter) exchanged(resp *exchangeResponse) {
 	x.element("SessionToken", resp.Credentials.SessionToken)
 	x.element("Expiration", resp.Credentials.Expiration)
 	x.end("Credentials")
+
 	x.begin("AssumedRoleUser")
 	x.element("Arn", resp.AssumedRoleUser.ARN)
 	x.element("AssumedRoleId", resp.AssumedRoleUser.ID)
 	x.end("AssumedRoleUser")
+
 	x.element("SubjectFromWebIdentityToken", resp.Subject)
 	x.element("Provider", resp.Provider)
 	x.element("Audience", resp.Audience)

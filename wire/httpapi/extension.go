@@ -31,18 +31,22 @@ func decodeExtension(target string, body []byte) (c call, known bool, err *wire.
 	if !ok {
 		return c, false, nil
 	}
+
 	if name == ClientsAction {
 		c, err = decodeClients(body)
 		return c, true, err
 	}
+
 	if row, found := wire.LookUpExtension(name); found {
 		req := row.NewRequest()
 		return call{name: name, action: row, req: req}, true, wire.DecodeJSON(body, req)
 	}
+
 	req := &wire.StartMessageMoveTaskRequest{}
 	if name != req.Action() {
 		return c, false, nil
 	}
+
 	move := SelectedMove{StartMessageMoveTaskRequest: req}
 	if wire.CheckJSON(body) != nil || json.Unmarshal(body, &move) != nil || !isSelection(move.Positions) {
 		err = wire.Errorf(wire.Serialization, "The request body must be that of StartMessageMoveTask, with ascending Positions.")

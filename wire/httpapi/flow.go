@@ -57,6 +57,7 @@ func (h *Handler) guessResource(r *http.Request, start []byte) wire.Resource {
 		}
 		queueURL = form.Get("QueueUrl")
 	}
+
 	if name, ok := h.queueName(cmp.Or(queueURL, r.URL.Path)); ok {
 		return wire.Queue(name)
 	}

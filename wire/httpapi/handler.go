@@ -63,6 +63,7 @@ func NewHandler(backend wire.Backend, config Config) (*Handler, error) {
 	if !wire.IsAccount(config.Account) {
 		return nil, fmt.Errorf("account %q: must be %d digits", config.Account, len(wire.DefaultAccount))
 	}
+
 	if config.PublicURL != "" {
 		public, err := url.Parse(config.PublicURL)
 		isHTTP := err == nil && (public.Scheme == "http" || public.Scheme == "https")
@@ -71,6 +72,7 @@ func NewHandler(backend wire.Backend, config Config) (*Handler, error) {
 		}
 		config.PublicURL = strings.TrimRight(config.PublicURL, "/")
 	}
+
 	if config.maxBodyBytes < 0 {
 		return nil, fmt.Errorf("body limit %d: must not be negative", config.maxBodyBytes)
 	}
@@ -78,6 +80,7 @@ func NewHandler(backend wire.Backend, config Config) (*Handler, error) {
 	if config.requestID == nil {
 		config.requestID = randomUUID
 	}
+
 	return &Handler{backend: backend, config: config, unauthenticated: make(chan struct{}, 1)}, nil
 }
 
@@ -115,11 +118,13 @@ type call struct {
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	id, protocol, header := h.config.requestID(), h.codecOf(r), w.Header()
 	header["X-Amzn-Requestid"] = []string{id}
+
 	flow, written := Flow(unlimited{}), false
 	if h.config.Flow != nil {
 		flow = h.config.Flow(r)
 	}
 	defer func() { flow.End(written) }()
+
 	c, resp, apiErr := h.do(w, r, flow, protocol, id)
 	if h.config.Observe != nil {
 		h.config.Observe(r, c.observed(id, apiErr))
@@ -127,6 +132,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if apiErr != nil && c.req == nil {
 		protocol, apiErr = forOtherService(r, protocol, apiErr)
 	}
+
 	header["Content-Type"] = protocol.contentType()
 	out := responder{w, flow, protocol, id}
 	var err error
@@ -135,6 +141,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	} else {
 		err = out.writeResult(c.name, resp)
 	}
+
 	if err == nil && h.config.Flow != nil {
 		err = flush(w)
 	}
@@ -146,6 +153,7 @@ func Reject(w http.ResponseWriter, r *http.Request, e *wire.Error) {
 	id, protocol := randomUUID(), new(Handler).codecOf(r)
 	start, _ := io.ReadAll(io.LimitReader(r.Body, startBytes))
 	protocol.guessService(r, start)
+
 	protocol, e = forOtherService(r, protocol, e)
 	w.Header()["X-Amzn-Requestid"], w.Header()["Content-Type"] = []string{id}, protocol.contentType()
 	_ = responder{w, unlimited{}, protocol, id}.writeError(e)
@@ -161,6 +169,7 @@ func (h *Handler) codecOf(r *http.Request) codec {
 	if strings.HasPrefix(target, jsonTargetPrefix) || strings.EqualFold(contentType, jsonContentType) || hasOtherTarget {
 		return jsonCodec{}
 	}
+
 	query := &queryCodec{handler: h}
 	if strings.Contains(strings.ToLower(Field(r.Header, "Accept")), queryJSONContentType) {
 		return &queryJSONCodec{query}
@@ -175,6 +184,7 @@ func (h *Handler) do(
 	if c, err = h.read(w, r, flow, protocol); err != nil {
 		return c, nil, err
 	}
+
 	c.began = time.Now()
 	switch req := c.req.(type) {
 	case *wire.GetCallerIdentityRequest:
@@ -187,9 +197,11 @@ func (h *Handler) do(
 		resp, err = h.listClients(r.Context(), req)
 		return c, resp, err
 	}
+
 	if err = h.admit(r, c.req); err != nil {
 		return c, nil, err
 	}
+
 	resp, err = h.backend.Do(r.Context(), c.req)
 	if err != nil && err.Code == wire.QueueDoesNotExist && h.autoCreates(r, c.req) {
 		resp, err = h.createAndRetry(r, c.req, requestID)
@@ -197,6 +209,7 @@ func (h *Handler) do(
 	if err != nil {
 		return c, nil, err
 	}
+
 	return c, h.view(r).complete(c.req, resp), nil
 }
 
@@ -217,16 +230,19 @@ func (h *Handler) read(w http.ResponseWriter, r *http.Request, flow Flow, protoc
 			return c, err
 		}
 	}
+
 	body, err := h.readBody(w, r, flow, c.caller.Identity)
 	if err != nil {
 		protocol.guessService(r, body.Bytes())
 		return call{}, err
 	}
 	defer putBuffer(body)
+
 	if unlessExchange != nil && !namesExchange(body.Bytes()) {
 		protocol.guessService(r, body.Bytes())
 		return call{authFailed: true}, unlessExchange
 	}
+
 	var payload [sha256.Size]byte
 	if claim != nil || firstHeader(r.Header, invocationIDHeaders) != "" { // nothing else uses the hash
 		payload = sha256.Sum256(body.Bytes())
@@ -241,6 +257,7 @@ func (h *Handler) read(w http.ResponseWriter, r *http.Request, flow Flow, protoc
 		h.unauthenticated <- struct{}{}
 		defer func() { <-h.unauthenticated }()
 	}
+
 	if h.config.Policies {
 		c.caller.Access = NewAccess(r)
 	}
@@ -250,12 +267,14 @@ func (h *Handler) read(w http.ResponseWriter, r *http.Request, flow Flow, protoc
 	if unlessExchange != nil && c.name != wire.AssumeRoleWithWebIdentity {
 		return call{authFailed: true}, unlessExchange
 	}
+
 	if err == nil && claim != nil {
 		c.session = claim.Session
 		if err := verifier.CheckService(claim, c.req); err != nil {
 			return call{caller: caller, authFailed: true}, err
 		}
 	}
+
 	if err == nil {
 		*c.req.By() = caller
 		readAttempt(c.req, r, &payload)

@@ -26,12 +26,14 @@ func (jsonCodec) decode(r *http.Request, body []byte) (call, *wire.Error) {
 	if c, known, err := decodeExtension(target, body); known && r.Method == http.MethodPost {
 		return c, err
 	}
+
 	name, ok := strings.CutPrefix(target, jsonTargetPrefix)
 	row, known := wire.LookUpAction(wire.QueueKind, name)
 	if !ok || !known || r.Method != http.MethodPost {
 		return call{}, wire.Errorf(wire.UnknownOperation, "The method %s with the target %q is not a known operation.",
 			wire.Clip(r.Method), wire.Clip(target))
 	}
+
 	req := row.NewRequest()
 	return call{name: name, action: row, req: req}, wire.DecodeJSON(body, req)
 }

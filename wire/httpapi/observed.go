@@ -55,6 +55,7 @@ func (c *call) observed(requestID string, apiErr *wire.Error) *Observed {
 		RequestID: requestID, Caller: wire.Truncate(c.caller.Identity, maxObserved), Action: c.name, Err: apiErr,
 		Audited: c.action.Audited || c.authFailed || isDenied,
 	}
+
 	if !c.began.IsZero() {
 		o.Duration = time.Since(c.began)
 	}
@@ -64,6 +65,7 @@ func (c *call) observed(requestID string, apiErr *wire.Error) *Observed {
 	if c.req == nil {
 		return o
 	}
+
 	if resource := c.req.Resource(); resource.Kind == wire.TopicKind {
 		o.Topic = wire.Truncate(resource.Name, wire.MaxTopicNameLength)
 	} else {
@@ -72,6 +74,7 @@ func (c *call) observed(requestID string, apiErr *wire.Error) *Observed {
 	if req, ok := c.req.(wire.SubscriptionRequest); ok {
 		o.Subscriber = req.Subscription().Queue
 	}
+
 	var set wire.Pairs
 	switch req := c.req.(type) {
 	case *ExchangeRequest:
@@ -92,6 +95,7 @@ func (c *call) observed(requestID string, apiErr *wire.Error) *Observed {
 	case *wire.SetSubscriptionAttributesRequest:
 		set = req.Attributes
 	}
+
 	for _, p := range slices.Concat(set, changedSettings(c.req)) {
 		if p.Name == wire.AttrPaused || wire.IsSettingTag(p.Name) {
 			p.Name += "=" + p.Value

@@ -20,11 +20,13 @@ func forOtherService(r *http.Request, protocol codec, e *wire.Error) (codec, *wi
 		strings.HasPrefix(Field(r.Header, jsonTargetHeader), jsonTargetPrefix) || IsExtension(r) {
 		return protocol, e
 	}
+
 	contentType := strings.ToLower(Field(r.Header, "Content-Type"))
 	isQuery := strings.HasPrefix(contentType, formContentType) || r.URL.Query().Has("Action")
 	if isQuery && e.Code != wire.UnknownOperation && service != "ec2" { // the action may be one of SQS or SNS
 		return protocol, e
 	}
+
 	e = wire.Errorf(wire.UnknownOperation, "The request is signed for the service %+q. %s", wire.Clip(service), wire.ImplementedServices)
 	switch {
 	case service == "s3" || service == "s3express":

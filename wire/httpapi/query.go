@@ -35,18 +35,21 @@ func (c *queryCodec) decode(r *http.Request, body []byte) (call, *wire.Error) {
 		c.guessService(r, body)
 		return call{}, err
 	}
+
 	name := f.Get("Action")
 	if name == "" {
 		c.noAction = true
 		return call{}, wire.Errorf(wire.UnknownOperation, "The request has no Action parameter, such as Action=ReceiveMessage. "+
 			"Queue URLs have this form: %s", c.handler.view(r).example(r.URL.Path))
 	}
+
 	if c.sns = isSNS(name, f.Get("Version")); c.sns {
 		return decodeSNS(r, name, f)
 	}
 	if name == wire.AssumeRoleWithWebIdentity {
 		return decodeExchange(f)
 	}
+
 	row, known := wire.LookUpAction(wire.QueueKind, name)
 	var req wire.Request
 	if known {
@@ -59,6 +62,7 @@ func (c *queryCodec) decode(r *http.Request, body []byte) (call, *wire.Error) {
 			return call{}, wire.Errorf(wire.UnknownOperation, "The action %s belongs to %s. %s", wire.Clip(name), service, wire.ImplementedServices)
 		}
 	}
+
 	address, addressed := queueAddress(r.URL.Path)
 	isOtherMethod := r.Method != http.MethodPost && r.Method != http.MethodGet
 	isMisaddressed := addressed && (name == "CreateQueue" || name == "ListQueues")
@@ -66,6 +70,7 @@ func (c *queryCodec) decode(r *http.Request, body []byte) (call, *wire.Error) {
 		return call{}, wire.Errorf(wire.UnknownOperation, "The action %s is not valid for the method %s and the address %s.",
 			wire.Clip(name), wire.Clip(r.Method), wire.Clip(r.URL.Path))
 	}
+
 	if queue, ok := req.(wire.QueueRequest); ok {
 		if queue.Ref().QueueURL = f.Get("QueueUrl"); queue.Ref().QueueURL == "" {
 			if !addressed {
@@ -79,6 +84,7 @@ func (c *queryCodec) decode(r *http.Request, body []byte) (call, *wire.Error) {
 			queue.Ref().QueueURL = address
 		}
 	}
+
 	return call{name: name, action: row, req: req}, f.Decode(req)
 }
 
@@ -107,11 +113,13 @@ func (c *queryCodec) appendResponse(b []byte, name string, resp wire.Response, r
 		root = `Response xmlns="` + stsNamespace + `">`
 	}
 	x.text = append(append(append(x.text, '<'), name...), root...)
+
 	if !isEmpty(resp) {
 		x.begin(name + "Result")
 		x.result(name, resp)
 		x.end(name + "Result")
 	}
+
 	x.begin("ResponseMetadata")
 	x.element("RequestId", requestID)
 	x.end("ResponseMetadata")
@@ -127,12 +135,14 @@ func (c *queryCodec) appendError(b []byte, e *wire.Error, requestID string, _ ht
 		text := strings.ReplaceAll(e.Text, "--", "-%2D")
 		return append(b, "<UnknownOperationException/>\n<!-- "+text+" -->\n"...), http.StatusNotFound
 	}
+
 	x := xmlWriter{append(b, xmlHeader...)}
 	x.text = append(x.text, `<ErrorResponse xmlns="`+c.namespace()+`">`...)
 	code, status := e.Code.Query(), e.Code.Status()
 	if c.sns {
 		code, status = snsCode(e.Code), snsStatus(e.Code)
 	}
+
 	x.begin("Error")
 	x.element("Type", fault(e.Code))
 	x.element("Code", code)

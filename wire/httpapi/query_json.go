@@ -33,6 +33,7 @@ func (c *queryJSONCodec) appendResponse(b []byte, name string, resp wire.Respons
 	if c.sns {
 		return c.queryCodec.appendResponse(b, name, resp, requestID)
 	}
+
 	members := object{"ResponseMetadata": object{"RequestId": requestID}}
 	if !isEmpty(resp) {
 		members[name+"Result"] = legacyForm(resp)
@@ -49,6 +50,7 @@ func (c *queryJSONCodec) appendError(b []byte, e *wire.Error, requestID string, 
 		header["Content-Type"] = xmlContentTypes
 		return c.queryCodec.appendError(b, e, requestID, header)
 	}
+
 	b, _ = appendObject(b, object{ // cannot fail: error texts are valid UTF-8
 		"Error":     object{"Code": e.Code.Query(), "Message": queryText(e), "Type": fault(e.Code)},
 		"RequestId": requestID,

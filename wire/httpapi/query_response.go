@@ -118,6 +118,7 @@ func (x *xmlWriter) message(m *wire.Message) {
 	x.element("Body", m.Body)
 	x.pairs("Attribute", "Name", m.Attributes)
 	x.optional("MD5OfMessageAttributes", m.MD5OfMessageAttributes)
+
 	for i := range m.MessageAttributes {
 		a := &m.MessageAttributes[i]
 		x.begin("MessageAttribute")
@@ -132,6 +133,7 @@ func (x *xmlWriter) message(m *wire.Message) {
 		x.end("Value")
 		x.end("MessageAttribute")
 	}
+
 	x.end("Message")
 }
 

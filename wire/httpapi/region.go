@@ -32,6 +32,7 @@ func (h *Handler) toServerRegion(r *http.Request, req wire.Request) {
 			}
 		}
 	}
+
 	switch req := req.(type) {
 	case *wire.CreateQueueRequest:
 		attributes(req.Attributes)
@@ -47,6 +48,7 @@ func (h *Handler) toServerRegion(r *http.Request, req wire.Request) {
 	if len(texts) == 0 {
 		return
 	}
+
 	if region := h.regionOf(r); region != "" {
 		for _, text := range texts {
 			*text = h.rewriteRegion(*text, region, h.config.Region)
@@ -95,6 +97,7 @@ func (h *Handler) checkSources(attributes wire.Pairs) *wire.Error {
 	if err != nil || h.config.Region == "" {
 		return err
 	}
+
 	for _, arn := range allow.Sources {
 		if region, _, _, _ := wire.ParseARN(arn); region != h.config.Region {
 			return wire.BadValue(wire.AttrRedriveAllowPolicy, text,

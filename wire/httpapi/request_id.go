@@ -13,6 +13,7 @@ func randomUUID() string {
 	}
 	raw[6] = raw[6]&0x0F | 0x40
 	raw[8] = raw[8]&0x3F | 0x80
+
 	var text [36]byte
 	hex.Encode(text[0:], raw[0:4])
 	hex.Encode(text[9:], raw[4:6])

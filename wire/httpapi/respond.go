@@ -30,6 +30,7 @@ func (r responder) writeResult(name string, resp wire.Response) error {
 		r.writeHeader(http.StatusOK, s.length, s.memory)
 		return s.writeTo(r.w, r.flow)
 	}
+
 	buf := getBuffer(expectedBytes(resp, held))
 	body, err := r.protocol.appendResponse(buf.AvailableBuffer(), name, resp, r.requestID)
 	if err != nil {
@@ -73,8 +74,10 @@ func (r responder) writeHeader(status, length, memory int) {
 func (r responder) write(status int, buf *bytes.Buffer, body []byte, held int) error {
 	*buf = *bytes.NewBuffer(body) // frees the original array if the body has outgrown it
 	defer putBuffer(buf)
+
 	length, memory := len(body), cap(body)+held
 	r.writeHeader(status, length, memory)
+
 	for ; len(body) > pieceBytes; body = body[pieceBytes:] {
 		if _, err := r.w.Write(body[:pieceBytes]); err != nil {
 			return err

@@ -17,6 +17,7 @@ func selectPairs(all wire.Pairs, names ...wire.Names) wire.Pairs {
 			return all
 		}
 	}
+
 	for _, p := range all {
 		if slices.ContainsFunc(names, func(list wire.Names) bool { return slices.Contains(list, p.Name) }) {
 			kept = append(kept, p)
@@ -46,6 +47,7 @@ func selectAttributes(all wire.MessageAttributes, names wire.Names) wire.Message
 	if slices.Contains(names, wire.AllNames) {
 		return all
 	}
+
 	var kept wire.MessageAttributes
 	for i := range all {
 		if slices.ContainsFunc(names, func(name string) bool { return matchesAttribute(all[i].Name, name) }) {

@@ -42,6 +42,7 @@ func decodeSNS(r *http.Request, name string, f *wire.Form) (call, *wire.Error) {
 	case r.Method != http.MethodPost && r.Method != http.MethodGet:
 		return call{}, wire.Errorf(wire.UnknownOperation, "The action %s is not valid for the method %s.", name, wire.Clip(r.Method))
 	}
+
 	req := row.NewRequest()
 	return call{name: name, action: row, req: req}, f.Decode(req)
 }
@@ -56,9 +57,11 @@ func (h *Handler) admitSNS(r *http.Request, req wire.Request) *wire.Error {
 			return err
 		}
 	}
+
 	if err := cmp.Or(wire.ValidateContent(req), h.checkTargets(req)); err != nil {
 		return cmp.Or(wire.CheckTopicExists(r.Context(), h.backend, req), err)
 	}
+
 	toServerRegion := func(a *wire.Pair) {
 		if a.Name == wire.AttrPolicy {
 			a.Value = h.rewriteTopics(a.Value, h.view(r).region(), h.config.Region)
@@ -102,6 +105,7 @@ func (h *Handler) resolveTopic(r *http.Request, ref *wire.TopicRef) *wire.Error 
 	case account != h.config.Account:
 		return wire.Errorf(wire.NotFound, "Topic does not exist: this server has only the account %s.", h.config.Account)
 	}
+
 	ref.Name = name
 	return nil
 }

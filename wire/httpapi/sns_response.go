@@ -83,6 +83,7 @@ func (x *xmlWriter) published(publish *wire.PublishRequest, messages []wire.Send
 		published(0)
 		return
 	}
+
 	x.begin("Successful")
 	var failed []string
 	for i := range messages {
@@ -96,6 +97,7 @@ func (x *xmlWriter) published(publish *wire.PublishRequest, messages []wire.Send
 		x.end("member")
 	}
 	x.end("Successful")
+
 	x.begin("Failed")
 	for _, id := range failed {
 		x.begin("member")
@@ -119,6 +121,7 @@ func (v *view) describeTopic(name string, stored wire.Pairs) wire.Pairs {
 		value, _ := stored.Get(name)
 		return value
 	}
+
 	arn := v.topicARN(name)
 	all := stored.With("TopicArn", arn).With("Owner", v.account).With("DisplayName", get("DisplayName")).
 		With("SubscriptionsPending", "0").With("SubscriptionsDeleted", "0").
@@ -138,6 +141,7 @@ func (v *view) describeSubscription(r *wire.SubscriptionRef, stored wire.Pairs) 
 	all := stored.With("SubscriptionArn", topic+":"+r.ID).With("TopicArn", topic).With("Owner", v.account).With("Protocol", "sqs").
 		With("SubscriptionPrincipal", wire.RootARN(v.account)).With("PendingConfirmation", "false").With("ConfirmationWasAuthenticated", "true").
 		With(wire.AttrRawDelivery, cmp.Or(raw, "false"))
+
 	if _, filtered := stored.Get(wire.AttrFilterPolicy); !filtered {
 		return all.Without(wire.AttrFilterPolicyScope)
 	}

@@ -74,15 +74,18 @@ func newStream(protocol codec, name string, messages []wire.Message, requestID s
 	if err != nil {
 		return nil, err
 	}
+
 	scratch := pieceBuffers.Get().(*pieceBuffer)
 	defer pieceBuffers.Put(scratch)
 	s := &stream{protocol: protocol, memory: len(scratch)}
+
 	for {
 		before, after, found := bytes.Cut(outline, []byte(marker))
 		s.add(segment{text: string(before), verbatim: true}, nil)
 		if !found {
 			return s, nil
 		}
+
 		index, _ := strconv.Atoi(string(after[:indexLength])) // cannot fail
 		s.add(values[index], scratch[:0])
 		outline = after[indexLength:]
@@ -95,12 +98,14 @@ func withPlaceholders(messages []wire.Message, marker string) (_ []wire.Message,
 		values = append(values, value)
 		return fmt.Sprintf("%s%0*d", marker, indexLength, len(values)-1)
 	}
+
 	messages = slices.Clone(messages)
 	for i := range messages {
 		m := &messages[i]
 		if len(m.Body) > maxInline {
 			m.Body = placeholder(segment{text: m.Body})
 		}
+
 		m.MessageAttributes = slices.Clone(m.MessageAttributes)
 		for j := range m.MessageAttributes {
 			a := &m.MessageAttributes[j]
@@ -112,6 +117,7 @@ func withPlaceholders(messages []wire.Message, marker string) (_ []wire.Message,
 			}
 		}
 	}
+
 	return messages, values
 }
 
@@ -119,6 +125,7 @@ func withPlaceholders(messages []wire.Message, marker string) (_ []wire.Message,
 func (s *stream) add(g segment, scratch []byte) {
 	s.memory += len(g.text) + len(g.binary)
 	s.length += len(g.text) + base64.StdEncoding.EncodedLen(len(g.binary))
+
 	if !g.verbatim {
 		g.verbatim = true
 		for step := range textSteps(g.text) {
@@ -127,6 +134,7 @@ func (s *stream) add(g segment, scratch []byte) {
 			g.verbatim = g.verbatim && string(escaped) == step
 		}
 	}
+
 	s.segments = append(s.segments, g)
 }
 
@@ -141,6 +149,7 @@ func textSteps(text string) iter.Seq[string] {
 					break
 				}
 			}
+
 			if !yield(text[:end]) {
 				return
 			}
@@ -166,6 +175,7 @@ func (s *stream) pieces(yield func([]byte) bool) {
 	buffer := pieceBuffers.Get().(*pieceBuffer)
 	defer pieceBuffers.Put(buffer)
 	piece := buffer[:0]
+
 	makeRoom := func() bool {
 		if len(piece) < pieceBytes {
 			return true
@@ -174,6 +184,7 @@ func (s *stream) pieces(yield func([]byte) bool) {
 		piece = piece[:0]
 		return yield(full)
 	}
+
 	for _, g := range s.segments {
 		for step := range slices.Chunk(g.binary, stepBytes) {
 			if !makeRoom() {
@@ -181,6 +192,7 @@ func (s *stream) pieces(yield func([]byte) bool) {
 			}
 			piece = base64.StdEncoding.AppendEncode(piece, step)
 		}
+
 		for step := range textSteps(g.text) {
 			switch {
 			case !makeRoom():
@@ -192,5 +204,6 @@ func (s *stream) pieces(yield func([]byte) bool) {
 			}
 		}
 	}
+
 	yield(piece)
 }

@@ -27,10 +27,12 @@ func (h *Handler) identify(ctx context.Context, by *wire.Caller, session *wire.S
 	case h.config.Principal == nil:
 		return &callerIdentityResponse{ARN: wire.RootARN(account), UserID: account, Account: account}, nil
 	}
+
 	arn, err := h.config.Principal(ctx, by.Identity)
 	if err != nil {
 		return nil, err
 	}
+
 	if _, role, isRole := strings.Cut(arn, ":role/"); isRole && session != nil {
 		arn, id := h.assumedRole(role, by.Identity, session)
 		return &callerIdentityResponse{ARN: arn, UserID: id, Account: account}, nil

@@ -29,6 +29,7 @@ func parseQuery(text string) ([]queryParameter, *wire.Error) {
 		if len(query) == wire.MaxFormParameters {
 			return nil, wire.Errorf(wire.InvalidParameterValue, "A URL can have at most %d parameters.", wire.MaxFormParameters)
 		}
+
 		name, value, _ := strings.Cut(parameter, "=")
 		name, badName := url.QueryUnescape(name)
 		value, badValue := url.QueryUnescape(value)
@@ -69,10 +70,12 @@ func canonicalPath(sent string) string {
 	if sent == "/" { // fast path for the common case
 		return sent
 	}
+
 	clean := path.Clean("/" + sent)
 	if strings.HasSuffix(sent, "/") && clean != "/" {
 		clean += "/"
 	}
+
 	segments := strings.Split(clean, "/")
 	for i, segment := range segments {
 		segments[i] = uriEncode(segment)
@@ -88,9 +91,11 @@ func canonicalQuery(query []queryParameter) string {
 			encoded = append(encoded, queryParameter{uriEncode(p.name), uriEncode(p.value)})
 		}
 	}
+
 	slices.SortFunc(encoded, func(a, b queryParameter) int {
 		return cmp.Or(strings.Compare(a.name, b.name), strings.Compare(a.value, b.value))
 	})
+
 	var b strings.Builder
 	for i, p := range encoded {
 		if i > 0 {
@@ -109,10 +114,12 @@ func appendCanonicalHeader(b []byte, r *http.Request, name string) []byte {
 	if name == "host" {
 		return append(b, r.Host...)
 	}
+
 	values := headerValues(r.Header, name)
 	if name == "content-length" && len(values) == 0 && r.ContentLength >= 0 {
 		return strconv.AppendInt(b, r.ContentLength, 10)
 	}
+
 	for i, value := range values {
 		if i > 0 {
 			b = append(b, ',')
@@ -131,6 +138,7 @@ func headerValues(header http.Header, name string) []string {
 	if len(name) > len(canonical) {
 		return header.Values(name)
 	}
+
 	for i := range len(name) {
 		c := name[i]
 		hasWrongCase := 'A' <= c && c <= 'Z'
@@ -142,6 +150,7 @@ func headerValues(header http.Header, name string) []string {
 		}
 		canonical[i] = c
 	}
+
 	return header[string(canonical[:len(name)])]
 }
 

@@ -37,6 +37,7 @@ func readSignature(r *http.Request, query []queryParameter) (*signature, *wire.E
 	if authorization := r.Header.Get("Authorization"); authorization != "" {
 		return readAuthorization(r, authorization)
 	}
+
 	given := func(name string) bool {
 		return slices.ContainsFunc(query, func(p queryParameter) bool { return p.name == name })
 	}
@@ -68,6 +69,7 @@ func readAuthorization(r *http.Request, authorization string) (*signature, *wire
 	case algorithm != signatureAlgorithm:
 		return nil, incomplete("Unsupported algorithm %s, must be %s.", wire.Clip(algorithm), signatureAlgorithm)
 	}
+
 	names := [...]string{"Credential", "SignedHeaders", "Signature"}
 	var values [len(names)]string
 	for part := range strings.SplitSeq(rest, ",") {
@@ -80,15 +82,18 @@ func readAuthorization(r *http.Request, authorization string) (*signature, *wire
 			values[i] = value
 		}
 	}
+
 	for i, name := range names {
 		if values[i] == "" {
 			return nil, incomplete("The Authorization header requires the parameter %s.", name)
 		}
 	}
+
 	s := &signature{signedHeaders: values[1], value: values[2], token: r.Header.Get("X-Amz-Security-Token")}
 	if err := s.readCredential(values[0]); err != nil {
 		return nil, err
 	}
+
 	if date := r.Header.Get("X-Amz-Date"); date != "" {
 		return s, s.readTime(date)
 	}
@@ -108,6 +113,7 @@ func readPresigned(query []queryParameter) (*signature, *wire.Error) {
 		}
 		parts[p.name] = p.value
 	}
+
 	for _, name := range []string{
 		"X-Amz-Algorithm", "X-Amz-Credential", "X-Amz-Date", "X-Amz-Expires", "X-Amz-SignedHeaders", "X-Amz-Signature",
 	} {
@@ -118,6 +124,7 @@ func readPresigned(query []queryParameter) (*signature, *wire.Error) {
 	if parts["X-Amz-Algorithm"] != signatureAlgorithm {
 		return nil, incomplete("Unsupported algorithm, must be %s.", signatureAlgorithm)
 	}
+
 	s := &signature{
 		signedHeaders: parts["X-Amz-SignedHeaders"], value: parts["X-Amz-Signature"], token: parts["X-Amz-Security-Token"],
 	}
@@ -126,6 +133,7 @@ func readPresigned(query []queryParameter) (*signature, *wire.Error) {
 		return nil, incomplete("X-Amz-Expires must be a number from 1 to %d.", maxPresignedLifetime/time.Second)
 	}
 	s.expires = time.Duration(seconds) * time.Second
+
 	if err := s.readCredential(parts["X-Amz-Credential"]); err != nil {
 		return nil, err
 	}
@@ -140,6 +148,7 @@ func (s *signature) readCredential(text string) *wire.Error {
 		slash := max(0, strings.LastIndexByte(rest, '/'))
 		rest, *part = rest[:slash], strings.TrimPrefix(rest[slash:], "/")
 	}
+
 	if rest == "" || rest[0] == '/' || s.terminator == "" || strings.Contains(text, "//") {
 		return incomplete("The Credential must be an access key and a scope of date, region, service and terminator.")
 	}
@@ -166,6 +175,7 @@ func (s *signature) checkTime(now time.Time) *wire.Error {
 		lifetime = MaxClockSkew
 	}
 	clock := func(at time.Time) string { return at.UTC().Format(signatureTime) }
+
 	if now.After(s.time.Add(lifetime)) {
 		return wire.Errorf(wire.InvalidSignature, "Signature expired: %s is now earlier than %s (%s - %s).", s.timestamp,
 			clock(now.Add(-lifetime)), clock(now), lifetime)
@@ -182,6 +192,7 @@ func (s *signature) checkHeaders(header http.Header) *wire.Error {
 	if !s.signs(func(name string) bool { return name == "host" }) {
 		return wire.Errorf(wire.InvalidSignature, "Host must be a signed header.")
 	}
+
 	const amzPrefix = "x-amz-"
 	for name := range header {
 		if len(name) > len(amzPrefix) && strings.EqualFold(name[:len(amzPrefix)], amzPrefix) &&

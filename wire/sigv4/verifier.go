@@ -121,6 +121,7 @@ func (v *Verifier) ReadClaim(r *http.Request) (c *Claim, accessKey string, rejec
 	if err != nil {
 		return nil, "", err
 	}
+
 	credential, err := v.credentialOf(r.Context(), s)
 	if err != nil {
 		return nil, s.accessKey, err
@@ -128,6 +129,7 @@ func (v *Verifier) ReadClaim(r *http.Request) (c *Claim, accessKey string, rejec
 	if credential.Secret == "" || subtle.ConstantTimeCompare([]byte(s.token), []byte(credential.SessionToken)) != 1 {
 		return nil, s.accessKey, wire.InvalidToken()
 	}
+
 	now := v.config.Now()
 	if credential.Expired(now) {
 		return nil, s.accessKey, wire.TokenExpired()
@@ -141,6 +143,7 @@ func (v *Verifier) ReadClaim(r *http.Request) (c *Claim, accessKey string, rejec
 	if err := s.checkHeaders(r.Header); err != nil {
 		return nil, s.accessKey, err
 	}
+
 	return &Claim{s, query, credential}, cmp.Or(credential.Identity, s.accessKey), nil
 }
 
@@ -156,16 +159,19 @@ func (v *Verifier) credentialOf(ctx context.Context, s *signature) (Credential, 
 // Verify checks the signature of a request. payload is the hash of its whole body.
 func (v *Verifier) Verify(r *http.Request, c *Claim, payload *[sha256.Size]byte) *wire.Error {
 	key, hit := v.signingKey(c.signature, c.Secret)
+
 	buf := canonicalBuffers.Get().(*[]byte)
 	defer canonicalBuffers.Put(buf)
 	canonical := appendCanonicalRequest((*buf)[:0], r, c.query, c.signature, payload)
 	all := c.appendStringToSign(canonical, canonical)
 	*buf = all
+
 	var want [2 * sha256.Size]byte
 	hex.Encode(want[:], key.sign(all[len(canonical):]))
 	if subtle.ConstantTimeCompare(want[:], []byte(c.value)) != 1 {
 		return mismatch(r)
 	}
+
 	if !hit {
 		v.cacheKey(c.signature, key)
 	}
@@ -229,6 +235,7 @@ func (v *Verifier) signingKey(s *signature, secret string) (k *signingKey, hit b
 	if cached != nil && cached.secret == secret {
 		return cached, true
 	}
+
 	k = &signingKey{secret: secret, key: []byte("AWS4" + secret)}
 	for _, part := range []string{s.scope.date, s.scope.region, s.scope.service, scopeTerminator} {
 		k = &signingKey{secret: secret, key: k.sign([]byte(part))}
@@ -244,6 +251,7 @@ func (v *Verifier) cacheKey(s *signature, key *signingKey) {
 		*part = strings.Clone(*part) // a substring would retain the whole header
 		bytes += len(*part)
 	}
+
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.keys.Sweep(v.config.Now())

@@ -25,6 +25,7 @@ func Form(t testing.TB, operation, body string) string {
 	if err := json.Unmarshal([]byte(body), &members); err != nil {
 		t.Fatalf("%s: %v", body, err)
 	}
+
 	parameters := url.Values{"Action": {operation}, "Version": {"2012-11-05"}}
 	addMembers(parameters, operation, "", members)
 	return parameters.Encode()
@@ -36,6 +37,7 @@ func addMembers(parameters url.Values, operation, prefix string, members map[str
 		if query := querySpelling[name]; query != "" {
 			spelling = prefix + query
 		}
+
 		switch value := members[name].(type) {
 		case nil:
 		case []any:

@@ -51,6 +51,7 @@ func newSyntax(noncharacters bool, control func(byte) string, special map[byte]s
 		case c >= ' ':
 			x.printable = append(x.printable, c)
 		}
+
 		word := [8]byte{7: byte(len(text))}
 		copy(word[:], text)
 		x.ascii[c] = binary.LittleEndian.Uint64(word[:])
@@ -64,6 +65,7 @@ func (x *Syntax) Append(b []byte, s string) []byte {
 		plain := x.unchanged(s)
 		b, s = append(b, plain...), s[len(plain):]
 	}
+
 	for s != "" {
 		if s[0] < utf8.RuneSelf {
 			part := s[:min(len(s), step)]
@@ -72,6 +74,7 @@ func (x *Syntax) Append(b []byte, s string) []byte {
 			b, s = b[:len(b)+written], s[read:]
 			continue
 		}
+
 		r, size := utf8.DecodeRuneInString(s)
 		if r|1 == 0xFFFF && !x.noncharacters {
 			r = utf8.RuneError
