@@ -48,6 +48,7 @@ func loadCommand(ctx context.Context, args []string) error {
 	if err := parse(flags, args); err != nil {
 		return err
 	}
+
 	var err error
 	if cfg.Signer, err = client.SignerFromEnv(); err != nil {
 		return err
@@ -59,6 +60,7 @@ func loadCommand(ctx context.Context, args []string) error {
 	if cfg.Endpoints, err = client.ParseEndpoints(*endpoint); err != nil {
 		return err
 	}
+
 	if *against != "" {
 		return compare(ctx, cfg, *against, *rounds, *asJSON)
 	}
@@ -66,6 +68,7 @@ func loadCommand(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+
 	if *asJSON {
 		return load.WriteJSON(os.Stdout, report)
 	}
@@ -78,6 +81,7 @@ func compare(ctx context.Context, cfg load.Config, against string, rounds int, a
 	if err != nil {
 		return fmt.Errorf("-against: %w", err)
 	}
+
 	side := func(endpoints []*url.URL) load.Side {
 		return load.Side{Name: endpoints[0].String(), Measure: func(ctx context.Context, round int) (load.Report, error) {
 			one := cfg
@@ -85,10 +89,12 @@ func compare(ctx context.Context, cfg load.Config, against string, rounds int, a
 			return load.Run(ctx, one)
 		}}
 	}
+
 	compared, err := load.Compare(ctx, rounds, cfg.Progress, load.Throughput, side(cfg.Endpoints), side(others))
 	if err != nil {
 		return err
 	}
+
 	if asJSON {
 		return load.WriteJSON(os.Stdout, compared[0])
 	}

@@ -38,12 +38,14 @@ var commands = map[string]command{
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
+
 	run, args := loadCommand, os.Args[1:]
 	if len(args) > 0 {
 		if named, ok := commands[args[0]]; ok {
 			run, args = named, args[1:]
 		}
 	}
+
 	err := run(ctx, args)
 	switch {
 	case errors.Is(err, flag.ErrHelp):
@@ -59,6 +61,7 @@ func parse(flags *flag.FlagSet, args []string) error {
 		fmt.Fprintf(flags.Output(), "%s\nFlags of %s:\n", usage, flags.Name())
 		flags.PrintDefaults()
 	}
+
 	if err := ff.Parse(flags, args, ff.WithEnvVarPrefix("SQSBENCH")); err != nil {
 		return err
 	}

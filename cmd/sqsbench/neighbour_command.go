@@ -64,6 +64,7 @@ func redrive(to func(*backlog) string) func(*client.Client, *backlog) (func() er
 		if err != nil {
 			return nil, err
 		}
+
 		var task struct{ TaskHandle string }
 		err = c.Do("StartMessageMoveTask", map[string]any{"SourceArn": source, "DestinationArn": target}, &task)
 		return func() error { return c.Do("CancelMessageMoveTask", map[string]any{"TaskHandle": task.TaskHandle}, nil) }, err
@@ -84,6 +85,7 @@ func neighbourCommand(ctx context.Context, args []string) error {
 	if err := parse(flags, args); err != nil {
 		return err
 	}
+
 	if n.shards < 2 {
 		return fmt.Errorf("-shards is %d, want at least 2", n.shards)
 	}
@@ -94,13 +96,16 @@ func neighbourCommand(ctx context.Context, args []string) error {
 	if n.cfg.Signer, err = client.SignerFromEnv(); err != nil {
 		return err
 	}
+
 	works := slices.DeleteFunc(slices.Clone(largeWorks), func(w largeWork) bool { return !strings.Contains(w.name, *only) })
 	if len(works) == 0 {
 		return fmt.Errorf("-only %q matches no operation; see sqsbench neighbour -h", *only)
 	}
+
 	fmt.Printf("| %d messages, %d groups | send p99, max ms: before | during | messages/s |\n|---|---|---|---|\n", n.messages, n.groups)
 	c := client.New(n.cfg.Endpoints[0], n.cfg.Signer, time.Minute)
 	defer c.Close()
+
 	var b *backlog
 	for _, work := range works {
 		if b == nil {
@@ -131,6 +136,7 @@ func (n *neighbours) fill(ctx context.Context, c *client.Client) (*backlog, erro
 			return nil, err
 		}
 	}
+
 	arn, err := arnOf(c, b.failed)
 	if err != nil {
 		return nil, err
@@ -139,12 +145,14 @@ func (n *neighbours) fill(ctx context.Context, c *client.Client) (*backlog, erro
 	if err = setAttribute(c, b.queue, "RedrivePolicy", policy); err != nil {
 		return nil, err
 	}
+
 	fill := n.cfg
 	fill.Mode, fill.Queue, fill.MessageGroups, fill.Clients, fill.Rate = "send", name, n.groups, 64, 0
 	fill.Batch, fill.Count, fill.Duration = 10, n.messages, 0
 	if _, err = load.Run(ctx, fill); err != nil {
 		return nil, err
 	}
+
 	b.filled = time.Now()
 	alone, err := load.Run(ctx, n.sends(b))
 	b.latencyBefore = latency(&alone)
@@ -163,8 +171,10 @@ func (n *neighbours) measure(ctx context.Context, c *client.Client, work largeWo
 	if err != nil {
 		return err
 	}
+
 	c.Close() // servers close connections that idle for minutes; the next call reconnects
 	time.Sleep(time.Until(b.filled.Add(work.after)))
+
 	var end func() error
 	begun := make(chan error)
 	go func() {
@@ -173,18 +183,21 @@ func (n *neighbours) measure(ctx context.Context, c *client.Client, work largeWo
 		end, err = work.begin(c, b)
 		begun <- err
 	}()
+
 	sends := n.sends(b)
 	sends.Warmup = 0
 	meanwhile, err := load.Run(ctx, sends)
 	if err = errors.Join(err, <-begun); err != nil {
 		return err
 	}
+
 	left, err := c.Backlog(b.failed)
 	if err != nil {
 		return err
 	}
 	speed := float64(before-left) / (n.cfg.Duration * 9 / 10).Seconds()
 	fmt.Printf("| %s | %s | %s | %.0f |\n", work.name, b.latencyBefore, latency(&meanwhile), speed)
+
 	if end != nil {
 		return end()
 	}

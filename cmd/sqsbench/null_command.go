@@ -23,12 +23,14 @@ func nullCommand(ctx context.Context, args []string) error {
 	if err := parse(flags, args); err != nil {
 		return err
 	}
+
 	if *wal == "" && (*replicas > 0 || *follow != "") {
 		return errors.New("-replicas and -follow require -wal")
 	}
 	if *follow != "" {
 		return null.Follow(*follow, *wal)
 	}
+
 	listener, err := net.Listen("tcp", *listen)
 	if err != nil {
 		return err
@@ -37,6 +39,7 @@ func nullCommand(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+
 	fmt.Fprintf(os.Stderr, "null server at http://%s\n", listener.Addr())
 	return null.Serve(ctx, listener, log)
 }
@@ -46,6 +49,7 @@ func openLog(path string, replicas int) (*null.Log, error) {
 	if path == "" {
 		return nil, nil
 	}
+
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
@@ -55,6 +59,7 @@ func openLog(path string, replicas int) (*null.Log, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var followers []net.Conn
 	for i := range replicas {
 		// A follower exits when its connection closes.
@@ -63,6 +68,7 @@ func openLog(path string, replicas int) (*null.Log, error) {
 		if err := follower.Start(); err != nil {
 			return nil, err
 		}
+
 		if err := listener.(*net.TCPListener).SetDeadline(time.Now().Add(10 * time.Second)); err != nil {
 			return nil, err
 		}
@@ -72,5 +78,6 @@ func openLog(path string, replicas int) (*null.Log, error) {
 		}
 		followers = append(followers, conn)
 	}
+
 	return null.OpenLog(path, followers...)
 }

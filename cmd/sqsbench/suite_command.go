@@ -38,6 +38,7 @@ func suiteCommand(ctx context.Context, args []string) error {
 	if err := parse(flags, args); err != nil {
 		return err
 	}
+
 	page := resultsPage(*out)
 	if page != "" && plan.Against != "" {
 		return fmt.Errorf("-against cannot update %s, which does not compare builds: choose another -out directory", page)
@@ -51,6 +52,7 @@ func suiteCommand(ctx context.Context, args []string) error {
 	if *quick {
 		plan.Rounds, plan.Load.Duration, plan.Load.Warmup, plan.Smaller = 1, 500*time.Millisecond, 100*time.Millisecond, 100
 	}
+
 	names, err := plan.Names()
 	if err != nil {
 		return err
@@ -59,12 +61,14 @@ func suiteCommand(ctx context.Context, args []string) error {
 		fmt.Println(strings.Join(names, "\n"))
 		return nil
 	}
+
 	self, err := os.Executable()
 	if err != nil {
 		return err
 	}
 	plan.Programs = suite.Programs{Sqsd: filepath.Join(*programs, "sqsd"), Sqsbench: self,
 		NATSServer: filepath.Join(*programs, "nats-server"), NATSLoad: filepath.Join(*programs, "natsload")}
+
 	results, err := suite.Run(ctx, plan)
 	fmt.Print(load.TableHead + strings.Join(results.Lines(), ""))
 	switch keep := len(plan.Only) > 0; {
@@ -94,6 +98,7 @@ func pageCommand(_ context.Context, args []string) error {
 	if err := parse(flags, args); err != nil {
 		return err
 	}
+
 	results, err := suite.Read(*out)
 	if err != nil {
 		return fmt.Errorf("%w; -out must name a directory written by sqsbench suite", err)

@@ -41,9 +41,11 @@ func volumesCommand(ctx context.Context, args []string) error {
 	if err := parse(flags, args); err != nil {
 		return err
 	}
+
 	plan.Backlog = cmp.Or(plan.Backlog, 3*plan.Memory)
 	plan.Sqsd = cmp.Or(plan.Sqsd, filepath.Join(*programs, "sqsd"))
 	plan.NATSServer, plan.NATSLoad = filepath.Join(*programs, "nats-server"), filepath.Join(*programs, "natsload")
+
 	// Neither a closed terminal nor a closed pipe may end the process before it has cleaned up.
 	signal.Ignore(syscall.SIGPIPE)
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGHUP)

@@ -30,10 +30,12 @@ func listCalls(request callsRequest, mutant string) (lines []explain.TraceLine, 
 	if calls.Instrumented {
 		return request.list()
 	}
+
 	in, err := json.Marshal(request)
 	if err != nil {
 		return nil, err
 	}
+
 	fmt.Fprintln(os.Stderr, "building sqssim with a record of function calls, which takes minutes the first time")
 	out, err := mutate.RunInstrumented(mutant, bytes.NewReader(in), callsCommand)
 	if err != nil {
@@ -47,6 +49,7 @@ func (r callsRequest) list() ([]explain.TraceLine, error) {
 	if _, err := r.Job.LoadPlan(); err != nil {
 		return nil, err
 	}
+
 	lines, hash, err := explain.Calls(func() sim.Plan { plan, _ := r.Job.LoadPlan(); return plan }, r.Query)
 	if err == nil && hash != r.Hash {
 		return nil, fmt.Errorf("the source here runs trace %016x, want %016x: rebuild sqssim from it", hash, r.Hash)
@@ -59,6 +62,7 @@ func serveCalls(in io.Reader, out io.Writer) error {
 	if err := json.NewDecoder(in).Decode(&request); err != nil {
 		return err
 	}
+
 	lines, err := request.list()
 	if err != nil {
 		return err

@@ -18,6 +18,7 @@ func cover(args []string) (bool, error) {
 	if err := runner.ParseFlags(flags, args); err != nil {
 		return false, err
 	}
+
 	if *file == "" {
 		return false, errors.New("specify --profile FILE")
 	}
@@ -25,17 +26,20 @@ func cover(args []string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+
 	var reached, total int
 	covered := map[string]bool{} // by block: a merged profile may list one several times
 	for line := range strings.Lines(string(profile)) {
 		if strings.HasPrefix(line, "mode: ") {
 			continue
 		}
+
 		var block string
 		var statements, count int
 		if _, err := fmt.Sscan(line, &block, &statements, &count); err != nil {
 			return false, fmt.Errorf("%s: invalid coverage block %q: %w", *file, line, err)
 		}
+
 		before, listed := covered[block]
 		if !listed {
 			total += statements
@@ -45,6 +49,7 @@ func cover(args []string) (bool, error) {
 		}
 		covered[block] = before || count > 0
 	}
+
 	percent := 100.0
 	if total > 0 {
 		percent = 100 * float64(reached) / float64(total)

@@ -28,6 +28,7 @@ func explainRun(args []string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+
 	report, recording, err := record(j)
 	if err != nil {
 		return false, err
@@ -36,6 +37,7 @@ func explainRun(args []string) (bool, error) {
 		fmt.Println("passed: nothing to explain")
 		return true, nil
 	}
+
 	if *out == "" {
 		*out = filepath.Join("out", stem(report.Plan.Seed)+".html")
 	}
@@ -45,6 +47,7 @@ func explainRun(args []string) (bool, error) {
 	if *command == "" {
 		*command = from.replay(j)
 	}
+
 	commands := []string{*command}
 	var facts []explain.Fact
 	if *budget > 0 {
@@ -57,12 +60,14 @@ func explainRun(args []string) (bool, error) {
 		if s.CutShort {
 			facts = append(facts, explain.Fact{Name: "Shrinking", Text: cutShortNote})
 		}
+
 		j = runner.Job{Pebble: j.Pebble, Plan: s.Best.Plan}
 		if report, recording, err = record(j); err != nil {
 			return false, err
 		}
 		commands = []string{runner.WithMutant(runner.PlanCommand(plan, j.Pebble), from.mutant), *command}
 	}
+
 	fmt.Printf("FAIL %v\n", report.Violation)
 	return false, from.writePage(*out, commands, j, report, recording, facts...)
 }
@@ -90,6 +95,7 @@ func (s *source) writePage(path string, commands []string, j runner.Job, report 
 		return err
 	}
 	page.Commands, page.Facts = commands, append(page.Facts, facts...)
+
 	printFacts(os.Stdout, page.Lead)
 	if !s.suspects {
 		if !j.Pebble {
@@ -103,9 +109,11 @@ func (s *source) writePage(path string, commands []string, j runner.Job, report 
 		fmt.Printf("calls: %s %s\n", commands[0], page.CallFlags)
 	}
 	fmt.Printf("steps: %s %s\n", commands[0], page.FollowFlags)
+
 	if steps, faults := report.Plan.Size(); steps+faults <= mostShown {
 		page.Plan = report.Plan.ShortText("")
 	}
+
 	var html bytes.Buffer
 	if err := page.Write(&html); err != nil {
 		return err

@@ -30,6 +30,7 @@ func (f *following) flagsFor(flags *flag.FlagSet) {
 	selects := func(name, usage string, set func(string) error) {
 		flags.Func(name, usage, func(text string) error { f.lists = true; return set(text) })
 	}
+
 	selects("follow", "print the steps of this `operation` on every node", func(text string) error {
 		id, err := strconv.Atoi(strings.TrimPrefix(text, "#"))
 		if f.Operation = sim.ClientOperation(id); err != nil || id < 0 {
@@ -46,6 +47,7 @@ func (f *following) flagsFor(flags *flag.FlagSet) {
 	})
 	selects("from", "print the events from this `time` of the run, such as 3.25s", setInstant(&f.From))
 	selects("to", "print the events up to this `time` of the run", setInstant(&f.To))
+
 	flags.Func("calls", "print the latest calls of the functions whose name or file matches this `regexp`", func(text string) error {
 		_, err := regexp.Compile(text)
 		f.calls = text
@@ -58,6 +60,7 @@ func (f *following) flagsFor(flags *flag.FlagSet) {
 		}
 		return nil
 	})
+
 	flags.BoolVar(&f.Frames, "frames", false, "also print the raft messages and other frames of the selected shards")
 	flags.Uint64Var(&f.breakAt, "break", 0, "stop in the debugger before the `event` with this number, and at each of its steps")
 }
@@ -97,6 +100,7 @@ func (f *following) watch(options *sim.Options) *explain.Recording {
 	if f.lists = f.lists || f.Frames; !f.lists && f.breakAt == 0 {
 		return nil
 	}
+
 	recording := &explain.Recording{}
 	recording.Watch(options)
 	if f.breakAt != 0 {
@@ -117,11 +121,13 @@ func (f *following) print(out io.Writer, report *sim.Report, recording *explain.
 	if !f.lists {
 		return nil
 	}
+
 	for _, s := range report.Skipped {
 		if s.Name == fmt.Sprintf("#%d", f.Operation) {
 			return fmt.Errorf("step %s did not run: %s", s.Name, s.Reason)
 		}
 	}
+
 	lines, err := recording.Follow(f.Selection)
 	if f.Operation != explain.NoOperation {
 		printFacts(out, recording.Waits(f.Operation))

@@ -49,6 +49,7 @@ func main() {
 		fmt.Fprint(os.Stderr, usage)
 		os.Exit(2)
 	}
+
 	command, args := os.Args[1], os.Args[2:]
 	if slices.Contains([]string{"help", "-h", "-help", "--help"}, command) {
 		fmt.Print(usage)
@@ -57,6 +58,7 @@ func main() {
 	if strings.HasPrefix(command, "-") {
 		command, args = "replay", os.Args[1:]
 	}
+
 	var ok bool
 	var err error
 	switch command {
@@ -84,6 +86,7 @@ func main() {
 		fmt.Fprintf(os.Stderr, "sqssim: unknown command %q\n%s", command, usage)
 		os.Exit(2)
 	}
+
 	if status := mutate.ExitStatus(0); errors.As(err, &status) {
 		os.Exit(int(status))
 	}

@@ -45,6 +45,7 @@ func (s *source) parse(flags *flag.FlagSet, args []string, checks ...func() erro
 	if err := runner.ParseFlags(flags, args); err != nil {
 		return j, err
 	}
+
 	switch planned := s.file != ""; {
 	case planned == runner.IsSet(flags, "seed"):
 		return j, errors.New("specify either --seed N or --plan FILE")
@@ -55,6 +56,7 @@ func (s *source) parse(flags *flag.FlagSet, args []string, checks ...func() erro
 	case s.store == "pebble" && (s.suspects || runner.IsSet(flags, "calls")):
 		return j, errors.New("--calls and --suspects cannot be combined with --store pebble, which has goroutines")
 	}
+
 	for _, check := range checks {
 		if err := check(); err != nil {
 			return j, err
@@ -63,6 +65,7 @@ func (s *source) parse(flags *flag.FlagSet, args []string, checks ...func() erro
 	if err := checkOut(flags); err != nil {
 		return j, err
 	}
+
 	if s.mutant != "" && s.mutant != filepath.Base(os.Args[0]) {
 		return j, mutate.Delegate(s.mutant, append([]string{flags.Name()}, args...))
 	}
@@ -74,6 +77,7 @@ func checkOut(flags *flag.FlagSet) error {
 	if !runner.IsSet(flags, "out") {
 		return nil
 	}
+
 	out := flags.Lookup("out")
 	file := out.Value.String()
 	kind, _ := flag.UnquoteUsage(out)
@@ -82,6 +86,7 @@ func checkOut(flags *flag.FlagSet) error {
 	} else if file == "" {
 		return nil // selects the default
 	}
+
 	if err := runner.CheckWritable(file); err != nil {
 		return fmt.Errorf("--out needs a writable %s: %w", kind, err)
 	}
@@ -98,6 +103,7 @@ func (s *source) job() (j runner.Job, err error) {
 		j.Profile, err = sim.ParseProfile(s.profile)
 		return j, err
 	}
+
 	if j.Plan, err = text.ReadCommented(s.file, maxPlan); err != nil {
 		return j, err
 	}
@@ -137,6 +143,7 @@ func printPlan(args []string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+
 	plan, err := j.LoadPlan()
 	if err != nil {
 		return err

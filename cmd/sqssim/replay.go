@@ -30,14 +30,17 @@ func replay(args []string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+
 	plan, err := j.LoadPlan()
 	if err != nil {
 		return false, err
 	}
+
 	fmt.Println(plan.String())
 	options := sim.Options{Pebble: j.Pebble}
 	recording := follow.watch(&options)
 	report := sim.Run(plan, options)
+
 	fmt.Printf("trace %016x\n", report.Hash)
 	fmt.Printf("%d operations executed, including those of the final checks; %d commands, %d events, %v simulated, %s\n",
 		report.Operations, report.Commands, report.Events, report.Virtual, runtime.Version())
@@ -50,6 +53,7 @@ func replay(args []string) (bool, error) {
 	} else {
 		fmt.Printf("FAIL %v\n", report.Violation)
 	}
+
 	if recording != nil {
 		if err := recording.Check(follow.Selection); err != nil { // before --calls builds a binary
 			return false, err
@@ -65,6 +69,7 @@ func replay(args []string) (bool, error) {
 			return report.Violation == nil, err
 		}
 	}
+
 	stem := filepath.Join(*out, stem(report.Plan.Seed))
 	if report.Violation == nil {
 		if !*trace {
@@ -76,6 +81,7 @@ func replay(args []string) (bool, error) {
 		}
 		return same, err
 	}
+
 	if n := len(report.Also); n > 0 {
 		fmt.Printf("further violations: %d, listed on the failure page\n", n)
 	}
@@ -95,6 +101,7 @@ func printSkipped(out io.Writer, skipped []sim.SkippedStep) {
 		}
 		steps[s.Reason] = append(steps[s.Reason], s.Name)
 	}
+
 	for _, reason := range reasons {
 		names := steps[reason]
 		if more := len(names) - listedSteps; more > 0 {
@@ -123,12 +130,14 @@ func (s *source) writeFailure(stem string, j runner.Job, report *sim.Report) err
 	if err != nil {
 		return err
 	}
+
 	if err := writeHistory(path(".history.jsonl"), &report.History); err != nil {
 		return err
 	}
 	if err := os.WriteFile(path(".plan"), []byte(report.Plan.Text(runner.Comment(report))), 0o644); err != nil {
 		return err
 	}
+
 	if again.Violation != nil {
 		err = s.writePage(path(".html"), []string{s.replay(j)}, j, again, recording)
 	}
@@ -142,6 +151,7 @@ func writeHistory(path string, h *model.History) error {
 	if err != nil {
 		return err
 	}
+
 	lines := json.NewEncoder(file)
 	for i := range h.Operations {
 		if err := lines.Encode(struct {
@@ -151,6 +161,7 @@ func writeHistory(path string, h *model.History) error {
 			return err
 		}
 	}
+
 	for i := range h.Commits {
 		if err := lines.Encode(struct {
 			Commit *model.Commit

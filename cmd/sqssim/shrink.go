@@ -30,6 +30,7 @@ func shrinkRun(args []string) error {
 	if err != nil {
 		return err
 	}
+
 	if *out == "" {
 		plan, err := j.LoadPlan()
 		if err != nil {
@@ -37,11 +38,13 @@ func shrinkRun(args []string) error {
 		}
 		*out = filepath.Join("out", stem(plan.Seed)+".min.plan")
 	}
+
 	began := time.Now()
 	s, saved, err := shrinkToFile(j, *workers, *budget, *out)
 	if err != nil {
 		return err
 	}
+
 	fmt.Printf("shrunk to %s in %d runs and %.0f s, %s\n", s.Size(), s.Attempts, time.Since(began).Seconds(), saved)
 	if s.CutShort {
 		fmt.Println("shrinking", cutShortNote)
@@ -68,10 +71,12 @@ func shrinkToFile(j runner.Job, workers int, budget time.Duration, file string) 
 	if err != nil {
 		return nil, "", err
 	}
+
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer cancel()
 	line := runner.NewProgress(os.Stderr)
 	defer line.End()
+
 	began := time.Now()
 	var saved string
 	var saveErr error
@@ -87,6 +92,7 @@ func shrinkToFile(j runner.Job, workers int, budget time.Duration, file string) 
 		}
 		line.Show("%s left after %d runs and %.0f s", s.Size(), s.Attempts, time.Since(began).Seconds())
 	})
+
 	if err == nil && earlier != nil {
 		s.Best, s.Failing = earlier.Best, earlier.Failing
 		return s, "kept: " + file + " (an earlier search found this smaller plan)", nil
@@ -99,6 +105,7 @@ func runSaved(ctx context.Context, program, file string, pebble bool) *runner.Sh
 	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
 		return nil
 	}
+
 	plan, err := text.ReadCommented(file, maxPlan)
 	if err != nil || plan == "" {
 		return nil

@@ -53,6 +53,7 @@ func Read(file string) (List, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	list, err := parse([]byte(content))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
@@ -71,6 +72,7 @@ func parse(content []byte) (List, error) {
 	case err != nil:
 		return nil, err
 	}
+
 	for _, f := range d.Findings {
 		switch blocks, known := blocksRelease[f.State]; {
 		case !known:
@@ -112,6 +114,7 @@ func (l *List) AddStrict(f Finding) {
 		mayCover := isSameRun || blocksRelease[known.State]
 		return mayCover && known.Cause == f.Cause
 	}
+
 	if !slices.ContainsFunc(*l, covers) {
 		f.State = untriaged
 		*l = append(*l, f)

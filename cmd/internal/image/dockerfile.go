@@ -39,6 +39,7 @@ func parseLastStage(dockerfile string) (*stage, error) {
 	if !found {
 		return nil, errors.New("the Dockerfile's last stage must be FROM scratch")
 	}
+
 	s := &stage{config: config{Volumes: map[string]struct{}{}, ExposedPorts: map[string]struct{}{}}}
 	for line := range strings.Lines(text) {
 		line = strings.TrimSpace(line)
@@ -55,6 +56,7 @@ func (s *stage) apply(line string) error {
 		group = regexp.MustCompile("^" + pattern + "$").FindStringSubmatch(line)
 		return group != nil
 	}
+
 	switch c := &s.config; {
 	case is(`(#.*)?`):
 	case is(`COPY --from=\w+(?: --chown=(\d+):(\d+))?((?: /[\w/]+)+) /(\w*)`):

@@ -34,6 +34,7 @@ func main() {
 	if len(os.Args) != 4 {
 		log.Fatal("usage: image DOCKERFILE TAG DIRECTORY")
 	}
+
 	dockerfile, err := os.ReadFile(os.Args[1])
 	if err == nil {
 		err = build(os.Stdout, string(dockerfile), os.Args[2], os.DirFS(os.Args[3]))
@@ -52,6 +53,7 @@ func build(w io.Writer, dockerfile, tag string, files fs.FS) error {
 	if err != nil {
 		return err
 	}
+
 	a := &archive{out: tar.NewWriter(w)}
 	var images, classic []object
 	for i, arch := range architectures {
@@ -59,6 +61,7 @@ func build(w io.Writer, dockerfile, tag string, files fs.FS) error {
 		if err != nil {
 			return err
 		}
+
 		name := repository + ":" + tag
 		if i > 0 { // in Docker's classic image store, a name has only one architecture
 			name += "-" + arch.Name()
@@ -66,10 +69,12 @@ func build(w io.Writer, dockerfile, tag string, files fs.FS) error {
 		image, entry := a.addImage(name, arch.Name(), s.config, layer)
 		images, classic = append(images, image), append(classic, entry)
 	}
+
 	index := a.addManifest("distribution.manifest.list.v2+json", object{"manifests": images})
 	index["annotations"] = object{
 		"org.opencontainers.image.ref.name": tag, "io.containerd.image.name": "docker.io/library/" + repository + ":" + tag,
 	}
+
 	a.addFile("manifest.json", a.encode(classic))
 	a.addFile("index.json", a.encode(object{"schemaVersion": 2, "manifests": []object{index}}))
 	a.addFile("oci-layout", a.encode(object{"imageLayoutVersion": "1.0.0"}))
@@ -86,10 +91,12 @@ func (s *stage) layer(files fs.FS, arch string) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		header := tar.Header{Name: c.target, Mode: 0o644, Uid: c.user, Gid: c.group}
 		if info.Mode()&0o100 != 0 {
 			header.Mode = 0o755
 		}
+
 		var content []byte
 		if info.IsDir() { // a mount point
 			header.Name, header.Typeflag = c.target+"/", tar.TypeDir
@@ -98,6 +105,7 @@ func (s *stage) layer(files fs.FS, arch string) ([]byte, error) {
 		}
 		a.add(header, content)
 	}
+
 	err := a.close()
 	return layer.Bytes(), err
 }
@@ -114,12 +122,14 @@ func (a *archive) addImage(name, arch string, c config, layer []byte) (image, en
 	z := gzip.NewWriter(&compressed)
 	_, err := z.Write(layer)
 	a.err = errors.Join(a.err, err, z.Close())
+
 	rootfs := object{"type": "layers", "diff_ids": []string{digest(layer)}}
 	settings := a.encode(object{"os": "linux", "architecture": arch, "config": c, "rootfs": rootfs})
 	image = a.addManifest("distribution.manifest.v2+json", object{
 		"config": a.addBlob("container.image.v1+json", settings),
 		"layers": []object{a.addBlob("image.rootfs.diff.tar.gzip", compressed.Bytes())},
 	})
+
 	image["platform"] = object{"os": "linux", "architecture": arch}
 	return image, object{"RepoTags": []string{name}, "Config": blobPath(settings), "Layers": []string{blobPath(compressed.Bytes())}}
 }

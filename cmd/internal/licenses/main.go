@@ -26,6 +26,7 @@ func main() {
 	if len(os.Args) != 2 {
 		log.Fatal("usage: licenses BINARY")
 	}
+
 	build, err := buildinfo.ReadFile(os.Args[1])
 	if err == nil {
 		err = write(os.Stdout, build)
@@ -41,12 +42,14 @@ func write(w io.Writer, build *buildinfo.BuildInfo) error {
 	if err != nil {
 		return err
 	}
+
 	files := map[string]string{}
 	for _, p := range packages {
 		if err := p.addLicenses(files); err != nil {
 			return err
 		}
 	}
+
 	var texts []string
 	names := map[string][]string{} // by text
 	for _, name := range slices.Sorted(maps.Keys(files)) {
@@ -60,6 +63,7 @@ func write(w io.Writer, build *buildinfo.BuildInfo) error {
 		}
 		names[text] = append(names[text], name)
 	}
+
 	out, rule := bytes.NewBufferString("sqsd contains the following third-party software.\n"), strings.Repeat("=", 80)
 	for _, text := range texts {
 		fmt.Fprintf(out, "\n%s\n%s\n%s\n\n%s\n", rule, strings.Join(names[text], "\n"), rule, text)
@@ -87,10 +91,12 @@ func linkedPackages(build *buildinfo.BuildInfo) (packages []linkedPackage, _ err
 			list.Env = append(list.Env, s.Key+"="+s.Value)
 		}
 	}
+
 	out, err := list.Output()
 	if err != nil {
 		return nil, fmt.Errorf("go list: %w", err)
 	}
+
 	for line := range strings.Lines(string(out)) {
 		field := strings.Split(strings.TrimSpace(line), "\t")
 		p := linkedPackage{module: field[0], root: field[1]}
@@ -99,11 +105,13 @@ func linkedPackages(build *buildinfo.BuildInfo) (packages []linkedPackage, _ err
 		}
 		packages = append(packages, p)
 	}
+
 	for _, dep := range build.Deps {
 		if !slices.ContainsFunc(packages, func(p linkedPackage) bool { return p.module == dep.Path+"@"+dep.Version }) {
 			return nil, fmt.Errorf("the binary links %s@%s, but this source tree does not", dep.Path, dep.Version)
 		}
 	}
+
 	substituteGoLicense(packages, build.GoVersion)
 	return packages, nil
 }
@@ -135,6 +143,7 @@ func (p linkedPackage) addLicenses(files map[string]string) error {
 		if err != nil {
 			return err
 		}
+
 		for _, entry := range entries {
 			name := entry.Name()
 			isLicense := licenseFile.MatchString(name)
@@ -147,6 +156,7 @@ func (p linkedPackage) addLicenses(files map[string]string) error {
 			break
 		}
 	}
+
 	if !licensed {
 		return fmt.Errorf("%s has no licence file in %s", p.module, p.root)
 	}

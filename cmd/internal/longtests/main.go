@@ -44,6 +44,7 @@ func find(dir string, patterns ...string) (packages, tests []string, err error) 
 	if err != nil {
 		return nil, nil, err
 	}
+
 	libraries := map[string]string{} // the names of the packages whose non-test code depends on -short, by import path
 	for _, p := range all {
 		if !slices.ContainsFunc(p.Imports, func(path string) bool { return path == "testing" || libraries[path] != "" }) {
@@ -57,6 +58,7 @@ func find(dir string, patterns ...string) (packages, tests []string, err error) 
 			libraries[p.ImportPath] = p.Name
 		}
 	}
+
 	for _, p := range all {
 		if p.DepOnly {
 			continue
@@ -65,6 +67,7 @@ func find(dir string, patterns ...string) (packages, tests []string, err error) 
 		if libraries[p.ImportPath] != "" { // otherwise its own code could only add false matches
 			files = append(files, p.GoFiles...)
 		}
+
 		names, err := dependents(p.Dir, files, libraries)
 		if err != nil {
 			return nil, nil, err
@@ -84,6 +87,7 @@ func list(dir string, patterns []string) (all []goPackage, err error) {
 	cmd := exec.Command("go", append([]string{"list", "-C", dir, "-deps", "-test", "-json=" + fields}, patterns...)...)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
+
 	for d := json.NewDecoder(bytes.NewReader(out)); err == nil && d.More(); {
 		var p goPackage
 		if err = d.Decode(&p); !p.Standard && p.ForTest == "" && !strings.HasSuffix(p.ImportPath, ".test") {
@@ -102,6 +106,7 @@ func dependents(dir string, files []string, libraries map[string]string) ([]stri
 		if err != nil {
 			return nil, err
 		}
+
 		roots := rootNames(file, libraries)
 		for _, d := range file.Decls {
 			for _, owner := range owners(d) {
@@ -116,12 +121,14 @@ func dependents(dir string, files []string, libraries map[string]string) ([]stri
 			}
 		}
 	}
+
 	found := map[string]bool{}
 	for i := 0; i < len(pending); i++ {
 		if name := pending[i]; !found[name] {
 			found[name], pending = true, append(pending, users[name]...)
 		}
 	}
+
 	if found["TestMain"] || found["init"] { // they can affect any test
 		found = declared
 	}

@@ -51,6 +51,7 @@ func (f File) Write(write func(io.Writer) error) error {
 	if f.IsStdout() {
 		return f.stream(f.Stdout, write)
 	}
+
 	flags := os.O_WRONLY
 	switch info, err := os.Stat(f.Name); {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
@@ -65,6 +66,7 @@ func (f File) Write(write func(io.Writer) error) error {
 		}
 		flags |= os.O_APPEND // the shell has opened the file, and has truncated it unless the user wrote >>
 	}
+
 	out, err := os.OpenFile(f.Name, flags, 0)
 	if err != nil {
 		return err
@@ -88,6 +90,7 @@ func resolve(name string) (dir, base string, err error) {
 		if dir, err = filepath.EvalSymlinks(cmp.Or(dir, ".")); err != nil {
 			return "", "", err
 		}
+
 		name, err = os.Readlink(filepath.Join(dir, base))
 		if err != nil || dir == descriptorDir() {
 			return dir, base, nil
@@ -105,6 +108,7 @@ func (f File) replace(dir, base string, write func(io.Writer) error) error {
 	if err != nil {
 		return fmt.Errorf("cannot write %s: %w", f, err)
 	}
+
 	if err = errors.Join(f.stream(temp, write), temp.Close()); err == nil {
 		err = os.Rename(temp.Name(), filepath.Join(dir, base))
 	}
@@ -112,6 +116,7 @@ func (f File) replace(dir, base string, write func(io.Writer) error) error {
 		os.Remove(temp.Name())
 		return err
 	}
+
 	if runtime.GOOS == "windows" { // which cannot sync a directory
 		return nil
 	}
@@ -127,11 +132,13 @@ func (f File) stream(out io.Writer, write func(io.Writer) error) error {
 	if f.NoTerminal && system.IsTerminal(out) {
 		return fmt.Errorf("%s is a terminal: redirect it, or specify a file", f)
 	}
+
 	buffered := bufio.NewWriter(out)
 	err := write(buffered)
 	if failed := buffered.Flush(); failed != nil { // Flush repeats the first write error, which is the cause of err
 		return fmt.Errorf("cannot write %s: %w", f, failed)
 	}
+
 	if file, isFile := out.(*os.File); isFile && err == nil {
 		if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
 			return file.Sync()

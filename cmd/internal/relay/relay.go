@@ -29,6 +29,7 @@ func Serve(l net.Listener, target string, delay time.Duration) error {
 				return // the client sees a closed connection, and retries as it would after a refusal
 			}
 			defer server.Close()
+
 			var both sync.WaitGroup
 			both.Go(func() { forward(server, client, delay) })
 			both.Go(func() { forward(client, server, delay) })
@@ -46,6 +47,7 @@ type chunk struct {
 // forward copies one direction of a connection until it ends, and then closes the destination.
 func forward(to, from net.Conn, delay time.Duration) {
 	defer to.Close()
+
 	chunks := make(chan chunk, maxChunks)
 	go func() {
 		defer close(chunks)
@@ -57,6 +59,7 @@ func forward(to, from net.Conn, delay time.Duration) {
 			chunks <- chunk{bytes.Clone(buffer[:n]), time.Now().Add(delay)}
 		}
 	}()
+
 	clock := newSleeper()
 	defer clock.close()
 	for c := range chunks {

@@ -110,6 +110,7 @@ func (t *tree) open(version, next string, format int) {
 		t.err = cmp.Or(t.err, fmt.Errorf(`the history has no commit "Release %s": in a shallow clone, run git fetch --unshallow`, version))
 		return
 	}
+
 	t.setVersion(version, next+"-dev")
 	t.replace(releasesFile, `var Releases = .*\n(\t.*\n)+`, fmt.Sprintf("${0}\t{%q, %q, %d},\n", version, commit, format))
 	t.replace(formatFile, `// release `+quoted+`\n`, fmt.Sprintf("${0}\tFormat%d Format = %[1]d // unreleased\n", format+1))
@@ -117,6 +118,7 @@ func (t *tree) open(version, next string, format int) {
 	t.replace(statesFile, fmt.Sprintf(`(?s)states format %d(\n.*)`, format), fmt.Sprintf("${0}\nstates format %d${1}", format+1))
 	t.replace(reference, "(`--max-format` . `)[0-9]+", fmt.Sprint("${1}", format+1))
 	t.replace(changelog, `## `+quoted+` \(.*\n\n`, fmt.Sprintf(unreleased, next, format+1, version, format)+"${0}Commit `"+commit[:8]+"`. ")
+
 	t.commit(fmt.Sprintf("Open version %s and format %d", next, format+1), "The upgrade tests now also start from "+version+".")
 }
 
@@ -139,6 +141,7 @@ func (t *tree) find(name, pattern string) string {
 		content, err := os.ReadFile(name)
 		t.files[name], t.err = string(content), cmp.Or(t.err, err)
 	}
+
 	match := regexp.MustCompile(pattern).FindStringSubmatch(t.files[name])
 	if match == nil {
 		t.err = cmp.Or(t.err, fmt.Errorf("%s has no match for %s", name, pattern))

@@ -27,6 +27,7 @@ func main() {
 	processes := flag.Int("n", 3*runtime.GOMAXPROCS(0), "the number of tests that run at a time")
 	flag.Parse()
 	log.SetFlags(0)
+
 	if flag.NArg() == 0 || *processes < 1 {
 		log.Fatal("usage: sidebyside [-n PROCESSES] TEST-BINARY [FLAGS]")
 	}
@@ -41,12 +42,14 @@ func run(out io.Writer, processes int, binary string, flags []string) error {
 	if err != nil {
 		return err
 	}
+
 	var printing sync.Mutex
 	var tests errgroup.Group
 	tests.SetLimit(processes)
 	for _, pattern := range patterns {
 		tests.Go(func() error {
 			output, err := exec.Command(binary, append(slices.Clip(flags), runFlag+pattern)...).CombinedOutput()
+
 			printing.Lock()
 			defer printing.Unlock()
 			fmt.Fprintf(out, "%s", bytes.TrimSuffix(output, []byte("PASS\n")))
@@ -75,10 +78,12 @@ func split(binary string, flags []string) (patterns []string, err error) {
 	if strings.Contains(selection, "/") {
 		return []string{selection}, nil
 	}
+
 	list, err := exec.Command(binary, "-test.list="+selection).CombinedOutput()
 	if err != nil {
 		return nil, fmt.Errorf("listing the tests: %w\n%s", err, list)
 	}
+
 	for _, name := range testName.FindAllString(string(list), -1) {
 		patterns = append(patterns, "^"+name+"$")
 	}

@@ -15,6 +15,7 @@ func DidYouMean(prefix, wrong string, names []string) string {
 			near = append(near, prefix+name)
 		}
 	}
+
 	if len(near) == 0 {
 		return ""
 	}

@@ -23,6 +23,7 @@ func WithSocketAddress(path string, use func(address string) error) error {
 	if _, err := os.Stat(filepath.Dir(path)); err != nil {
 		return err
 	}
+
 	alias, release, err := aliasByDescriptor(filepath.Dir(path))
 	if err != nil && !errors.Is(err, os.ErrPermission) {
 		alias, release, err = aliasByLink(filepath.Dir(path))
@@ -31,6 +32,7 @@ func WithSocketAddress(path string, use func(address string) error) error {
 		return fmt.Errorf("a socket's path is limited to %d bytes, and %s cannot be shortened: %w", maxSocketAddress, path, err)
 	}
 	defer release()
+
 	err = use(filepath.Join(alias, filepath.Base(path)))
 	if failed, ok := errors.AsType[*net.OpError](err); ok {
 		failed.Addr = &net.UnixAddr{Net: "unix", Name: path}
@@ -61,6 +63,7 @@ func aliasByLink(dir string) (alias string, release func() error, _ error) {
 	if err != nil {
 		return "", nil, err
 	}
+
 	alias = filepath.Join(private, "d")
 	if err := os.Symlink(dir, alias); err != nil {
 		return "", nil, errors.Join(err, os.Remove(private))

@@ -61,6 +61,7 @@ func ShellQuote(s string) string {
 	if strings.HasPrefix(s, "-") {
 		s = "./" + s // not a flag
 	}
+
 	switch {
 	case plainWord.MatchString(s):
 		return s
@@ -69,6 +70,7 @@ func ShellQuote(s string) string {
 	case Escape(s) == s:
 		return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 	}
+
 	var b strings.Builder
 	for _, c := range []byte(s) {
 		if c < ' ' || c > '~' || c == '\'' || c == '\\' {

@@ -20,6 +20,7 @@ func DecodeJSON(name, content string, to any) (unknown []string, err error) {
 	err = json.Unmarshal([]byte(content), to)
 	syntax, _ := errors.AsType[*jsontext.SyntacticError](err)
 	meaning, _ := errors.AsType[*json.SemanticError](err)
+
 	offset := int64(0)
 	switch {
 	case err == nil:
@@ -34,6 +35,7 @@ func DecodeJSON(name, content string, to any) (unknown []string, err error) {
 		path := cmp.Or(string(meaning.JSONPointer), "the top-level value")
 		offset, err = meaning.ByteOffset, fmt.Errorf("%s must be %s", path, wanted(meaning.GoType))
 	}
+
 	before := content[:min(int(offset), len(content))]
 	return nil, fmt.Errorf("%s: line %d: %w", name, 1+strings.Count(before, "\n"), err)
 }
@@ -47,15 +49,18 @@ func unknownFields(dec *jsontext.Decoder, known []string) ([]string, error) {
 		if err != nil {
 			return slices.Sorted(maps.Keys(unknown)), nil
 		}
+
 		field := token.String()
 		if kind, tokens := dec.StackIndex(dec.StackDepth()); kind != '{' || tokens%2 == 0 || slices.Contains(known, field) {
 			continue
 		}
+
 		for _, k := range known {
 			if strings.EqualFold(field, k) || strings.EqualFold(field, k[:len(k)-1]) || strings.EqualFold(field, k+"s") {
 				return nil, fmt.Errorf("unknown field %q (did you mean %q?)", field, k)
 			}
 		}
+
 		unknown[field] = true
 		_ = dec.SkipValue() // the JSON is valid
 	}
@@ -69,6 +74,7 @@ func fieldNames(t reflect.Type) (names []string) {
 	if t.Kind() != reflect.Struct {
 		return nil
 	}
+
 	for field := range t.Fields() {
 		if name, _, _ := strings.Cut(field.Tag.Get("json"), ","); name != "" {
 			names = append(names, name)

@@ -41,6 +41,7 @@ func read(name string, most int, read func(io.Reader, int) (string, error)) (str
 		return "", err
 	}
 	defer file.Close()
+
 	content, err := read(file, most)
 	if err != nil {
 		return "", fmt.Errorf("%s %w", name, err)
@@ -73,6 +74,7 @@ func decode(in io.Reader, most int) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("cannot be read: %w", err)
 	}
+
 	decoded, err := io.ReadAll(NewReader(bytes.NewReader(raw)))
 	switch {
 	case err != nil:

@@ -26,6 +26,7 @@ func Current() Build {
 	if !ok {
 		return b
 	}
+
 	for _, s := range info.Settings {
 		switch s.Key {
 		case "vcs.revision":
@@ -60,6 +61,7 @@ func (b Build) String() string {
 	if !b.isRelease() {
 		text += " (development build)"
 	}
+
 	switch {
 	case b.Commit != "":
 		return text + ", commit " + b.Commit + " of " + b.Time

@@ -48,12 +48,14 @@ func main() {
 		return nil
 	})
 	flag.Parse()
+
 	if *stdin {
 		var err error
 		if text, err = io.ReadAll(os.Stdin); err != nil {
 			log.Fatal(err)
 		}
 	}
+
 	load := map[string]func(nats.JetStreamContext, *atomic.Int64) error{"send": send, "window": sendWindow, "loop": loop}[*mode]
 	if load == nil {
 		log.Fatalf("unknown mode %q, want send, window or loop", *mode)
@@ -64,12 +66,14 @@ func main() {
 	if *body < 1 || *body > len(text) {
 		log.Fatalf("-body is %d, want 1 to %d", *body, len(text))
 	}
+
 	urls := strings.Split(*servers, ",")
 	if *create {
 		if err := createQueue(urls); err != nil {
 			log.Fatal(err)
 		}
 	}
+
 	var connections []nats.JetStreamContext
 	for i := range *clients {
 		js, err := connect(urls[i%len(urls)])
@@ -78,14 +82,17 @@ func main() {
 		}
 		connections = append(connections, js)
 	}
+
 	if *count > 0 {
 		fill(connections)
 		return
 	}
+
 	var done atomic.Int64
 	for _, js := range connections {
 		go func() { log.Fatal(load(js, &done)) }()
 	}
+
 	time.Sleep(*warmup)
 	start, before := time.Now(), done.Load()
 	time.Sleep(*duration)
@@ -128,6 +135,7 @@ func tryCreateQueue(urls []string) error {
 		}
 		conn.Close()
 	}
+
 	conn, err := dial(urls[0])
 	if err != nil {
 		return err
@@ -137,6 +145,7 @@ func tryCreateQueue(urls []string) error {
 	if err != nil {
 		return err
 	}
+
 	stream := nats.StreamConfig{Name: subject, Subjects: []string{subject}, Retention: nats.WorkQueuePolicy, Storage: nats.FileStorage,
 		Replicas: len(urls)}
 	if _, err := js.AddStream(&stream); err != nil {
@@ -224,6 +233,7 @@ func sendBatch(js nats.JetStreamContext) error {
 		}
 		pending = append(pending, future)
 	}
+
 	_, err := js.PublishMsg(nextMessage())
 	for i := 0; err == nil && i < len(pending); i++ {
 		err = await(pending[i])
@@ -237,14 +247,17 @@ func loop(js nats.JetStreamContext, done *atomic.Int64) error {
 	if err != nil {
 		return err
 	}
+
 	for {
 		if err := sendBatch(js); err != nil {
 			return err
 		}
+
 		got, err := queue.Fetch(*batch, nats.MaxWait(timeout))
 		if err != nil {
 			return err
 		}
+
 		for _, m := range got[:len(got)-1] {
 			if err := m.Ack(); err != nil {
 				return err

@@ -54,6 +54,7 @@ func ParseEndpoints(text string) (all []*url.URL, err error) {
 		if err != nil {
 			return nil, err
 		}
+
 		u.Path = strings.TrimSuffix(u.Path, "/")
 		if (u.Scheme != "http" && u.Scheme != "https") || *u != (url.URL{Scheme: u.Scheme, Host: u.Host}) || u.Hostname() == "" {
 			return nil, fmt.Errorf("endpoint %q: want http://host:port or https://host:port", part)
@@ -101,11 +102,13 @@ func (c *Client) Connect() (err error) {
 	if c.conn != nil && time.Now().Before(c.useBy) {
 		return nil
 	}
+
 	c.Close()
 	address := c.endpoint.Host
 	if c.endpoint.Port() == "" {
 		address = net.JoinHostPort(c.endpoint.Hostname(), c.endpoint.Scheme)
 	}
+
 	dialer := &net.Dialer{Timeout: dialTimeout}
 	if c.endpoint.Scheme == "https" {
 		c.conn, err = tls.DialWithDialer(dialer, "tcp", address, c.TLS)
@@ -116,6 +119,7 @@ func (c *Client) Connect() (err error) {
 		c.conn = nil // not a nil *tls.Conn
 		return err
 	}
+
 	c.reader, c.useBy = bufio.NewReaderSize(c.conn, 32<<10), time.Now().Add(maxUnused)
 	return nil
 }
@@ -124,14 +128,17 @@ func (c *Client) exchange(p protocol, timeout time.Duration) (*http.Response, er
 	if err := c.conn.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return nil, err
 	}
+
 	c.out = append(c.appendHead(c.out[:0], p), c.payload.Bytes()...)
 	if _, err := c.conn.Write(c.out); err != nil {
 		return nil, err
 	}
+
 	answer, err := http.ReadResponse(c.reader, nil)
 	if err != nil {
 		return nil, err
 	}
+
 	c.in.Reset()
 	_, err = c.in.ReadFrom(answer.Body)
 	return answer, errors.Join(err, answer.Body.Close())
@@ -148,6 +155,7 @@ func (c *Client) appendHead(b []byte, p protocol) []byte {
 	}
 	b = append(b, "\r\nContent-Length: "...)
 	b = strconv.AppendInt(b, int64(c.payload.Len()), 10)
+
 	b = append(b, "\r\nAmz-Sdk-Request: "+firstAttempt+"\r\nAmz-Sdk-Invocation-Id: "...) // as an SDK does
 	var signedID string
 	if c.Style.SDKHeaders {
@@ -158,6 +166,7 @@ func (c *Client) appendHead(b []byte, p protocol) []byte {
 	} else {
 		b = strconv.AppendUint(b, rand.Uint64(), 16)
 	}
+
 	if c.signer != nil {
 		b = c.signer.appendHeaders(b, c.endpoint.Host, p, signedID, c.payload.Bytes())
 	}

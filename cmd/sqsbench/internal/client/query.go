@@ -25,10 +25,12 @@ func (c *Client) callQuery(operation string, r *request, wait time.Duration) (ou
 	for i := range r.Entries {
 		c.entry(operation+"RequestEntry."+strconv.Itoa(i+1)+".", &r.Entries[i])
 	}
+
 	answer, err := c.post(protocol{service: "sqs", contentType: formContentType}, c.Timeout+wait)
 	if err != nil {
 		return out, err
 	}
+
 	xml := c.in.Bytes()
 	if status := answer.StatusCode; status != 200 {
 		return out, &Error{Status: status, Code: cmp.Or(textOf(xml, "Code"), fmt.Sprintf("HTTP %d", status)), Text: textOf(xml, "Message")}
@@ -36,12 +38,14 @@ func (c *Client) callQuery(operation string, r *request, wait time.Duration) (ou
 	if !bytes.HasSuffix(bytes.TrimSpace(xml), []byte("</"+operation+"Response>")) {
 		return out, fmt.Errorf("%w: %s: %.100q", errMalformed, operation, xml)
 	}
+
 	if operation == "ReceiveMessage" {
 		for _, m := range elements(xml, "Message") {
 			out.Messages = append(out.Messages, Delivery{textOf(m, "MessageId"), textOf(m, "ReceiptHandle")})
 		}
 		return out, nil
 	}
+
 	out.MessageID = textOf(xml, "MessageId")
 	for _, e := range elements(xml, operation+"ResultEntry") {
 		out.Successful = append(out.Successful, Delivery{MessageID: textOf(e, "MessageId")})

@@ -40,6 +40,7 @@ func SignerFromEnv() (*Signer, error) {
 	if id == "" || secret == "" {
 		return nil, fmt.Errorf("only one of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY is set: set both, or neither for unsigned requests")
 	}
+
 	credentials := aws.Credentials{AccessKeyID: id, SecretAccessKey: secret, SessionToken: os.Getenv("AWS_SESSION_TOKEN")}
 	return NewSigner(credentials, cmp.Or(os.Getenv("AWS_REGION"), "us-east-1")), nil
 }
@@ -61,6 +62,7 @@ func (s *Signer) appendHeaders(b []byte, host string, p protocol, invocation str
 	if p.target != "" {
 		names, more = names+";x-amz-target", more+"x-amz-target:AmazonSQS."+p.target+"\n"
 	}
+
 	var first string
 	if invocation != "" {
 		names = "amz-sdk-invocation-id;amz-sdk-request;" + names
@@ -69,11 +71,13 @@ func (s *Signer) appendHeaders(b []byte, host string, p protocol, invocation str
 			names, more = names+";x-amzn-query-mode", more+"x-amzn-query-mode:true\n"
 		}
 	}
+
 	var room [512]byte
 	const canonical = "POST\n/\n\n%scontent-length:%d\ncontent-type:%s\nhost:%s\nx-amz-date:%s\n%s\n%s\n%x"
 	request := sha256.Sum256(fmt.Appendf(room[:0], canonical, first, len(payload), p.contentType, host, now.date, more, names,
 		sha256.Sum256(payload)))
 	signature := mac(now.key, fmt.Appendf(room[:0], "AWS4-HMAC-SHA256\n%s\n%s\n%x", now.date, now.scope, request))
+
 	return fmt.Appendf(b, "\r\nX-Amz-Date: %s\r\nAuthorization: AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%x",
 		now.date, s.credentials.AccessKeyID, now.scope, names, signature)
 }
@@ -83,12 +87,14 @@ func (s *Signer) second(service string) *second {
 	if latest := s.latest.Load(); latest != nil && latest.unix == now.Unix() && latest.service == service {
 		return latest
 	}
+
 	scope := []string{now.Format("20060102"), s.region, service, "aws4_request"}
 	next := &second{now.Unix(), now.Format("20060102T150405Z"), strings.Join(scope, "/"), service,
 		[]byte("AWS4" + s.credentials.SecretAccessKey)}
 	for _, part := range scope {
 		next.key = mac(next.key, []byte(part))
 	}
+
 	s.latest.Store(next)
 	return next
 }

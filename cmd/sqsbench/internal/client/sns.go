@@ -61,10 +61,12 @@ func (c *Client) Publish(topic, group string, bodies []string) (int, error) {
 			parameters.Set(prefix+"MessageDeduplicationId", strconv.FormatUint(rand.Uint64(), 36))
 		}
 	}
+
 	out, err := c.callSNS(action, parameters)
 	if err != nil {
 		return 0, err
 	}
+
 	if len(out.Failed) > 0 {
 		err = &BatchFailure{Failed: len(out.Failed), Code: out.Failed[0].Code}
 	}
@@ -78,6 +80,7 @@ func (c *Client) callSNS(action string, parameters url.Values) (out snsResponse,
 	if err != nil {
 		return out, err
 	}
+
 	err = xml.Unmarshal(c.in.Bytes(), &out)
 	if response.StatusCode != 200 {
 		return out, &Error{Status: response.StatusCode, Code: cmp.Or(out.Code, fmt.Sprintf("HTTP %d", response.StatusCode)), Text: out.Text}

@@ -60,6 +60,7 @@ func (c *Client) CreateQueue(name string) (string, error) {
 	if c.Style.QueuePolicy != "" {
 		r.Attributes["Policy"] = c.Style.QueuePolicy
 	}
+
 	var out response
 	err := c.ask("CreateQueue", &r, &out, 0)
 	return out.QueueURL, err
@@ -86,6 +87,7 @@ func (c *Client) SendInGroups(queue string, group func() string, bodies []string
 			entries[i].MessageDeduplicationID = strconv.FormatUint(rand.Uint64(), 36)
 		}
 	}
+
 	out, err := c.each("SendMessage", queue, entries)
 	if len(entries) == 1 && err == nil {
 		return []string{out.MessageID}, nil
@@ -122,9 +124,11 @@ func (c *Client) each(operation, queue string, entries []entry) (response, error
 	if len(entries) == 1 {
 		return c.call(operation, &request{QueueURL: queue, entry: entries[0]})
 	}
+
 	for i := range entries {
 		entries[i].ID = strconv.Itoa(i)
 	}
+
 	out, err := c.call(operation+"Batch", &request{QueueURL: queue, Entries: entries})
 	if rejected := len(entries) - len(out.Successful); err == nil && rejected > 0 {
 		failure := &BatchFailure{Failed: rejected, Code: "entry missing from the response"}
@@ -155,6 +159,7 @@ func (c *Client) ask(operation string, request, out any, wait time.Duration) err
 	if err := json.MarshalWrite(&c.payload, request, lenient); err != nil {
 		return err
 	}
+
 	answer, err := c.post(sqsProtocol(operation), c.Timeout+wait)
 	if err != nil {
 		return err
@@ -162,6 +167,7 @@ func (c *Client) ask(operation string, request, out any, wait time.Duration) err
 	if answer.StatusCode != 200 {
 		return parseError(answer.StatusCode, answer.Header.Get("x-amzn-query-error"), c.in.Bytes())
 	}
+
 	if c.in.Len() == 0 || out == nil { // the response has no members
 		return nil
 	}
@@ -206,6 +212,7 @@ func parseError(status int, header string, body []byte) *Error {
 	if err := json.Unmarshal(body, &said); err != nil {
 		said.Message = fmt.Sprintf("%.200q", body)
 	}
+
 	code, _, _ := strings.Cut(header, ";")
 	shape := said.Type[strings.IndexByte(said.Type, '#')+1:]
 	return &Error{Status: status, Code: cmp.Or(code, shape, fmt.Sprintf("HTTP %d", status)), Text: said.Message}

@@ -48,6 +48,7 @@ func Compare(ctx context.Context, rounds int, progress func(string), by Metric, 
 	if rounds < 1 {
 		return nil, fmt.Errorf("-rounds is %d, want at least 1", rounds)
 	}
+
 	sides := append([]Side{this}, baselines...)
 	reports := make([][]Report, len(sides))
 	for round := range rounds {
@@ -63,10 +64,12 @@ func Compare(ctx context.Context, rounds int, progress func(string), by Metric, 
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", side.Name, err)
 			}
+
 			reports[i] = append(reports[i], report)
 			progress(fmt.Sprintf("round %d of %d, %s: %.0f msgs/s", round+1, rounds, side.Name, report.MessagesPerSecond))
 		}
 	}
+
 	var all []Comparison
 	for i, baseline := range baselines {
 		c := Comparison{Against: baseline.Name, This: summary(reports[0]), That: summary(reports[i+1])}
@@ -125,6 +128,7 @@ func summary(reports []Report) Summary {
 		if r.SlowestRate != nil {
 			slowest, p999 = append(slowest, *r.SlowestRate), append(p999, float64(r.main().P999))
 		}
+
 		s.ServerMemory = max(s.ServerMemory, r.ServerMemory)
 		for _, n := range r.Errors {
 			s.Faults += n
@@ -133,6 +137,7 @@ func summary(reports []Report) Summary {
 			s.Faults += r.Tally.Duplicates + r.Tally.Lost
 		}
 	}
+
 	s.MessagesPerSecond, s.P50, s.P99, s.ServerCPU = Median(rates), Median(p50), Median(p99), Median(cpu)
 	s.Written, s.Allocated = Median(written), Median(allocated)
 	if len(slowest) > 0 {

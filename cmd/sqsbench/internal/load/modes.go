@@ -95,6 +95,7 @@ func (r *run) cyclers() []func() {
 	for range r.cfg.Backlog {
 		slots <- struct{}{}
 	}
+
 	r.sending.Store(int64(r.cfg.Clients))
 	producers := r.each(0, r.cfg.Clients, func(w *worker) {
 		defer r.sending.Add(-1)
@@ -106,6 +107,7 @@ func (r *run) cyclers() []func() {
 			free(slots, n-w.send(n))
 		}
 	})
+
 	consumers := r.each(r.cfg.Clients, r.cfg.Consumers, func(w *worker) {
 		w.sleep(r.cfg.rampUp() * time.Duration(w.call-r.cfg.Clients) / time.Duration(r.cfg.Consumers))
 		for r.ctx.Err() == nil {
@@ -117,6 +119,7 @@ func (r *run) cyclers() []func() {
 			free(slots, got)
 		}
 	})
+
 	return append(producers, consumers...)
 }
 

@@ -30,11 +30,13 @@ func (r *run) createTopic() (err error) {
 	if r.topic.arn, err = r.client(0).CreateTopic(r.cfg.Queue); err != nil {
 		return fmt.Errorf("create topic %s: %w", r.cfg.Queue, err)
 	}
+
 	for _, url := range r.urls {
 		if err := r.client(0).Subscribe(r.topic.arn, url); err != nil {
 			return fmt.Errorf("subscribe queue %s: %w", url, err)
 		}
 	}
+
 	r.topic.backlog, err = r.backlog()
 	return err
 }

@@ -57,6 +57,7 @@ func (c *calls) slowestRate(seconds int) *float64 {
 	if seconds < 2*slowWindow {
 		return nil
 	}
+
 	c.countIn(seconds, 0) // the run may have ended in a stall
 	least := int64(math.MaxInt64)
 	for first := range seconds - slowWindow + 1 {
@@ -127,6 +128,7 @@ func (r *recorder) add(other *recorder) {
 			c.countIn(second, n)
 		}
 	}
+
 	for code, n := range other.errors {
 		r.errors[code] += n
 	}

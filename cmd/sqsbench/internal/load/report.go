@@ -67,6 +67,7 @@ func (r *run) report() Report {
 			last = w.last
 		}
 	}
+
 	out := Report{
 		Mode: r.cfg.Mode, Queue: r.cfg.Queue, Clients: r.cfg.Clients, BodyBytes: r.cfg.Body, Batch: r.cfg.Batch, Rate: r.cfg.Rate,
 		Messages:      sum.of(r.mode.measures).messages,
@@ -80,6 +81,7 @@ func (r *run) report() Report {
 	if r.cfg.Mode == "cycle" {
 		out.Consumers = r.cfg.Consumers
 	}
+
 	if out.Messages > 0 {
 		out.Seconds = last.Sub(r.begin).Seconds()
 		if r.ctx.Err() != nil { // the deadline
@@ -88,6 +90,7 @@ func (r *run) report() Report {
 		out.MessagesPerSecond = float64(out.Messages) / out.Seconds
 		out.SlowestRate = sum.of(r.mode.measures).slowestRate(int(out.Seconds))
 	}
+
 	for op, c := range sum.calls {
 		if c.histogram().TotalCount() > 0 {
 			out.Latencies[op] = c.summary()

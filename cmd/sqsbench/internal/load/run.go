@@ -51,6 +51,7 @@ func Run(ctx context.Context, cfg Config) (Report, error) {
 			c.Close()
 		}
 	}()
+
 	if err := r.createQueues(); err != nil {
 		return Report{}, err
 	}
@@ -59,6 +60,7 @@ func Run(ctx context.Context, cfg Config) (Report, error) {
 			return Report{}, err
 		}
 	}
+
 	report, err := r.measure(ctx)
 	if err == nil && r.topic != nil {
 		report.Tally, err = r.finishTopic()
@@ -66,6 +68,7 @@ func Run(ctx context.Context, cfg Config) (Report, error) {
 	if err != nil {
 		return Report{}, err
 	}
+
 	if r.tracker != nil {
 		if err := r.settle(ctx); err != nil {
 			return Report{}, err
@@ -73,6 +76,7 @@ func Run(ctx context.Context, cfg Config) (Report, error) {
 		tally := r.tracker.tally()
 		report.Tally = &tally
 	}
+
 	if cfg.Fresh {
 		for _, url := range r.urls {
 			if err := r.client(0).DeleteQueue(url); err != nil {
@@ -111,6 +115,7 @@ func (r *run) measure(ctx context.Context) (Report, error) {
 	r.left.Store(r.cfg.Count)
 	work := r.mode.workers(r)
 	r.connect()
+
 	r.begin = time.Now().Add(r.cfg.rampUp())
 	if r.cfg.Count == 0 {
 		r.begin = r.begin.Add(r.cfg.Warmup)
@@ -133,11 +138,13 @@ func (r *run) measure(ctx context.Context) (Report, error) {
 		wait.Wait()
 		close(finished)
 	}()
+
 	before := r.watch(finished)
 	after := r.usage()
 	if r.ctx.Err() == context.Canceled {
 		return Report{}, context.Cause(r.ctx)
 	}
+
 	report := r.report()
 	report.ClientCPUSeconds, report.ServerCPUSeconds = (after.clientCPU - before.clientCPU).Seconds(), (after.CPU - before.CPU).Seconds()
 	report.ServerBytesWritten, report.ServerBytesAllocated = after.Written-before.Written, after.Allocated-before.Allocated
@@ -171,6 +178,7 @@ func (r *run) settle(ctx context.Context) error {
 	r.ctx, r.fail = context.WithCancelCause(ctx)
 	defer r.fail(nil)
 	r.deadline = time.Time{}
+
 	w := r.newWorker(0)
 	wait := r.cfg.Wait
 	for end := time.Now().Add(limit); r.tracker.tally().Lost > 0; {
@@ -180,9 +188,11 @@ func (r *run) settle(ctx context.Context) error {
 		if time.Now().After(end) {
 			return fmt.Errorf("the queue was still not drained %v after the run", limit)
 		}
+
 		if w.consume(r.cfg.Batch, wait) > 0 {
 			continue
 		}
+
 		hidden := time.Duration(r.uncertain.Load())
 		if hidden == 0 || time.Since(r.start) > hidden+r.cfg.Visibility {
 			return nil

@@ -18,12 +18,14 @@ func (c *Comparison) Row(nodes int, load string) string {
 		this[0] += fmt.Sprintf(" (slowest 10 s: %s)", rounded(*s.SlowestRate))
 		this[1] += fmt.Sprintf(" (p99.9: %.2f)", s.P999/1000)
 	}
+
 	other := c.Against
 	for i, unit := range []string{"/s", " ms", " µs"} {
 		if that[i] != "" {
 			other += ", " + that[i] + unit
 		}
 	}
+
 	ratio := fmt.Sprintf("**%.2f** (%.2f – %.2f)", Median(c.Ratios), slices.Min(c.Ratios), slices.Max(c.Ratios))
 	if faults := c.This.Faults + c.That.Faults; faults > 0 {
 		ratio += fmt.Sprintf(", %d faults", faults)

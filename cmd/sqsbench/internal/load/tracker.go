@@ -9,7 +9,7 @@ import (
 // tracker tracks messages by ID, to verify that each acknowledged one is delivered, and none is redelivered while in flight or after its
 // deletion. Times are relative to the start of the run, on this process's clock.
 //
-// Ids are kept as 64-bit hashes: among ten million messages two share one with a probability of 3 in a million.
+// IDs are kept as 64-bit hashes: among ten million messages two share one with a probability of 3 in a million.
 type tracker struct {
 	visibility time.Duration
 	seed       maphash.Seed
@@ -68,6 +68,7 @@ func (t *tracker) received(id string, start, end time.Duration) (dwell time.Dura
 		if (m.deleted != 0 && start > m.deleted) || (m.delivered && max(end, m.end) < min(start, m.start)+t.visibility) {
 			t.sum.Duplicates++
 		}
+
 		switch {
 		case m.delivered:
 		case m.acknowledged:
@@ -76,6 +77,7 @@ func (t *tracker) received(id string, start, end time.Duration) (dwell time.Dura
 		default:
 			t.sum.Foreign++
 		}
+
 		if !m.delivered || start > m.start {
 			m.delivered, m.start, m.end = true, start, end
 		}

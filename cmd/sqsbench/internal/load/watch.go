@@ -12,6 +12,7 @@ func (r *run) watch(finished <-chan struct{}) totalUsage {
 	used, warm := r.usage(), time.After(time.Until(r.begin))
 	progress := time.NewTicker(time.Second)
 	defer progress.Stop()
+
 	before := r.messages.Load()
 	for {
 		select {

@@ -49,6 +49,7 @@ func (w *worker) next() int {
 		w.sleep(time.Until(w.due))
 		w.due = w.due.Add(interval)
 	}
+
 	w.queue = w.run.urls[w.call%len(w.run.urls)]
 	if cfg.MessageGroups > 0 {
 		w.group = strconv.Itoa(w.call % cfg.MessageGroups)
@@ -86,6 +87,7 @@ func (w *worker) end(op operation, start time.Time, n int, err error) (now time.
 	if err != nil && w.run.cfg.OnError != nil {
 		w.run.cfg.OnError(err)
 	}
+
 	batch, partial := errors.AsType[*client.BatchFailure](err)
 	if err == nil || partial {
 		w.failures = 0
@@ -100,6 +102,7 @@ func (w *worker) end(op operation, start time.Time, n int, err error) (now time.
 			}
 		}
 	}
+
 	switch {
 	case partial:
 		w.failed(err, batch.Failed)
@@ -168,6 +171,7 @@ func (w *worker) receive(limit int, wait time.Duration) []client.Delivery {
 		w.run.uncertain.Store(int64(now.Sub(w.run.start)))
 		return nil
 	}
+
 	if len(got) == 0 && w.run.isWarm(now) {
 		w.rec.empty++
 	}
@@ -187,6 +191,7 @@ func (w *worker) remove(messages []client.Delivery) {
 	if batch, ok := errors.AsType[*client.BatchFailure](err); ok {
 		n -= batch.Failed
 	}
+
 	now, _ := w.end(opDelete, start, n, err)
 	if w.run.tracker != nil && err == nil {
 		for _, m := range messages {

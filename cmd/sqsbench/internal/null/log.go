@@ -62,6 +62,7 @@ func (l *Log) Append(messages ...wire.Message) error {
 		b.records = appendRecord(b.records, m.MessageID, m.Body)
 	}
 	l.mu.Unlock()
+
 	if first { // the first caller writes the whole batch
 		l.write(b)
 	}
@@ -72,15 +73,18 @@ func (l *Log) Append(messages ...wire.Message) error {
 func (l *Log) write(b *batch) {
 	l.writing <- struct{}{}
 	defer func() { <-l.writing }()
+
 	l.mu.Lock()
 	l.next = newBatch(l.spare)
 	l.mu.Unlock()
+
 	if l.failed == nil {
 		_, l.failed = l.file.Write(b.records)
 	}
 	if l.failed == nil {
 		l.failed = l.file.Sync()
 	}
+
 	b.err, l.spare = l.failed, b.records
 	close(b.synced)
 }

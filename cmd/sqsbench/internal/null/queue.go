@@ -40,6 +40,7 @@ func (q *queue) length() int {
 func (q *queue) take(ctx context.Context, limit int, wait time.Duration) []wire.Message {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+
 	if len(q.messages) == 0 && wait > 0 {
 		ctx, cancel := context.WithTimeout(ctx, wait)
 		defer cancel()
@@ -48,6 +49,7 @@ func (q *queue) take(ctx context.Context, limit int, wait time.Duration) []wire.
 			q.more.Wait()
 		}
 	}
+
 	n := min(limit, len(q.messages))
 	got := q.messages[:n:n]
 	q.messages = q.messages[n:]

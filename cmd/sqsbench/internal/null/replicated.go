@@ -50,6 +50,7 @@ func (r *replicated) Sync() error {
 	if err := r.file.Sync(); err != nil {
 		return err
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for !r.hasMajority() {
@@ -76,12 +77,14 @@ func (r *replicated) listen(i int) {
 	answers := make([]byte, 64)
 	for {
 		n, err := r.followers[i].Read(answers)
+
 		r.mu.Lock()
 		r.synced[i] += n
 		if err != nil {
 			r.lost = err
 		}
 		r.mu.Unlock()
+
 		r.changed.Signal()
 		if err != nil {
 			return
@@ -104,6 +107,7 @@ func Follow(address, path string) error {
 		return err
 	}
 	defer f.Close()
+
 	leader, err := net.Dial("tcp", address)
 	if err != nil {
 		return err
@@ -122,11 +126,13 @@ func follow(leader io.ReadWriter, f file) error {
 		} else if err != nil {
 			return err
 		}
+
 		n := int(binary.LittleEndian.Uint32(length[:]))
 		batch = slices.Grow(batch[:0], n)[:n]
 		if _, err := io.ReadFull(in, batch); err != nil {
 			return err
 		}
+
 		if _, err := f.Write(batch); err != nil {
 			return err
 		}
@@ -134,6 +140,7 @@ func follow(leader io.ReadWriter, f file) error {
 		if in.Buffered() > 0 {
 			continue // buffered writes share one sync
 		}
+
 		if err := f.Sync(); err != nil {
 			return err
 		}

@@ -21,6 +21,7 @@ func Serve(ctx context.Context, listener net.Listener, log *Log) error {
 	if err != nil {
 		return err
 	}
+
 	// sqsd also sets timeouts, which add a cost to every request.
 	server := &http.Server{Handler: handler, ReadHeaderTimeout: 10 * time.Second, ReadTimeout: 40 * time.Second,
 		WriteTimeout: 100 * time.Second}
@@ -55,10 +56,12 @@ func (s *server) Do(ctx context.Context, req wire.Request) (wire.Response, *wire
 		}
 		return &wire.CreateQueueResponse{QueueURL: create.QueueName}, nil
 	}
+
 	addressed, ok := req.(wire.QueueRequest)
 	if !ok {
 		return nil, unsupported(req)
 	}
+
 	name := addressed.Ref().Name
 	s.mu.RLock()
 	q := s.queues[name]
@@ -66,6 +69,7 @@ func (s *server) Do(ctx context.Context, req wire.Request) (wire.Response, *wire
 	if q == nil {
 		return nil, wire.NoSuchQueue()
 	}
+
 	switch req := req.(type) {
 	case *wire.SendMessageRequest:
 		return s.send(q, req)
@@ -117,6 +121,7 @@ func (s *server) sendBatch(q *queue, req *wire.SendMessageBatchRequest) (wire.Re
 		response.Successful = append(response.Successful,
 			wire.SendMessageBatchResult{ID: e.ID, SendMessageResponse: wire.SendMessageResponse{MessageID: m.MessageID}})
 	}
+
 	answer, err := s.logged(response, messages...)
 	if err == nil {
 		q.add(messages...)
@@ -141,6 +146,7 @@ func (s *server) deleteBatch(req *wire.DeleteMessageBatchRequest) (wire.Response
 		deleted = append(deleted, wire.Message{MessageID: e.ReceiptHandle})
 		response.Successful = append(response.Successful, wire.BatchResultEntry{ID: e.ID})
 	}
+
 	return s.logged(response, deleted...)
 }
 

@@ -36,6 +36,7 @@ func (r Results) chart() string {
 			fmt.Fprintf(&rows, `<text x="0" y="%d" font-weight="bold">%s</text>`+"\n", y+4, heading)
 			y += lineHeight
 		}
+
 		median := load.Median(row.Ratios)
 		fmt.Fprintf(&rows, `<text x="0" y="%d">%s</text><text x="%d" y="%d" text-anchor="end">%s</text>`+"\n",
 			y+4, html.EscapeString(row.Load), scaleBegin-12, y+4, html.EscapeString(row.Against))
@@ -45,6 +46,7 @@ func (r Results) chart() string {
 			x(median), y, scaleEnd+14, y+4, median)
 		y += lineHeight
 	}
+
 	var scale strings.Builder
 	for power := low; power <= high; power++ {
 		ratio := math.Exp2(power)
@@ -55,6 +57,7 @@ func (r Results) chart() string {
 		fmt.Fprintf(&scale, `<path d="M%.0f %dV%d" stroke="#8b949e" stroke-width="%d"/>`, x(ratio), lineHeight, y-lineHeight/2, width)
 		fmt.Fprintf(&scale, `<text x="%.0f" y="14" text-anchor="middle">%v ×</text>`+"\n", x(ratio), ratio)
 	}
+
 	return fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" font-family="sans-serif" font-size="12" `+
 		`fill="#768390">`+"\n%s%s</svg>\n", chartWidth, y, scale.String(), rows.String())
 }

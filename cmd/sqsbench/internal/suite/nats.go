@@ -31,6 +31,7 @@ func (s *servers) startNATS(program string, n *harness.Cluster, which side) erro
 	if which.encrypted {
 		security.EncryptionKey = newEncryptionKey()
 	}
+
 	for i, address := range n.Clients {
 		args, err := n.ConfigureSecureNATS(i+1, security)
 		if err != nil {
@@ -53,6 +54,7 @@ func (p *Programs) loadNATS(ctx context.Context, running *servers, s side) (repo
 	for _, endpoint := range running.endpoints {
 		urls = append(urls, prefix+endpoint.Host)
 	}
+
 	args := []string{"--servers", strings.Join(urls, ","), "--mode", cfg.Mode, "--clients", fmt.Sprint(cfg.Clients),
 		"--stdin", "--body", fmt.Sprint(cfg.Body), "--warmup", cfg.Warmup.String(), "--duration", cfg.Duration.String()}
 	if s.tls {
@@ -66,6 +68,7 @@ func (p *Programs) loadNATS(ctx context.Context, running *servers, s side) (repo
 	} else if cfg.Batch > 1 {
 		args = append(args, "--mode", "window", "--window", fmt.Sprint(cfg.Batch))
 	}
+
 	command := exec.CommandContext(ctx, p.NATSLoad, args...)
 	command.Stdin, command.Stderr = strings.NewReader(cfg.Bodies()), os.Stderr
 	out, err := command.Output()

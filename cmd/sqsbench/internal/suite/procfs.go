@@ -19,6 +19,7 @@ func cpuOf(pid string) time.Duration {
 			sum = (user + system) * tick
 		}
 	}
+
 	threads, _ := filepath.Glob("/proc/" + pid + "/task/*/children")
 	for _, children := range threads {
 		for _, child := range strings.Fields(lineOf(children, "")) {

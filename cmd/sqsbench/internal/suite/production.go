@@ -29,17 +29,20 @@ func productionRows(nodes int, base load.Config) (rows []row) {
 	add := func(label string, cfg load.Config) {
 		rows = append(rows, versus(nodes, "production, "+label, side{load: cfg, tls: true, policy: "operator", encrypted: true}, natsServer))
 	}
+
 	query := with(base, func(c *load.Config) { c.Style.Query = true })
 	add("loop, 63 clients", workload(base, "loop", 63, 1))
 	add("loop of batches of ten, 15 clients", workload(base, "loop", 15, 10))
 	add("Query, loop, 63 clients", workload(query, "loop", 63, 1))
 	add("Query, loop of batches of ten, 15 clients", workload(query, "loop", 15, 10))
+
 	if nodes > 1 {
 		for _, r := range rows[:2] {
 			shared, alone := r.this, r.this
 			shared.teams, alone.name = true, "one team"
 			rows = append(rows, unpublished(compare(nodes, strings.Replace(r.label, "production", "among 100 teams", 1), shared, alone)))
 		}
+
 		base.Body = 250_000
 		add("250 KB, SendMessage, 15 clients", workload(base, "send", 15, 1))
 	}

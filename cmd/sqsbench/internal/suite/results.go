@@ -41,6 +41,7 @@ func Read(dir string) (r Results, err error) {
 	if err := json.Unmarshal(text, &r); err != nil {
 		return r, fmt.Errorf("%s: %w", file, err)
 	}
+
 	for _, row := range r.Rows {
 		if len(row.Ratios) == 0 || slices.Min(row.Ratios) <= 0 {
 			return r, fmt.Errorf("%s: row %q has the ratios %v, want one or more positive numbers", file, row.Load, row.Ratios)
@@ -58,12 +59,14 @@ func (r Results) Write(dir string, keep bool) error {
 		}
 		r.Rows = merged(old.Rows, r.Rows, func(row Result) string { return fmt.Sprint(row.Nodes, row.Load, row.Against) })
 	}
+
 	text, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
 		return err
 	}
 	page := "# Benchmarks\n\n" + r.table(r.Lines()) + "\n![Ratios](benchmarks.svg)\n\n" +
 		"The columns are explained under \"Benchmark method\" in sqsd's docs/performance.md.\n"
+
 	err = os.MkdirAll(dir, 0o755)
 	for name, text := range map[string]string{resultsFile: string(text) + "\n", "benchmarks.md": page, "benchmarks.svg": r.chart()} {
 		if err == nil {

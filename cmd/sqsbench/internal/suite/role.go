@@ -36,6 +36,7 @@ func (s *servers) signAs(who identity, policy, program, dataDir string) error {
 	if who == withRole {
 		create = s.assumeRole
 	}
+
 	key, err := create(admin, policy)
 	s.signer = client.NewSigner(key, "us-east-1")
 	return err
@@ -62,6 +63,7 @@ func (s *servers) assumeRole(admin adminCommand, policy string) (key aws.Credent
 	expiry := jwt.NewNumericDate(time.Now().Add(time.Hour))
 	claims := jwt.Claims{Issuer: issuer, Subject: subject, Audience: jwt.Audience{"sqsd"}, Expiry: expiry}
 	token, _ := jwt.Signed(signer).Claims(claims).Serialize() // likewise
+
 	file := filepath.Join(s.dir, "issuer.json")
 	if err := os.WriteFile(file, keys, 0o600); err != nil {
 		return key, err
@@ -74,6 +76,7 @@ func (s *servers) assumeRole(admin adminCommand, policy string) (key aws.Credent
 			return key, err
 		}
 	}
+
 	return s.exchange(token)
 }
 
@@ -86,6 +89,7 @@ func (s *servers) exchange(token string) (key aws.Credentials, err error) {
 		return key, err
 	}
 	defer resp.Body.Close()
+
 	var result struct {
 		Key struct {
 			ID                            string `xml:"AccessKeyId"`

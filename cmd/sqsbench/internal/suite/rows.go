@@ -155,10 +155,12 @@ func zoneRows(base load.Config) []row {
 	zones := func(mode string, clients, batch int) side {
 		return side{load: workload(base, mode, clients, batch), roundTrip: 2 * time.Millisecond}
 	}
+
 	one, two := zones("send", 1, 1), zones("send", 2, 1)
 	one.name, one.atLeader, two.atLeader = oneClient, true, true
 	plain, deployed := zones("send", 63, 1), zones("send", 63, 1)
 	plain.name, deployed.tls, deployed.policy = "zones alone", true, "operator"
+
 	return []row{
 		{
 			nodes: 3, label: "zones, latency of SendMessage, 2 clients at the leader",
@@ -203,6 +205,7 @@ func overheadRows(send load.Config) []row {
 func scaleRows(loop, paced load.Config, smaller int) []row {
 	backlog, some, many := 1_000_000/smaller, 100_000/smaller, 10_000/smaller
 	receivers := 4_000 / smaller // one client can have half of a node's connections
+
 	fifo := func(groups int) load.Config {
 		return with(loop, func(c *load.Config) { c.Queue, c.MessageGroups = "bench.fifo", groups })
 	}
@@ -213,6 +216,7 @@ func scaleRows(loop, paced load.Config, smaller int) []row {
 		c.Consumers, c.Warmup = receivers, c.Warmup+time.Second
 		c.Wait = min(20*time.Second, (c.Warmup+c.Duration).Truncate(time.Second)+time.Second)
 	})
+
 	own := loop.Clients
 	return []row{
 		compare(1, "loop, FIFO, a message group for each client", side{load: fifo(own)}, side{name: "standard queue", load: loop}),

@@ -56,6 +56,7 @@ func (p *Programs) launch(running *servers, s side, n *harness.Cluster) (err err
 			return err
 		}
 	}
+
 	switch s.name {
 	case nullServer:
 		// The null server's log has as many copies as there are nodes.
@@ -74,10 +75,12 @@ func (p *Programs) startRelay(dir string, n *harness.Cluster, oneWay time.Durati
 	if n.Proxies, err = harness.FreeAddresses(len(n.Peers)); err != nil {
 		return nil, err
 	}
+
 	var routes []string
 	for i, address := range n.Proxies {
 		routes = append(routes, address+"="+n.Peers[i])
 	}
+
 	args := []string{"relay", "--routes", strings.Join(routes, ","), "--delay", oneWay.String()}
 	relay = harness.NewProcess(p.Sqsbench, args, filepath.Join(dir, "relay.log"))
 	return relay, relay.Start()
@@ -92,6 +95,7 @@ func (s *servers) add(address, program string, args ...string) error {
 	if err := p.Start(); err != nil {
 		return err
 	}
+
 	s.processes = append(s.processes, p)
 	endpoint := &url.URL{Scheme: "http", Host: address}
 	if s.tls != nil {
@@ -116,6 +120,7 @@ func (s *servers) connect(i int, timeout time.Duration) *client.Client {
 func (s *servers) await(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
+
 	for i, endpoint := range s.endpoints {
 		c := s.connect(i, time.Second)
 		defer c.Close()
@@ -150,6 +155,7 @@ func (s *servers) usage(ctx context.Context, withBytes bool) load.Usage {
 	if !withBytes {
 		return used
 	}
+
 	for _, p := range s.processes {
 		written, _ := p.BytesWritten() // only Linux reports it
 		used.Written += written / int64(len(s.processes))

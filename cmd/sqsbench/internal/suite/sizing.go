@@ -17,16 +17,19 @@ func (r Results) Update(page string, keep bool) error {
 	if err != nil {
 		return err
 	}
+
 	before, rest, found := strings.Cut(string(text), begin)
 	table, after, ended := strings.Cut(rest, end)
 	if !found || !ended {
 		return fmt.Errorf("%s has no generated table: add the lines %q and %q", page, begin, end)
 	}
+
 	r.Rows = slices.DeleteFunc(slices.Clone(r.Rows), func(row Result) bool { return !isPublished(row) })
 	lines := r.Lines()
 	if keep {
 		lines = merged(tableLine.FindAllString(table, -1), lines, lineKey)
 	}
+
 	return os.WriteFile(page, []byte(before+begin+r.table(lines)+end+after), 0o644)
 }
 

@@ -46,6 +46,7 @@ func (s *servers) startSqsd(program string, n *harness.Cluster, which side) erro
 			settings = append(settings, "--peer-certs", s.certs)
 		}
 	}
+
 	for i, address := range n.Clients {
 		args := n.Args(i+1, settings...)
 		if isCluster {
@@ -55,6 +56,7 @@ func (s *servers) startSqsd(program string, n *harness.Cluster, which side) erro
 			return err
 		}
 	}
+
 	if !which.teams && which.signsAs == 0 {
 		return nil
 	}
@@ -89,6 +91,7 @@ func (s *servers) createCertificates(program string) error {
 			return err
 		}
 	}
+
 	s.certs = filepath.Join(root, host)
 	ca, err := os.ReadFile(filepath.Join(s.certs, "ca.crt"))
 	s.tls = &tls.Config{RootCAs: x509.NewCertPool()}
@@ -104,6 +107,7 @@ func (s *servers) leader(ctx context.Context, queue string) (*url.URL, error) {
 	time.Sleep(time.Until(s.started.Add(balanceTime)))
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
+
 	for ; ; time.Sleep(10 * time.Millisecond) {
 		for _, endpoint := range s.endpoints {
 			shards, leads, err := s.leadership(ctx, endpoint)
@@ -123,6 +127,7 @@ func (s *servers) leadership(ctx context.Context, node *url.URL) (shards int, le
 	if err != nil {
 		return 0, nil, err
 	}
+
 	var report struct {
 		Shards int
 		Leads  []int
@@ -145,6 +150,7 @@ func (s *servers) get(ctx context.Context, page *url.URL) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	web := &http.Client{Transport: &http.Transport{TLSClientConfig: s.tls, DisableKeepAlives: true, DisableCompression: true}}
 	response, err := web.Do(request)
 	if err != nil {

@@ -62,6 +62,7 @@ func (p *Plan) baselines(r row) (sides []side) {
 			sides = append(sides, s)
 		}
 	}
+
 	if p.Against != "" {
 		other := r.this
 		other.name, other.program = p.Against, p.Against
@@ -75,6 +76,7 @@ func (p *Plan) baselines(r row) (sides []side) {
 func Run(ctx context.Context, p Plan) (results Results, failed error) {
 	results = Results{Date: time.Now().UTC().Format("2 January 2006"), Machine: thisMachine(), Rounds: p.Rounds,
 		Seconds: p.Load.Duration.Seconds(), WarmupSeconds: p.Load.Warmup.Seconds()}
+
 	rows, failed := p.rows()
 	for i, r := range rows {
 		if ctx.Err() != nil {
@@ -84,6 +86,7 @@ func Run(ctx context.Context, p Plan) (results Results, failed error) {
 			p.Progress(fmt.Sprintf("skipping %s: it needs %s and %s", r, p.NATSServer, p.NATSLoad))
 			continue
 		}
+
 		p.Progress(fmt.Sprintf("row %d of %d, %s", i+1, len(rows), r))
 		compared, err := p.compare(ctx, r)
 		if err != nil {
@@ -104,6 +107,7 @@ func (p *Plan) compare(ctx context.Context, r row) (compared []load.Comparison, 
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(root)) }()
+
 	var sides []load.Side
 	for _, s := range append([]side{r.this}, r.baselines...) {
 		dir, err := os.MkdirTemp(root, "")
@@ -115,6 +119,7 @@ func (p *Plan) compare(ctx context.Context, r row) (compared []load.Comparison, 
 		if err != nil {
 			return nil, err
 		}
+
 		sides = append(sides, load.Side{Name: cmp.Or(s.name, "sqsd"), Measure: func(ctx context.Context, _ int) (load.Report, error) {
 			defer running.rest(ctx)
 			if s.name == natsServer {
@@ -123,6 +128,7 @@ func (p *Plan) compare(ctx context.Context, r row) (compared []load.Comparison, 
 			return measure(ctx, running, s)
 		}})
 	}
+
 	return load.Compare(ctx, cmp.Or(r.rounds, p.Rounds), p.Progress, r.metric, sides[0], sides[1:]...)
 }
 
@@ -131,6 +137,7 @@ func measure(ctx context.Context, running *servers, s side) (report load.Report,
 	if err := running.await(ctx); err != nil {
 		return report, err
 	}
+
 	cfg := s.load
 	cfg.Endpoints, cfg.TLS, cfg.Signer = running.endpoints, running.tls, running.signer
 	cfg.ServerUsage = func() load.Usage { return running.usage(ctx, s.name != nullServer && cfg.Rate == 0) }
@@ -142,6 +149,7 @@ func measure(ctx context.Context, running *servers, s side) (report load.Report,
 		}
 		cfg.Endpoints = []*url.URL{leader}
 	}
+
 	if s.filled > 0 {
 		if err := fill(ctx, running, cfg, int64(s.filled)); err != nil {
 			return report, fmt.Errorf("fill the queue: %w", err)
@@ -149,6 +157,7 @@ func measure(ctx context.Context, running *servers, s side) (report load.Report,
 		// Tracking a message behind a backlog would drain the backlog, unless the message is in another group.
 		cfg.Track = cfg.Rate > 0
 	}
+
 	report, err = load.Run(ctx, cfg)
 	for _, process := range running.processes {
 		peak, _ := process.PeakMemory() // only Linux reports it
@@ -165,14 +174,17 @@ func fill(ctx context.Context, running *servers, cfg load.Config, backlog int64)
 	if err != nil {
 		return err
 	}
+
 	present, err := c.Backlog(queue)
 	if err != nil || present >= backlog {
 		return err
 	}
+
 	cfg.Mode, cfg.Clients, cfg.Batch, cfg.Rate, cfg.Count, cfg.Duration = "send", 16, 10, 0, backlog-present, 0
 	if !strings.HasSuffix(cfg.Queue, ".fifo") {
 		cfg.MessageGroups = 0
 	}
+
 	report, err := load.Run(ctx, cfg)
 	if err == nil && report.Messages != cfg.Count {
 		err = fmt.Errorf("sent %d of %d messages: %v", report.Messages, cfg.Count, report.Errors)

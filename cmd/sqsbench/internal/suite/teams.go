@@ -30,6 +30,7 @@ func (s *servers) addTeams(program, dataDir string) error {
 			users = append(users, object{"name": fmt.Sprint(teamPrefix(team), i), "policies": []object{{"name": "producer"}}, "keys": []object{key}})
 		}
 	}
+
 	file := filepath.Join(s.dir, "users.json")
 	text, _ := json.Marshal(object{"users": users, "quotas": quotas}) // cannot fail
 	if err := os.WriteFile(file, text, 0o600); err != nil {
@@ -38,6 +39,7 @@ func (s *servers) addTeams(program, dataDir string) error {
 	if _, err := harness.Output(program, "user", "import", file, "--data-dir", dataDir); err != nil {
 		return err
 	}
+
 	errs, creating := make([]error, teams), sync.WaitGroup{}
 	for team := range teams {
 		creating.Go(func() {

@@ -47,6 +47,7 @@ func (r *volumeRun) disksWith(ctx context.Context, cleanup *volume.Cleanup, b ba
 	if r.Keep == "" {
 		return r.fillDisks(ctx, cleanup, b, "")
 	}
+
 	dir := filepath.Join(r.Keep, fmt.Sprintf("%s-%d-%d", b.name, r.Backlog, r.BacklogBody))
 	peersFile := filepath.Join(dir, "peers") // written last, so that an interrupted fill starts again
 	if _, err := os.Stat(peersFile); errors.Is(err, fs.ErrNotExist) {
@@ -61,11 +62,13 @@ func (r *volumeRun) disksWith(ctx context.Context, cleanup *volume.Cleanup, b ba
 			return d, err
 		}
 	}
+
 	peers, err := os.ReadFile(peersFile)
 	if err != nil {
 		return d, err
 	}
 	d.peers = strings.Fields(string(peers))
+
 	var preloads errgroup.Group
 	for i := range volumeNodes {
 		image, err := os.Open(imagePath(dir, i))
@@ -84,17 +87,20 @@ func (r *volumeRun) fillDisks(ctx context.Context, cleanup *volume.Cleanup, b ba
 	if d, err = r.blankDisks(cleanup, dir); err != nil {
 		return d, err
 	}
+
 	c, err := r.startCluster(b.name, side{name: "fill", program: r.Base}, d)
 	defer func() { err = errors.Join(err, c.Close()) }()
 	if err != nil {
 		return d, err
 	}
+
 	if err := c.await(ctx); err != nil {
 		return d, err
 	}
 	if err := r.sendBacklog(ctx, c, b); err != nil {
 		return d, err
 	}
+
 	c.rest(ctx)
 	var stops errgroup.Group
 	for i, p := range c.processes {
@@ -103,6 +109,7 @@ func (r *volumeRun) fillDisks(ctx context.Context, cleanup *volume.Cleanup, b ba
 			return errors.Join(err, c.volumes[i].Trim())
 		})
 	}
+
 	d.peers, err = c.peers, stops.Wait()
 	r.Progress(fmt.Sprintf("filled %s in %.0f s", b.name, time.Since(c.started).Seconds()))
 	return d, err
@@ -123,6 +130,7 @@ func (r *volumeRun) sendBacklog(ctx context.Context, c *volumeCluster, b backlog
 		cfg.Body = max(cfg.Body, int(r.Backlog/maxRedelivered))
 	}
 	cfg.Count = r.Backlog / int64(cfg.Body)
+
 	r.Progress(fmt.Sprintf("filling %s with %s messages of %s bytes", b.name, load.Thousands(int(cfg.Count)), load.Thousands(cfg.Body)))
 	for cfg.Count > 0 { // an overloaded cluster rejects some sends
 		report, err := load.Run(ctx, cfg)
@@ -134,6 +142,7 @@ func (r *volumeRun) sendBacklog(ctx context.Context, c *volumeCluster, b backlog
 		}
 		cfg.Count -= report.Messages
 	}
+
 	if b.redelivered {
 		return scatter(ctx, c, cfg.Queue)
 	}
@@ -153,6 +162,7 @@ func scatter(ctx context.Context, c *volumeCluster, queue string) error {
 		}
 		return group.Wait()
 	}
+
 	if err := inParallel(func(conn *client.Client, held *[]client.Delivery) error {
 		for ctx.Err() == nil {
 			got, err := conn.Receive(queue, maxBatch, time.Second, time.Hour)
@@ -165,17 +175,20 @@ func scatter(ctx context.Context, c *volumeCluster, queue string) error {
 	}); err != nil {
 		return err
 	}
+
 	return inParallel(func(conn *client.Client, held *[]client.Delivery) error {
 		for batch := range slices.Chunk(rand.Perm(len(*held)), maxBatch) {
 			var entries []map[string]any
 			for _, i := range batch {
 				entries = append(entries, map[string]any{"Id": fmt.Sprint(i), "ReceiptHandle": (*held)[i].ReceiptHandle, "VisibilityTimeout": 0})
 			}
+
 			var response struct{ Failed []struct{ Code string } }
 			err := conn.Do("ChangeMessageVisibilityBatch", map[string]any{"QueueUrl": queue, "Entries": entries}, &response)
 			if len(response.Failed) > 0 {
 				return fmt.Errorf("release a message: %s", response.Failed[0].Code)
 			}
+
 			// Messages that return between two receives would be redelivered in send order.
 			_, receiveErr := conn.Receive(queue, 1, 0, time.Second)
 			if err := errors.Join(err, receiveErr, ctx.Err()); err != nil {
@@ -196,6 +209,7 @@ func (c *volumeCluster) awaitEmpty(ctx context.Context, queues ...string) bool {
 			return false
 		case <-time.After(time.Second):
 		}
+
 		var response struct{ Attributes map[string]string }
 		err := conn.Do("GetQueueAttributes", map[string]any{"QueueUrl": queues[0], "AttributeNames": []string{"All"}}, &response)
 		if err == nil && response.Attributes[wire.AttrMessages] == "0" && response.Attributes[wire.AttrMessagesNotVisible] == "0" {

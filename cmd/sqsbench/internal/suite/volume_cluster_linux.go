@@ -43,6 +43,7 @@ func (r *volumeRun) blankDisks(cleanup *volume.Cleanup, dir string) (d disks, er
 		if dir != "" {
 			path = imagePath(dir, i)
 		}
+
 		image, err := volume.NewImage(path, (8+2*r.Backlog>>30)<<30)
 		if err != nil {
 			return d, err
@@ -63,11 +64,13 @@ func (r *volumeRun) startCluster(name string, s side, d disks) (c *volumeCluster
 		return c, err
 	}
 	c.Defer(func() error { return os.RemoveAll(c.dir) })
+
 	if d.images == nil {
 		if d, err = r.blankDisks(&c.Cleanup, ""); err != nil {
 			return c, err
 		}
 	}
+
 	layout, err := harness.NewCluster(c.dir, volumeNodes)
 	if err != nil {
 		return c, err
@@ -76,6 +79,7 @@ func (r *volumeRun) startCluster(name string, s side, d disks) (c *volumeCluster
 	if d.peers != nil {
 		mount, layout.Peers = volume.Clone, d.peers
 	}
+
 	var groups []volume.Cgroup
 	for i, image := range d.images {
 		group, err1 := r.cgroups.New(&c.Cleanup, r.Memory)
@@ -88,6 +92,7 @@ func (r *volumeRun) startCluster(name string, s side, d disks) (c *volumeCluster
 		groups, c.volumes = append(groups, group), append(c.volumes, v)
 		layout.Dirs[i] = c.dataDir(i)
 	}
+
 	c.peers, c.configure = layout.Peers, func(node int, cmd *exec.Cmd) {
 		groups[node].Confine(cmd)
 		cmd.Env = append(os.Environ(), "SQSD_ADMIN_LISTEN=127.0.0.1:0")
@@ -127,6 +132,7 @@ func (r *volumeRun) awaitSteady(ctx context.Context, c *volumeCluster) error {
 	if c.side.name == natsServer {
 		return nil // natsload waits for its servers
 	}
+
 	version, err := harness.Output(cmp.Or(c.side.program, r.Sqsd), "--version")
 	if err != nil {
 		return err
@@ -135,6 +141,7 @@ func (r *volumeRun) awaitSteady(ctx context.Context, c *volumeCluster) error {
 	if format == nil {
 		return fmt.Errorf("the version %q names no data format", version)
 	}
+
 	if err := c.await(ctx); err != nil {
 		return err
 	}
@@ -153,6 +160,7 @@ func (r *volumeRun) awaitSteady(ctx context.Context, c *volumeCluster) error {
 			return fmt.Errorf("wait for %s to lead shard %d in format %s: %w", preferred, shard, format[1], err)
 		}
 	}
+
 	c.rest(ctx)
 	return nil
 }
@@ -174,6 +182,7 @@ func (c *volumeCluster) terms() (map[term]bool, error) {
 			terms[term{shard: match[2], number: match[1]}] = true
 		}
 	}
+
 	if len(terms) == 0 && c.side.name != natsServer {
 		return nil, fmt.Errorf("cannot count elections: no log line matches %q", leaderLine)
 	}
@@ -189,6 +198,7 @@ func (c *volumeCluster) profile(ctx context.Context, node int, duration time.Dur
 		}
 		return conn, err
 	}
+
 	admin := &http.Client{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}
 	profile, err := harness.Get(admin, fmt.Sprintf("http://localhost/debug/pprof/profile?seconds=%.0f", duration.Seconds()))
 	if err != nil {

@@ -50,12 +50,14 @@ func volumeRows(base load.Config) []volumeRow {
 	const consumers = 200
 	base.Queue = queueIn(0, base.Queue)
 	cold := with(base, func(c *load.Config) { c.Warmup, c.Track = 0, false })
+
 	drainOf := func(queue string) side {
 		return side{load: with(workload(cold, "drain", consumers, maxBatch), func(c *load.Config) { c.Queue = queue })}
 	}
 	drain := func(name string, b backlog) volumeRow {
 		return volumeRow{name: name, side: drainOf(b.queue()), backlog: b}
 	}
+
 	production := productionRows(volumeNodes, base)
 	return []volumeRow{
 		{name: "send-1", side: side{load: workload(base, "send", 1, 1)}, versusNATS: true},
@@ -84,6 +86,7 @@ func beginRedrive(_ context.Context, c *volumeCluster, _ *sample) error {
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return err
 	}
+
 	policy := map[string]string{"RedrivePolicy": fmt.Sprintf(`{"deadLetterTargetArn":%q,"maxReceiveCount":10}`, from)}
 	if err := conn.Do("SetQueueAttributes", map[string]any{"QueueUrl": queue, "Attributes": policy}, nil); err != nil {
 		return err
@@ -106,6 +109,7 @@ func restartLeader(ctx context.Context, c *volumeCluster, s *sample) error {
 	if err := errors.Join(err, disk.Evict()); err != nil {
 		return err
 	}
+
 	disk.TakeUsage()
 	start := time.Now()
 	if err := node.Start(); err != nil {

@@ -70,6 +70,7 @@ func (r *volumeRun) takeSample(ctx context.Context, row volumeRow, kind volumeKi
 	if err := r.awaitSteady(ctx, c); err != nil {
 		return nil, err
 	}
+
 	conn := c.connect(0, time.Minute)
 	defer conn.Close()
 	s = &sample{}
@@ -84,6 +85,7 @@ func (r *volumeRun) takeSample(ctx context.Context, row volumeRow, kind volumeKi
 			return nil, err
 		}
 	}
+
 	before, err := c.terms()
 	if err != nil {
 		return nil, err
@@ -94,6 +96,7 @@ func (r *volumeRun) takeSample(ctx context.Context, row volumeRow, kind volumeKi
 			return nil, err
 		}
 	}
+
 	if row.backlog != (backlog{}) {
 		queues := []string{row.backlog.queue()}
 		if which.load.Mode == "drain" { // a redrive's consumers have another queue
@@ -103,9 +106,11 @@ func (r *volumeRun) takeSample(ctx context.Context, row volumeRow, kind volumeKi
 		defer stop()
 		go func() { s.drained.Store(c.awaitEmpty(watching, queues...)) }()
 	}
+
 	if err := r.runLoads(ctx, c, s); err != nil {
 		return nil, err
 	}
+
 	c.limit(volume.Limits{})
 	after, err := c.terms()
 	for t := range after {
@@ -126,11 +131,13 @@ func (r *volumeRun) runLoads(ctx context.Context, c *volumeCluster, s *sample) e
 			return err
 		})
 	}
+
 	if r.Profile && c.side.name == "" {
 		for node := range volumeNodes {
 			group.Go(func() error { return c.profile(ctx, node, min(r.Load.Duration, 30*time.Second)) })
 		}
 	}
+
 	if c.side.load.Mode != "" {
 		time.Sleep(200 * time.Millisecond) // the neighbours look up their queues before the load can stall the shard
 		group.Go(func() error { return r.runMainLoad(ctx, c, s) })
@@ -143,6 +150,7 @@ func (r *volumeRun) runMainLoad(ctx context.Context, c *volumeCluster, s *sample
 		v.TakeUsage()
 		s.emulatorCPU -= cpuOf(fmt.Sprint(v.EmulatorPID))
 	}
+
 	start := time.Now()
 	if c.side.name == natsServer {
 		s.report, err = r.loadNATS(ctx, c.servers, c.side)
@@ -153,6 +161,7 @@ func (r *volumeRun) runMainLoad(ctx context.Context, c *volumeCluster, s *sample
 		cfg.ServerUsage = func() load.Usage { return c.usage(ctx, false) }
 		s.report, err = load.Run(ctx, cfg)
 	}
+
 	s.elapsed = time.Since(start)
 	for _, v := range c.volumes {
 		s.devices = append(s.devices, v.TakeUsage())
@@ -192,6 +201,7 @@ func (s *sample) describe(which side) string {
 	if s.restart > 0 {
 		text = fmt.Sprintf("ready in %.1f s, after %d reads of %d MB", s.restart.Seconds(), s.restartUsage.Reads, s.restartUsage.BytesRead/1e6)
 	}
+
 	if which.name != natsServer {
 		text += fmt.Sprintf(", %d elections", len(s.elections))
 		if len(s.elections) > 0 {
@@ -199,6 +209,7 @@ func (s *sample) describe(which side) string {
 		}
 		text += fmt.Sprintf(", %d failed requests, %d unknown outcomes", s.failures.all, s.failures.unknown)
 	}
+
 	lines := []string{text}
 	if s.neighbours != nil {
 		var parts []string
@@ -220,6 +231,7 @@ func (s *sample) describeDevices() []string {
 	var reads, megabytes, writes, perMessage []float64
 	var requests int64
 	var late time.Duration
+
 	seconds := s.elapsed.Seconds()
 	for _, d := range s.devices {
 		reads, writes = append(reads, float64(d.Reads)/seconds), append(writes, float64(d.Writes)/seconds)
@@ -227,6 +239,7 @@ func (s *sample) describeDevices() []string {
 		perMessage = append(perMessage, float64(d.Reads)/seconds/s.report.MessagesPerSecond)
 		requests, late = requests+d.Reads+d.Writes, late+d.Late
 	}
+
 	cost := fmt.Sprintf("emulators: %d µs late, %.2f cores", late.Microseconds()/max(1, requests), s.emulatorCPU.Seconds()/seconds)
 	if r := &s.report; r.Seconds > 0 {
 		cost += fmt.Sprintf("; servers: %.2f cores; clients: %.2f cores", r.ServerCPUSeconds/r.Seconds, r.ClientCPUSeconds/r.Seconds)

@@ -50,6 +50,7 @@ func RunOnVolumes(ctx context.Context, p VolumePlan) (err error) {
 	if err := errors.Join(err1, err2, p.check(rows)); err != nil {
 		return err
 	}
+
 	r := volumeRun{VolumePlan: p}
 	r.cgroups, err = volume.OpenCgroups()
 	var images volume.Cleanup // of one backlog at a time, because they fill the machine's memory
@@ -57,11 +58,13 @@ func RunOnVolumes(ctx context.Context, p VolumePlan) (err error) {
 	if err := errors.Join(err, os.MkdirAll(p.Out, 0o755)); err != nil {
 		return err
 	}
+
 	fmt.Fprintf(p.Results, "%s; %d MiB per node, backlogs of %d MiB, rounds of %v\n",
 		thisMachine(), p.Memory>>20, p.Backlog>>20, p.Load.Duration)
 	if err := r.calibrate(kinds); err != nil {
 		return err
 	}
+
 	var d disks
 	var unfilled error
 	for i, row := range rows {
@@ -69,6 +72,7 @@ func RunOnVolumes(ctx context.Context, p VolumePlan) (err error) {
 			err = errors.Join(err, images.Close())
 			d, unfilled = r.disksWith(ctx, &images, row.backlog)
 		}
+
 		if unfilled != nil {
 			err = errors.Join(err, r.failed(row.name+", fill", unfilled))
 		} else {
@@ -95,6 +99,7 @@ func (p *VolumePlan) check(rows []volumeRow) error {
 	case os.Geteuid() != 0:
 		return errors.New("loop devices, mounts and cgroups need root")
 	}
+
 	for _, program := range []string{p.Sqsd, cmp.Or(p.Base, p.Sqsd), "mkfs.ext4", "fstrim"} {
 		if _, err := exec.LookPath(program); err != nil {
 			return err
@@ -129,16 +134,19 @@ func (r *volumeRun) calibrate(kinds []volumeKind) (err error) {
 		return err
 	}
 	defer os.Remove(dir)
+
 	image, err := volume.NewImage("", 64<<20)
 	if err != nil {
 		return err
 	}
 	defer image.Close()
+
 	v, err := volume.Format(filepath.Join(dir, "probe"), image)
 	defer func() { err = errors.Join(err, v.Close()) }()
 	if err != nil {
 		return err
 	}
+
 	for _, kind := range kinds {
 		v.Limit(kind.limits)
 		parallel, err1 := v.Probe(32, 400*time.Millisecond)
@@ -171,6 +179,7 @@ func shortName(s side) string { return strings.Fields(cmp.Or(s.name, "sqsd"))[0]
 func (r *volumeRun) compare(ctx context.Context, row volumeRow, kind volumeKind, d disks) (failed error) {
 	sides := r.sides(row)
 	rates, ratios := []float64{}, make([][]float64, len(sides))
+
 	for round := range r.Rounds {
 		turns, samples := slices.All(sides), make([]*sample, len(sides))
 		if round%2 == 1 {
@@ -180,6 +189,7 @@ func (r *volumeRun) compare(ctx context.Context, row volumeRow, kind volumeKind,
 			if ctx.Err() != nil {
 				return failed
 			}
+
 			title := fmt.Sprintf("%s, %s, %s", row, kind, shortName(which))
 			s, err := r.takeSample(ctx, row, kind, which, d, round)
 			if err == nil {
@@ -193,12 +203,14 @@ func (r *volumeRun) compare(ctx context.Context, row volumeRow, kind volumeKind,
 				failed = errors.Join(failed, r.failed(title, err))
 			}
 		}
+
 		for i := 1; i < len(sides); i++ {
 			if samples[0] != nil && samples[i] != nil {
 				ratios[i] = append(ratios[i], samples[0].speed()/samples[i].speed())
 			}
 		}
 	}
+
 	var parts []string
 	if rate := load.Median(rates); rate > 0 {
 		parts = append(parts, load.Thousands(int(rate))+" messages/s")

@@ -24,10 +24,12 @@ func OpenCgroups() (*Cgroups, error) {
 	if err != nil {
 		return c, err
 	}
+
 	if v1 := regexp.MustCompile(`(?m)^\d+:memory:(.*)`).FindSubmatch(groups); v1 != nil {
 		c.own, c.isV1 = "/sys/fs/cgroup/memory"+string(v1[1]), true
 		return c, nil
 	}
+
 	v2 := regexp.MustCompile(`(?m)^0::(.*)`).FindSubmatch(groups)
 	if v2 == nil {
 		return c, errors.New("/proc/self/cgroup lists no memory cgroup")
@@ -46,6 +48,7 @@ func (c *Cgroups) enableController() error {
 	if err != nil || strings.Contains(string(enabled), "memory") {
 		return err
 	}
+
 	child, err := c.addChild(&c.Cleanup)
 	if err != nil {
 		return err
@@ -54,6 +57,7 @@ func (c *Cgroups) enableController() error {
 		return err
 	}
 	c.Defer(func() error { return set(c.own, "cgroup.procs", os.Getpid()) })
+
 	if err := set(c.own, controllers, "+memory"); err != nil {
 		return err
 	}
@@ -78,6 +82,7 @@ func (c *Cgroups) New(cleanup *Cleanup, bytes int64) (Cgroup, error) {
 	if err != nil {
 		return "", err
 	}
+
 	limit, swap := "memory.max", "memory.swap.max"
 	if c.isV1 {
 		limit, swap = "memory.limit_in_bytes", "memory.swappiness"

@@ -47,6 +47,7 @@ func startEmulator(fuse, control, image, changes *os.File) (*exec.Cmd, error) {
 	cmd := exec.Command("/proc/self/exe", EmulatorCommand)
 	cmd.ExtraFiles, cmd.Stderr = []*os.File{fuse, control, image, changes}, os.Stderr
 	cmd.SysProcAttr = &unix.SysProcAttr{Setsid: true} // the unmount after Ctrl-C needs the emulator
+
 	started := make(chan error)
 	go func() {
 		// A device does not wait for a busy CPU. The emulator inherits these settings from this thread, which ends with the goroutine.
@@ -84,9 +85,11 @@ func Emulate() error {
 	if err != nil {
 		return err
 	}
+
 	e := emulator{blocks: overlay{image, changes, make([]bool, size/sectorSize)}, started: time.Now(),
 		request: make([]byte, maxRequest+pageSize), response: make([]byte, maxRequest+pageSize)}
 	e.control, _ = view[control](shared)
+
 	for err == nil {
 		err = e.step()
 	}
@@ -107,6 +110,7 @@ func (e *emulator) step() error {
 			return e.complete(next)
 		}
 	}
+
 	if !awaitRequest(wait) {
 		return nil
 	}
@@ -131,6 +135,7 @@ func (e *emulator) serve() error {
 	header, _ := view[requestHeader](e.request)
 	_, body := view[responseHeader](e.response)
 	var size int
+
 	switch header.opcode {
 	case opRead, opWrite:
 		return e.begin(view[transferRequest](e.request))
@@ -154,12 +159,14 @@ func (e *emulator) serve() error {
 	default:
 		return e.respond(header.id, unix.ENOSYS, 0)
 	}
+
 	return e.respond(header.id, 0, size)
 }
 
 func (e *emulator) begin(request *transferRequest, data []byte) error {
 	limits := Limits{e.control.iops.Load(), e.control.bytesPerSecond.Load(), time.Duration(e.control.latency.Load())}
 	due := e.throttle.due(limits, time.Since(e.started), int64(request.size))
+
 	i, _ := slices.BinarySearchFunc(e.pending, due, func(t transfer, due time.Duration) int { return cmp.Compare(t.due, due) })
 	e.pending = slices.Insert(e.pending, i, transfer{*request, due})
 	if request.opcode == opWrite {
@@ -174,6 +181,7 @@ func (e *emulator) complete(t transfer) error {
 		e.control.writes.Add(1)
 		return e.respond(t.id, 0, put(body, writeResponse{size: t.size}))
 	}
+
 	e.control.reads.Add(1)
 	e.control.bytesRead.Add(int64(t.size))
 	if err := e.blocks.read(body[:t.size], t.offset); err != nil {

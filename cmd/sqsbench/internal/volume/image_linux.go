@@ -19,6 +19,7 @@ func NewImage(path string, size int64) (image *os.File, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if err := image.Truncate(size); err != nil {
 		return nil, errors.Join(err, image.Close())
 	}
@@ -32,6 +33,7 @@ func Preload(image *os.File) error {
 		return err
 	}
 	defer null.Close()
+
 	for at, end := int64(0), int64(0); err == nil; {
 		if at < end {
 			_, err = unix.Sendfile(int(null.Fd()), int(image.Fd()), &at, int(min(end-at, 1<<30)))
@@ -39,6 +41,7 @@ func Preload(image *os.File) error {
 			end, err = image.Seek(at, unix.SEEK_HOLE)
 		}
 	}
+
 	if errors.Is(err, unix.ENXIO) { // no more data
 		return image.Sync()
 	}
@@ -59,6 +62,7 @@ func (o *overlay) read(data []byte, offset int64) error {
 		for size < len(data) && sectors[size/sectorSize] == sectors[0] {
 			size += sectorSize
 		}
+
 		source := o.image
 		if sectors[0] {
 			source = o.changes

@@ -28,11 +28,13 @@ func (v *Volume) Probe(readers int, duration time.Duration) (float64, error) {
 		return 0, err
 	}
 	defer device.Close()
+
 	aligned, err := unix.Mmap(-1, 0, pageSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
 	if err != nil {
 		return 0, err
 	}
 	defer unix.Munmap(aligned)
+
 	v.TakeUsage()
 	start := time.Now()
 	var group errgroup.Group
@@ -44,6 +46,7 @@ func (v *Volume) Probe(readers int, duration time.Duration) (float64, error) {
 			return err
 		})
 	}
+
 	err = group.Wait()
 	return float64(v.TakeUsage().Reads) / time.Since(start).Seconds(), err
 }

@@ -44,11 +44,13 @@ func Clone(dir string, image *os.File) (*Volume, error) {
 	if err != nil {
 		return v, err
 	}
+
 	changes, err := NewImage("", size)
 	if err != nil {
 		return v, err
 	}
 	defer changes.Close()
+
 	if err := v.attach(image, changes); err != nil {
 		return v, err
 	}
@@ -74,6 +76,7 @@ func (v *Volume) attach(image, changes *os.File) error {
 		return err
 	}
 	defer os.Remove(backing)
+
 	fuse, err := os.OpenFile("/dev/fuse", os.O_RDWR, 0)
 	if err != nil {
 		return err
@@ -83,6 +86,7 @@ func (v *Volume) attach(image, changes *os.File) error {
 		return errors.Join(fmt.Errorf("mount %s: %w", backing, err), fuse.Close())
 	}
 	defer unix.Unmount(backing, unix.MNT_DETACH) // from then on, only the loop device keeps the mount and its emulator alive
+
 	cmd, err := startEmulator(fuse, controlFile, image, changes)
 	fuse.Close()
 	if err != nil {
@@ -93,6 +97,7 @@ func (v *Volume) attach(image, changes *os.File) error {
 		defer time.AfterFunc(releaseTimeout, func() { _ = cmd.Process.Kill() }).Stop()
 		return cmd.Wait()
 	})
+
 	if err := v.addDevice(); err != nil {
 		return fmt.Errorf("create a loop device: %w", err)
 	}
@@ -106,6 +111,7 @@ func (v *Volume) addDevice() error {
 		return err
 	}
 	v.Defer(devices.Close)
+
 	const anyNumber = ^uintptr(0)
 	number, _, errno := unix.Syscall(unix.SYS_IOCTL, devices.Fd(), unix.LOOP_CTL_ADD, anyNumber)
 	if errno != 0 {
@@ -122,17 +128,20 @@ func (v *Volume) configureDevice(backing string) error {
 		return err
 	}
 	defer file.Close()
+
 	device, err := os.OpenFile(v.device, os.O_RDWR, 0)
 	if err != nil {
 		return err
 	}
 	v.Defer(device.Close)
+
 	// Without direct I/O, the device would serve one request at a time.
 	config := unix.LoopConfig{Fd: uint32(file.Fd()), Size: sectorSize}
 	config.Info.Flags = unix.LO_FLAGS_DIRECT_IO | unix.LO_FLAGS_AUTOCLEAR
 	if err := unix.IoctlLoopConfigure(int(device.Fd()), &config); err != nil {
 		return fmt.Errorf("configure %s: %w", v.device, err)
 	}
+
 	queue := filepath.Join("/sys/block", filepath.Base(v.device), "queue")
 	return errors.Join(set(queue, "scheduler", "none"), set(queue, "write_cache", "write through"), set(queue, "rotational", 0),
 		set(queue, "max_sectors_kb", maxRequest>>10), set(queue, "read_ahead_kb", 128), set(queue, "nr_requests", queueDepth))
@@ -143,6 +152,7 @@ func (v *Volume) mount() error {
 		return err
 	}
 	v.Defer(func() error { return os.Remove(v.Dir) })
+
 	if err := unix.Mount(v.device, v.Dir, "ext4", 0, ""); err != nil {
 		return fmt.Errorf("mount %s: %w", v.device, err)
 	}

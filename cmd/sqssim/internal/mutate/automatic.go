@@ -25,6 +25,7 @@ func (c *campaign) loadAutomatic() error {
 			}
 		}
 	}
+
 	slices.Sort(dirs)
 	sites, err := auto.Find(c.root, slices.Compact(dirs))
 	if err == nil && c.only != "" {
@@ -35,10 +36,12 @@ func (c *campaign) loadAutomatic() error {
 			fmt.Fprintf(os.Stderr, "no line that changed since %s has a mutant: only simulated code in node/ is mutated\n", c.since)
 		}
 	}
+
 	auto.Shuffle(sites, c.sampleSeed)
 	if c.available = len(sites); c.sample > 0 {
 		sites = sites[:min(c.sample, uint(len(sites)))]
 	}
+
 	for _, s := range sites {
 		c.selected = append(c.selected, mutant{Site: s, class: s.Package()})
 	}
@@ -52,6 +55,7 @@ func sitesByID(sites []auto.Site, ids []string) ([]auto.Site, error) {
 	if len(sites) == 0 {
 		return nil, fmt.Errorf(`unknown mutant %q: want an ID from "sqssim mutants --list"`, ids[0])
 	}
+
 	for _, id := range ids {
 		if !slices.ContainsFunc(sites, func(s auto.Site) bool { return s.ID == id }) {
 			fmt.Fprintf(os.Stderr, "skipping unknown mutant %q\n", id)

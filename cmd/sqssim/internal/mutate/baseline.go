@@ -32,17 +32,20 @@ func (c *campaign) baseline(ctx context.Context, j runner.Job) (runner.Outcome, 
 // learnBaseline adds a job's baseline to the index, and excludes the seed if the baseline fails.
 func (c *campaign) learnBaseline(ctx context.Context, j runner.Job, command string) error {
 	o, err := c.baseline(ctx, j)
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	f := c.known.at(j)
 	if err != nil || f.exact {
 		return err
 	}
+
 	f.Outcome, f.exact = o, true
 	if !f.broken() {
 		c.passing++
 		return nil
 	}
+
 	c.leaveOut(command + ": " + failureOf(o).Headline)
 	if c.passing == 0 && uint64(len(c.leftOut)) >= min(c.seeds, hopelessSeeds) {
 		err = errors.New("every seed fails without a mutant")

@@ -32,13 +32,16 @@ func (c *campaign) binary(name string) string {
 func (c *campaign) withBinaries(use func(context.Context) error) (err error) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
+
 	if c.dir, err = os.MkdirTemp("", "sqssim-mutants-"); err != nil {
 		return err
 	}
 	defer os.RemoveAll(c.dir)
+
 	if err := mutants.Build(c.root, "./cmd/sqssim", c.binary(unmutatedName), c.overlay); err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}
+
 	for _, m := range c.selected {
 		built, link := c.binary(unmutatedName)+system.ExeSuffix, c.binary(m.ID)+system.ExeSuffix
 		if err := cmp.Or(os.Mkdir(filepath.Dir(link), 0o755), os.Link(built, link)); err != nil {
@@ -62,6 +65,7 @@ func Delegate(name string, args []string) error {
 	if c.selected[0].ID != name {
 		return fmt.Errorf("unknown mutant %q: want a single name, such as %s", name, c.selected[0].ID)
 	}
+
 	return c.withBinaries(func(ctx context.Context) error {
 		run := exec.CommandContext(ctx, c.binary(name), args...)
 		run.Stdin, run.Stdout, run.Stderr = os.Stdin, os.Stdout, os.Stderr
@@ -87,6 +91,7 @@ func RunInstrumented(name string, in io.Reader, args ...string) (out []byte, err
 	if err != nil {
 		return nil, err
 	}
+
 	err = c.withBinaries(func(ctx context.Context) (err error) {
 		run := exec.CommandContext(ctx, c.binary(cmp.Or(name, unmutatedName)), args...)
 		run.Stdin, run.Stderr = in, os.Stderr

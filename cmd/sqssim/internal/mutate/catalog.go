@@ -28,6 +28,7 @@ func (c *campaign) loadCatalog() error {
 	if err != nil {
 		return err
 	}
+
 	file := filepath.Join(c.root, mutants.SeedsFile)
 	recorded, err := mutants.ReadSeeds(file)
 	if err != nil {
@@ -37,6 +38,7 @@ func (c *campaign) loadCatalog() error {
 		recorded[name] = seed
 		return recorded.Write(file, all)
 	}
+
 	for _, m := range selected {
 		profile, err := sim.ParseProfile(cmp.Or(m.Profile, string(sim.Default)))
 		if err != nil {
@@ -49,6 +51,7 @@ func (c *campaign) loadCatalog() error {
 		site := auto.Site{ID: m.Name, Change: m.Description}
 		c.selected = append(c.selected, mutant{site, m.Class, m.Headlines, profile, recorded[m.Name], string(plan)})
 	}
+
 	c.available = len(all)
 	c.overlay, err = mutants.Apply(c.root, selected)
 	return err
@@ -61,6 +64,7 @@ func selectMutants(all []mutants.Mutant, only string) ([]mutants.Mutant, error) 
 			return nil, fmt.Errorf("unknown mutant %q: want a name or class from sim/mutants/*.txt", name)
 		}
 	}
+
 	selected := slices.DeleteFunc(slices.Clone(all), func(m mutants.Mutant) bool { return !wanted(only, m) })
 	if len(selected) == 0 {
 		return nil, fmt.Errorf("--only %q names no mutant", only)

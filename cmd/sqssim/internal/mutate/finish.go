@@ -18,11 +18,13 @@ func (c *campaign) finish(ctx context.Context, s *search) error {
 			s.ReachingSeeds++
 		}
 	}
+
 	c.printRow(s)
 	err := c.update(func() { c.finished = append(c.finished, s) })
 	if s.Catch == nil || s.Catch.check == "" { // A run that crashes leaves no plan or page.
 		return err
 	}
+
 	if err == nil && c.record && s.Catch.Seed != 0 {
 		err = c.saveSeed(s.ID, s.Catch.Seed)
 	}
@@ -41,9 +43,11 @@ func (c *campaign) shrinkCatch(ctx context.Context, s *search) error {
 	if err != nil {
 		return fmt.Errorf("shrinking %s: %w", s.ID, err)
 	}
+
 	steps, faults := shrunk.Failing.Plan.Size()
 	s.shrunkSize = steps + faults
 	c.printf("    shrunk to %s in %.1f s\n", shrunk.Size(), time.Since(began).Seconds())
+
 	if c.out == "" {
 		return nil
 	}
@@ -57,6 +61,7 @@ func (c *campaign) explainCatch(ctx context.Context, s *search) error {
 		args = []string{"--plan", filepath.Join(c.root, mutants.PlanFile(s.ID))}
 	}
 	args = append(args, "--out", page, "--mutant", s.ID, "--budget", c.budget.String(), "--workers", fmt.Sprint(c.workers))
+
 	run := exec.CommandContext(ctx, c.binary(s.ID), append([]string{"explain"}, args...)...)
 	if out, err := run.CombinedOutput(); run.ProcessState.ExitCode() != 1 { // the run must fail
 		return fmt.Errorf("explaining %s: %v\n%s", s.ID, err, out)

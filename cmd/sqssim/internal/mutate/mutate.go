@@ -59,16 +59,19 @@ func Run(args []string) (ok bool, err error) {
 	if err := c.load(); err != nil {
 		return false, err
 	}
+
 	if c.list {
 		for _, m := range slices.SortedFunc(slices.Values(c.selected), byPosition) {
 			fmt.Fprintln(c.output, m.Site)
 		}
 		return true, nil
 	}
+
 	c.printf("testing %d of %d mutants\n", len(c.selected), c.available)
 	if err := c.writeSummary(); err != nil || len(c.selected) == 0 {
 		return true, err
 	}
+
 	err = c.withBinaries(func(ctx context.Context) (err error) {
 		built := time.Since(began)
 		ok, err = c.test(ctx)
@@ -101,6 +104,7 @@ func (c *campaign) test(ctx context.Context) (ok bool, err error) {
 	if err == nil && c.unitTests {
 		err = c.runUnitTests(ctx)
 	}
+
 	c.printVerdicts()
 	// Automatic survivors need a reader's judgment, so they do not fail the command.
 	return (c.printTotals() || c.automatic()) && len(c.leftOut) == 0, err

@@ -58,6 +58,7 @@ func (o *options) flags() *flag.FlagSet {
 	flags.StringVar(&o.out, "out", "", "write the shrunk plans to this `directory`")
 	flags.StringVar(&o.explain, "explain", "", "write a failure page for each caught mutant to this `directory`")
 	flags.StringVar(&o.summaryFile, "summary", "", "write the results as JSON to this `file`, after each mutant")
+
 	flags.BoolVar(&o.record, "record", false, "catalog mutants: write each catching seed to "+mutants.SeedsFile)
 	flags.Uint64Var(&o.median, "median", 100, "catalog mutants: half of them must be caught within this many runs")
 	flags.UintVar(&o.sample, "sample", 0, "automatic mutants: test a random sample of this `size`")
@@ -66,6 +67,7 @@ func (o *options) flags() *flag.FlagSet {
 	flags.StringVar(&o.since, "since", "", "automatic mutants: mutate the lines changed since this `commit`, including uncommitted changes")
 	flags.BoolVar(&o.list, "list", false, "automatic mutants: print the selection without testing it")
 	flags.BoolVar(&o.unitTests, "unit-tests", false, "automatic mutants: run the package's short tests on those that the simulator misses")
+
 	for name, value := range automaticDefaults {
 		if f := flags.Lookup(name); f.DefValue == "0" { // the help shows no other default
 			f.Usage += " (default " + value + ")"
@@ -81,6 +83,7 @@ func (o *options) parse(args []string) (err error) {
 	if err := runner.ParseFlags(flags, args); err != nil {
 		return err
 	}
+
 	flags.Visit(func(f *flag.Flag) {
 		switch given[f.Name] = true; {
 		case strings.HasPrefix(f.Usage, "automatic mutants:") && !o.automatic():
@@ -89,11 +92,13 @@ func (o *options) parse(args []string) (err error) {
 			err = fmt.Errorf("--%s applies only to catalog mutants", f.Name)
 		}
 	})
+
 	for name, value := range automaticDefaults {
 		if o.automatic() && !given[name] {
 			err = cmp.Or(err, flags.Set(name, value))
 		}
 	}
+
 	switch {
 	case err != nil:
 		return err

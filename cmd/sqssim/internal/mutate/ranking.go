@@ -47,6 +47,7 @@ func (x seedIndex) take(s *search, last uint64) (best runner.Job, ok bool) {
 			best, most, ok = j, rank, true
 		}
 	}
+
 	if ok {
 		s.tried[best.Seed] = true
 		s.triedProfiles[best.Profile]++

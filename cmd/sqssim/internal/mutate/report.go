@@ -61,11 +61,13 @@ func (c *campaign) printRow(s *search) {
 		headline, _, _ := strings.Cut(f.Headline, "\n")
 		return headline + "\n    " + runner.WithMutant(s.replayCommand(f.job), s.ID)
 	}
+
 	if f := s.Catch; f != nil {
 		c.printf(rowFormat, s.ID, f.source(), s.Runs, f.Guarantee, f.check, seconds, details(f))
 	} else {
 		c.printf(rowFormat, s.ID, "-", s.Runs, "-", "-", seconds, strings.ToUpper(s.verdict()))
 	}
+
 	for _, f := range s.Unexpected {
 		c.printf("    unexpected headline at seed %v, want %s: %s\n", f.source(), strings.Join(s.headlines, " or "), details(f))
 	}
@@ -88,6 +90,7 @@ func (c *campaign) printVerdicts() {
 	for _, s := range slices.SortedFunc(slices.Values(c.finished), func(a, b *search) int { return byPosition(a.mutant, b.mutant) }) {
 		byVerdict[s.verdict()] = append(byVerdict[s.verdict()], s)
 	}
+
 	for _, verdict := range []string{unitOnly, notReached, unchanged, wrongHeadline, survived} {
 		for i, s := range byVerdict[verdict] {
 			if i == 0 {
@@ -126,6 +129,7 @@ func (c *campaign) printTotals() bool {
 			sizes = append(sizes, s.shrunkSize)
 		}
 	}
+
 	if len(sizes) > 0 {
 		c.printf("operations and faults after shrinking: median %d, maximum %d\n", median(sizes), slices.Max(sizes))
 	}
@@ -141,6 +145,7 @@ func (c *campaign) printTotals() bool {
 	if n := len(c.selected) - len(c.finished); n > 0 {
 		c.printf("mutants without a verdict: %d\n", n)
 	}
+
 	if c.printf("caught %d of %d in %d runs", len(toCatch), len(c.finished), runs); len(toCatch) == 0 {
 		c.printf("\n")
 		return false
@@ -183,11 +188,13 @@ func (c *campaign) writeSummary() error {
 	if c.summaryFile == "" {
 		return nil
 	}
+
 	sum := summary{c.available, len(c.selected), c.leftOut, c.sampleSeed, c.passing, map[string]int{}, []summaryRow{}}
 	for _, s := range c.finished {
 		sum.Counts[s.verdict()]++
 		sum.Mutants = append(sum.Mutants, summaryRow{s.verdict(), s})
 	}
+
 	var file bytes.Buffer
 	encoder := json.NewEncoder(&file)
 	encoder.SetEscapeHTML(false)

@@ -39,18 +39,22 @@ func (c *campaign) searchAll(ctx context.Context) error {
 	if c.automatic() { // Catches finish first, so an interrupted sample is fair only if few searches are open.
 		breadth = 2 * c.workers
 	}
+
 	queue := make(chan *trial, size)
 	var workers sync.WaitGroup
 	defer func() { cancel(); close(queue); workers.Wait() }()
 	for range c.workers {
 		workers.Go(func() { c.work(ctx, queue) })
 	}
+
 	var open []*search
 	var window []*trial
 	for waiting := c.selected; len(waiting)+len(open) > 0; {
 		for ; len(waiting) > 0 && len(open) < breadth; waiting = waiting[1:] {
 			open = append(open, c.newSearch(waiting[0]))
 		}
+
+		// Fill the window round-robin, until it is full or no open search has a trial to run.
 		for skipped := 0; len(window) < size && skipped < len(open); open = append(open[1:], open[0]) {
 			if t := c.nextTrial(ctx, open[0]); t != nil {
 				window, skipped = append(window, t), 0
@@ -59,12 +63,14 @@ func (c *campaign) searchAll(ctx context.Context) error {
 				skipped++
 			}
 		}
+
 		if len(window) > 0 {
 			if err := c.judge(ctx, window[0]); err != nil {
 				return err
 			}
 			window = slices.DeleteFunc(window[1:], (*trial).cancelIfNeedless)
 		}
+
 		for _, s := range open {
 			if s.done {
 				if err := c.finish(ctx, s); err != nil {

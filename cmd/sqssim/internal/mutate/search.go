@@ -119,10 +119,12 @@ func (c *campaign) nextTrial(ctx context.Context, s *search) *trial {
 	case !t.compare && uint64(len(s.tried)) < s.maxRuns:
 		t.job, ok = c.known.take(s, c.seeds)
 	}
+
 	if !ok {
 		s.done = s.pending == 0
 		return nil
 	}
+
 	if f := c.known[t.job]; f.exact && s.headlines == nil { // Other mutants need the time to show their violation.
 		t.cpu = cpuLimit(f.CPU)
 	}
@@ -141,10 +143,12 @@ func (c *campaign) judge(ctx context.Context, t *trial) error {
 	if err != nil {
 		return err
 	}
+
 	s, facts := t.search, c.known[t.job]
 	if s.pending--; !t.compare {
 		s.addRun(t.outcome, facts)
 	}
+
 	if hash, ok := s.uncompared[t.job.Seed]; ok && !facts.exact {
 		s.toCompare = append(s.toCompare, t.job.Seed)
 	} else if ok {
@@ -152,6 +156,7 @@ func (c *campaign) judge(ctx context.Context, t *trial) error {
 			s.ChangedTraces++
 		}
 	}
+
 	s.done = s.Catch != nil || len(s.Unexpected) == maxUnexpected || s.Runs == s.maxRuns || (c.seemsEquivalent(s) && len(s.uncompared) == 0)
 	return nil
 }
@@ -160,14 +165,17 @@ func (s *search) addRun(o runner.Outcome, facts *seedFacts) {
 	s.Runs++
 	s.cpu += o.CPU
 	facts.estimate(o.Result)
+
 	f := failureOf(o)
 	if facts.broken() || (f == nil && o.Result.Hits[s.ID] == 0) {
 		return
 	}
+
 	if s.reached++; f == nil {
 		s.uncompared[o.Job.Seed] = o.Result.Hash
 		return
 	}
+
 	if s.ChangedTraces++; s.headlines == nil || slices.Contains(s.headlines, f.Guarantee) {
 		s.Catch = f
 		facts.caught[s.class]++

@@ -43,12 +43,14 @@ func (c *campaign) runUnitTests(ctx context.Context) error {
 			missed[r.Package()] = append(missed[r.Package()], r)
 		}
 	}
+
 	for _, dir := range slices.Sorted(maps.Keys(missed)) {
 		b := testBinary{filepath.Join(c.dir, dir+".test"), filepath.Join(c.root, dir)}
 		tests, err := c.baselineTests(ctx, b, dir)
 		if err != nil {
 			return err
 		}
+
 		err = c.each(ctx, "unit tests of mutants in "+dir, len(missed[dir]), func(i int) error {
 			r := missed[dir][i]
 			result, err := b.try(ctx, tests, r.ID)
@@ -69,12 +71,14 @@ func (c *campaign) baselineTests(ctx context.Context, b testBinary, dir string) 
 	if err := mutants.BuildTests(c.root, "./"+dir, b.program, c.overlay); err != nil {
 		return nil, err
 	}
+
 	names, err := exec.Command(b.program, "-test.list=^(Test|Fuzz|Example)").Output()
 	if errors.Is(err, fs.ErrNotExist) { // The package has no tests.
 		return nil, nil
 	} else if err != nil {
 		return nil, fmt.Errorf("listing the tests of %s: %w", dir, err)
 	}
+
 	list := strings.Fields(string(names))
 	err = c.each(ctx, "baseline tests of "+dir, len(list), func(i int) error {
 		t, err := b.run(ctx, list[i], unmutatedName, runner.RunLimit)
@@ -86,6 +90,7 @@ func (c *campaign) baselineTests(ctx context.Context, b testBinary, dir string) 
 		}
 		return c.update(func() { tests = append(tests, t) })
 	})
+
 	slices.SortFunc(tests, func(x, y testRun) int { return cmp.Compare(x.cpu, y.cpu) })
 	return tests, err
 }
@@ -114,6 +119,7 @@ func (b testBinary) run(ctx context.Context, test, mutant string, limit time.Dur
 	if mutant == unmutatedName {
 		command.Env, command.Stderr = append(command.Env, toggle.HitMarker+"=1"), &output
 	}
+
 	failure, err := runner.ExecLimited(ctx, command, limit)
 	if err != nil {
 		return testRun{}, err

@@ -26,6 +26,7 @@ func ParseFlags(flags *flag.FlagSet, args []string) error {
 			fmt.Fprintf(out, "  %-22s %s\n", "--"+f.Name+" "+value, text)
 		})
 	}
+
 	if err := flags.Parse(args); err != nil {
 		return err
 	}

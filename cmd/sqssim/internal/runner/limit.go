@@ -38,6 +38,7 @@ func usageOf(p *os.Process) (processUsage, bool) {
 	if len(fields) <= residentPages {
 		return processUsage{}, false
 	}
+
 	number := func(i int) int64 {
 		n, _ := strconv.ParseInt(fields[i], 10, 64)
 		return n
@@ -53,6 +54,7 @@ func supervise(ctx context.Context, p *os.Process, limit time.Duration, wait fun
 	began, last, idle := time.Now(), first, time.Duration(0)
 	done, ticks := make(chan error), time.Tick(limitInterval)
 	go func() { done <- wait() }()
+
 	for err == nil {
 		finished := false
 		select {
@@ -61,6 +63,7 @@ func supervise(ctx context.Context, p *os.Process, limit time.Duration, wait fun
 		case <-ticks:
 		case <-ctx.Done():
 		}
+
 		if now, ok := usageOf(p); ok {
 			if idle += limitInterval; !now.asleep || now.cpu != last.cpu {
 				idle = 0
@@ -69,6 +72,7 @@ func supervise(ctx context.Context, p *os.Process, limit time.Duration, wait fun
 		} else if !measurable {
 			used = time.Since(began)
 		}
+
 		switch {
 		case finished:
 			return used, err
@@ -82,6 +86,7 @@ func supervise(ctx context.Context, p *os.Process, limit time.Duration, wait fun
 			err = ctx.Err()
 		}
 	}
+
 	_ = p.Kill()
 	<-done
 	return used, err
@@ -102,6 +107,7 @@ func RunLimited(ctx context.Context, program string, j Job, cpu time.Duration) (
 	if err != nil {
 		return o, err
 	}
+
 	o.Job = j
 	j.Alone = true
 	j.Limit = time.Hour // The limit on CPU time replaces the one on wall time.

@@ -76,6 +76,7 @@ func CheckWritable(path string) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
+
 	if _, err := os.Lstat(path); errors.Is(err, os.ErrNotExist) {
 		probe, err := os.CreateTemp(filepath.Dir(path), ".writable-") // another process may be checking or writing path itself
 		if err != nil {
@@ -85,6 +86,7 @@ func CheckWritable(path string) error {
 	} else if err != nil {
 		return err
 	}
+
 	if info, err := os.Stat(path); err != nil || (!info.IsDir() && !info.Mode().IsRegular()) {
 		return nil // closing a pipe would end its reader's input
 	}

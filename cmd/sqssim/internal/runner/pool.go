@@ -38,6 +38,7 @@ func RunJobs(program string, workers int, jobs <-chan Job, cancel <-chan struct{
 			}
 		})
 	}
+
 	go func() {
 		all.Wait()
 		close(outcomes)
@@ -56,6 +57,7 @@ func (l *slot) do(j Job) Outcome {
 	if j.Other {
 		which = 1
 	}
+
 	if l.workers[which] == nil {
 		w, err := startWorker(l.program, RuntimeSettings(j.Other))
 		if err != nil {
@@ -63,6 +65,7 @@ func (l *slot) do(j Job) Outcome {
 		}
 		l.workers[which] = w
 	}
+
 	r, err := l.workers[which].do(j)
 	if err != nil {
 		l.workers[which].stop()

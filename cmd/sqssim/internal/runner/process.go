@@ -60,6 +60,7 @@ func startWorker(program string, env []string) (*worker, error) {
 	w := &worker{command: exec.Command(program, WorkerCommand)}
 	w.command.Stderr = &w.stderr
 	w.command.Env = append(os.Environ(), env...)
+
 	in, err := w.command.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -68,6 +69,7 @@ func startWorker(program string, env []string) (*worker, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	w.in, w.jobs, w.results = in, json.NewEncoder(in), bufio.NewReaderSize(out, 1<<20)
 	return w, w.command.Start()
 }
@@ -81,12 +83,14 @@ func (w *worker) do(j Job) (r Result, err error) {
 	})
 	kill := time.AfterFunc(limit+dumpLimit, func() { _ = w.command.Process.Kill() })
 	defer kill.Stop()
+
 	if err = w.jobs.Encode(j); err == nil {
 		var line []byte
 		if line, err = w.results.ReadBytes('\n'); err == nil && over.Stop() {
 			return r, json.Unmarshal(line, &r)
 		}
 	}
+
 	hung := err == nil || !over.Stop()
 	_ = w.in.Close()
 	how := w.command.Wait()

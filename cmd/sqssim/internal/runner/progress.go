@@ -27,12 +27,14 @@ func (p *Progress) Show(format string, args ...any) {
 	if now.Before(p.next) {
 		return
 	}
+
 	line := fmt.Sprintf(format, args...)
 	if !p.terminal {
 		p.next = now.Add(15 * time.Second)
 		fmt.Fprintln(p.out, line)
 		return
 	}
+
 	p.next = now.Add(200 * time.Millisecond)
 	fmt.Fprintf(p.out, "\r%s%s", line, strings.Repeat(" ", max(0, p.width-len(line))))
 	p.width = len(line)

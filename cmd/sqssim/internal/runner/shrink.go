@@ -41,11 +41,13 @@ func Shrink(
 	if progress == nil {
 		progress = func(*Shrinking) {}
 	}
+
 	s := &Shrinking{job: j, stop: stop, progress: progress, slots: make([]slot, max(1, workers))}
 	for i := range s.slots {
 		s.slots[i].program = program
 		defer s.slots[i].stop()
 	}
+
 	s.job.WantPlan = true
 	began := time.Now()
 	first := s.slots[0].do(s.job)
@@ -59,11 +61,13 @@ func Shrink(
 	case first.Result.Violation == nil:
 		return nil, errors.New("the run passes: nothing to shrink")
 	}
+
 	s.class = sim.FailureClass(first.Result.Violation)
 	s.job.Limit = 30*time.Second + 10*time.Since(began) // only a hang may reach it, also on a busy machine
 	if err := s.accept(first.Result); err != nil {
 		return nil, err
 	}
+
 	_, s.screens = s.run(&s.slots[0], s.Best.Plan, s.screen(&s.Failing.Plan))
 	shrink.Minimize(s.Failing, s.attempt)
 	s.CutShort = stop.Err() != nil
@@ -104,11 +108,13 @@ func (s *Shrinking) test(l *slot, candidate sim.Plan) (r Result, fails bool) {
 	if s.screens {
 		screen = s.screen(&candidate)
 	}
+
 	// The digest covers all inputs, so the result does not depend on which speculative runs have happened.
 	digest := xxhash.Sum64String(fmt.Sprint(text, screen))
 	if _, known := s.rejected.Load(digest); known {
 		return r, false
 	}
+
 	if r, fails = s.run(l, text, screen); fails {
 		r, fails = s.run(l, r.Plan, sim.Screen{})
 	}
@@ -125,6 +131,7 @@ func (s *Shrinking) attempt(candidates int, candidate func(i int) sim.Plan) (int
 	var all sync.WaitGroup
 	next, first := 0, candidates
 	var found Result
+
 	for l := range s.slots {
 		all.Go(func() {
 			mutex.Lock()
@@ -135,6 +142,7 @@ func (s *Shrinking) attempt(candidates int, candidate func(i int) sim.Plan) (int
 				mutex.Unlock()
 				r, fails := s.test(&s.slots[l], candidate(i))
 				mutex.Lock()
+
 				if fails && i < first {
 					first, found = i, r
 				}
@@ -144,6 +152,7 @@ func (s *Shrinking) attempt(candidates int, candidate func(i int) sim.Plan) (int
 		})
 	}
 	all.Wait()
+
 	if first == candidates {
 		return -1, shrink.Failing{}
 	}

@@ -72,6 +72,7 @@ func Work(in io.Reader, out io.Writer) error {
 		} else if err != nil {
 			return err
 		}
+
 		plan, err := j.LoadPlan()
 		if err != nil {
 			if err := results.Encode(Result{BadPlan: err.Error()}); err != nil {
@@ -79,6 +80,7 @@ func Work(in io.Reader, out io.Writer) error {
 			}
 			continue
 		}
+
 		if !j.Other && !j.Alone {
 			tuneHeap()
 		}
@@ -88,6 +90,7 @@ func Work(in io.Reader, out io.Writer) error {
 			new(explain.Recording).Watch(&options)
 		}
 		report := sim.Run(plan, options)
+
 		r := Result{
 			Seed: plan.Seed, Hash: report.Hash, Probes: report.Probes, Virtual: report.Virtual,
 			Violation: report.Violation, Events: report.Events, Operations: report.Operations, Commands: report.Commands,

@@ -35,6 +35,7 @@ func (t availabilityTally) add(excuses map[sim.Excuse]sim.ExcuseCount, f *sim.Fa
 		sum := t.excuses[excuse]
 		t.excuses[excuse] = sim.ExcuseCount{Covered: sum.Covered + n.Covered, Needed: sum.Needed + n.Needed}
 	}
+
 	if f == nil {
 		return
 	}
@@ -97,6 +98,7 @@ func (s *summary) addAvailability(t availabilityTally) {
 			s.OutOfBand = append(s.OutOfBand, fmt.Sprintf("%s: %.2f %%, want %g to %g %%", what, rate, b.Low, b.High))
 		}
 	}
+
 	check("judged requests", s.judgedPercent(), judgedBand)
 	for _, b := range sim.ExcuseRules() {
 		n := t.excuses[b.Name]
@@ -104,6 +106,7 @@ func (s *summary) addAvailability(t availabilityTally) {
 		check(fmt.Sprintf("requests that the excuse %q covered", b.Name), s.percent(n.Covered), b.Covered)
 		check(fmt.Sprintf("requests that needed the excuse %q", b.Name), s.percent(n.Needed), b.Needed)
 	}
+
 	for _, state := range []string{"busy", "idle"} {
 		var took, ofLimit []int
 		for _, f := range t.failovers[state] {

@@ -31,6 +31,7 @@ func openBase(revision string, workers int) (b *base, err error) {
 	if b.root, err = mutants.SourceRoot(); err != nil {
 		return nil, err
 	}
+
 	shallow, err := b.output("git", "rev-parse", "--is-shallow-repository")
 	if err != nil {
 		return nil, fmt.Errorf("--base needs git and a clone of the repository: %w", err)
@@ -44,6 +45,7 @@ func openBase(revision string, workers int) (b *base, err error) {
 	if _, err := b.output("git", "cat-file", "-e", b.commit+":./cmd/sqssim"); err != nil {
 		return nil, fmt.Errorf("--base %q has no cmd/sqssim: name the commit on which the change is based", revision)
 	}
+
 	b.dir, err = os.MkdirTemp("", "sqssim-base-")
 	return b, err
 }
@@ -73,6 +75,7 @@ func (b *base) build() (string, error) {
 	if _, err := b.output("tar", "-xf", archive, "-C", b.dir); err != nil {
 		return "", err
 	}
+
 	overlay, err := b.overlay(filepath.Join(b.dir, "source"))
 	if err != nil {
 		return "", err
@@ -86,6 +89,7 @@ func (b *base) overlay(source string) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	overlay := map[string]string{}
 	for name := range strings.FieldsFuncSeq(present, func(r rune) bool { return r == 0 }) {
 		overlay[filepath.Join(b.root, name)] = ""
@@ -103,10 +107,12 @@ func (b *base) run(ctx context.Context, jobs []runner.Job) (outcomes []runner.Ou
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
+
 	program, err := b.program()
 	if err != nil {
 		return nil, err
 	}
+
 	queue := make(chan runner.Job, len(jobs))
 	for _, j := range jobs {
 		// A worker accepts any name as a profile. A sweep checks it, and runs nothing without workers.
@@ -116,6 +122,7 @@ func (b *base) run(ctx context.Context, jobs []runner.Job) (outcomes []runner.Ou
 		}
 	}
 	close(queue)
+
 	for o := range runner.RunJobs(program, b.workers, queue, ctx.Done()) {
 		if outcomes = append(outcomes, o); !errors.Is(o.Err, runner.ErrHung) && !errors.Is(o.Err, runner.ErrDied) {
 			err = errors.Join(err, o.Err)

@@ -27,12 +27,14 @@ func causeOf(v *model.Violation) string {
 	if v.Panic != "" {
 		return "panic at " + v.Panic
 	}
+
 	phrase := v.Text
 	if strings.HasSuffix(phrase.Words, ", because %v") { // The check knows the cause, and the rest is one of its symptoms.
 		if reason, ok := phrase.Values[len(phrase.Values)-1].(model.Phrase); ok {
 			phrase = reason
 		}
 	}
+
 	cause := phrase.Show(func(value any) (string, bool) {
 		return cmp.Or(generalize(serverError.FindString(fmt.Sprint(value))), "…"), true
 	})

@@ -23,6 +23,7 @@ func Findings(args []string) error {
 	if err := runner.ParseFlags(flags, args); err != nil {
 		return err
 	}
+
 	root, err := mutants.SourceRoot()
 	if err != nil {
 		return err
@@ -32,6 +33,7 @@ func Findings(args []string) error {
 	if err != nil {
 		return err
 	}
+
 	known := len(list)
 	if runner.IsSet(flags, "add") {
 		if err := addFindings(&list, *from); err != nil {
@@ -43,6 +45,7 @@ func Findings(args []string) error {
 			return err
 		}
 	}
+
 	printFindings(os.Stdout, list, len(list)-known)
 	return nil
 }
@@ -67,6 +70,7 @@ func addFindings(list *findings.List, file string) error {
 	if err != nil {
 		return err
 	}
+
 	var sum summary
 	if err := json.Unmarshal(content, &sum); err != nil || sum.Commit == "" || len(sum.Profiles) == 0 {
 		return fmt.Errorf("%s is not the summary of a sweep: write one with sqssim sweep --summary", file)
@@ -74,6 +78,7 @@ func addFindings(list *findings.List, file string) error {
 	if sum.Mutant != "" {
 		return fmt.Errorf("%s has the failures of mutant %q, which are deliberate: add a sweep without --mutant", file, sum.Mutant)
 	}
+
 	for _, g := range sum.Failures {
 		for _, r := range g.Runs {
 			cause := g.Kind
@@ -83,6 +88,7 @@ func addFindings(list *findings.List, file string) error {
 			if r.Commands == nil { // a summary of 0.5.0
 				r.Commands = []string{runner.CommandLine("replay", runner.Job{Seed: r.Seed, Profile: r.Profile})}
 			}
+
 			f := findings.Finding{Cause: r.StrictCause, Commit: sum.Commit, Seed: r.Seed, Commands: r.Commands}
 			if r.StrictCause != "" { // it need not be the headline
 				list.AddStrict(f)

@@ -35,12 +35,14 @@ func parse(args []string) (*sweeping, error) {
 	flags.StringVar(&g.Base, "base", "", "rerun each failing seed on this git `revision`, and count only the failures that are new")
 	flags.IntVar(&g.Tolerate, "tolerate", 0,
 		"with --base, allow `N` new failures of availability or timing")
+
 	if err := runner.ParseFlags(flags, args); err != nil {
 		return nil, err
 	}
 	if err := finish(); err != nil {
 		return nil, err
 	}
+
 	switch hasBase := runner.IsSet(flags, "base"); {
 	case !hasBase && runner.IsSet(flags, "tolerate"):
 		return nil, errors.New("--tolerate needs --base, which decides whether a failure is new")
@@ -71,6 +73,7 @@ func (s *sweeping) checkOutputs() error {
 			return fmt.Errorf("%s needs a writable file: %w", output[0], err)
 		}
 	}
+
 	if s.reportDir != "" {
 		if err := runner.CheckWritable(filepath.Join(s.reportDir, reportFile)); err != nil {
 			return fmt.Errorf("--report needs a writable directory: %w", err)
@@ -94,6 +97,7 @@ func sweepFlags(flags *flag.FlagSet) (s *sweeping, finish func() error) {
 	flags.IntVar(&s.maxKinds, "max-kinds", 0, "stop after this many distinct causes of failure; 0 means no limit")
 	flags.Float64Var(&s.maxInconclusive, "max-inconclusive", 0.5,
 		"fail if more than this `percentage` of the seeds, rounded up, has a linearizability search without a verdict, beyond those of --base")
+
 	return s, func() (err error) {
 		s.start = firstSeed(*start)
 		if s.profiles, err = runner.ParseProfiles(*profiles); err != nil {

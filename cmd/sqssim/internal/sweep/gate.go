@@ -89,10 +89,12 @@ func (g *gate) rerun(f *failure) comparison {
 	if len(outcomes) == 0 {
 		return comparison{Text: fmt.Sprintf("the base has no profile %s", f.job.Profile)}
 	}
+
 	there := newTally()
 	for _, o := range outcomes {
 		there.add(o, true)
 	}
+
 	hasTraces := f.broken != nil && outcomes[0].Err == nil
 	c := comparison{SameTrace: hasTraces && outcomes[0].Result.Hash == f.hash, Text: "the base passes"}
 	if c.Inherited = slices.ContainsFunc(there.failures, func(old *failure) bool { return old.explains(f, c.SameTrace) }); c.Inherited {
@@ -113,10 +115,12 @@ func (f *failure) explains(after *failure, sameTrace bool) bool {
 	if f.broken == nil || after.broken == nil {
 		return f.cause == after.cause
 	}
+
 	wanted := after.violations()
 	if sameTrace && f.also == nil {
 		wanted = wanted[:1] // this base reports only headlines
 	}
+
 	for i, v := range wanted {
 		matches := func(old *model.Violation) bool {
 			return signature(old, sameTrace) == signature(v, sameTrace) && after.mayRestate(v, old)
@@ -154,11 +158,13 @@ func (g *gate) sampleTraces(t *tally) {
 	if g.NewStrict+g.NewOther == 0 {
 		return
 	}
+
 	jobs := t.jobsOf(func(seed uint64) bool { return !t.failed[seed] })
 	outcomes, err := g.runOnBase(jobs[:min(len(jobs), traceSample)])
 	if err != nil {
 		return // the verdict does not depend on the sample
 	}
+
 	for _, o := range outcomes {
 		if g.Compared++; o.Result.Hash != t.latest[o.Job.Seed].hash {
 			g.Shifted++
@@ -172,6 +178,7 @@ func (g *gate) compareSearches(t *tally, excess int) error {
 	const batchSize = 32
 	batches := [][]runner.Job{t.jobsOf(func(seed uint64) bool { return t.undecided[seed] })}
 	others := t.jobsOf(func(seed uint64) bool { return !t.undecided[seed] })
+
 	for _, jobs := range slices.AppendSeq(batches, slices.Chunk(others, batchSize)) {
 		if g.Inconclusive >= excess || g.rejects() {
 			break

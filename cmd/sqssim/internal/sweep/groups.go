@@ -51,6 +51,7 @@ func (t *tally) groups() (groups []summaryFailure) {
 		if f.broken != nil {
 			cause = string(f.broken.Guarantee) + " " + cause
 		}
+
 		g := summaryFailure{cause, len(failures), f.job.Seed, f.text, f.broken, f.commands, nil, *failures[0]}
 		for _, f := range failures {
 			g.Runs = append(g.Runs, summaryRun{
@@ -59,6 +60,7 @@ func (t *tally) groups() (groups []summaryFailure) {
 		}
 		groups = append(groups, g)
 	}
+
 	slices.SortFunc(groups, func(a, b summaryFailure) int { return cmp.Or(b.Seeds-a.Seeds, cmp.Compare(a.Seed, b.Seed)) })
 	return groups
 }

@@ -64,10 +64,12 @@ func (s *summary) printMatrix(out io.Writer, m sim.Matrix) {
 			cells[o.pair] = "-"
 		}
 	}
+
 	fmt.Fprintf(out, "\n%-20s", "runs by "+m.Name)
 	for column := range m.End - m.First - 1 {
 		fmt.Fprintf(out, "%6d", column+1)
 	}
+
 	for row := m.First; row < m.End; row++ {
 		fmt.Fprintf(out, "\n%2d %s", row-m.First+1, row)
 		indent := 17 - len(row.String())
@@ -77,6 +79,7 @@ func (s *summary) printMatrix(out io.Writer, m sim.Matrix) {
 		}
 	}
 	fmt.Fprintln(out)
+
 	for _, o := range s.Overlaps {
 		if o.Impossible != "" && m.Has(o.pair) {
 			fmt.Fprintf(out, "- %v is impossible: %s\n", o.pair, o.Impossible)

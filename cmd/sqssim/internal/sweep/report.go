@@ -34,6 +34,7 @@ func (t *tally) ranked() []*failure {
 		return []int{0, f.events}
 	}
 	byRank := func(a, b *failure) int { return slices.Compare(rank(a), rank(b)) }
+
 	var first, repeated []*failure
 	seen := map[[2]string]bool{}
 	for _, f := range slices.SortedStableFunc(slices.Values(t.failures), byRank) {
@@ -56,11 +57,13 @@ func (s *summary) markdown(verdict string, failures []*failure) []byte {
 		}
 		page.WriteByte('\n')
 	}
+
 	s.printTotals(&totals)
 	section("## Sweep "+verdict, totals.String())
 	if len(failures) > 0 && s.Commit != unknownCommit {
 		section("Run the commands below at this commit:", s.Commit)
 	}
+
 	for _, f := range failures[:min(len(failures), reportedFailures)] {
 		commands := strings.Join(slices.Concat(f.commands, f.shrunk), "\n")
 		section(fmt.Sprintf("### Seed %d", f.job.Seed),
@@ -91,16 +94,19 @@ func (s *sweeping) explain(ctx context.Context) {
 		if f.broken == nil || f.onBase.Inherited || f.recorded || done[f.cause] || len(done) == explainedCauses || ctx.Err() != nil {
 			continue
 		}
+
 		done[f.cause] = true
 		seed := fmt.Sprint(f.job.Seed)
 		stem := filepath.Join(s.reportDir, "seed-"+seed)
 		page := stem + ".html"
 		fmt.Printf("shrinking seed %s, and writing %s\n", seed, page)
+
 		command := exec.CommandContext(ctx, s.program, "explain", "--seed", seed, "--profile", string(f.job.Profile), "--out", page,
 			"--workers", fmt.Sprint(s.workers), "--mutant="+s.mutant)
 		if f.job.Pebble {
 			command.Args = append(command.Args, "--store", "pebble")
 		}
+
 		if out, err := command.CombinedOutput(); command.ProcessState.ExitCode() != 1 { // the status of a failing run
 			fmt.Fprintf(os.Stderr, "cannot explain seed %s: %v\n%s", seed, err, out)
 			continue

@@ -87,9 +87,11 @@ func (s *sweeping) summary() *summary {
 		Judged: t.judged, Excused: t.excused, Failures: t.groups(), Mutant: s.mutant, Gate: s.gate,
 		Searches: t.searches, Inconclusive: t.inconclusive, MaxInconclusiveSeeds: int(math.Ceil(float64(t.seeds) * s.maxInconclusive / 100)),
 	}
+
 	unrecorded, _ := t.unrecorded()
 	sum.Recorded = sum.Failed - unrecorded
 	sum.addAvailability(t.availability)
+
 	names := slices.Clone(sim.Probes)
 	for name := range t.probes { // order: sorted below
 		if !slices.Contains(sim.Probes, name) {
@@ -175,6 +177,7 @@ func (s *summary) printTotals(out io.Writer) {
 			faults += p.Times
 		}
 	}
+
 	fmt.Fprintf(out, "seeds:     %d, starting at %d (commit %s, %s)\n", s.Seeds, s.Start, s.Commit, s.Go)
 	fmt.Fprintf(out, "simulated: %s in %s; %d operations, %d commands, %d events\n", s.Virtual, s.Took, s.Operations, s.Commands, s.Events)
 	fmt.Fprintf(out, "faults:    %d injected; %.1f per seed, %.1f per 1,000 operations\n", faults,
@@ -185,9 +188,11 @@ func (s *summary) printTotals(out io.Writer) {
 	fmt.Fprintf(out, "probes:    %d of %d reached\n", reached, len(s.Probes))
 	s.printOverlapCount(out)
 	fmt.Fprintf(out, "%d passed, %d failed\n", s.Passed, s.Failed)
+
 	if s.Recorded > 0 {
 		fmt.Fprintf(out, "recorded:  %d of the failed seeds have only harmless findings, and do not fail the sweep\n", s.Recorded)
 	}
+
 	if s.tooManyInconclusive() {
 		fmt.Fprintf(out, "FAIL: %d seeds had inconclusive searches; --max-inconclusive allows %d\n", len(s.Unknown), s.MaxInconclusiveSeeds)
 	}

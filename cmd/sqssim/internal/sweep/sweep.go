@@ -54,6 +54,7 @@ func Run(args []string) (ok bool, err error) {
 	if err != nil {
 		return false, err
 	}
+
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if s.gate != nil {
@@ -65,12 +66,14 @@ func Run(args []string) (ok bool, err error) {
 		s.gate.Base = b.commit
 		s.gate.runOnBase = func(jobs []runner.Job) ([]runner.Outcome, error) { return b.run(ctx, jobs) }
 	}
+
 	if s.mutant != "" && s.mutant != filepath.Base(os.Args[0]) {
 		return false, mutate.Delegate(s.mutant, append([]string{"sweep"}, args...))
 	}
 	if s.program, err = runner.Self(); err != nil {
 		return false, err
 	}
+
 	s.progress = runner.NewProgress(os.Stderr)
 	var writing error
 	s.run(ctx, func() {
@@ -79,6 +82,7 @@ func Run(args []string) (ok bool, err error) {
 		}
 	})
 	s.progress.End()
+
 	ok, err = s.conclude(ctx)
 	return ok, errors.Join(writing, err)
 }
@@ -104,6 +108,7 @@ func (s *sweeping) conclude(ctx context.Context) (ok bool, err error) {
 		verdict = "interrupted"
 		fmt.Println("interrupted: the results cover only the seeds that finished")
 	}
+
 	if s.hashesFile != "" {
 		err = s.total.writeHashes(s.hashesFile)
 	}
@@ -114,6 +119,7 @@ func (s *sweeping) conclude(ctx context.Context) (ok bool, err error) {
 	if s.gate != nil {
 		fmt.Println("gate:     ", verdict)
 	}
+
 	if s.reportDir != "" {
 		err = errors.Join(err, s.report(ctx, sum, verdict))
 	}
@@ -127,12 +133,14 @@ func (s *sweeping) run(ctx context.Context, newKind func()) {
 	s.total.mutant = s.mutant
 	s.over, s.end = context.WithCancel(ctx)
 	defer s.end()
+
 	jobs := make(chan runner.Job)
 	go s.plan(jobs)
 	for o := range runner.RunJobs(s.program, s.workers, jobs, s.over.Done()) {
 		if o.Err != nil && ctx.Err() != nil {
 			continue // an interrupt from the terminal ends the workers, too
 		}
+
 		kinds := len(s.total.byCause)
 		s.addOutcome(o)
 		if len(s.total.byCause) > kinds {
@@ -142,6 +150,7 @@ func (s *sweeping) run(ctx context.Context, newKind func()) {
 			s.end()
 		}
 	}
+
 	s.interrupted = ctx.Err() != nil
 	if s.gate != nil {
 		s.gate.sampleTraces(&s.total)
@@ -170,6 +179,7 @@ func (s *sweeping) plan(jobs chan<- runner.Job) {
 		case <-s.over.Done():
 		}
 	}
+
 	for i := uint64(0); (s.count == 0 || i < s.count) && s.over.Err() == nil; i++ {
 		j := runner.Job{Seed: s.start + i, Profile: s.profileOf(s.start + i), Pebble: s.pebble, Limit: s.limit}
 		send(j)
@@ -203,6 +213,7 @@ func (s *sweeping) addOutcome(o runner.Outcome) {
 			fmt.Print(runner.Indented([]string{f.onBase.Text}))
 		}
 	}
+
 	of := "seeds"
 	if s.count > 0 {
 		of = fmt.Sprintf("of %d seeds", s.count)

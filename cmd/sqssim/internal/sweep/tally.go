@@ -90,6 +90,7 @@ func (t *tally) add(o runner.Outcome, usual bool) (failures []*failure) {
 		t.seeds++
 		t.runs[o.Job.Profile]++
 	}
+
 	r := o.Result
 	fail := func(f *failure) {
 		f.job, f.jobs, f.hash, f.events, f.also = o.Job, append(f.jobs, o.Job), r.Hash, r.Events, r.Also
@@ -102,6 +103,7 @@ func (t *tally) add(o runner.Outcome, usual bool) (failures []*failure) {
 		t.byCause[f.cause] = append(t.byCause[f.cause], f)
 		t.failures, failures = append(t.failures, f), append(failures, f)
 	}
+
 	switch v := r.Violation; {
 	case o.Err != nil:
 		fail(&failure{cause: errorKind(o.Err), text: o.Err.Error(), commands: []string{t.command("replay", o.Job)}})
@@ -109,11 +111,13 @@ func (t *tally) add(o runner.Outcome, usual bool) (failures []*failure) {
 	case v != nil:
 		fail(&failure{cause: causeOf(v), text: v.Error(), broken: v, commands: []string{t.command("replay", o.Job), t.command("shrink", o.Job)}})
 	}
+
 	if before, known := t.latest[r.Seed]; known && before.hash != r.Hash {
 		text := fmt.Sprintf("not deterministic: trace %016x in one run and %016x in another", r.Hash, before.hash)
 		fail(&failure{cause: notDeterministic, text: text, jobs: []runner.Job{before.job}, commands: t.compare(before.job, o.Job)})
 	}
 	t.latest[r.Seed] = traced{o.Job, r.Hash}
+
 	switch {
 	case o.Job.Other:
 		t.again++
