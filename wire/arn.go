@@ -10,11 +10,17 @@ func QueueARN(region, account, name string) string {
 // ParseARN splits a queue ARN of the form arn:partition:sqs:region:account:name. It reports false if arn is malformed.
 func ParseARN(arn string) (region, account, name string, ok bool) {
 	part := strings.Split(arn, ":")
-	if len(part) != 6 || part[0] != "arn" || !IsWord(part[1]) || part[2] != "sqs" || !IsWord(part[3]) ||
-		!IsDigits(part[4]) || !IsQueueName(part[5]) {
+	if len(part) != 6 || part[0] != "arn" || !IsWord(part[1]) || part[2] != "sqs" {
 		return "", "", "", false
 	}
-	return part[3], part[4], part[5], true
+
+	region = part[3]
+	account = part[4]
+	name = part[5]
+	if !IsWord(region) || !IsDigits(account) || !IsQueueName(name) {
+		return "", "", "", false
+	}
+	return region, account, name, true
 }
 
 func isQueueARN(text string) bool {

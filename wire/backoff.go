@@ -43,7 +43,8 @@ func ParseBackoff(text string) (Backoff, error) {
 		return Backoff{}, errors.New("a tag cannot contain commas: separate the values with spaces")
 	}
 
-	b, given := defaultBackoff, map[string]bool{}
+	b := defaultBackoff
+	given := map[string]bool{}
 	for i, word := range words {
 		name, value, isNamed := strings.Cut(word, "=")
 		switch {

@@ -49,7 +49,8 @@ func (r *DeleteMessageBatchRequest) required() *Error { return nil }
 func (r *DeleteMessageBatchRequest) content() *Error {
 	for i := range r.Entries {
 		e := &r.Entries[i]
-		if e.Err = requireText("ReceiptHandle", e.ReceiptHandle); e.Err == nil {
+		e.Err = requireText("ReceiptHandle", e.ReceiptHandle)
+		if e.Err == nil {
 			e.Err = checkHandle(e.ReceiptHandle)
 		}
 	}

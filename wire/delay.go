@@ -24,7 +24,8 @@ func IsScheduled(position uint64) bool { return position >= FirstScheduledPositi
 
 // ParseMaxDelay returns the value of a [MaxDelayTag] in seconds, or 0 if it is off.
 func ParseMaxDelay(text string) (int32, error) {
-	if text = strings.TrimSpace(text); text == "" || strings.EqualFold(text, "off") {
+	text = strings.TrimSpace(text)
+	if text == "" || strings.EqualFold(text, "off") {
 		return 0, nil
 	}
 	switch d, err := ParseDuration(text); {

@@ -50,7 +50,8 @@ func ParseDuration(text string) (time.Duration, error) {
 
 		n, _ := new(big.Rat).SetString(m[1])
 		sum.Add(&sum, n.Mul(n, big.NewRat(unit.Milliseconds(), 1)))
-		rest, previous = rest[len(m[0]):], unit
+		rest = rest[len(m[0]):]
+		previous = unit
 	}
 
 	if !sum.IsInt() || sum.Cmp(big.NewRat((100*year).Milliseconds(), 1)) > 0 {

@@ -45,7 +45,8 @@ func ParseForm(texts ...string) (*Form, *Error) {
 				continue
 			}
 
-			if f.state.parameters++; f.state.parameters > MaxFormParameters {
+			f.state.parameters++
+			if f.state.parameters > MaxFormParameters {
 				return nil, Errorf(InvalidParameterValue, "A request can have at most %d parameters.", MaxFormParameters)
 			}
 			if !f.add(parameter) {
@@ -91,11 +92,13 @@ func unescapeForm(s string) (text string, ok bool) {
 		return s, utf8.ValidString(s)
 	}
 
-	out, n := make([]byte, len(s)), 0
+	out := make([]byte, len(s))
+	n := 0
 	for i := 0; i < len(s); i, n = i+1, n+1 {
 		c := s[i]
 		if c == '%' {
-			if i += 2; i >= len(s) || hexValues[s[i-1]]|hexValues[s[i]] > 15 {
+			i += 2
+			if i >= len(s) || hexValues[s[i-1]]|hexValues[s[i]] > 15 {
 				return "", false
 			}
 			c = hexValues[s[i-1]]<<4 | hexValues[s[i]]
@@ -135,9 +138,11 @@ func (f *Form) addChild(name string) *Form {
 	}
 
 	s.spare[0] = Form{name: name, older: f.newest, state: s}
-	f.newest, s.spare = &s.spare[0], s.spare[1:]
+	f.newest = &s.spare[0]
+	s.spare = s.spare[1:]
 
-	if f.children++; f.children == maxListed+1 {
+	f.children++
+	if f.children == maxListed+1 {
 		f.index = map[string]*Form{}
 	}
 	for part := f.newest; f.index != nil && len(f.index) < int(f.children); part = part.older {

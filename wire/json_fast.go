@@ -55,7 +55,8 @@ const maxSpare = 8 << 10
 // Escapes can make a body six times as large as its strings. A request may outlive the reservation for its body, and then counts only by
 // its decoded size, so one that leaves most of its memory unused is decoded again.
 func decodeMembers[R any](body []byte, req *R, member func(r *jsonReader, name string)) bool {
-	before, r := *req, &jsonReader{in: body, free: make([]byte, len(body))}
+	before := *req
+	r := &jsonReader{in: body, free: make([]byte, len(body))}
 	read := func(name string) {
 		if name == "QueueUrl" {
 			any(req).(QueueRequest).Ref().QueueURL = strings.Clone(r.text()) // the name may outlive the messages
@@ -73,7 +74,8 @@ func decodeMembers[R any](body []byte, req *R, member func(r *jsonReader, name s
 	}
 
 	if used := len(body) - len(r.free); len(r.free) > max(used, maxSpare) {
-		r.in, r.free = body, make([]byte, used+8) // text writes whole words
+		r.in = body
+		r.free = make([]byte, used+8) // text writes whole words
 		r.object(read)
 	}
 	return true
@@ -176,7 +178,8 @@ type jsonReader struct {
 
 func (r *jsonReader) require(ok bool) {
 	if !ok {
-		r.in, r.declined = nil, true
+		r.in = nil
+		r.declined = true
 	}
 }
 
@@ -285,11 +288,13 @@ func (r *jsonReader) text() string {
 
 // escapedRune decodes the \uXXXX escape or surrogate pair at the start of text. The size is 0 if there is none.
 func escapedRune(text []byte) (char rune, size int) {
-	if char = rune(escapedUnit(text)); utf8.ValidRune(char) {
+	char = rune(escapedUnit(text))
+	if utf8.ValidRune(char) {
 		return char, 6
 	}
 	if char > 0 {
-		if char = utf16.DecodeRune(char, rune(escapedUnit(text[6:]))); char != utf8.RuneError {
+		char = utf16.DecodeRune(char, rune(escapedUnit(text[6:])))
+		if char != utf8.RuneError {
 			return char, 12
 		}
 	}

@@ -206,10 +206,12 @@ type idsJSON struct {
 
 func (ids idsJSON) copyTo(m *NewMessage) {
 	if ids.Group != nil {
-		m.MessageGroupID, m.emptyGroupID = *ids.Group, *ids.Group == ""
+		m.MessageGroupID = *ids.Group
+		m.emptyGroupID = *ids.Group == ""
 	}
 	if ids.Dedup != nil {
-		m.MessageDeduplicationID, m.emptyDedupID = *ids.Dedup, *ids.Dedup == ""
+		m.MessageDeduplicationID = *ids.Dedup
+		m.emptyDedupID = *ids.Dedup == ""
 	}
 }
 

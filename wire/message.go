@@ -88,7 +88,8 @@ func (m *NewMessage) expandExponents() {
 		}
 
 		if m.attributesMD5 == "" {
-			m.attributesMD5, m.MessageAttributes = AttributesMD5(m.MessageAttributes), slices.Clone(m.MessageAttributes)
+			m.attributesMD5 = AttributesMD5(m.MessageAttributes)
+			m.MessageAttributes = slices.Clone(m.MessageAttributes)
 		}
 		m.MessageAttributes[i].StringValue = plainNumber(a.StringValue)
 	}
@@ -97,14 +98,17 @@ func (m *NewMessage) expandExponents() {
 // dropBadTrace silently removes a malformed trace header, as SQS does (sqs-semantics 3.3).
 func (m *NewMessage) dropBadTrace() {
 	if all := m.MessageSystemAttributes; len(all) > 0 && (all[0].DataType != "String" || !IsTraceHeader(all[0].StringValue)) {
-		m.systemMD5, m.MessageSystemAttributes = AttributesMD5(all), nil
+		m.systemMD5 = AttributesMD5(all)
+		m.MessageSystemAttributes = nil
 	}
 }
 
 // checkIDs validates the group ID and the deduplication ID. A standard queue treats an empty deduplication ID as absent.
 func (m *NewMessage) checkIDs(fifo bool) *Error {
-	emptyGroup, emptyDedup := m.emptyGroupID, fifo && m.emptyDedupID
-	m.emptyGroupID, m.emptyDedupID = false, false
+	emptyGroup := m.emptyGroupID
+	emptyDedup := fifo && m.emptyDedupID
+	m.emptyGroupID = false
+	m.emptyDedupID = false
 
 	if isMalformed := m.MessageGroupID != "" && !isGroupID(m.MessageGroupID); emptyGroup || isMalformed {
 		return BadValue("MessageGroupId", m.MessageGroupID, groupIDRule)
@@ -231,9 +235,11 @@ func badAttribute(name, why string) *Error {
 }
 
 func isAttributeName(name string) bool {
-	if name == "" || name[0] == '.' || name[len(name)-1] == '.' || strings.Contains(name, "..") ||
-		hasPrefixFold(name, "aws.") || hasPrefixFold(name, "amazon.") {
+	if name == "" || name[0] == '.' || name[len(name)-1] == '.' || strings.Contains(name, "..") {
 		return false
+	}
+	if hasPrefixFold(name, "aws.") || hasPrefixFold(name, "amazon.") {
+		return false // reserved for AWS
 	}
 
 	for _, r := range name {
@@ -288,7 +294,8 @@ func isHex(s string) bool { return strings.Trim(s, "0123456789abcdefABCDEF") == 
 // isNumber reports whether text is a decimal number, with an optional exponent, within the precision and magnitude that SQS allows.
 // Leading and trailing zeros are not significant.
 func isNumber(text string) bool {
-	mantissa, exponent := trimSign(text), 0
+	mantissa := trimSign(text)
+	exponent := 0
 	if i := strings.IndexAny(mantissa, "eE"); i >= 0 {
 		power := mantissa[i+1:]
 		if !IsDigits(trimSign(power)) || len(power) > maxPowerLength {
@@ -316,7 +323,8 @@ func isNumber(text string) bool {
 
 // plainNumber converts a number to plain notation, preserving trailing zeros. text must satisfy isNumber and have an exponent.
 func plainNumber(text string) string {
-	sign, mantissa := "", trimSign(text)
+	sign := ""
+	mantissa := trimSign(text)
 	if text[0] == '-' {
 		sign = "-"
 	}
@@ -324,7 +332,8 @@ func plainNumber(text string) string {
 	i := strings.IndexAny(mantissa, "eE")
 	exponent, _ := strconv.Atoi(mantissa[i+1:])
 	whole, fraction, _ := strings.Cut(mantissa[:i], ".")
-	digits, point := whole+fraction, len(whole)+exponent
+	digits := whole + fraction
+	point := len(whole) + exponent
 	if strings.Trim(digits, "0") == "" {
 		return "0"
 	}

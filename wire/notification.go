@@ -60,7 +60,8 @@ func (m *Message) Unwrap() {
 	m.MessageAttributes = attributes
 	if text, found := m.Attributes.Get(notificationAttribute); found {
 		n, _ := parseNotification(text)
-		m.Body, m.MessageAttributes = n.envelope(subject, m.Body, attributes), nil
+		m.Body = n.envelope(subject, m.Body, attributes)
+		m.MessageAttributes = nil
 		m.Attributes = m.Attributes.Without(notificationAttribute)
 	}
 }
@@ -123,7 +124,8 @@ func (n *Notification) envelope(subject, body string, attributes MessageAttribut
 func (m *NewMessage) checkDelivered() *Error {
 	attributes, subject := m.MessageAttributes.cut(subjectAttribute)
 	system, notification := m.MessageSystemAttributes.cut(notificationAttribute)
-	m.MessageAttributes, m.MessageSystemAttributes = attributes, system
+	m.MessageAttributes = attributes
+	m.MessageSystemAttributes = system
 
 	if !isSubject(subject) {
 		return badAttribute(subjectAttribute, "It is not a subject.")

@@ -142,7 +142,8 @@ func policy(name, value string) (string, *Error) {
 	}
 
 	for i := range p.Statement {
-		s, where := &p.Statement[i], fmt.Sprintf("statement %d", i+1)
+		s := &p.Statement[i]
+		where := fmt.Sprintf("statement %d", i+1)
 		if err := s.checkActions(where); err != nil {
 			return "", err
 		}
@@ -240,7 +241,8 @@ func WithRoots(text string) string {
 	}
 
 	var b strings.Builder
-	dec, written := jsontext.NewDecoder(strings.NewReader(text)), 0
+	dec := jsontext.NewDecoder(strings.NewReader(text))
+	written := 0
 	for {
 		token, err := dec.ReadToken()
 		if err != nil {
@@ -272,7 +274,8 @@ func WithRoots(text string) string {
 // distinctRoots applies RootARN to each principal and removes duplicates, preserving order.
 func distinctRoots(given []string) (names []string) {
 	for _, name := range given {
-		if name = RootARN(name); !slices.Contains(names, name) {
+		name = RootARN(name)
+		if !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}

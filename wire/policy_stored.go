@@ -90,9 +90,15 @@ func isAWSPrincipal(text string) bool {
 	if text == "*" || IsAccount(text) {
 		return true
 	}
-	part := strings.SplitN(text, ":", 6)
-	return len(part) == 6 && part[0] == "arn" && IsWord(part[1]) &&
-		(part[2] == "iam" || part[2] == "sts") && part[3] == "" && IsAccount(part[4]) && part[5] != ""
+
+	part := strings.SplitN(text, ":", 6) // arn:partition:service:region:account:resource
+	if len(part) != 6 || part[0] != "arn" || !IsWord(part[1]) {
+		return false
+	}
+	if part[2] != "iam" && part[2] != "sts" {
+		return false
+	}
+	return part[3] == "" && IsAccount(part[4]) && part[5] != "" // a principal has no region
 }
 
 // count returns the number of values in a statement element: 1 for a scalar, the length of a list, or the sum over a map's members.

@@ -83,10 +83,15 @@ func (r *PublishRequest) readForm(f *Form) {
 
 	r.Entries = make([]PublishEntry, len(parts))
 	for i, part := range parts {
-		e, subject := &r.Entries[i], part.at("Subject")
-		e.ID, e.MessageBody, e.structure = part.Get("Id"), part.Get("Message"), part.Get("MessageStructure")
-		e.subject, e.emptySubject = subject.text, subject.given && subject.text == ""
-		e.MessageGroupID, e.MessageDeduplicationID = part.Get("MessageGroupId"), part.Get("MessageDeduplicationId")
+		e := &r.Entries[i]
+		subject := part.at("Subject")
+		e.ID = part.Get("Id")
+		e.MessageBody = part.Get("Message")
+		e.structure = part.Get("MessageStructure")
+		e.subject = subject.text
+		e.emptySubject = subject.given && subject.text == ""
+		e.MessageGroupID = part.Get("MessageGroupId")
+		e.MessageDeduplicationID = part.Get("MessageDeduplicationId")
 		e.MessageAttributes = part.at("MessageAttributes").attributesUpTo("entry", MaxPublishAttributes+1)
 	}
 }
@@ -162,7 +167,8 @@ func (e *PublishEntry) check(fifo bool) *Error {
 	if e.subject != "" {
 		e.MessageAttributes = e.MessageAttributes.with(subjectAttribute, e.subject)
 	}
-	e.subject, e.structure = "", ""
+	e.subject = ""
+	e.structure = ""
 	return nil
 }
 

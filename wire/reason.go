@@ -58,7 +58,8 @@ func matchesFormat(text, format string) bool {
 
 	text, found := strings.CutPrefix(text, literal)
 	for found {
-		if literal, format, hasVerb = strings.Cut(format[1:], "%"); !hasVerb {
+		literal, format, hasVerb = strings.Cut(format[1:], "%")
+		if !hasVerb {
 			return strings.HasSuffix(text, literal)
 		}
 		_, text, found = strings.Cut(text, literal)

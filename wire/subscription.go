@@ -109,7 +109,10 @@ func ParseSubscriptionKey(key string) (topic, id, endpoint string) {
 func NoSuchSubscription() *Error { return Errorf(NotFound, "Subscription does not exist") }
 
 func (r *SubscribeRequest) readForm(f *Form) {
-	r.TopicARN, r.Protocol, r.Endpoint, r.Attributes = f.Get("TopicArn"), f.Get("Protocol"), f.Get("Endpoint"), f.entries("Attributes")
+	r.TopicARN = f.Get("TopicArn")
+	r.Protocol = f.Get("Protocol")
+	r.Endpoint = f.Get("Endpoint")
+	r.Attributes = f.entries("Attributes")
 	r.AnyComplexity = f.Get(AnyComplexityParameter) == "true"
 }
 
@@ -164,7 +167,8 @@ func (r *ListSubscriptionsRequest) required() *Error { return nil }
 func (r *ListSubscriptionsRequest) content() *Error  { return r.check() }
 
 func (r *ListSubscriptionsByTopicRequest) readForm(f *Form) {
-	r.TopicARN, r.NextToken = f.Get("TopicArn"), f.Get("NextToken")
+	r.TopicARN = f.Get("TopicArn")
+	r.NextToken = f.Get("NextToken")
 }
 
 func (r *ListSubscriptionsByTopicRequest) content() *Error { return r.check() }

@@ -148,11 +148,18 @@ func TopicARN(region, account, name string) string {
 // ParseTopicARN splits an ARN of the form arn:partition:sns:region:account:name.
 func ParseTopicARN(arn string) (region, account, name string, ok bool) {
 	part := strings.SplitN(arn, ":", 6)
-	if len(part) != 6 || part[0] != "arn" || part[2] != "sns" || !IsTopicName(part[5]) || !IsWord(part[1]) || !IsWord(part[3]) ||
-		max(len(part[1]), len(part[3]), len(part[4])) > MaxRegionLength {
+	if len(part) != 6 || part[0] != "arn" || part[2] != "sns" {
 		return "", "", "", false
 	}
-	return part[3], part[4], part[5], true
+
+	partition := part[1]
+	region = part[3]
+	account = part[4]
+	name = part[5]
+	if !IsTopicName(name) || !IsWord(partition) || !IsWord(region) || max(len(partition), len(region), len(account)) > MaxRegionLength {
+		return "", "", "", false
+	}
+	return region, account, name, true
 }
 
 // Invalid returns the error that SNS calls InvalidParameter.
@@ -189,7 +196,9 @@ func CheckTopicExists(ctx context.Context, b Backend, req Request) *Error {
 }
 
 func (r *CreateTopicRequest) readForm(f *Form) {
-	r.Name, r.Attributes, r.Tags = f.Get("Name"), f.entries("Attributes"), f.topicTags()
+	r.Name = f.Get("Name")
+	r.Attributes = f.entries("Attributes")
+	r.Tags = f.topicTags()
 	if policy := f.Get(dataProtectionPolicy); policy != "" { // SDKs send it as a parameter
 		r.Attributes = r.Attributes.With(dataProtectionPolicy, policy)
 	}
@@ -242,7 +251,8 @@ func (p *PageRequest) check() *Error {
 }
 
 func (r *SetTopicAttributesRequest) readForm(f *Form) {
-	r.TopicARN, r.Attribute = f.Get("TopicArn"), Pair{f.Get("AttributeName"), f.Get("AttributeValue")}
+	r.TopicARN = f.Get("TopicArn")
+	r.Attribute = Pair{f.Get("AttributeName"), f.Get("AttributeValue")}
 }
 
 func (r *SetTopicAttributesRequest) content() *Error {
@@ -250,12 +260,14 @@ func (r *SetTopicAttributesRequest) content() *Error {
 }
 
 func (r *TagTopicRequest) readForm(f *Form) {
-	r.TopicARN, r.Tags = f.Get("ResourceArn"), f.topicTags()
+	r.TopicARN = f.Get("ResourceArn")
+	r.Tags = f.topicTags()
 }
 func (r *TagTopicRequest) content() *Error { return checkTopicTags(r.Tags) }
 
 func (r *UntagTopicRequest) readForm(f *Form) {
-	r.TopicARN, r.TagKeys = f.Get("ResourceArn"), f.at("TagKeys").names("member")
+	r.TopicARN = f.Get("ResourceArn")
+	r.TagKeys = f.at("TagKeys").names("member")
 }
 
 func (r *UntagTopicRequest) content() *Error {

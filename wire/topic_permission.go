@@ -47,8 +47,10 @@ func topicPolicy(value string) (canonical, why string) {
 }
 
 func (r *AddTopicPermissionRequest) readForm(f *Form) {
-	r.TopicARN, r.Label = f.Get("TopicArn"), f.Get("Label")
-	r.AWSAccountIDs, r.Actions = f.at("AWSAccountId").names("member"), f.at("ActionName").names("member")
+	r.TopicARN = f.Get("TopicArn")
+	r.Label = f.Get("Label")
+	r.AWSAccountIDs = f.at("AWSAccountId").names("member")
+	r.Actions = f.at("ActionName").names("member")
 }
 
 func (r *AddTopicPermissionRequest) content() *Error {
@@ -64,7 +66,8 @@ func (r *AddTopicPermissionRequest) content() *Error {
 }
 
 func (r *RemoveTopicPermissionRequest) readForm(f *Form) {
-	r.TopicARN, r.Label = f.Get("TopicArn"), f.Get("Label")
+	r.TopicARN = f.Get("TopicArn")
+	r.Label = f.Get("Label")
 }
 
 func (r *RemoveTopicPermissionRequest) content() *Error { return checkLabel(r.Label) }

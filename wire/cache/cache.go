@@ -44,7 +44,8 @@ func (m *Map[K, V]) Get(key K) (value V, found bool) {
 	i, found := m.index[key]
 	if found {
 		m.clock++
-		value, m.entries[i].used = m.entries[i].value, m.clock
+		value = m.entries[i].value
+		m.entries[i].used = m.clock
 	}
 	return value, found
 }
@@ -93,7 +94,8 @@ func (m *Map[K, V]) Trim(limit int, evicted func(V)) {
 func (m *Map[K, V]) Sweep(now time.Time) {
 	if !now.Before(m.sweepAt) {
 		m.removeAll(func(e *entry[K, V]) bool { return e.used <= m.swept })
-		m.swept, m.sweepAt = m.clock, now.Add(SweepInterval)
+		m.swept = m.clock
+		m.sweepAt = now.Add(SweepInterval)
 	}
 }
 

@@ -26,7 +26,8 @@ func (b bitmap) add(id int)    { b[uint(id)/64] |= 1 << (uint(id) % 64) }
 // runs yields the maximal ranges [from, to) of IDs.
 func (b bitmap) runs() iter.Seq2[int, int] {
 	return func(yield func(from, to int) bool) {
-		from, carry := 0, uint64(0)
+		from := 0
+		carry := uint64(0)
 		for i, w := range b {
 			for edge := range ones(w ^ (w<<1 | carry)) {
 				if w&(1<<edge) != 0 {

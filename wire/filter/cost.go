@@ -5,12 +5,15 @@ import "fmt"
 // CheckComplexity applies the limit of "Wildcard pattern usage guidelines" in the SNS Developer Guide. [Parse] does not, because stored
 // policies may exceed it. The guide does not say whether a member without points counts as a pattern; here it does not.
 func (p *Policy) CheckComplexity() error {
-	total, hasWildcard := 0, false
+	total := 0
+	hasWildcard := false
 	for _, c := range p.allConditions() {
 		sum, patterns := 0, 0
 		for _, m := range c.matches {
 			if wildcards, negation := points(m); wildcards+negation > 0 {
-				sum, patterns, hasWildcard = sum+wildcards+negation, patterns+1, hasWildcard || wildcards > 0
+				sum += wildcards + negation
+				patterns++
+				hasWildcard = hasWildcard || wildcards > 0
 			}
 		}
 		total += sum * patterns

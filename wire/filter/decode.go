@@ -245,7 +245,9 @@ func limitDepth(text string) string {
 	}
 
 	var out strings.Builder
-	depth, consumed, inString := 0, 0, false
+	depth := 0
+	consumed := 0
+	inString := false
 	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {
 		case c == '\\':
@@ -254,12 +256,14 @@ func limitDepth(text string) string {
 			inString = !inString
 		case inString:
 		case c == '[' || c == '{':
-			if depth++; depth == maxDepth+1 {
+			depth++
+			if depth == maxDepth+1 {
 				out.WriteString(text[consumed:i])
 				consumed = i
 			}
 		case c == ']' || c == '}':
-			if depth--; depth == maxDepth {
+			depth--
+			if depth == maxDepth {
 				out.WriteString("null")
 				consumed = i + 1
 			}

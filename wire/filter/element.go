@@ -127,7 +127,8 @@ func (in *Input) elementsAgree(ctx context.Context, p *Policy) bool {
 	owners := map[term]bitmap{} // because alternatives share terms
 	return slices.ContainsFunc(p.alternatives(), func(terms []term) bool {
 		slices.SortStableFunc(terms, func(a, b term) int { return strings.Compare(a.path, b.path) })
-		marks, absent := make([]bitmap, len(terms)), keySet(0)
+		marks := make([]bitmap, len(terms))
+		absent := keySet(0)
 		for key, t := range terms {
 			if owners[t] == nil {
 				owners[t] = newBitmap(len(in.nodes))
@@ -182,7 +183,8 @@ func keysAt(marks []bitmap, w, bit int) (keys keySet, alike uint64) {
 	alike = ^uint64(0)
 	for key, m := range marks {
 		if m[w]&(1<<bit) != 0 {
-			keys, alike = keys|1<<key, alike&m[w]
+			keys |= 1 << key
+			alike &= m[w]
 		} else {
 			alike &^= m[w]
 		}
@@ -202,8 +204,10 @@ func (n *node) addChild(satisfiable keySets, present keySet) {
 
 // finish returns the node's result, given the keys of its own leaves, and resets it for the next pass.
 func (n *node) finish(own, absent keySet) (satisfiable keySets, present keySet) {
-	satisfiable, present = n.satisfiable, n.present|own&absent
-	n.satisfiable, n.present = onlyEmptySet, 0
+	satisfiable = n.satisfiable
+	present = n.present | own&absent
+	n.satisfiable = onlyEmptySet
+	n.present = 0
 
 	switch {
 	case own&absent != 0:

@@ -38,7 +38,8 @@ func (f *field) with(value any, owner int32) *field {
 
 		text, _ := value.(string)
 		large, _ := value.(number)
-		f.leaves, f.cost = append(f.leaves, value), f.cost+leafCost+len(text)+len(large.digits)
+		f.leaves = append(f.leaves, value)
+		f.cost += leafCost + len(text) + len(large.digits)
 	}
 	return f
 }
@@ -56,7 +57,8 @@ func (f *field) owner(leaf int) int {
 func (f *field) usesIndex(m matcher) bool {
 	if f.index == nil {
 		patterns, _ := m.(excludedPatterns)
-		if f.scans += max(1, len(patterns)); f.scans > maxScans {
+		f.scans += max(1, len(patterns))
+		if f.scans > maxScans {
 			f.index = newIndex(f.leaves)
 		}
 	}

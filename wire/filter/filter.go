@@ -143,8 +143,11 @@ func (p *Policy) addChoice(list []any, prefix string, depth int) error {
 			return err
 		}
 
-		choice, p.nested = append(choice, branch), p.nested || branch.nested
-		if keys, combinations = max(keys, branch.keys), combinations+branch.combinations; combinations > maxCombinations {
+		choice = append(choice, branch)
+		p.nested = p.nested || branch.nested
+		keys = max(keys, branch.keys)
+		combinations += branch.combinations
+		if combinations > maxCombinations {
 			return errTooComplex
 		}
 	}
@@ -185,7 +188,8 @@ func requiresAbsence(member any) bool {
 }
 
 func (p *Policy) count(keys, combinations int) error {
-	p.keys, p.combinations = p.keys+keys, p.combinations*combinations
+	p.keys += keys
+	p.combinations *= combinations
 	switch {
 	case p.keys > maxKeys:
 		return fmt.Errorf("the filter policy can not have more than %d keys", maxKeys)

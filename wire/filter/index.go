@@ -71,7 +71,9 @@ func newIndex(leaves []any) *index {
 		x.ids[value] = len(x.texts) + len(x.numbers) + i
 	}
 
-	x.addresses, x.folded, x.substrings = sync.OnceValue(x.sortAddresses), sync.OnceValue(x.groupByFold), sync.OnceValue(x.indexSubstrings)
+	x.addresses = sync.OnceValue(x.sortAddresses)
+	x.folded = sync.OnceValue(x.groupByFold)
+	x.substrings = sync.OnceValue(x.indexSubstrings)
 	return x
 }
 

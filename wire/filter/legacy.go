@@ -36,7 +36,8 @@ func WithLegacyMember(text string) string {
 // cutLegacyMember removes the member, so that it counts toward no limit.
 func cutLegacyMember(object map[string]any) (found bool) {
 	list, _ := object[legacyKey].([]any)
-	if found = len(object) > 1 && len(list) == 1 && requiresAbsence(list[0]); found {
+	found = len(object) > 1 && len(list) == 1 && requiresAbsence(list[0])
+	if found {
 		delete(object, legacyKey)
 	}
 	return found

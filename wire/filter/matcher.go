@@ -97,7 +97,8 @@ func (e excludedPatterns) search(x *index, visit visitor) bool {
 		return true
 	}
 
-	excluded, left := x.blank(), len(x.texts)
+	excluded := x.blank()
+	left := len(x.texts)
 	for i := 0; i < len(e) && left > 0; i++ {
 		for _, w := range x.matching(e[i]) {
 			left -= bits.OnesCount64(w.bits &^ excluded[w.position])

@@ -26,7 +26,9 @@ var (
 func readAttempt(req wire.Request, r *http.Request, payload *[sha256.Size]byte) {
 	by := req.By()
 	number, limit := sdkAttempts(r.Header)
-	by.Retries, by.LastAttempt, by.Proxied = number < limit, limit > 0 && number == limit, Field(r.Header, proxyRequestID) != ""
+	by.Retries = number < limit
+	by.LastAttempt = limit > 0 && number == limit
+	by.Proxied = Field(r.Header, proxyRequestID) != ""
 	if wire.IsSend(req) {
 		by.Attempt = attemptOf(r, by, number, payload)
 	}

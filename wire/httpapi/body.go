@@ -26,9 +26,11 @@ func (h *Handler) readBody(w http.ResponseWriter, r *http.Request, flow Flow, ac
 	}
 
 	in := http.MaxBytesReader(w, r.Body, limit)
-	size, ahead := int(r.ContentLength), startBytes
+	size := int(r.ContentLength)
+	ahead := startBytes
 	if size < 0 {
-		size, ahead = int(limit), smallBody
+		size = int(limit)
+		ahead = smallBody
 	}
 	if size <= smallBody {
 		return readRest(nil, in, size)

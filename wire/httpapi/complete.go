@@ -64,7 +64,8 @@ func (v *view) complete(req wire.Request, resp wire.Response) wire.Response {
 	case *wire.ListMessageMoveTasksResponse:
 		for i := range r.Results {
 			task := &r.Results[i]
-			task.SourceARN, task.DestinationARN = v.toCallerRegion(task.SourceARN), v.toCallerRegion(task.DestinationARN)
+			task.SourceARN = v.toCallerRegion(task.SourceARN)
+			task.DestinationARN = v.toCallerRegion(task.DestinationARN)
 		}
 	}
 	return resp
@@ -117,6 +118,7 @@ func (v *view) completeReceive(requested *wire.ReceiveMessageRequest, messages [
 			m.Attributes = m.Attributes.With("DeadLetterQueueSourceArn", v.toCallerRegion(source))
 		}
 		m.MessageAttributes = selectAttributes(m.MessageAttributes, requested.MessageAttributeNames)
-		m.MD5OfBody, m.MD5OfMessageAttributes = wire.BodyMD5(m.Body), wire.AttributesMD5(m.MessageAttributes)
+		m.MD5OfBody = wire.BodyMD5(m.Body)
+		m.MD5OfMessageAttributes = wire.AttributesMD5(m.MessageAttributes)
 	}
 }

@@ -117,7 +117,9 @@ func (h *Handler) exchange(ctx context.Context, c *call, req *ExchangeRequest) (
 
 	resp := &exchangeResponse{Subject: e.Subject, Provider: e.Issuer, Audience: e.Audience}
 	keys := &resp.Credentials
-	keys.AccessKeyID, keys.SecretAccessKey, keys.SessionToken = e.AccessKey, e.Secret, e.SessionToken
+	keys.AccessKeyID = e.AccessKey
+	keys.SecretAccessKey = e.Secret
+	keys.SessionToken = e.SessionToken
 	keys.Expiration = e.Ends.UTC().Format(time.RFC3339)
 	resp.AssumedRoleUser.ARN, resp.AssumedRoleUser.ID = h.assumedRole(req.Role, e.RoleID, &e.Session)
 	return resp, nil

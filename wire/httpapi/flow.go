@@ -76,7 +76,8 @@ func partialForm(r *http.Request, start []byte) url.Values {
 // findQueueURL returns the member QueueUrl of a truncated JSON object, or "". Text in a message cannot match, since its quotes are escaped.
 func findQueueURL(start []byte) string {
 	_, rest, _ := bytes.Cut(start, []byte(`"QueueUrl"`))
-	if rest = bytes.TrimLeft(rest, ": \t\r\n"); len(rest) == 0 {
+	rest = bytes.TrimLeft(rest, ": \t\r\n")
+	if len(rest) == 0 {
 		return ""
 	}
 	text, err := jsontext.AppendUnquote(nil, rest[:bytes.IndexByte(rest[1:], '"')+2])

@@ -116,10 +116,13 @@ type call struct {
 
 // ServeHTTP implements [http.Handler].
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	id, protocol, header := h.config.requestID(), h.codecOf(r), w.Header()
+	id := h.config.requestID()
+	protocol := h.codecOf(r)
+	header := w.Header()
 	header["X-Amzn-Requestid"] = []string{id}
 
-	flow, written := Flow(unlimited{}), false
+	flow := Flow(unlimited{})
+	written := false
 	if h.config.Flow != nil {
 		flow = h.config.Flow(r)
 	}
@@ -150,12 +153,14 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // Reject responds with an error in the protocol of a request that no handler will serve.
 func Reject(w http.ResponseWriter, r *http.Request, e *wire.Error) {
-	id, protocol := randomUUID(), new(Handler).codecOf(r)
+	id := randomUUID()
+	protocol := new(Handler).codecOf(r)
 	start, _ := io.ReadAll(io.LimitReader(r.Body, startBytes))
 	protocol.guessService(r, start)
 
 	protocol, e = forOtherService(r, protocol, e)
-	w.Header()["X-Amzn-Requestid"], w.Header()["Content-Type"] = []string{id}, protocol.contentType()
+	w.Header()["X-Amzn-Requestid"] = []string{id}
+	w.Header()["Content-Type"] = protocol.contentType()
 	_ = responder{w, unlimited{}, protocol, id}.writeError(e)
 }
 
@@ -164,7 +169,8 @@ func Reject(w http.ResponseWriter, r *http.Request, e *wire.Error) {
 // by default.
 func (h *Handler) codecOf(r *http.Request) codec {
 	contentType, _, _ := strings.Cut(Field(r.Header, "Content-Type"), ";")
-	contentType, target := strings.TrimSpace(contentType), Field(r.Header, jsonTargetHeader)
+	contentType = strings.TrimSpace(contentType)
+	target := Field(r.Header, jsonTargetHeader)
 	hasOtherTarget := target != "" && !strings.EqualFold(contentType, formContentType)
 	if strings.HasPrefix(target, jsonTargetPrefix) || strings.EqualFold(contentType, jsonContentType) || hasOtherTarget {
 		return jsonCodec{}

@@ -78,7 +78,8 @@ func (c *call) observed(requestID string, apiErr *wire.Error) *Observed {
 	var set wire.Pairs
 	switch req := c.req.(type) {
 	case *ExchangeRequest:
-		o.Role, o.Audited = req.Role, true
+		o.Role = req.Role
+		o.Audited = true
 	case *wire.DiscardRequest:
 		o.Messages = len(req.Messages)
 	case *wire.CreateQueueRequest:

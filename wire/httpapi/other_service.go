@@ -16,9 +16,11 @@ import (
 // rejects nothing: without authentication, a request for SQS or SNS may have any.
 func forOtherService(r *http.Request, protocol codec, e *wire.Error) (codec, *wire.Error) {
 	service := sigv4.Service(r)
-	if service == "" || service == "sqs" || service == "sns" || service == "sts" ||
-		strings.HasPrefix(Field(r.Header, jsonTargetHeader), jsonTargetPrefix) || IsExtension(r) {
+	if service == "" || service == "sqs" || service == "sns" || service == "sts" {
 		return protocol, e
+	}
+	if strings.HasPrefix(Field(r.Header, jsonTargetHeader), jsonTargetPrefix) || IsExtension(r) {
+		return protocol, e // the target names one of sqsd's operations
 	}
 
 	contentType := strings.ToLower(Field(r.Header, "Content-Type"))

@@ -43,7 +43,8 @@ func (c *queryCodec) decode(r *http.Request, body []byte) (call, *wire.Error) {
 			"Queue URLs have this form: %s", c.handler.view(r).example(r.URL.Path))
 	}
 
-	if c.sns = isSNS(name, f.Get("Version")); c.sns {
+	c.sns = isSNS(name, f.Get("Version"))
+	if c.sns {
 		return decodeSNS(r, name, f)
 	}
 	if name == wire.AssumeRoleWithWebIdentity {
@@ -72,7 +73,8 @@ func (c *queryCodec) decode(r *http.Request, body []byte) (call, *wire.Error) {
 	}
 
 	if queue, ok := req.(wire.QueueRequest); ok {
-		if queue.Ref().QueueURL = f.Get("QueueUrl"); queue.Ref().QueueURL == "" {
+		queue.Ref().QueueURL = f.Get("QueueUrl")
+		if queue.Ref().QueueURL == "" {
 			if !addressed {
 				address = r.URL.Path
 				_, addressed = c.handler.queueName(address)

@@ -75,7 +75,8 @@ func (r responder) write(status int, buf *bytes.Buffer, body []byte, held int) e
 	*buf = *bytes.NewBuffer(body) // frees the original array if the body has outgrown it
 	defer putBuffer(buf)
 
-	length, memory := len(body), cap(body)+held
+	length := len(body)
+	memory := cap(body) + held
 	r.writeHeader(status, length, memory)
 
 	for ; len(body) > pieceBytes; body = body[pieceBytes:] {

@@ -146,13 +146,15 @@ func (s *signature) readCredential(text string) *wire.Error {
 	rest := text
 	for _, part := range [...]*string{&s.terminator, &s.scope.service, &s.scope.region, &s.scope.date} {
 		slash := max(0, strings.LastIndexByte(rest, '/'))
-		rest, *part = rest[:slash], strings.TrimPrefix(rest[slash:], "/")
+		*part = strings.TrimPrefix(rest[slash:], "/")
+		rest = rest[:slash]
 	}
 
 	if rest == "" || rest[0] == '/' || s.terminator == "" || strings.Contains(text, "//") {
 		return incomplete("The Credential must be an access key and a scope of date, region, service and terminator.")
 	}
-	s.accessKey, s.scope.accessKey = rest, rest
+	s.accessKey = rest
+	s.scope.accessKey = rest
 	return nil
 }
 
@@ -161,7 +163,8 @@ func (s *signature) readTime(text string) *wire.Error {
 		// Convert to RFC 3339, for which time.Parse has a fast path.
 		at, err := time.Parse(time.RFC3339, text[:4]+"-"+text[4:6]+"-"+text[6:11]+":"+text[11:13]+":"+text[13:])
 		if err == nil {
-			s.time, s.timestamp = at, text
+			s.time = at
+			s.timestamp = text
 			return nil
 		}
 	}

@@ -246,7 +246,8 @@ func (v *Verifier) signingKey(s *signature, secret string) (k *signingKey, hit b
 // cacheKey adds a signing key to the cache. The signature must have been verified; otherwise unauthenticated clients could fill the cache
 // with scopes of their choice.
 func (v *Verifier) cacheKey(s *signature, key *signingKey) {
-	scope, bytes := s.scope, signingKeyBytes
+	scope := s.scope
+	bytes := signingKeyBytes
 	for _, part := range [...]*string{&scope.accessKey, &scope.date, &scope.region, &scope.service} {
 		*part = strings.Clone(*part) // a substring would retain the whole header
 		bytes += len(*part)

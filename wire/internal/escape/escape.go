@@ -63,7 +63,8 @@ func newSyntax(noncharacters bool, control func(byte) string, special map[byte]s
 func (x *Syntax) Append(b []byte, s string) []byte {
 	if len(s) > step {
 		plain := x.unchanged(s)
-		b, s = append(b, plain...), s[len(plain):]
+		b = append(b, plain...)
+		s = s[len(plain):]
 	}
 
 	for s != "" {
@@ -71,7 +72,8 @@ func (x *Syntax) Append(b []byte, s string) []byte {
 			part := s[:min(len(s), step)]
 			b = slices.Grow(b, Longest*len(part)+Slack)
 			read, written := x.copyASCII(b[len(b):cap(b)], part)
-			b, s = b[:len(b)+written], s[read:]
+			b = b[:len(b)+written]
+			s = s[read:]
 			continue
 		}
 
@@ -79,7 +81,8 @@ func (x *Syntax) Append(b []byte, s string) []byte {
 		if r|1 == 0xFFFF && !x.noncharacters {
 			r = utf8.RuneError
 		}
-		b, s = utf8.AppendRune(b, r), s[size:]
+		b = utf8.AppendRune(b, r)
+		s = s[size:]
 	}
 	return b
 }
