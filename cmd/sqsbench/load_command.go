@@ -85,7 +85,9 @@ func compare(ctx context.Context, cfg load.Config, against string, rounds int, a
 	side := func(endpoints []*url.URL) load.Side {
 		return load.Side{Name: endpoints[0].String(), Measure: func(ctx context.Context, round int) (load.Report, error) {
 			one := cfg
-			one.Endpoints, one.Queue, one.Fresh = endpoints, fmt.Sprintf("%d-%s", round, cfg.Queue), true
+			one.Endpoints = endpoints
+			one.Queue = fmt.Sprintf("%d-%s", round, cfg.Queue)
+			one.Fresh = true
 			return load.Run(ctx, one)
 		}}
 	}

@@ -147,8 +147,14 @@ func (n *neighbours) fill(ctx context.Context, c *client.Client) (*backlog, erro
 	}
 
 	fill := n.cfg
-	fill.Mode, fill.Queue, fill.MessageGroups, fill.Clients, fill.Rate = "send", name, n.groups, 64, 0
-	fill.Batch, fill.Count, fill.Duration = 10, n.messages, 0
+	fill.Mode = "send"
+	fill.Queue = name
+	fill.MessageGroups = n.groups
+	fill.Clients = 64
+	fill.Rate = 0
+	fill.Batch = 10
+	fill.Count = n.messages
+	fill.Duration = 0
 	if _, err = load.Run(ctx, fill); err != nil {
 		return nil, err
 	}
@@ -161,7 +167,9 @@ func (n *neighbours) fill(ctx context.Context, c *client.Client) (*backlog, erro
 
 func (n *neighbours) sends(b *backlog) load.Config {
 	sends := n.cfg
-	sends.Mode, sends.Queue, sends.Clients = "send", b.beside, 4
+	sends.Mode = "send"
+	sends.Queue = b.beside
+	sends.Clients = 4
 	return sends
 }
 

@@ -47,10 +47,14 @@ func suiteCommand(ctx context.Context, args []string) error {
 		if plan.Against != "" {
 			return errors.New("-against conflicts with -also-against: the first replaces the baselines, the second keeps them")
 		}
-		plan.Against, plan.KeepBaselines = *also, true
+		plan.Against = *also
+		plan.KeepBaselines = true
 	}
 	if *quick {
-		plan.Rounds, plan.Load.Duration, plan.Load.Warmup, plan.Smaller = 1, 500*time.Millisecond, 100*time.Millisecond, 100
+		plan.Rounds = 1
+		plan.Load.Duration = 500 * time.Millisecond
+		plan.Load.Warmup = 100 * time.Millisecond
+		plan.Smaller = 100
 	}
 
 	names, err := plan.Names()

@@ -21,7 +21,9 @@ func init() {
 
 func volumesCommand(ctx context.Context, args []string) error {
 	plan := suite.DefaultVolumePlan()
-	plan.Memory, plan.Results, plan.Progress = 512<<20, os.Stdout, progress
+	plan.Memory = 512 << 20
+	plan.Results = os.Stdout
+	plan.Progress = progress
 	flags := flag.NewFlagSet("sqsbench volumes", flag.ContinueOnError)
 	programs := flags.String("programs", "bin", "`directory` that contains sqsd, nats-server and natsload")
 	flags.StringVar(&plan.Sqsd, "sqsd", "", "`path` of the binary to test, instead of the one in -programs")
@@ -44,7 +46,8 @@ func volumesCommand(ctx context.Context, args []string) error {
 
 	plan.Backlog = cmp.Or(plan.Backlog, 3*plan.Memory)
 	plan.Sqsd = cmp.Or(plan.Sqsd, filepath.Join(*programs, "sqsd"))
-	plan.NATSServer, plan.NATSLoad = filepath.Join(*programs, "nats-server"), filepath.Join(*programs, "natsload")
+	plan.NATSServer = filepath.Join(*programs, "nats-server")
+	plan.NATSLoad = filepath.Join(*programs, "natsload")
 
 	// Neither a closed terminal nor a closed pipe may end the process before it has cleaned up.
 	signal.Ignore(syscall.SIGPIPE)

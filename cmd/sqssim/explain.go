@@ -94,7 +94,8 @@ func (s *source) writePage(path string, commands []string, j runner.Job, report 
 	if err != nil {
 		return err
 	}
-	page.Commands, page.Facts = commands, append(page.Facts, facts...)
+	page.Commands = commands
+	page.Facts = append(page.Facts, facts...)
 
 	printFacts(os.Stdout, page.Lead)
 	if !s.suspects {

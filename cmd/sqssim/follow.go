@@ -33,14 +33,16 @@ func (f *following) flagsFor(flags *flag.FlagSet) {
 
 	selects("follow", "print the steps of this `operation` on every node", func(text string) error {
 		id, err := strconv.Atoi(strings.TrimPrefix(text, "#"))
-		if f.Operation = sim.ClientOperation(id); err != nil || id < 0 {
+		f.Operation = sim.ClientOperation(id)
+		if err != nil || id < 0 {
 			return errors.New("want the number of an operation, such as 12")
 		}
 		return nil
 	})
 	selects("shard", "print the events of this `shard`; may be repeated", func(text string) error {
 		shard, err := strconv.Atoi(text)
-		if f.Shards = append(f.Shards, shard); err != nil || shard < 0 {
+		f.Shards = append(f.Shards, shard)
+		if err != nil || shard < 0 {
 			return errors.New("want the number of a shard, such as 0")
 		}
 		return nil
@@ -55,7 +57,8 @@ func (f *following) flagsFor(flags *flag.FlagSet) {
 	})
 	flags.Func("node", "with --calls, print only those on this `machine`; may be repeated", func(text string) error {
 		machine, err := strconv.Atoi(strings.TrimPrefix(text, "n"))
-		if f.machines = append(f.machines, machine); err != nil || machine < 1 {
+		f.machines = append(f.machines, machine)
+		if err != nil || machine < 1 {
 			return errors.New("want the number of a machine, such as 2 for n2")
 		}
 		return nil
@@ -97,7 +100,8 @@ func (f *following) check(trace, suspects bool) error {
 
 // watch returns the recording that the flags need, or nil if they need none.
 func (f *following) watch(options *sim.Options) *explain.Recording {
-	if f.lists = f.lists || f.Frames; !f.lists && f.breakAt == 0 {
+	f.lists = f.lists || f.Frames
+	if !f.lists && f.breakAt == 0 {
 		return nil
 	}
 

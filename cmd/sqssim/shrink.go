@@ -86,7 +86,9 @@ func shrinkToFile(j runner.Job, workers int, budget time.Duration, file string) 
 			earlier = nil
 		}
 		if earlier == nil && s.Best.Plan != saved {
-			if saved, saveErr = s.Best.Plan, replaceFile(file, s.Best.Plan); saveErr != nil {
+			saved = s.Best.Plan
+			saveErr = replaceFile(file, saved)
+			if saveErr != nil {
 				cancel()
 			}
 		}
@@ -94,7 +96,8 @@ func shrinkToFile(j runner.Job, workers int, budget time.Duration, file string) 
 	})
 
 	if err == nil && earlier != nil {
-		s.Best, s.Failing = earlier.Best, earlier.Failing
+		s.Best = earlier.Best
+		s.Failing = earlier.Failing
 		return s, "kept: " + file + " (an earlier search found this smaller plan)", nil
 	}
 	return s, "written: " + file, cmp.Or(err, saveErr)

@@ -67,7 +67,8 @@ func build(w io.Writer, dockerfile, tag string, files fs.FS) error {
 			name += "-" + arch.Name()
 		}
 		image, entry := a.addImage(name, arch.Name(), s.config, layer)
-		images, classic = append(images, image), append(classic, entry)
+		images = append(images, image)
+		classic = append(classic, entry)
 	}
 
 	index := a.addManifest("distribution.manifest.list.v2+json", object{"manifests": images})
@@ -99,7 +100,8 @@ func (s *stage) layer(files fs.FS, arch string) ([]byte, error) {
 
 		var content []byte
 		if info.IsDir() { // a mount point
-			header.Name, header.Typeflag = c.target+"/", tar.TypeDir
+			header.Name = c.target + "/"
+			header.Typeflag = tar.TypeDir
 		} else if content, err = fs.ReadFile(files, source); err != nil {
 			return nil, err
 		}
@@ -135,7 +137,8 @@ func (a *archive) addImage(name, arch string, c config, layer []byte) (image, en
 }
 
 func (a *archive) addManifest(mediaType string, manifest object) object {
-	manifest["schemaVersion"], manifest["mediaType"] = 2, mediaPrefix+mediaType
+	manifest["schemaVersion"] = 2
+	manifest["mediaType"] = mediaPrefix + mediaType
 	return a.addBlob(mediaType, a.encode(manifest))
 }
 

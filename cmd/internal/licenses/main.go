@@ -64,7 +64,8 @@ func write(w io.Writer, build *buildinfo.BuildInfo) error {
 		names[text] = append(names[text], name)
 	}
 
-	out, rule := bytes.NewBufferString("sqsd contains the following third-party software.\n"), strings.Repeat("=", 80)
+	out := bytes.NewBufferString("sqsd contains the following third-party software.\n")
+	rule := strings.Repeat("=", 80)
 	for _, text := range texts {
 		fmt.Fprintf(out, "\n%s\n%s\n%s\n\n%s\n", rule, strings.Join(names[text], "\n"), rule, text)
 	}
@@ -85,7 +86,8 @@ func linkedPackages(build *buildinfo.BuildInfo) (packages []linkedPackage, _ err
 	format := "{{if .Standard}}" + build.GoVersion + "\t{{context.GOROOT}}\t{{.Dir}}" +
 		"{{else if not .Module.Main}}{{.Module.Path}}@{{.Module.Version}}\t{{.Module.Dir}}\t{{.Dir}}{{end}}"
 	list := exec.Command("go", "list", "-deps", "-buildvcs=false", "-f", format, build.Path)
-	list.Env, list.Stderr = os.Environ(), os.Stderr
+	list.Env = os.Environ()
+	list.Stderr = os.Stderr
 	for _, s := range build.Settings {
 		if s.Key == "GOOS" || s.Key == "GOARCH" || s.Key == "CGO_ENABLED" {
 			list.Env = append(list.Env, s.Key+"="+s.Value)

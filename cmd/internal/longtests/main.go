@@ -72,8 +72,10 @@ func find(dir string, patterns ...string) (packages, tests []string, err error) 
 		if err != nil {
 			return nil, nil, err
 		}
-		if names = slices.DeleteFunc(names, func(name string) bool { return !testName.MatchString(name) }); len(names) > 0 {
-			packages, tests = append(packages, p.ImportPath), append(tests, names...)
+		names = slices.DeleteFunc(names, func(name string) bool { return !testName.MatchString(name) })
+		if len(names) > 0 {
+			packages = append(packages, p.ImportPath)
+			tests = append(tests, names...)
 		}
 	}
 	return packages, tests, nil
@@ -99,7 +101,8 @@ func list(dir string, patterns []string) (all []goPackage, err error) {
 
 // dependents returns the names of the top-level declarations in some files that may depend on -short.
 func dependents(dir string, files []string, libraries map[string]string) ([]string, error) {
-	users, declared := map[string][]string{}, map[string]bool{} // users has the declarations that mention each name
+	users := map[string][]string{} // the declarations that mention each name
+	declared := map[string]bool{}
 	var pending []string
 	for _, name := range files {
 		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(dir, name), nil, parser.SkipObjectResolution)
@@ -113,7 +116,8 @@ func dependents(dir string, files []string, libraries map[string]string) ([]stri
 				declared[owner] = true
 				for n := range ast.Preorder(d) {
 					if id, ok := n.(*ast.Ident); ok {
-						if users[id.Name] = append(users[id.Name], owner); roots[id.Name] || roots["."] {
+						users[id.Name] = append(users[id.Name], owner)
+						if roots[id.Name] || roots["."] {
 							pending = append(pending, owner)
 						}
 					}
@@ -125,7 +129,8 @@ func dependents(dir string, files []string, libraries map[string]string) ([]stri
 	found := map[string]bool{}
 	for i := 0; i < len(pending); i++ {
 		if name := pending[i]; !found[name] {
-			found[name], pending = true, append(pending, users[name]...)
+			found[name] = true
+			pending = append(pending, users[name]...)
 		}
 	}
 

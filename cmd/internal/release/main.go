@@ -139,7 +139,8 @@ type tree struct {
 func (t *tree) find(name, pattern string) string {
 	if _, isRead := t.files[name]; !isRead {
 		content, err := os.ReadFile(name)
-		t.files[name], t.err = string(content), cmp.Or(t.err, err)
+		t.files[name] = string(content)
+		t.err = cmp.Or(t.err, err)
 	}
 
 	match := regexp.MustCompile(pattern).FindStringSubmatch(t.files[name])

@@ -42,7 +42,8 @@ func CPUTime() time.Duration {
 
 // ParentExit returns a channel that is closed soon after the current parent process exits, when this process gets another parent.
 func ParentExit() <-chan struct{} {
-	exited, parent := make(chan struct{}), os.Getppid()
+	exited := make(chan struct{})
+	parent := os.Getppid()
 	go func() {
 		for os.Getppid() == parent {
 			time.Sleep(200 * time.Millisecond)

@@ -30,10 +30,12 @@ func DecodeJSON(name, content string, to any) (unknown []string, err error) {
 		}
 		offset = dec.InputOffset()
 	case syntax != nil:
-		offset, err = syntax.ByteOffset, syntax.Err
+		offset = syntax.ByteOffset
+		err = syntax.Err
 	case meaning != nil:
 		path := cmp.Or(string(meaning.JSONPointer), "the top-level value")
-		offset, err = meaning.ByteOffset, fmt.Errorf("%s must be %s", path, wanted(meaning.GoType))
+		offset = meaning.ByteOffset
+		err = fmt.Errorf("%s must be %s", path, wanted(meaning.GoType))
 	}
 
 	before := content[:min(int(offset), len(content))]

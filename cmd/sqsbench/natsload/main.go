@@ -94,7 +94,8 @@ func main() {
 	}
 
 	time.Sleep(*warmup)
-	start, before := time.Now(), done.Load()
+	start := time.Now()
+	before := done.Load()
 	time.Sleep(*duration)
 	rate := float64(done.Load()-before) / time.Since(start).Seconds()
 	if err := json.NewEncoder(os.Stdout).Encode(map[string]float64{"messages_per_second": rate}); err != nil {

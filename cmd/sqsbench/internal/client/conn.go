@@ -120,7 +120,8 @@ func (c *Client) Connect() (err error) {
 		return err
 	}
 
-	c.reader, c.useBy = bufio.NewReaderSize(c.conn, 32<<10), time.Now().Add(maxUnused)
+	c.reader = bufio.NewReaderSize(c.conn, 32<<10)
+	c.useBy = time.Now().Add(maxUnused)
 	return nil
 }
 
@@ -160,7 +161,8 @@ func (c *Client) appendHead(b []byte, p protocol) []byte {
 	var signedID string
 	if c.Style.SDKHeaders {
 		signedID = fmt.Sprintf("%08x-0000-4000-8000-%012x", rand.Uint32(), rand.Uint64()>>16)
-		if b = append(append(b, signedID...), unsignedSDKHeaders...); p.target != "" {
+		b = append(append(b, signedID...), unsignedSDKHeaders...)
+		if p.target != "" {
 			b = append(b, "\r\nX-Amzn-Query-Mode: true"...)
 		}
 	} else {

@@ -54,13 +54,16 @@ func NewSigner(credentials aws.Credentials, region string) *Signer {
 // signature also covers an SDK's headers.
 func (s *Signer) appendHeaders(b []byte, host string, p protocol, invocation string, payload []byte) []byte {
 	now := s.second(p.service)
-	names, more := "content-length;content-type;host;x-amz-date", ""
+	names := "content-length;content-type;host;x-amz-date"
+	more := ""
 	if t := s.credentials.SessionToken; t != "" {
-		names, more = names+";x-amz-security-token", "x-amz-security-token:"+t+"\n"
+		names += ";x-amz-security-token"
+		more = "x-amz-security-token:" + t + "\n"
 		b = append(append(b, "\r\nX-Amz-Security-Token: "...), t...)
 	}
 	if p.target != "" {
-		names, more = names+";x-amz-target", more+"x-amz-target:AmazonSQS."+p.target+"\n"
+		names += ";x-amz-target"
+		more += "x-amz-target:AmazonSQS." + p.target + "\n"
 	}
 
 	var first string
@@ -68,7 +71,8 @@ func (s *Signer) appendHeaders(b []byte, host string, p protocol, invocation str
 		names = "amz-sdk-invocation-id;amz-sdk-request;" + names
 		first = "amz-sdk-invocation-id:" + invocation + "\namz-sdk-request:" + firstAttempt + "\n"
 		if p.target != "" {
-			names, more = names+";x-amzn-query-mode", more+"x-amzn-query-mode:true\n"
+			names += ";x-amzn-query-mode"
+			more += "x-amzn-query-mode:true\n"
 		}
 	}
 

@@ -24,7 +24,8 @@ type snsResponse struct {
 func (c *Client) CreateTopic(name string) (string, error) {
 	parameters := url.Values{"Name": {name}}
 	if strings.HasSuffix(name, ".fifo") {
-		parameters["Attributes.entry.1.key"], parameters["Attributes.entry.1.value"] = []string{"FifoTopic"}, []string{"true"}
+		parameters["Attributes.entry.1.key"] = []string{"FifoTopic"}
+		parameters["Attributes.entry.1.value"] = []string{"true"}
 	}
 	out, err := c.callSNS("CreateTopic", parameters)
 	return out.TopicARN, err
@@ -47,14 +48,17 @@ func (c *Client) Subscribe(topic, queue string) error {
 
 // Publish publishes up to ten messages in one call and returns how many were accepted. An empty group is left out.
 func (c *Client) Publish(topic, group string, bodies []string) (int, error) {
-	action, parameters := "Publish", url.Values{"TopicArn": {topic}}
+	action := "Publish"
+	parameters := url.Values{"TopicArn": {topic}}
 	for i, body := range bodies {
 		prefix := ""
 		if len(bodies) > 1 {
-			action, prefix = "PublishBatch", "PublishBatchRequestEntries.member."+strconv.Itoa(i+1)+"."
+			action = "PublishBatch"
+			prefix = "PublishBatchRequestEntries.member." + strconv.Itoa(i+1) + "."
 			parameters.Set(prefix+"Id", strconv.Itoa(i))
 		}
-		if parameters.Set(prefix+"Message", body); group != "" {
+		parameters.Set(prefix+"Message", body)
+		if group != "" {
 			parameters.Set(prefix+"MessageGroupId", group)
 		}
 		if strings.HasSuffix(topic, ".fifo") {

@@ -103,7 +103,8 @@ func (c *Client) Receive(queue string, limit int, wait, visibility time.Duration
 	r := request{QueueURL: queue, MaxNumberOfMessages: limit, WaitTimeSeconds: int(wait / time.Second),
 		VisibilityTimeout: int(visibility / time.Second)}
 	if len(c.Style.Attributes) > 0 {
-		r.AttributeNames, r.MessageAttributeNames = []string{"All"}, []string{"All"}
+		r.AttributeNames = []string{"All"}
+		r.MessageAttributeNames = []string{"All"}
 	}
 	out, err := c.call("ReceiveMessage", &r)
 	return out.Messages, err

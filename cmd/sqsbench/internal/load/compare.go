@@ -121,12 +121,15 @@ func summary(reports []Report) Summary {
 		if r.Rate == 0 {
 			rates = append(rates, r.MessagesPerSecond)
 		}
-		p50, p99 = append(p50, float64(r.main().P50)), append(p99, float64(r.main().P99))
+		p50 = append(p50, float64(r.main().P50))
+		p99 = append(p99, float64(r.main().P99))
 		cpu = append(cpu, 1e6*r.ServerCPUSeconds/float64(max(1, r.Messages)))
 		payload := float64(max(1, r.Messages*int64(r.BodyBytes)))
-		written, allocated = append(written, float64(r.ServerBytesWritten)/payload), append(allocated, float64(r.ServerBytesAllocated)/payload)
+		written = append(written, float64(r.ServerBytesWritten)/payload)
+		allocated = append(allocated, float64(r.ServerBytesAllocated)/payload)
 		if r.SlowestRate != nil {
-			slowest, p999 = append(slowest, *r.SlowestRate), append(p999, float64(r.main().P999))
+			slowest = append(slowest, *r.SlowestRate)
+			p999 = append(p999, float64(r.main().P999))
 		}
 
 		s.ServerMemory = max(s.ServerMemory, r.ServerMemory)
@@ -138,10 +141,15 @@ func summary(reports []Report) Summary {
 		}
 	}
 
-	s.MessagesPerSecond, s.P50, s.P99, s.ServerCPU = Median(rates), Median(p50), Median(p99), Median(cpu)
-	s.Written, s.Allocated = Median(written), Median(allocated)
+	s.MessagesPerSecond = Median(rates)
+	s.P50 = Median(p50)
+	s.P99 = Median(p99)
+	s.ServerCPU = Median(cpu)
+	s.Written = Median(written)
+	s.Allocated = Median(allocated)
 	if len(slowest) > 0 {
-		s.SlowestRate, s.P999 = new(Median(slowest)), Median(p999)
+		s.SlowestRate = new(Median(slowest))
+		s.P999 = Median(p999)
 	}
 	return s
 }

@@ -17,7 +17,8 @@ type topic struct {
 func (r *run) publishers() []func() {
 	return r.each(0, r.cfg.Clients, func(w *worker) {
 		for n := w.next(); n > 0; n = w.next() {
-			bodies, start := w.takeBodies(n), time.Now()
+			bodies := w.takeBodies(n)
+			start := time.Now()
 			n, err := w.client.Publish(r.topic.arn, w.group, bodies)
 			r.topic.acknowledged.Add(int64(n * len(r.urls)))
 			w.end(opPublish, start, n*len(r.urls), err)

@@ -146,8 +146,10 @@ func (r *run) measure(ctx context.Context) (Report, error) {
 	}
 
 	report := r.report()
-	report.ClientCPUSeconds, report.ServerCPUSeconds = (after.clientCPU - before.clientCPU).Seconds(), (after.CPU - before.CPU).Seconds()
-	report.ServerBytesWritten, report.ServerBytesAllocated = after.Written-before.Written, after.Allocated-before.Allocated
+	report.ClientCPUSeconds = (after.clientCPU - before.clientCPU).Seconds()
+	report.ServerCPUSeconds = (after.CPU - before.CPU).Seconds()
+	report.ServerBytesWritten = after.Written - before.Written
+	report.ServerBytesAllocated = after.Allocated - before.Allocated
 	return report, nil
 }
 
@@ -165,7 +167,8 @@ func (r *run) client(i int) *client.Client {
 	for n := len(r.clients); n <= i; n++ {
 		endpoint := r.cfg.Endpoints[n%len(r.cfg.Endpoints)]
 		c := client.New(endpoint, r.cfg.Signer, r.cfg.Timeout)
-		c.TLS, c.Style = r.cfg.TLS, r.cfg.Style
+		c.TLS = r.cfg.TLS
+		c.Style = r.cfg.Style
 		r.clients = append(r.clients, c)
 	}
 	return r.clients[i]

@@ -47,7 +47,8 @@ func newTracker(visibility time.Duration) *tracker {
 // receive's response, and otherwise 0.
 func (t *tracker) sent(id string, call time.Duration) (dwell time.Duration) {
 	t.update(id, func(m *fate) {
-		m.acknowledged, m.sent = true, call
+		m.acknowledged = true
+		m.sent = call
 		if m.delivered {
 			t.sum.Foreign--
 			dwell = m.end - call
@@ -79,7 +80,8 @@ func (t *tracker) received(id string, start, end time.Duration) (dwell time.Dura
 		}
 
 		if !m.delivered || start > m.start {
-			m.delivered, m.start, m.end = true, start, end
+			m.delivered = true
+			m.start, m.end = start, end
 		}
 	})
 	return dwell

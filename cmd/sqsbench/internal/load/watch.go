@@ -9,7 +9,8 @@ import (
 
 // watch reports progress until the workers have finished. It returns the usage at the end of the warm-up.
 func (r *run) watch(finished <-chan struct{}) totalUsage {
-	used, warm := r.usage(), time.After(time.Until(r.begin))
+	used := r.usage()
+	warm := time.After(time.Until(r.begin))
 	progress := time.NewTicker(time.Second)
 	defer progress.Stop()
 

@@ -108,7 +108,8 @@ func (w *worker) end(op operation, start time.Time, n int, err error) (now time.
 		w.failed(err, batch.Failed)
 	case err != nil && !late:
 		w.failed(err, 1)
-		if w.failures++; w.failures >= maxErrors {
+		w.failures++
+		if w.failures >= maxErrors {
 			w.run.fail(err)
 		}
 		w.sleep(errorPause)
@@ -144,7 +145,8 @@ func (w *worker) nextGroup() string {
 
 // send sends n messages in one call and returns how many were acknowledged.
 func (w *worker) send(n int) int {
-	bodies, start := w.takeBodies(n), time.Now()
+	bodies := w.takeBodies(n)
+	start := time.Now()
 	ids, err := w.client.SendInGroups(w.queue, w.nextGroup, bodies)
 	w.end(opSend, start, len(ids), err)
 	if w.run.tracker != nil {

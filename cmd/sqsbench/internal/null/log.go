@@ -85,7 +85,8 @@ func (l *Log) write(b *batch) {
 		l.failed = l.file.Sync()
 	}
 
-	b.err, l.spare = l.failed, b.records
+	b.err = l.failed
+	l.spare = b.records
 	close(b.synced)
 }
 

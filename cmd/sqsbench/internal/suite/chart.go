@@ -28,7 +28,8 @@ func (r Results) chart() string {
 	}
 
 	var rows strings.Builder
-	y, nodes := 2*lineHeight, 0
+	y := 2 * lineHeight
+	nodes := 0
 	for _, row := range r.Rows {
 		if row.Nodes != nodes {
 			nodes = row.Nodes

@@ -46,7 +46,8 @@ func (s *servers) startNATS(program string, n *harness.Cluster, which side) erro
 
 // loadNATS runs natsload with the equivalent of an SQS workload. A window of the batch size keeps as many messages in flight as a batch.
 func (p *Programs) loadNATS(ctx context.Context, running *servers, s side) (report load.Report, err error) {
-	cfg, prefix := s.load, "nats://"
+	cfg := s.load
+	prefix := "nats://"
 	if s.policy != "" {
 		prefix += natsUser + ":" + natsUser + "@"
 	}
@@ -70,7 +71,8 @@ func (p *Programs) loadNATS(ctx context.Context, running *servers, s side) (repo
 	}
 
 	command := exec.CommandContext(ctx, p.NATSLoad, args...)
-	command.Stdin, command.Stderr = strings.NewReader(cfg.Bodies()), os.Stderr
+	command.Stdin = strings.NewReader(cfg.Bodies())
+	command.Stderr = os.Stderr
 	out, err := command.Output()
 	if err != nil {
 		return report, fmt.Errorf("natsload: %w", err)

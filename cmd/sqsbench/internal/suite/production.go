@@ -25,7 +25,8 @@ var productionStyle = client.Style{
 
 // productionRows measure secured servers with the messages of an application.
 func productionRows(nodes int, base load.Config) (rows []row) {
-	base.Documents, base.Style = true, productionStyle
+	base.Documents = true
+	base.Style = productionStyle
 	add := func(label string, cfg load.Config) {
 		rows = append(rows, versus(nodes, "production, "+label, side{load: cfg, tls: true, policy: "operator", encrypted: true}, natsServer))
 	}
@@ -39,7 +40,8 @@ func productionRows(nodes int, base load.Config) (rows []row) {
 	if nodes > 1 {
 		for _, r := range rows[:2] {
 			shared, alone := r.this, r.this
-			shared.teams, alone.name = true, "one team"
+			shared.teams = true
+			alone.name = "one team"
 			rows = append(rows, unpublished(compare(nodes, strings.Replace(r.label, "production", "among 100 teams", 1), shared, alone)))
 		}
 

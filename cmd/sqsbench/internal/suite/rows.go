@@ -61,7 +61,8 @@ func versus(nodes int, label string, this side, servers ...string) row {
 	r := row{nodes: nodes, label: label, this: this}
 	for _, name := range servers {
 		other := this
-		other.name, other.atLeader = name, false
+		other.name = name
+		other.atLeader = false
 		r.baselines = append(r.baselines, other)
 	}
 	return r
@@ -75,7 +76,9 @@ func with(cfg load.Config, change func(*load.Config)) load.Config {
 
 // workload returns a copy of base with a mode, a number of clients and a batch size.
 func workload(base load.Config, mode string, clients, batch int) load.Config {
-	base.Mode, base.Clients, base.Batch = mode, clients, batch
+	base.Mode = mode
+	base.Clients = clients
+	base.Batch = batch
 	return base
 }
 
@@ -157,9 +160,13 @@ func zoneRows(base load.Config) []row {
 	}
 
 	one, two := zones("send", 1, 1), zones("send", 2, 1)
-	one.name, one.atLeader, two.atLeader = oneClient, true, true
+	one.name = oneClient
+	one.atLeader = true
+	two.atLeader = true
 	plain, deployed := zones("send", 63, 1), zones("send", 63, 1)
-	plain.name, deployed.tls, deployed.policy = "zones alone", true, "operator"
+	plain.name = "zones alone"
+	deployed.tls = true
+	deployed.policy = "operator"
 
 	return []row{
 		{
@@ -203,7 +210,9 @@ func overheadRows(send load.Config) []row {
 
 // scaleRows measure one node with many messages, groups, queues or receivers, which should not slow it down.
 func scaleRows(loop, paced load.Config, smaller int) []row {
-	backlog, some, many := 1_000_000/smaller, 100_000/smaller, 10_000/smaller
+	backlog := 1_000_000 / smaller
+	some := 100_000 / smaller
+	many := 10_000 / smaller
 	receivers := 4_000 / smaller // one client can have half of a node's connections
 
 	fifo := func(groups int) load.Config {
@@ -213,7 +222,8 @@ func scaleRows(loop, paced load.Config, smaller int) []row {
 	tenants := with(paced, func(c *load.Config) { c.MessageGroups = c.Clients })
 	waiting := with(paced, func(c *load.Config) {
 		// The warm-up lets all receivers connect. Their polls outlast the measurement, because they would all be renewed at once.
-		c.Consumers, c.Warmup = receivers, c.Warmup+time.Second
+		c.Consumers = receivers
+		c.Warmup += time.Second
 		c.Wait = min(20*time.Second, (c.Warmup+c.Duration).Truncate(time.Second)+time.Second)
 	})
 

@@ -25,7 +25,8 @@ import (
 
 // startSqsd starts the nodes of a side with sqsd's default settings, except that a deleted queue's name can be reused at once.
 func (s *servers) startSqsd(program string, n *harness.Cluster, which side) error {
-	settings, isCluster := []string{"--deleted-queue-window", "0s"}, len(n.Clients) > 1
+	settings := []string{"--deleted-queue-window", "0s"}
+	isCluster := len(n.Clients) > 1
 	if which.policy != "" {
 		keys, err := s.createUser(which.policy)
 		if err != nil {

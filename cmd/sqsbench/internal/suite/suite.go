@@ -65,8 +65,11 @@ func (p *Plan) baselines(r row) (sides []side) {
 
 	if p.Against != "" {
 		other := r.this
-		other.name, other.program = p.Against, p.Against
-		other.teams, other.signsAs = false, min(other.signsAs, withStoredKey) // older builds have neither quotas nor roles
+		other.name = p.Against
+		other.program = p.Against
+		// Older builds have neither quotas nor roles.
+		other.teams = false
+		other.signsAs = min(other.signsAs, withStoredKey)
 		sides = append(sides, other)
 	}
 	return sides
@@ -82,7 +85,8 @@ func Run(ctx context.Context, p Plan) (results Results, failed error) {
 		if ctx.Err() != nil {
 			break
 		}
-		if r.baselines = p.baselines(r); len(r.baselines) == 0 {
+		r.baselines = p.baselines(r)
+		if len(r.baselines) == 0 {
 			p.Progress(fmt.Sprintf("skipping %s: it needs %s and %s", r, p.NATSServer, p.NATSLoad))
 			continue
 		}
@@ -139,7 +143,9 @@ func measure(ctx context.Context, running *servers, s side) (report load.Report,
 	}
 
 	cfg := s.load
-	cfg.Endpoints, cfg.TLS, cfg.Signer = running.endpoints, running.tls, running.signer
+	cfg.Endpoints = running.endpoints
+	cfg.TLS = running.tls
+	cfg.Signer = running.signer
 	cfg.ServerUsage = func() load.Usage { return running.usage(ctx, s.name != nullServer && cfg.Rate == 0) }
 	cfg.Fresh = cfg.Mode == "send" || cfg.Mode == "publish" // so that every round starts with an empty queue
 	if s.atLeader {
@@ -180,7 +186,12 @@ func fill(ctx context.Context, running *servers, cfg load.Config, backlog int64)
 		return err
 	}
 
-	cfg.Mode, cfg.Clients, cfg.Batch, cfg.Rate, cfg.Count, cfg.Duration = "send", 16, 10, 0, backlog-present, 0
+	cfg.Mode = "send"
+	cfg.Clients = 16
+	cfg.Batch = 10
+	cfg.Rate = 0
+	cfg.Count = backlog - present
+	cfg.Duration = 0
 	if !strings.HasSuffix(cfg.Queue, ".fifo") {
 		cfg.MessageGroups = 0
 	}

@@ -40,7 +40,8 @@ func (s *servers) addTeams(program, dataDir string) error {
 		return err
 	}
 
-	errs, creating := make([]error, teams), sync.WaitGroup{}
+	errs := make([]error, teams)
+	var creating sync.WaitGroup
 	for team := range teams {
 		creating.Go(func() {
 			c := s.connect(team%len(s.endpoints), time.Minute)

@@ -110,7 +110,8 @@ func (r *volumeRun) fillDisks(ctx context.Context, cleanup *volume.Cleanup, b ba
 		})
 	}
 
-	d.peers, err = c.peers, stops.Wait()
+	d.peers = c.peers
+	err = stops.Wait()
 	r.Progress(fmt.Sprintf("filled %s in %.0f s", b.name, time.Since(c.started).Seconds()))
 	return d, err
 }
@@ -124,8 +125,12 @@ const (
 
 func (r *volumeRun) sendBacklog(ctx context.Context, c *volumeCluster, b backlog) error {
 	cfg := workload(load.Default(), "send", fillClients, maxBatch)
-	cfg.Endpoints, cfg.Queue, cfg.Body, cfg.Duration = c.endpoints[:1], b.queue(), r.BacklogBody, 0 // node 1 leads the shard
-	cfg.MessageGroups, cfg.RandomGroups = b.groups, b.groups > 0
+	cfg.Endpoints = c.endpoints[:1] // node 1 leads the shard
+	cfg.Queue = b.queue()
+	cfg.Body = r.BacklogBody
+	cfg.Duration = 0
+	cfg.MessageGroups = b.groups
+	cfg.RandomGroups = b.groups > 0
 	if b.redelivered {
 		cfg.Body = max(cfg.Body, int(r.Backlog/maxRedelivered))
 	}

@@ -77,7 +77,8 @@ func (r *volumeRun) startCluster(name string, s side, d disks) (c *volumeCluster
 	}
 	mount := volume.Format
 	if d.peers != nil {
-		mount, layout.Peers = volume.Clone, d.peers
+		mount = volume.Clone
+		layout.Peers = d.peers
 	}
 
 	var groups []volume.Cgroup
@@ -89,11 +90,13 @@ func (r *volumeRun) startCluster(name string, s side, d disks) (c *volumeCluster
 		if err := errors.Join(err1, err2, err3); err != nil {
 			return c, err
 		}
-		groups, c.volumes = append(groups, group), append(c.volumes, v)
+		groups = append(groups, group)
+		c.volumes = append(c.volumes, v)
 		layout.Dirs[i] = c.dataDir(i)
 	}
 
-	c.peers, c.configure = layout.Peers, func(node int, cmd *exec.Cmd) {
+	c.peers = layout.Peers
+	c.configure = func(node int, cmd *exec.Cmd) {
 		groups[node].Confine(cmd)
 		cmd.Env = append(os.Environ(), "SQSD_ADMIN_LISTEN=127.0.0.1:0")
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // or Ctrl-C would look like a crash

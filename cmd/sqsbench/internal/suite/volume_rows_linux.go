@@ -104,7 +104,8 @@ func beginExpiry(_ context.Context, c *volumeCluster, _ *sample) error {
 
 // restartLeader times a start of the backlog's leader with an empty page cache.
 func restartLeader(ctx context.Context, c *volumeCluster, s *sample) error {
-	node, disk := c.processes[0], c.volumes[0]
+	node := c.processes[0]
+	disk := c.volumes[0]
 	_, err := node.Stop(syscall.SIGTERM)
 	if err := errors.Join(err, disk.Evict()); err != nil {
 		return err
@@ -116,7 +117,8 @@ func restartLeader(ctx context.Context, c *volumeCluster, s *sample) error {
 		return err
 	}
 	err = harness.WaitReady(ctx, &http.Client{Timeout: 5 * time.Second}, c.endpoints[0].String())
-	s.restart, s.restartUsage = time.Since(start), disk.TakeUsage()
+	s.restart = time.Since(start)
+	s.restartUsage = disk.TakeUsage()
 	return err
 }
 
@@ -135,9 +137,15 @@ func (n neighbour) queue() string { return queueIn(n.shard, "neighbour-"+n.mode)
 // run ends after a number of calls, because a deadline would omit the latency of those that are still waiting.
 func (n neighbour) run(ctx context.Context, c *volumeCluster, duration time.Duration, s *sample) (load.Latency, error) {
 	cfg := workload(load.Default(), n.mode, n.clients, 1)
-	cfg.Endpoints, cfg.Queue, cfg.Track = c.endpoints, n.queue(), false
-	cfg.OnError, cfg.IsDone = s.failures.add, s.drained.Load
-	cfg.Body, cfg.Rate, cfg.Duration, cfg.Count = 100, 1, 0, int64(duration.Seconds()*float64(n.clients))
+	cfg.Endpoints = c.endpoints
+	cfg.Queue = n.queue()
+	cfg.Track = false
+	cfg.OnError = s.failures.add
+	cfg.IsDone = s.drained.Load
+	cfg.Body = 100
+	cfg.Rate = 1
+	cfg.Duration = 0
+	cfg.Count = int64(duration.Seconds() * float64(n.clients))
 	report, err := load.Run(ctx, cfg)
 	if n.mode == "loop" {
 		return report.Latencies["receive"], err

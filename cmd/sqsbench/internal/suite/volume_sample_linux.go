@@ -46,7 +46,8 @@ func (f *failures) add(err error) {
 	defer f.mu.Unlock()
 	f.all++
 	if !hadNoEffect(err) {
-		f.unknown, f.example = f.unknown+1, err
+		f.unknown++
+		f.example = err
 	} else if f.example == nil {
 		f.example = err
 	}
@@ -156,7 +157,10 @@ func (r *volumeRun) runMainLoad(ctx context.Context, c *volumeCluster, s *sample
 		s.report, err = r.loadNATS(ctx, c.servers, c.side)
 	} else {
 		cfg := c.side.load
-		cfg.Endpoints, cfg.TLS, cfg.Signer, cfg.OnError = c.endpoints, c.tls, c.signer, s.failures.add
+		cfg.Endpoints = c.endpoints
+		cfg.TLS = c.tls
+		cfg.Signer = c.signer
+		cfg.OnError = s.failures.add
 		cfg.IsDone = s.drained.Load
 		cfg.ServerUsage = func() load.Usage { return c.usage(ctx, false) }
 		s.report, err = load.Run(ctx, cfg)
@@ -234,10 +238,12 @@ func (s *sample) describeDevices() []string {
 
 	seconds := s.elapsed.Seconds()
 	for _, d := range s.devices {
-		reads, writes = append(reads, float64(d.Reads)/seconds), append(writes, float64(d.Writes)/seconds)
+		reads = append(reads, float64(d.Reads)/seconds)
+		writes = append(writes, float64(d.Writes)/seconds)
 		megabytes = append(megabytes, float64(d.BytesRead)/1e6/seconds)
 		perMessage = append(perMessage, float64(d.Reads)/seconds/s.report.MessagesPerSecond)
-		requests, late = requests+d.Reads+d.Writes, late+d.Late
+		requests += d.Reads + d.Writes
+		late += d.Late
 	}
 
 	cost := fmt.Sprintf("emulators: %d µs late, %.2f cores", late.Microseconds()/max(1, requests), s.emulatorCPU.Seconds()/seconds)

@@ -162,12 +162,16 @@ func (r *volumeRun) calibrate(kinds []volumeKind) (err error) {
 
 // sides returns the tested binary, followed by its baselines.
 func (r *volumeRun) sides(row volumeRow) []side {
-	sides, base, nats := []side{row.side}, row.side, row.side
-	base.name, base.program, nats.name = "base", r.Base, natsServer
+	sides := []side{row.side}
 	if r.Base != "" {
+		base := row.side
+		base.name = "base"
+		base.program = r.Base
 		sides = append(sides, base)
 	}
 	if r.NATS && row.versusNATS {
+		nats := row.side
+		nats.name = natsServer
 		sides = append(sides, nats)
 	}
 	return sides
@@ -178,10 +182,12 @@ func shortName(s side) string { return strings.Fields(cmp.Or(s.name, "sqsd"))[0]
 // compare measures the sides of a row in alternating order. Unlike in [load.Compare], a baseline that stalls completely is a result.
 func (r *volumeRun) compare(ctx context.Context, row volumeRow, kind volumeKind, d disks) (failed error) {
 	sides := r.sides(row)
-	rates, ratios := []float64{}, make([][]float64, len(sides))
+	rates := []float64{}
+	ratios := make([][]float64, len(sides))
 
 	for round := range r.Rounds {
-		turns, samples := slices.All(sides), make([]*sample, len(sides))
+		turns := slices.All(sides)
+		samples := make([]*sample, len(sides))
 		if round%2 == 1 {
 			turns = slices.Backward(sides)
 		}
@@ -197,7 +203,8 @@ func (r *volumeRun) compare(ctx context.Context, row volumeRow, kind volumeKind,
 				fmt.Fprintf(r.Results, "%s: %s\n", title, s.describe(which))
 			}
 			if err == nil && i == 0 {
-				rates, err = append(rates, s.report.MessagesPerSecond), s.verdict()
+				rates = append(rates, s.report.MessagesPerSecond)
+				err = s.verdict()
 			}
 			if err != nil {
 				failed = errors.Join(failed, r.failed(title, err))

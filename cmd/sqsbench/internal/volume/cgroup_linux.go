@@ -26,7 +26,8 @@ func OpenCgroups() (*Cgroups, error) {
 	}
 
 	if v1 := regexp.MustCompile(`(?m)^\d+:memory:(.*)`).FindSubmatch(groups); v1 != nil {
-		c.own, c.isV1 = "/sys/fs/cgroup/memory"+string(v1[1]), true
+		c.own = "/sys/fs/cgroup/memory" + string(v1[1])
+		c.isV1 = true
 		return c, nil
 	}
 

@@ -45,7 +45,8 @@ func mapControl(fd int) ([]byte, error) {
 // startEmulator starts a process, because one that served its own mount could deadlock when it exits.
 func startEmulator(fuse, control, image, changes *os.File) (*exec.Cmd, error) {
 	cmd := exec.Command("/proc/self/exe", EmulatorCommand)
-	cmd.ExtraFiles, cmd.Stderr = []*os.File{fuse, control, image, changes}, os.Stderr
+	cmd.ExtraFiles = []*os.File{fuse, control, image, changes}
+	cmd.Stderr = os.Stderr
 	cmd.SysProcAttr = &unix.SysProcAttr{Setsid: true} // the unmount after Ctrl-C needs the emulator
 
 	started := make(chan error)
@@ -78,7 +79,8 @@ type transfer struct {
 
 // Emulate serves the backing file of one volume until the kernel releases it.
 func Emulate() error {
-	image, changes := os.NewFile(imageFD, "image"), os.NewFile(changesFD, "changes")
+	image := os.NewFile(imageFD, "image")
+	changes := os.NewFile(changesFD, "changes")
 	size, err1 := image.Seek(0, io.SeekEnd)
 	shared, err2 := mapControl(controlFD)
 	err := errors.Join(err1, err2, unix.SetNonblock(fuseFD, true))
@@ -104,7 +106,8 @@ func (e *emulator) step() error {
 	wait := time.Second
 	if len(e.pending) > 0 {
 		next := e.pending[0]
-		if wait = next.due - time.Since(e.started); wait <= 0 {
+		wait = next.due - time.Since(e.started)
+		if wait <= 0 {
 			e.pending = slices.Delete(e.pending, 0, 1)
 			e.control.late.Add(int64(-wait))
 			return e.complete(next)
@@ -126,7 +129,8 @@ func (e *emulator) step() error {
 
 // awaitRequest uses the kernel's timer, because Go's round up to a millisecond. The raw call keeps the runtime from waking other threads.
 func awaitRequest(limit time.Duration) bool {
-	poll, timeout := unix.PollFd{Fd: fuseFD, Events: unix.POLLIN}, unix.NsecToTimespec(int64(limit))
+	poll := unix.PollFd{Fd: fuseFD, Events: unix.POLLIN}
+	timeout := unix.NsecToTimespec(int64(limit))
 	_, _, _ = unix.RawSyscall6(unix.SYS_PPOLL, uintptr(unsafe.Pointer(&poll)), 1, uintptr(unsafe.Pointer(&timeout)), 0, 0, 0)
 	return poll.Revents != 0
 }

@@ -58,7 +58,8 @@ type overlay struct {
 
 func (o *overlay) read(data []byte, offset int64) error {
 	for len(data) > 0 {
-		sectors, size := o.changed[offset/sectorSize:], sectorSize
+		sectors := o.changed[offset/sectorSize:]
+		size := sectorSize
 		for size < len(data) && sectors[size/sectorSize] == sectors[0] {
 			size += sectorSize
 		}
@@ -70,7 +71,8 @@ func (o *overlay) read(data []byte, offset int64) error {
 		if _, err := source.ReadAt(data[:size], offset); err != nil {
 			return err
 		}
-		data, offset = data[size:], offset+int64(size)
+		data = data[size:]
+		offset += int64(size)
 	}
 	return nil
 }

@@ -20,7 +20,8 @@ func (c *campaign) loadAutomatic() error {
 	if all := dirs; c.packages != "" {
 		dirs = strings.Split(c.packages, ",")
 		for i, name := range dirs {
-			if dirs[i] = strings.TrimPrefix(path.Clean(name), "sqsd/"); !slices.Contains(all, dirs[i]) {
+			dirs[i] = strings.TrimPrefix(path.Clean(name), "sqsd/")
+			if !slices.Contains(all, dirs[i]) {
 				return fmt.Errorf("cannot mutate package %q: want one of %s", name, strings.Join(all, ", "))
 			}
 		}
@@ -38,7 +39,8 @@ func (c *campaign) loadAutomatic() error {
 	}
 
 	auto.Shuffle(sites, c.sampleSeed)
-	if c.available = len(sites); c.sample > 0 {
+	c.available = len(sites)
+	if c.sample > 0 {
 		sites = sites[:min(c.sample, uint(len(sites)))]
 	}
 

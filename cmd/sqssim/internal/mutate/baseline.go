@@ -40,7 +40,8 @@ func (c *campaign) learnBaseline(ctx context.Context, j runner.Job, command stri
 		return err
 	}
 
-	f.Outcome, f.exact = o, true
+	f.Outcome = o
+	f.exact = true
 	if !f.broken() {
 		c.passing++
 		return nil

@@ -43,7 +43,8 @@ func (c *campaign) withBinaries(use func(context.Context) error) (err error) {
 	}
 
 	for _, m := range c.selected {
-		built, link := c.binary(unmutatedName)+system.ExeSuffix, c.binary(m.ID)+system.ExeSuffix
+		built := c.binary(unmutatedName) + system.ExeSuffix
+		link := c.binary(m.ID) + system.ExeSuffix
 		if err := cmp.Or(os.Mkdir(filepath.Dir(link), 0o755), os.Link(built, link)); err != nil {
 			return err
 		}
@@ -68,7 +69,9 @@ func Delegate(name string, args []string) error {
 
 	return c.withBinaries(func(ctx context.Context) error {
 		run := exec.CommandContext(ctx, c.binary(name), args...)
-		run.Stdin, run.Stdout, run.Stderr = os.Stdin, os.Stdout, os.Stderr
+		run.Stdin = os.Stdin
+		run.Stdout = os.Stdout
+		run.Stderr = os.Stderr
 		run.Cancel = func() error { return run.Process.Signal(syscall.SIGTERM) } // lets shrink save its plan
 		if err := run.Run(); run.ProcessState == nil || !run.ProcessState.Exited() {
 			return err
@@ -94,7 +97,8 @@ func RunInstrumented(name string, in io.Reader, args ...string) (out []byte, err
 
 	err = c.withBinaries(func(ctx context.Context) (err error) {
 		run := exec.CommandContext(ctx, c.binary(cmp.Or(name, unmutatedName)), args...)
-		run.Stdin, run.Stderr = in, os.Stderr
+		run.Stdin = in
+		run.Stderr = os.Stderr
 		out, err = run.Output()
 		return err
 	})

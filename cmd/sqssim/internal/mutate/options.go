@@ -79,13 +79,15 @@ func (o *options) flags() *flag.FlagSet {
 }
 
 func (o *options) parse(args []string) (err error) {
-	flags, given := o.flags(), map[string]bool{}
+	flags := o.flags()
+	given := map[string]bool{}
 	if err := runner.ParseFlags(flags, args); err != nil {
 		return err
 	}
 
 	flags.Visit(func(f *flag.Flag) {
-		switch given[f.Name] = true; {
+		given[f.Name] = true
+		switch {
 		case strings.HasPrefix(f.Usage, "automatic mutants:") && !o.automatic():
 			err = fmt.Errorf("--%s needs automatic mutants: select some with --sample, --package, --since or --only ID", f.Name)
 		case strings.HasPrefix(f.Usage, "catalog mutants:") && o.automatic():

@@ -34,7 +34,8 @@ func (x seedIndex) at(j runner.Job) *seedFacts {
 func (f *seedFacts) estimate(r runner.Result) {
 	if !f.exact {
 		maps.Copy(f.Result.Hits, r.Hits)
-		f.Result.Events, f.Result.Probes = r.Events, r.Probes
+		f.Result.Events = r.Events
+		f.Result.Probes = r.Probes
 	}
 }
 
@@ -44,7 +45,9 @@ func (x seedIndex) take(s *search, last uint64) (best runner.Job, ok bool) {
 	for seed := range last + 1 {
 		j := s.job(seed)
 		if rank := s.rank(j, x[j]); slices.Compare(rank[:], most[:]) > 0 {
-			best, most, ok = j, rank, true
+			best = j
+			most = rank
+			ok = true
 		}
 	}
 

@@ -117,12 +117,17 @@ func (c *campaign) printVerdicts() {
 func (c *campaign) printTotals() bool {
 	var sizes []int
 	var toCatch []uint64
-	runs, stale, unexpected := uint64(0), 0, 0
+	runs := uint64(0)
+	stale := 0
+	unexpected := 0
 	for _, s := range c.finished {
-		if runs, unexpected = runs+s.Runs, unexpected+len(s.Unexpected); s.Catch == nil {
+		runs += s.Runs
+		unexpected += len(s.Unexpected)
+		if s.Catch == nil {
 			continue
 		}
-		if toCatch = append(toCatch, s.Runs); s.Catch.Seed != s.hint && s.Catch.Seed != 0 {
+		toCatch = append(toCatch, s.Runs)
+		if s.Catch.Seed != s.hint && s.Catch.Seed != 0 {
 			stale++
 		}
 		if c.shrink && s.Catch.check != "" {
@@ -146,7 +151,8 @@ func (c *campaign) printTotals() bool {
 		c.printf("mutants without a verdict: %d\n", n)
 	}
 
-	if c.printf("caught %d of %d in %d runs", len(toCatch), len(c.finished), runs); len(toCatch) == 0 {
+	c.printf("caught %d of %d in %d runs", len(toCatch), len(c.finished), runs)
+	if len(toCatch) == 0 {
 		c.printf("\n")
 		return false
 	}

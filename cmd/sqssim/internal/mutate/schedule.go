@@ -35,7 +35,8 @@ type trial struct {
 // therefore run ahead of a slow trial, but the choice of seeds does not depend on which worker is faster.
 func (c *campaign) searchAll(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
-	size, breadth := lookahead*c.workers, len(c.selected)
+	size := lookahead * c.workers
+	breadth := len(c.selected)
 	if c.automatic() { // Catches finish first, so an interrupted sample is fair only if few searches are open.
 		breadth = 2 * c.workers
 	}
@@ -57,7 +58,8 @@ func (c *campaign) searchAll(ctx context.Context) error {
 		// Fill the window round-robin, until it is full or no open search has a trial to run.
 		for skipped := 0; len(window) < size && skipped < len(open); open = append(open[1:], open[0]) {
 			if t := c.nextTrial(ctx, open[0]); t != nil {
-				window, skipped = append(window, t), 0
+				window = append(window, t)
+				skipped = 0
 				queue <- t
 			} else {
 				skipped++
@@ -94,7 +96,8 @@ func (t *trial) cancelIfNeedless() bool {
 // work runs trials, and the baselines that their evaluation will need.
 func (c *campaign) work(ctx context.Context, queue <-chan *trial) {
 	for t := range queue {
-		if t.err = t.ctx.Err(); t.err == nil && !t.compare {
+		t.err = t.ctx.Err()
+		if t.err == nil && !t.compare {
 			t.outcome, t.err = c.execute(t.ctx, c.binary(t.search.ID), t.job, t.cpu)
 		}
 		if t.err == nil && t.needsBaseline() {

@@ -63,7 +63,9 @@ func failureOf(o runner.Outcome) *failure {
 	f := &failure{Seed: o.Job.Seed, Profile: o.Job.Profile, Guarantee: "crash", job: o.Job}
 	switch v := o.Result.Violation; {
 	case v != nil:
-		f.Guarantee, f.check, o.Err = string(v.Guarantee), v.Check, v
+		f.Guarantee = string(v.Guarantee)
+		f.check = v.Check
+		o.Err = v
 	case errors.Is(o.Err, runner.ErrOverLimit):
 		f.Guarantee = "limit"
 	case o.Err == nil:
@@ -95,7 +97,8 @@ func (c *campaign) newSearch(m mutant) *search {
 		tried: map[uint64]bool{}, triedProfiles: map[sim.Profile]int{}, triedProbes: map[string]int{},
 	}
 	if s.profiles == nil {
-		s.profiles, s.hint = []sim.Profile{m.profile}, m.recorded
+		s.profiles = []sim.Profile{m.profile}
+		s.hint = m.recorded
 	} else {
 		s.plan = "" // --profiles asks what the seeds catch
 	}
@@ -112,10 +115,13 @@ func (c *campaign) seemsEquivalent(s *search) bool {
 
 // nextTrial returns nil if a search has nothing to run. That ends the search, unless it has pending trials.
 func (c *campaign) nextTrial(ctx context.Context, s *search) *trial {
-	t, ok := &trial{search: s, compare: c.seemsEquivalent(s), cpu: runner.RunLimit, ended: make(chan struct{})}, false
+	t := &trial{search: s, compare: c.seemsEquivalent(s), cpu: runner.RunLimit, ended: make(chan struct{})}
+	ok := false
 	switch {
 	case t.compare && len(s.toCompare) > 0: // only now, so that a mutant that is caught earlier costs no baselines
-		t.job, s.toCompare, ok = s.job(s.toCompare[0]), s.toCompare[1:], true
+		t.job = s.job(s.toCompare[0])
+		s.toCompare = s.toCompare[1:]
+		ok = true
 	case !t.compare && uint64(len(s.tried)) < s.maxRuns:
 		t.job, ok = c.known.take(s, c.seeds)
 	}
@@ -144,15 +150,18 @@ func (c *campaign) judge(ctx context.Context, t *trial) error {
 		return err
 	}
 
-	s, facts := t.search, c.known[t.job]
-	if s.pending--; !t.compare {
+	s := t.search
+	facts := c.known[t.job]
+	s.pending--
+	if !t.compare {
 		s.addRun(t.outcome, facts)
 	}
 
 	if hash, ok := s.uncompared[t.job.Seed]; ok && !facts.exact {
 		s.toCompare = append(s.toCompare, t.job.Seed)
 	} else if ok {
-		if delete(s.uncompared, t.job.Seed); hash != facts.Result.Hash {
+		delete(s.uncompared, t.job.Seed)
+		if hash != facts.Result.Hash {
 			s.ChangedTraces++
 		}
 	}
@@ -171,15 +180,18 @@ func (s *search) addRun(o runner.Outcome, facts *seedFacts) {
 		return
 	}
 
-	if s.reached++; f == nil {
+	s.reached++
+	if f == nil {
 		s.uncompared[o.Job.Seed] = o.Result.Hash
 		return
 	}
 
-	if s.ChangedTraces++; s.headlines == nil || slices.Contains(s.headlines, f.Guarantee) {
+	s.ChangedTraces++
+	if s.headlines == nil || slices.Contains(s.headlines, f.Guarantee) {
 		s.Catch = f
 		facts.caught[s.class]++
 		return
 	}
-	s.Unexpected, s.maxRuns = append(s.Unexpected, f), min(s.maxRuns, s.Runs+runsAfterUnexpected)
+	s.Unexpected = append(s.Unexpected, f)
+	s.maxRuns = min(s.maxRuns, s.Runs+runsAfterUnexpected)
 }

@@ -112,12 +112,14 @@ func (b testBinary) try(ctx context.Context, tests []testRun, id string) (r unit
 
 func (b testBinary) run(ctx context.Context, test, mutant string, limit time.Duration) (testRun, error) {
 	command := exec.Command(b.program, "-test.short", "-test.failfast", "-test.run=^"+test+"$")
-	command.Args[0], command.Dir = mutant, b.dir
+	command.Args[0] = mutant
+	command.Dir = b.dir
 	// Property tests must draw the baseline's inputs, and must neither shrink a failure nor save it in the source tree.
 	command.Env = append(os.Environ(), "RAPID_SEED=1", "RAPID_SHRINKTIME=0s", "RAPID_NOFAILFILE=true", "GOGC=400")
 	var output strings.Builder
 	if mutant == unmutatedName {
-		command.Env, command.Stderr = append(command.Env, toggle.HitMarker+"=1"), &output
+		command.Env = append(command.Env, toggle.HitMarker+"=1")
+		command.Stderr = &output
 	}
 
 	failure, err := runner.ExecLimited(ctx, command, limit)

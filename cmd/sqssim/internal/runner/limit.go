@@ -51,8 +51,11 @@ func usageOf(p *os.Process) (processUsage, bool) {
 // does not turn a survivor into a catch. Without /proc it is on wall time.
 func supervise(ctx context.Context, p *os.Process, limit time.Duration, wait func() error) (used time.Duration, err error) {
 	first, measurable := usageOf(p)
-	began, last, idle := time.Now(), first, time.Duration(0)
-	done, ticks := make(chan error), time.Tick(limitInterval)
+	began := time.Now()
+	last := first
+	idle := time.Duration(0)
+	done := make(chan error)
+	ticks := time.Tick(limitInterval)
 	go func() { done <- wait() }()
 
 	for err == nil {
@@ -65,10 +68,12 @@ func supervise(ctx context.Context, p *os.Process, limit time.Duration, wait fun
 		}
 
 		if now, ok := usageOf(p); ok {
-			if idle += limitInterval; !now.asleep || now.cpu != last.cpu {
+			idle += limitInterval
+			if !now.asleep || now.cpu != last.cpu {
 				idle = 0
 			}
-			last, used = now, now.cpu-first.cpu
+			last = now
+			used = now.cpu - first.cpu
 		} else if !measurable {
 			used = time.Since(began)
 		}

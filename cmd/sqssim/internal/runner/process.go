@@ -70,7 +70,9 @@ func startWorker(program string, env []string) (*worker, error) {
 		return nil, err
 	}
 
-	w.in, w.jobs, w.results = in, json.NewEncoder(in), bufio.NewReaderSize(out, 1<<20)
+	w.in = in
+	w.jobs = json.NewEncoder(in)
+	w.results = bufio.NewReaderSize(out, 1<<20)
 	return w, w.command.Start()
 }
 

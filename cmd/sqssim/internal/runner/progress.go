@@ -44,7 +44,8 @@ func (p *Progress) Show(format string, args ...any) {
 func (p *Progress) Clear() {
 	if p.width > 0 {
 		fmt.Fprintf(p.out, "\r%*s\r", p.width, "")
-		p.width, p.next = 0, time.Time{}
+		p.width = 0
+		p.next = time.Time{}
 	}
 }
 

@@ -78,7 +78,8 @@ func Shrink(
 func (s *Shrinking) accept(r Result) error {
 	plan, err := sim.ParsePlan(r.Plan)
 	if err == nil {
-		s.Best, s.Failing = r, shrink.Failing{Plan: plan, Operations: r.Violation.Operations, At: r.FailedAt}
+		s.Best = r
+		s.Failing = shrink.Failing{Plan: plan, Operations: r.Violation.Operations, At: r.FailedAt}
 		s.progress(s)
 	}
 	return err
@@ -97,14 +98,16 @@ func (s *Shrinking) run(l *slot, plan string, screen sim.Screen) (r Result, fail
 		return r, false
 	}
 	j := s.job
-	j.Plan, j.Screen = plan, screen
+	j.Plan = plan
+	j.Screen = screen
 	o := l.do(j)
 	return o.Result, o.Err == nil && o.Result.Violation != nil && sim.FailureClass(o.Result.Violation) == s.class
 }
 
 // test screens a candidate, and confirms its failure with a complete run of the steps that the first run performed.
 func (s *Shrinking) test(l *slot, candidate sim.Plan) (r Result, fails bool) {
-	text, screen := candidate.Text(""), sim.Screen{}
+	text := candidate.Text("")
+	screen := sim.Screen{}
 	if s.screens {
 		screen = s.screen(&candidate)
 	}
@@ -115,7 +118,8 @@ func (s *Shrinking) test(l *slot, candidate sim.Plan) (r Result, fails bool) {
 		return r, false
 	}
 
-	if r, fails = s.run(l, text, screen); fails {
+	r, fails = s.run(l, text, screen)
+	if fails {
 		r, fails = s.run(l, r.Plan, sim.Screen{})
 	}
 	if !fails {
@@ -129,7 +133,8 @@ func (s *Shrinking) test(l *slot, candidate sim.Plan) (r Result, fails bool) {
 func (s *Shrinking) attempt(candidates int, candidate func(i int) sim.Plan) (int, shrink.Failing) {
 	var mutex sync.Mutex
 	var all sync.WaitGroup
-	next, first := 0, candidates
+	next := 0
+	first := candidates
 	var found Result
 
 	for l := range s.slots {
@@ -144,7 +149,8 @@ func (s *Shrinking) attempt(candidates int, candidate func(i int) sim.Plan) (int
 				mutex.Lock()
 
 				if fails && i < first {
-					first, found = i, r
+					first = i
+					found = r
 				}
 				s.Attempts++
 				s.progress(s)

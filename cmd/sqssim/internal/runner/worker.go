@@ -64,7 +64,8 @@ type Result struct {
 
 // Work runs jobs until the end of its input.
 func Work(in io.Reader, out io.Writer) error {
-	jobs, results := json.NewDecoder(in), json.NewEncoder(out)
+	jobs := json.NewDecoder(in)
+	results := json.NewEncoder(out)
 	for {
 		var j Job
 		if err := jobs.Decode(&j); err == io.EOF {

@@ -110,11 +110,13 @@ func (s *summary) addAvailability(t availabilityTally) {
 	for _, state := range []string{"busy", "idle"} {
 		var took, ofLimit []int
 		for _, f := range t.failovers[state] {
-			took, ofLimit = append(took, int(f.Took/time.Millisecond)), append(ofLimit, int(100*f.Took/f.Limit))
+			took = append(took, int(f.Took/time.Millisecond))
+			ofLimit = append(ofLimit, int(100*f.Took/f.Limit))
 		}
 		f := summaryFailover{State: state, Count: len(took)}
 		if f.Count > 0 {
-			f.Milliseconds, f.PercentOfLimit = quantilesOf(took), quantilesOf(ofLimit)
+			f.Milliseconds = quantilesOf(took)
+			f.PercentOfLimit = quantilesOf(ofLimit)
 			s.Failovers = append(s.Failovers, f)
 		}
 		check("median failover of "+state+" shards, relative to its limit", float64(f.PercentOfLimit.P50), failoverBands[state])

@@ -56,7 +56,8 @@ func (b *base) close() { _ = os.RemoveAll(b.dir) }
 func (b *base) output(program string, args ...string) (string, error) {
 	var stderr bytes.Buffer
 	command := exec.Command(program, args...)
-	command.Dir, command.Stderr = b.root, &stderr
+	command.Dir = b.root
+	command.Stderr = &stderr
 	out, err := command.Output()
 	if err != nil {
 		return "", fmt.Errorf("%s: %w: %s", program, err, bytes.TrimSpace(stderr.Bytes()))
@@ -68,7 +69,8 @@ func (b *base) output(program string, args ...string) (string, error) {
 // would reuse none of the packages that the change has left alone.
 func (b *base) build() (string, error) {
 	fmt.Fprintf(os.Stderr, "building the base, commit %.8s\n", b.commit)
-	archive, program := filepath.Join(b.dir, "source.tar"), filepath.Join(b.dir, "sqssim")
+	archive := filepath.Join(b.dir, "source.tar")
+	program := filepath.Join(b.dir, "sqssim")
 	if _, err := b.output("git", "archive", "--prefix=source/", "--output", archive, b.commit); err != nil {
 		return "", err
 	}
@@ -124,7 +126,8 @@ func (b *base) run(ctx context.Context, jobs []runner.Job) (outcomes []runner.Ou
 	close(queue)
 
 	for o := range runner.RunJobs(program, b.workers, queue, ctx.Done()) {
-		if outcomes = append(outcomes, o); !errors.Is(o.Err, runner.ErrHung) && !errors.Is(o.Err, runner.ErrDied) {
+		outcomes = append(outcomes, o)
+		if !errors.Is(o.Err, runner.ErrHung) && !errors.Is(o.Err, runner.ErrDied) {
 			err = errors.Join(err, o.Err)
 		}
 	}

@@ -110,10 +110,12 @@ func (f *failure) isRecordedIn(list findings.List) bool {
 
 // unrecorded counts the seeds and the causes of the failures that --findings does not accept.
 func (t *tally) unrecorded() (seeds, causes int) {
-	bySeed, byCause := map[uint64]bool{}, map[string]bool{}
+	bySeed := map[uint64]bool{}
+	byCause := map[string]bool{}
 	for _, f := range t.failures {
 		if !f.recorded {
-			bySeed[f.job.Seed], byCause[f.cause] = true, true
+			bySeed[f.job.Seed] = true
+			byCause[f.cause] = true
 		}
 	}
 	return len(bySeed), len(byCause)

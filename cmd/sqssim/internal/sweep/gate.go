@@ -97,7 +97,8 @@ func (g *gate) rerun(f *failure) comparison {
 
 	hasTraces := f.broken != nil && outcomes[0].Err == nil
 	c := comparison{SameTrace: hasTraces && outcomes[0].Result.Hash == f.hash, Text: "the base passes"}
-	if c.Inherited = slices.ContainsFunc(there.failures, func(old *failure) bool { return old.explains(f, c.SameTrace) }); c.Inherited {
+	c.Inherited = slices.ContainsFunc(there.failures, func(old *failure) bool { return old.explains(f, c.SameTrace) })
+	if c.Inherited {
 		c.Text = "the base fails in the same way"
 	} else if len(there.failures) > 0 {
 		c.Text = fmt.Sprintf("the base fails in another way (%s)", there.failures[0].cause)
@@ -166,7 +167,8 @@ func (g *gate) sampleTraces(t *tally) {
 	}
 
 	for _, o := range outcomes {
-		if g.Compared++; o.Result.Hash != t.latest[o.Job.Seed].hash {
+		g.Compared++
+		if o.Result.Hash != t.latest[o.Job.Seed].hash {
 			g.Shifted++
 		}
 	}
@@ -198,7 +200,8 @@ func (g *gate) compareSearches(t *tally, excess int) error {
 func (t *tally) jobsOf(selects func(seed uint64) bool) (jobs []runner.Job) {
 	for _, seed := range slices.Sorted(maps.Keys(t.latest)) {
 		if j := t.latest[seed].job; selects(seed) {
-			j.Other, j.Pebble = false, false
+			j.Other = false
+			j.Pebble = false
 			jobs = append(jobs, j)
 		}
 	}

@@ -41,7 +41,8 @@ func (s *summary) printOverlapCount(out io.Writer) {
 		possible, seen := 0, 0
 		for _, o := range s.Overlaps {
 			if o.Impossible == "" && m.Has(o.pair) {
-				possible, seen = possible+1, seen+min(o.Runs, 1)
+				possible++
+				seen += min(o.Runs, 1)
 			}
 		}
 		counts = append(counts, fmt.Sprintf("%d of %d possible pairs of %s", seen, possible, m.Name))
@@ -60,7 +61,8 @@ func (s *summary) printOverlaps(out io.Writer) {
 func (s *summary) printMatrix(out io.Writer, m sim.Matrix) {
 	cells := map[sim.Pair]string{}
 	for _, o := range s.Overlaps {
-		if cells[o.pair] = strconv.Itoa(o.Runs); o.Impossible != "" && o.Runs == 0 {
+		cells[o.pair] = strconv.Itoa(o.Runs)
+		if o.Impossible != "" && o.Runs == 0 {
 			cells[o.pair] = "-"
 		}
 	}

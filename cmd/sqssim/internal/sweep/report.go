@@ -41,7 +41,8 @@ func (t *tally) ranked() []*failure {
 		if causes := [2]string{f.cause, f.strictCause()}; seen[causes] {
 			repeated = append(repeated, f)
 		} else {
-			first, seen[causes] = append(first, f), true
+			first = append(first, f)
+			seen[causes] = true
 		}
 	}
 	return append(first, repeated...)
@@ -91,8 +92,13 @@ func (s *sweeping) report(ctx context.Context, sum *summary, verdict string) err
 func (s *sweeping) explain(ctx context.Context) {
 	done := map[string]bool{}
 	for _, f := range s.total.ranked() {
-		if f.broken == nil || f.onBase.Inherited || f.recorded || done[f.cause] || len(done) == explainedCauses || ctx.Err() != nil {
-			continue
+		switch {
+		case f.broken == nil:
+			continue // only a violation can be shrunk
+		case f.onBase.Inherited || f.recorded || done[f.cause]:
+			continue // the cause is not new
+		case len(done) == explainedCauses || ctx.Err() != nil:
+			continue // no time is left
 		}
 
 		done[f.cause] = true

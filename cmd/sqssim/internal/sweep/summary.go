@@ -76,7 +76,8 @@ type summaryProbe struct {
 }
 
 func (s *sweeping) summary() *summary {
-	t, took := &s.total, s.now().Sub(s.began)
+	t := &s.total
+	took := s.now().Sub(s.began)
 	sum := &summary{
 		Commit: commit(), Go: runtime.Version(), Profiles: s.profiles, Start: s.start, Interrupted: s.interrupted,
 		Seeds: t.seeds, Passed: t.seeds - len(t.failed), Failed: len(t.failed), Again: t.again, OtherStore: t.otherStore,
@@ -170,7 +171,8 @@ func (s *summary) print(out io.Writer) {
 }
 
 func (s *summary) printTotals(out io.Writer) {
-	reached, faults := 0, 0
+	reached := 0
+	faults := 0
 	for _, p := range s.Probes {
 		reached += min(p.Runs, 1)
 		if strings.HasPrefix(p.Name, "fault: ") {

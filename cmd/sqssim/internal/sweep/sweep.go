@@ -100,7 +100,8 @@ func (s *sweeping) passes(sum *summary) bool {
 
 // conclude prints and writes the results.
 func (s *sweeping) conclude(ctx context.Context) (ok bool, err error) {
-	sum, verdict := s.summary(), "failed"
+	sum := s.summary()
+	verdict := "failed"
 	if ok = s.passes(sum); ok {
 		verdict = "passed"
 	}
@@ -129,7 +130,8 @@ func (s *sweeping) conclude(ctx context.Context) (ok bool, err error) {
 // run executes the jobs until none remain, the time limit or maxKinds is reached, the gate rejects the change, or ctx ends. It calls
 // newKind after the first failure of each kind, and at the end.
 func (s *sweeping) run(ctx context.Context, newKind func()) {
-	s.began, s.total = s.now(), newTally()
+	s.began = s.now()
+	s.total = newTally()
 	s.total.mutant = s.mutant
 	s.over, s.end = context.WithCancel(ctx)
 	defer s.end()

@@ -93,7 +93,11 @@ func (t *tally) add(o runner.Outcome, usual bool) (failures []*failure) {
 
 	r := o.Result
 	fail := func(f *failure) {
-		f.job, f.jobs, f.hash, f.events, f.also = o.Job, append(f.jobs, o.Job), r.Hash, r.Events, r.Also
+		f.job = o.Job
+		f.jobs = append(f.jobs, o.Job)
+		f.hash = r.Hash
+		f.events = r.Events
+		f.also = r.Also
 		// A rerun usually repeats its seed's failure. Any other cause counts, or a tolerated failure could hide a strict one.
 		repeats := func(old *failure) bool { return old.job.Seed == o.Job.Seed && old.strictCause() == f.strictCause() }
 		if slices.ContainsFunc(t.byCause[f.cause], repeats) {
@@ -101,7 +105,8 @@ func (t *tally) add(o runner.Outcome, usual bool) (failures []*failure) {
 		}
 		t.failed[o.Job.Seed] = true
 		t.byCause[f.cause] = append(t.byCause[f.cause], f)
-		t.failures, failures = append(t.failures, f), append(failures, f)
+		t.failures = append(t.failures, f)
+		failures = append(failures, f)
 	}
 
 	switch v := r.Violation; {
