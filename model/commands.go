@@ -50,10 +50,10 @@ func (a *Accept) IsImport() bool { return a.From >= 1<<31 }
 
 // Transfer is a message in transfer to a queue on another shard.
 type Transfer struct {
-	Source, Target string // queue names; the source of a delivery is a topic
+	Source, Target string // queue names; the source of a copy is a topic
 	MessageID      string // ID in the source queue
 	Redriven       bool   // sent by a move task, so the target stores it as a new message
-	Refused        bool   `json:",omitzero"` // the target's leader rejects the delivery, based on its local settings
+	Refused        bool   `json:",omitzero"` // the target's leader rejects the copy, based on its local settings
 	// Restored is the message as the imported backup has it, or nil if the message comes from a queue.
 	Restored *BackupMessage `json:"-"`
 }

@@ -89,6 +89,7 @@ func During(spans ...Span) func(o *Operation, from, to int64) bool {
 	for i := 1; i < len(spans); i++ {
 		spans[i].To = max(spans[i].To, spans[i-1].To) // lets the search check only the last span that starts by the interval's end
 	}
+
 	return func(_ *Operation, from, to int64) bool {
 		started := sort.Search(len(spans), func(i int) bool { return spans[i].From > to })
 		return started > 0 && from <= spans[started-1].To

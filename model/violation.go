@@ -132,12 +132,14 @@ func (v *Violation) Error() string { return v.Show(unchanged) }
 func (v *Violation) Show(as func(value any) (text string, ok bool)) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s violated", v.Guarantee)
+
 	if v.Queue != "" {
 		fmt.Fprintf(&b, ", %v", wire.ResourceOf(v.Queue))
 	}
 	if v.Message != "" {
 		fmt.Fprintf(&b, ", message %s", v.Message)
 	}
+
 	text := v.Text.Show(as)
 	fmt.Fprintf(&b, ": %s", text)
 	if v.Location != nil && !strings.Contains(text, v.Location.String()) {

@@ -26,9 +26,11 @@ func Run(h *model.History) *Report {
 		h, replayed.Postponed = &replayed, map[string]bool{}
 		r.Violations = spec.Replay(h)
 	}
+
 	for _, e := range eras(h) {
 		r.checkClients(&e)
 	}
+
 	for _, p := range r.Offending {
 		r.Violations = append(r.Violations, p.Violation())
 	}

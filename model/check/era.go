@@ -29,6 +29,7 @@ func eras(h *model.History) (all []era) {
 			clear(isActive)
 		}
 	}
+
 	return append(all, newEra(h, h.Commits, model.Never))
 }
 
@@ -38,9 +39,11 @@ func newEra(h *model.History, log []model.Commit, end int64) era {
 	if len(undone) == 0 && end == model.Never {
 		return e
 	}
+
 	if end != model.Never {
 		e.DrainedAt = 0
 	}
+
 	e.forked, e.Operations = forkedQueues(h.Config.Sharding, log, undone), nil
 	e.Commits = slices.DeleteFunc(slices.Clone(log), func(c model.Commit) bool {
 		return undone.discard(&c.At) || e.forked[c.Request.Resource().Key()]
@@ -48,6 +51,7 @@ func newEra(h *model.History, log []model.Commit, end int64) era {
 	if len(undone) > 0 {
 		e.RecoveredAt = undone[len(undone)-1].At
 	}
+
 	for _, o := range h.Operations {
 		if o.Call > end || e.forked[o.Request.Resource().Key()] {
 			continue

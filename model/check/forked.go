@@ -34,8 +34,11 @@ func forkedQueues(sharding model.Sharding, log []model.Commit, undone rollbacks)
 			}
 		}
 	}
+
 	forkSubscribers(forked, log)
 	delete(forked, "")
+
+	// Whatever is linked to a forked queue is forked too. Repeat until nothing changes.
 	for links, spreads := linksIn(log), true; spreads; {
 		spreads = false
 		for _, l := range links {
@@ -44,6 +47,7 @@ func forkedQueues(sharding model.Sharding, log []model.Commit, undone rollbacks)
 			}
 		}
 	}
+
 	return forked
 }
 
@@ -81,6 +85,7 @@ func completedSteps(log []model.Commit, undone rollbacks) completed {
 		if undone.discard(&c.At) {
 			continue
 		}
+
 		switch shard := c.At.Shard; r := c.Request.(type) {
 		case *model.Split:
 			done.shards = max(done.shards, r.Shards)
@@ -96,6 +101,7 @@ func completedSteps(log []model.Commit, undone rollbacks) completed {
 			}
 		}
 	}
+
 	return done
 }
 

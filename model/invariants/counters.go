@@ -31,6 +31,7 @@ func checkCounters(s *index) (vs []*model.Violation) {
 			counts[m.queue].add(s, m)
 		}
 	}
+
 	for _, q := range s.queues {
 		c := counts[q.name]
 		c.addUnseenCopies(s, q)
@@ -41,19 +42,23 @@ func checkCounters(s *index) (vs []*model.Violation) {
 			}
 		}
 	}
+
 	return vs
 }
 
 func (c *counterBounds) add(s *index, m *seenMessage) {
 	c.sent = append(c.sent, m.send.Call)
+
 	by := s.removedBy(m)
 	c.removed = append(c.removed, by)
 	if by == s.endedBy(m, s.expiredBy(m)) {
 		c.expired = append(c.expired, by)
 	}
+
 	if !m.acked {
 		return
 	}
+
 	from := s.removableFrom(m)
 	c.sentAcked = append(c.sentAcked, m.send.Return)
 	c.removable = append(c.removable, from)
@@ -91,10 +96,12 @@ func (c *counterBounds) addPossible(s *index, m *seenMessage) {
 			until = max(until, end)
 		}
 	}
+
 	if len(m.receipts) > 0 {
 		c.inFlightFrom, c.inFlightUntil = append(c.inFlightFrom, from),
 			append(c.inFlightUntil, max(from, min(later(until, s.h.Tolerance), s.removedBy(m))))
 	}
+
 	if m.send == nil {
 		return
 	}
@@ -144,12 +151,14 @@ func (c *counterBounds) check(q *queueIndex, open bool, o *model.Operation, late
 	if !ok {
 		return nil
 	}
+
 	visible, ok1 := spec.Counter(resp.Attributes, wire.AttrMessages)
 	held, ok2 := spec.Counter(resp.Attributes, wire.AttrMessagesNotVisible)
 	delayed, ok3 := spec.Counter(resp.Attributes, wire.AttrMessagesDelayed)
 	if !ok1 || !ok2 || !ok3 {
 		return nil
 	}
+
 	total := visible + held + delayed
 	least := before(c.sentAcked, o.Call) - before(c.removable, o.Return+1)
 	most := before(c.sent, o.Return+1) - before(c.removed, o.Call)
@@ -158,13 +167,16 @@ func (c *counterBounds) check(q *queueIndex, open bool, o *model.Operation, late
 			"the counters report %d visible, %d in flight and %d delayed, but the queue holds between %d and %d messages",
 			visible, held, delayed, max(0, least), most+late)
 	}
+
 	if certain := before(c.heldFrom, o.Call) - before(c.heldBefore, o.Return+1); held < certain {
 		return violated(model.Linearizable, q.name, "", "the counters report %d messages in flight, want at least %d", held, certain)
 	}
+
 	within := func(from, until []int64) int { return before(from, o.Return+1) - before(until, o.Call) + late }
 	if most := within(c.inFlightFrom, c.inFlightUntil); held > most && q.unknownReceivesBefore(o.Return) == 0 {
 		return violated(model.MonotonicTime, q.name, "", "the counters report %d messages in flight, want at most %d", held, most)
 	}
+
 	// The delay of a FIFO queue also applies to messages that move in.
 	if most := within(c.delayedFrom, c.delayedUntil); delayed > most && !(open && wire.IsFIFO(q.name)) {
 		return violated(model.MonotonicTime, q.name, "", "the counters report %d delayed messages, want at most %d", delayed, most)

@@ -17,6 +17,7 @@ func checkDedup(s *index) (vs []*model.Violation) {
 		if !wire.IsFIFO(q.name) {
 			continue
 		}
+
 		byName := map[dedupName][]*seenMessage{}
 		for _, m := range s.messages {
 			if m.queue != q.name || m.sends == nil || m.id == "" {
@@ -25,6 +26,7 @@ func checkDedup(s *index) (vs []*model.Violation) {
 			if v := s.lateDuplicate(m); v != nil {
 				vs = append(vs, v)
 			}
+
 			name := m.dedupName()
 			for _, other := range byName[name] {
 				if v := s.storedTwice(q, other, m); v != nil {
@@ -53,6 +55,7 @@ func (s *index) storedTwice(q *queueIndex, a, b *seenMessage) *model.Violation {
 	if q.scopes.perGroup && (a.ambiguous || b.ambiguous || a.group() != b.group()) {
 		return nil
 	}
+
 	fromA, byA := a.stored()
 	fromB, byB := b.stored()
 	first, last := min(fromA, fromB), max(byA, byB)
@@ -74,6 +77,7 @@ func (s *index) lateDuplicate(m *seenMessage) *model.Violation {
 	if !m.acked {
 		return nil
 	}
+
 	byReturn := slices.SortedFunc(slices.Values(m.sends), func(a, b *model.Operation) int { return cmp.Compare(a.End(), b.End()) })
 	for _, o := range byReturn[1:] {
 		if o.Call-byReturn[0].Return > spec.DedupWindow*1e6+s.h.Tolerance {
@@ -95,12 +99,14 @@ func checkAttempts(s *index) (vs []*model.Violation) {
 		if !ok || !wire.IsFIFO(req.Name) || req.ReceiveRequestAttemptID == "" || outcomeOf(o) == Rejected {
 			continue
 		}
+
 		name := attemptName{req.Name, req.ReceiveRequestAttemptID}
 		before := last[name]
 		last[name] = o
 		if before == nil || before.Unknown || o.Unknown || o.ResponseLost || before.ResponseLost || before.Return >= o.Call {
 			continue
 		}
+
 		if v := s.retryDiffers(req.Name, before, o); v != nil {
 			vs = append(vs, v)
 		}
@@ -113,6 +119,7 @@ func (s *index) retryDiffers(queue string, before, o *model.Operation) *model.Vi
 	if len(first.Messages) == 0 || o.Return-before.Call >= spec.AttemptWindow*1e6-s.h.Tolerance {
 		return nil
 	}
+
 	same := len(first.Messages) == len(second.Messages)
 	for i := range first.Messages {
 		handle := first.Messages[i].ReceiptHandle
@@ -125,6 +132,7 @@ func (s *index) retryDiffers(queue string, before, o *model.Operation) *model.Vi
 		}
 		same = same && second.Messages[i].ReceiptHandle == handle
 	}
+
 	if same {
 		return nil
 	}

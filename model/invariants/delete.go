@@ -24,6 +24,7 @@ func checkDeletes(s *index) (vs []*model.Violation) {
 			}
 		}
 	}
+
 	for _, q := range s.queues {
 		if v := q.unexplained(anomalies[q.name]); v != nil {
 			vs = append(vs, v)
@@ -37,6 +38,7 @@ func (s *index) deletedAndReceived(r *receipt, rest []*receipt) *model.Violation
 	if u == nil {
 		return nil
 	}
+
 	for _, later := range rest {
 		if later.op.Call > u.op.Return && s.wasCurrent(r, u, later) {
 			return violated(model.FinalDelete, r.of.queue, r.of.id,
@@ -66,6 +68,7 @@ func (s *index) wasCurrent(r *receipt, u *handleUse, later *receipt) bool {
 	if r.heldUntil(u.op) <= u.op.Return+s.h.Tolerance && s.movableFrom(r.of) <= u.op.Return {
 		return false // the message may already have moved to another queue
 	}
+
 	if later != nil && r.count > 0 && later.count == r.count+1 && !r.mayBeReplacedByReleased(u) {
 		return true
 	}
@@ -103,10 +106,12 @@ func (s *index) staleUse(r *receipt, u *handleUse) *model.Violation {
 	if !u.deleting && u.result == Succeeded && r.wasReleasedBefore(u.op.Call) {
 		return violated(model.StaleHandles, m.queue, m.id, "a receipt handle was accepted after its consumer had released the message")
 	}
+
 	later := r.replacedBy(u.op.Call)
 	if later == nil {
 		return s.currentRejected(r, u)
 	}
+
 	if wire.IsFIFO(m.queue) && u.deleting && u.result == Succeeded && s.removableFrom(m) > u.op.Return {
 		return violated(model.StaleHandles, m.queue, m.id,
 			"a delete with a stale receipt handle was accepted after operation %d had received the message again", later.op.ID)
@@ -134,5 +139,6 @@ func (s *index) currentRejected(r *receipt, u *handleUse) *model.Violation {
 	}) {
 		return nil // the queue may have been deleted and recreated by then
 	}
+
 	return violated(model.Linearizable, m.queue, m.id, "a delete with the current receipt handle was rejected")
 }

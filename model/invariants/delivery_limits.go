@@ -43,12 +43,14 @@ func (r *receipt) mayBeRetried() bool {
 // exceedsRate looks for an interval with too many deliveries. It has at least those returned by its end, less those called before it.
 func (s *index) exceedsRate(q *queueIndex, p settingPeriod) *model.Violation {
 	rate, _ := wire.ParseRate(p.value)
+
 	var calls, returns []int64
 	for _, r := range s.receiptsUnder(q, p) {
 		calls, returns = append(calls, r.op.Call), append(returns, r.op.Return)
 	}
 	slices.Sort(calls)
 	slices.Sort(returns)
+
 	earned := func(length int64) float64 { return float64(length) * float64(rate.Count) / float64(rate.Period) }
 	first := 0 // starts the interval with the greatest excess
 	for i, end := range returns {
@@ -66,6 +68,7 @@ func (s *index) exceedsRate(q *queueIndex, p settingPeriod) *model.Violation {
 // exceedsInFlight looks for an instant at which consumers held too many messages.
 func (s *index) exceedsInFlight(q *queueIndex, p settingPeriod) *model.Violation {
 	limit, _ := wire.ParseMaxInFlight(p.value)
+
 	var starts, ends []int64
 	for _, r := range s.receiptsUnder(q, p) {
 		if end := s.heldWithoutGapUntil(r); r.op.Return <= end {
@@ -74,6 +77,7 @@ func (s *index) exceedsInFlight(q *queueIndex, p settingPeriod) *model.Violation
 	}
 	slices.Sort(starts)
 	slices.Sort(ends)
+
 	for i, at := range starts {
 		if n := i + 1 - before(ends, at+1); n > limit {
 			return violated(model.Linearizable, q.name, "", "consumers held %d messages at %v, but the queue's in-flight limit is %d", n,

@@ -23,10 +23,12 @@ type visiblePeriod struct {
 func checkEmpty(s *index) (vs []*model.Violation) {
 	for _, q := range s.queues {
 		mayBeFull := s.mayBeFull(q)
+
 		all := slices.Clone(s.visible[q.name])
 		slices.SortStableFunc(all, func(a, b *visiblePeriod) int { return cmp.Compare(a.from, b.from) })
 		longest := longestPrefixes(all)
 		moves := s.possibleMoves(q.name)
+
 		for _, o := range q.emptyReceives {
 			if mayBeFull(o) {
 				continue
@@ -41,6 +43,7 @@ func checkEmpty(s *index) (vs []*model.Violation) {
 				vs = append(vs, v)
 			}
 		}
+
 		for _, p := range all {
 			if v := s.late(q, p); v != nil && !mayBeFull(p.next.op) {
 				vs = append(vs, v)
@@ -60,6 +63,7 @@ func (s *index) mayBeFull(q *queueIndex) func(*model.Operation) bool {
 		}
 	}
 	c.sort()
+
 	return func(o *model.Operation) bool {
 		known := before(c.inFlightFrom, o.Return+1) - before(c.inFlightUntil, o.Call)
 		return limit > 0 && known+q.unknownReceivesBefore(o.Return)*wire.MaxReceiveMessages >= limit
@@ -101,10 +105,12 @@ func (s *index) falselyEmpty(q *queueIndex, o *model.Operation, all []*visiblePe
 	if q.resumedBy(o) > since || (q.mayWait(o.Request.(*wire.ReceiveMessageRequest)) && s.disturbedFrom(o, since)) {
 		return nil
 	}
+
 	n, _ := slices.BinarySearchFunc(all, since+1, func(p *visiblePeriod, at int64) int { return cmp.Compare(p.from, at) })
 	if n == 0 || all[longest[n-1]].until <= o.Return || s.mayBeAtLimit(q, since, o.Return) {
 		return nil
 	}
+
 	p := all[longest[n-1]]
 	return violated(model.PromptDelivery, q.name, p.message.id,
 		"a receive from %v to %v returned empty, but this message was visible from %v until at least %v", model.TrueTime(o.Call),
@@ -117,6 +123,7 @@ func (s *index) late(q *queueIndex, p *visiblePeriod) *model.Violation {
 	if p.next == nil || p.next.op.ResponseLost || s.h.MaxPollLatency == 0 {
 		return nil
 	}
+
 	o := p.next.op
 	from := max(p.from, q.resumedBy(o))
 	since := max(o.Call, from)
@@ -126,6 +133,7 @@ func (s *index) late(q *queueIndex, p *visiblePeriod) *model.Violation {
 	if s.mayBeAtLimit(q, o.Return-s.h.MaxPollLatency, o.Return) {
 		return nil
 	}
+
 	return violated(model.PromptDelivery, q.name, p.message.id,
 		"delivered late, at %v, to a long poll that started at %v; the message was visible from %v", model.TrueTime(o.Return),
 		model.TrueTime(o.Call), model.TrueTime(from)).By(p.message.send.ID, o.ID)
@@ -148,6 +156,7 @@ func (s *index) findVisible() {
 			s.visible[m.queue] = append(s.visible[m.queue], s.visiblePeriods(m)...)
 		}
 	}
+
 	unclear := map[groupName]bool{} // groups whose order is unknown
 	for _, m := range s.messages {
 		if _, known := s.hasPosition(m); m.id != "" && wire.IsFIFO(m.queue) && !known {
@@ -156,10 +165,12 @@ func (s *index) findVisible() {
 			}
 		}
 	}
+
 	for _, group := range s.groups() {
 		if unclear[groupName{group[0].queue, group[0].group()}] {
 			continue
 		}
+
 		alone := int64(0) // the time by which all earlier messages were certainly removed
 		for _, m := range group {
 			for _, p := range s.visiblePeriods(m) {
@@ -177,16 +188,19 @@ func (s *index) visiblePeriods(m *seenMessage) (all []*visiblePeriod) {
 	if m.send == nil {
 		return nil
 	}
+
 	q := s.byQueue[m.queue]
 	gone := s.removableFrom(m)
 	if len(q.unknownReceives) > 0 {
 		gone = min(gone, q.unknownReceives[0].Call) // from then on, a receive of unknown outcome may hold the message
 	}
+
 	if from := s.delayOverBy(m); m.acked && from != model.Never {
 		p := &visiblePeriod{from: from, until: gone, message: m, first: true}
 		p.endAt(m.receipts)
 		all = append(all, p)
 	}
+
 	for i, r := range m.receipts {
 		if i+1 < len(m.receipts) && !r.before(m.receipts[i+1]) {
 			break // the order of the two receipts is unknown
@@ -195,6 +209,7 @@ func (s *index) visiblePeriods(m *seenMessage) (all []*visiblePeriod) {
 		p.endAt(m.receipts[i+1:])
 		all = append(all, p)
 	}
+
 	return slices.DeleteFunc(all, func(p *visiblePeriod) bool { return p.from < 0 || (p.from >= p.until && p.next == nil) })
 }
 
@@ -221,12 +236,14 @@ func (r *receipt) heldAtMost() int64 {
 		if u.op.Unknown {
 			return -model.Never
 		}
+
 		s := setting{u.op, u.most, u.mode == wire.VisibilityExtend || u.mode == wire.VisibilityFail}
 		if u.mode != wire.VisibilityExact && u.mode != wire.VisibilityRelease {
 			s.timeout += r.backoff
 		}
 		settings = append(settings, s)
 	}
+
 	at := int64(0)
 	for i, s := range settings {
 		if !s.replaced(settings[i+1:], model.Never) {

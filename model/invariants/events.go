@@ -60,6 +60,7 @@ func Messages(h *model.History) (all []Message) {
 		if m.send == nil || len(m.receipts) == 0 {
 			continue
 		}
+
 		out := Message{Queue: m.queue, ID: m.id}
 		q, returns := s.byQueue[m.queue], s.mayReturn(m)
 		add := func(o *model.Operation, in Event) {
@@ -70,11 +71,13 @@ func Messages(h *model.History) (all []Message) {
 			in.MayExpire = o.End() >= m.send.Call+m.longDelay()+q.retention.least-s.h.Tolerance
 			out.Events = append(out.Events, in)
 		}
+
 		sent := Event{Kind: Send, Result: outcomeOf(m.send)}
 		if !s.mayHaveMoved(m) && m.redrivenFrom == nil {
 			sent.Timeout = q.delayOf(m.content).least
 		}
 		add(m.send, sent)
+
 		for _, r := range m.receipts {
 			receipt := Event{Kind: Receive, Handle: r.message.ReceiptHandle, Count: r.count, Timeout: r.least}
 			receipt.IsRetry = r.mayBeRetried()
@@ -93,11 +96,13 @@ func Messages(h *model.History) (all []Message) {
 				}
 			}
 		}
+
 		for _, b := range append(s.discardsOf(m), q.clears...) {
 			if b.End() >= m.send.Call {
 				add(b, clearEvent(b))
 			}
 		}
+
 		all = append(all, out)
 	}
 	return all

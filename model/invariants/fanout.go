@@ -61,6 +61,7 @@ func (s *index) allows(queue, topic string) (some, all bool) {
 	if q == nil || len(q.creates) == 0 || s.h.RecoveredAt != 0 { // an import may have created it
 		return true, !s.h.Config.EnforcesPolicies
 	}
+
 	all = true
 	for _, policy := range q.policies {
 		allows := memoize(&q.allows, [2]string{policy, topic}, func() bool { return spec.AllowsTopic(&s.h.Config, policy, queue, topic) })
@@ -76,10 +77,12 @@ func (s *index) ways(p *published, queue string) (n int) {
 	if some, _ := s.allows(queue, p.topic); !some {
 		return 0
 	}
+
 	by := p.publish.End()
 	if p.times() > 1 {
 		by = model.Never
 	}
+
 	for _, b := range s.subscribers {
 		if b.topic == p.topic && (b.queue == queue || b.mayDeadLetter(queue)) {
 			if some, _ := b.accepts(p, by); some {
@@ -115,6 +118,7 @@ func (s *index) missingCopy(p *published) *model.Violation {
 	if s.h.DrainedAt == 0 || p.publish.End() >= s.h.DrainedAt || s.mayBeDuplicate(p) || p.entry.EnvelopeOnly {
 		return nil
 	}
+
 	for _, b := range s.subscribers {
 		if b.topic != p.topic || len(p.copiesIn(b.queue)) > 0 || !existsFor(b.subscribes, b.removals, &p.publish) || !s.isLost(p, b) {
 			continue
@@ -139,6 +143,7 @@ func (s *index) mayBeDuplicate(p *published) bool {
 // reached from there has delivered it or may have discarded it.
 func (s *index) isLost(p *published, b *subscriber) bool {
 	first := []string{b.queue}
+
 	if !s.acceptsCopy(b.queue, p) {
 		mayReject := func(queue string) bool { return !s.acceptsCopy(queue, p) }
 		if slices.Contains(b.values(wire.AttrRedrivePolicy, model.Never), "") || slices.ContainsFunc(b.deadLetterQueues, mayReject) {
@@ -146,6 +151,7 @@ func (s *index) isLost(p *published, b *subscriber) bool {
 		}
 		first = append(first, b.deadLetterQueues...)
 	}
+
 	return !slices.ContainsFunc(s.queues, func(q *queueIndex) bool {
 		leadsHere := func(from string) bool { return from == q.name || s.mayMove(from, q.name, true) }
 		mayExpire := p.publish.Call+q.retention.least-s.h.Tolerance <= s.h.DrainedAt
@@ -160,6 +166,7 @@ func (s *index) acceptsCopy(queue string, p *published) bool {
 	if q == nil || !q.existsFor(&p.publish) || s.h.Config.MaxQueueBytes > 0 || wire.MessageSize(p.content) > wire.MinMaximumMessageSize {
 		return false
 	}
+
 	_, all := s.allows(queue, p.topic)
 	return all
 }
@@ -170,14 +177,17 @@ func (s *index) copiesOutOfOrder(b *subscriber) *model.Violation {
 	if q == nil || s.isTarget(q.name) || q.delay.least != q.delay.most {
 		return nil
 	}
+
 	var copies []*seenMessage
 	for _, p := range s.publishes {
 		if in := p.copiesIn(q.name); p.topic == b.topic && len(in) == 1 && p.times() == 1 && in[0].receipts[0].count == 1 && s.isDirect(p, b) {
 			copies = append(copies, in[0])
 		}
 	}
+
 	// The first copy to overtake another one sets the tightest deadline.
 	slices.SortStableFunc(copies, func(a, b *seenMessage) int { return cmp.Compare(a.receipts[0].op.Return, b.receipts[0].op.Return) })
+
 	var overtaken []anomaly
 	for _, earlier := range copies {
 		for _, later := range copies {
@@ -195,6 +205,7 @@ func (s *index) copiesOutOfOrder(b *subscriber) *model.Violation {
 			}
 		}
 	}
+
 	return q.unexplained(overtaken)
 }
 
@@ -206,6 +217,7 @@ func (s *index) mayBeInRejectedMove(m *seenMessage, receive *model.Operation) bo
 		if !ok || task.Source != m.queue || task.Destination == "" || outcomeOf(&o) == Rejected {
 			return false
 		}
+
 		to, untilReturned := s.byQueue[task.Destination], &model.Operation{Call: o.Call, Return: m.receipts[0].op.Return}
 		return m.send.Call <= o.End() && o.Call <= receive.Return && (to == nil || !to.existsFor(untilReturned))
 	})
@@ -226,6 +238,7 @@ func (r *receipt) precedes(other *receipt) bool {
 	if r.op != other.op {
 		return r.op.Return < other.op.Call
 	}
+
 	got := r.op.Response.(*wire.ReceiveMessageResponse).Messages
 	place := func(r *receipt) int {
 		return slices.IndexFunc(got, func(m wire.Message) bool { return m.MessageID == r.message.MessageID })

@@ -43,11 +43,13 @@ func (s *index) groups() [][]*seenMessage {
 		incarnation int
 	}
 	places := map[key]int{}
+
 	for _, m := range s.messages {
 		incarnation, known := s.hasPosition(m)
 		if !known {
 			continue
 		}
+
 		name := key{groupName{m.queue, m.group()}, incarnation}
 		i, ok := places[name]
 		if !ok {
@@ -57,6 +59,7 @@ func (s *index) groups() [][]*seenMessage {
 		}
 		all[i] = append(all[i], m)
 	}
+
 	for _, group := range all {
 		slices.SortStableFunc(group, func(a, b *seenMessage) int { return cmp.Compare(a.sequence, b.sequence) })
 	}
@@ -109,6 +112,7 @@ func (g *groupOrder) overtakes(place int, r *receipt) *model.Violation {
 			taken = append(taken, i)
 		}
 	}
+
 	slices.Sort(taken)
 	end := place
 	for len(taken) > 0 {
@@ -121,6 +125,7 @@ func (g *groupOrder) overtakes(place int, r *receipt) *model.Violation {
 		}
 		end = last
 	}
+
 	if first := g.latest[end]; first >= 0 && g.until[first] > r.op.Return {
 		return g.overtaken(place, first, r)
 	}
@@ -145,6 +150,7 @@ func checkSequence(s *index) (vs []*model.Violation) {
 	}
 	byIncarnation := map[key][]*seenMessage{}
 	var incarnations []key // in order of appearance
+
 	for _, m := range s.messages {
 		if !wire.IsFIFO(m.queue) {
 			continue
@@ -152,6 +158,7 @@ func checkSequence(s *index) (vs []*model.Violation) {
 		if v := m.oneSequence(); v != nil && !s.mayReturn(m) {
 			vs = append(vs, v)
 		}
+
 		incarnation, known := s.incarnation(m)
 		if m.sequence == "" || !known {
 			continue
@@ -162,6 +169,7 @@ func checkSequence(s *index) (vs []*model.Violation) {
 		}
 		byIncarnation[k] = append(byIncarnation[k], m)
 	}
+
 	for _, k := range incarnations {
 		vs = append(vs, sequenceOrder(byIncarnation[k])...)
 	}
@@ -173,6 +181,7 @@ func (m *seenMessage) oneSequence() *model.Violation {
 	wrong := func(number string, o *model.Operation) *model.Violation {
 		return violated(model.AtMostOnce, m.queue, m.id, "has two sequence numbers, %q and %q", m.sequence, number).By(o.ID)
 	}
+
 	for _, o := range m.sends {
 		for _, number := range sequencesOf(o, m.id) {
 			if number != m.sequence {
@@ -180,11 +189,13 @@ func (m *seenMessage) oneSequence() *model.Violation {
 			}
 		}
 	}
+
 	for _, r := range m.receipts {
 		if number, ok := r.message.Attributes.Get("SequenceNumber"); ok && number != m.sequence {
 			return wrong(number, r.op)
 		}
 	}
+
 	if m.sequence != "" && !spec.IsSequenceNumber(m.sequence) {
 		return violated(model.AtMostOnce, m.queue, m.id, "sequence number %q does not have 20 digits", m.sequence)
 	}
@@ -212,6 +223,7 @@ func sequenceOrder(messages []*seenMessage) (vs []*model.Violation) {
 	byCall, byReturn := slices.Clone(messages), slices.Clone(messages)
 	slices.SortStableFunc(byCall, func(a, b *seenMessage) int { return cmp.Compare(a.send.Call, b.send.Call) })
 	slices.SortStableFunc(byReturn, func(a, b *seenMessage) int { return cmp.Compare(a.send.End(), b.send.End()) })
+
 	var greatest *seenMessage // highest sequence number among the completed sends
 	for _, m := range byCall {
 		for len(byReturn) > 0 && byReturn[0].send.End() < m.send.Call {
@@ -226,6 +238,7 @@ func sequenceOrder(messages []*seenMessage) (vs []*model.Violation) {
 				greatest.sequence).By(greatest.send.ID, m.send.ID))
 		}
 	}
+
 	bySequence := map[string]*seenMessage{}
 	last := map[*model.Operation]*seenMessage{}
 	for _, m := range messages {
@@ -234,6 +247,7 @@ func sequenceOrder(messages []*seenMessage) (vs []*model.Violation) {
 				m.sequence).By(other.send.ID, m.send.ID))
 		}
 		bySequence[m.sequence] = m
+
 		if m.onlySend {
 			batch := m.sends[0]
 			if l := last[batch]; l != nil && l.sequence > m.sequence {

@@ -47,6 +47,7 @@ func (q *queueIndex) effectOf(o *model.Operation, mode wire.VisibilityMode) hold
 	case wire.VisibilityRelease:
 		return mayEndHold
 	}
+
 	effect := keepsHold
 	for _, p := range q.delayedRetries {
 		if p.covers(o.Call, o.End()) {
@@ -97,6 +98,7 @@ func (s *index) mostHeld(q *queueIndex, from, to int64) int {
 		isOver := hasTimedOut || r.wasGivenUp(from, to)
 		return r.op.Call <= to && !isOver
 	}
+
 	for _, m := range s.messages {
 		if m.queue == q.name && s.removedBy(m) >= from && slices.ContainsFunc(m.receipts, mayHold) {
 			n++

@@ -29,6 +29,7 @@ func (s *index) heldTwice(a, b *receipt) *model.Violation {
 	if !tooEarly {
 		return nil
 	}
+
 	m := a.of
 	if u := m.staleChange(a, b); u != nil {
 		return violated(model.StaleHandles, m.queue, m.id, "delivered again by %v, but in flight until %v: a stale receipt handle took effect",
@@ -48,11 +49,13 @@ func (r *receipt) heldUntil(rival *model.Operation) int64 {
 			settings = append(settings, setting{u.op, u.timeout, u.mode == wire.VisibilityExtend})
 		}
 	}
+
 	until := int64(model.Never)
 	for i, s := range settings {
 		if s.extends || s.replaced(settings[i+1:], rival.Call) {
 			continue
 		}
+
 		deadline := s.op.Call + s.timeout
 		for _, later := range settings[i+1:] {
 			if later.extends && s.precedes(later, rival.Call) {

@@ -128,6 +128,7 @@ func newIndex(h *model.History) *index {
 		byQueue: map[string]*queueIndex{}, byDedup: map[dedupName][]*seenMessage{},
 		attempts: map[attemptName][]*receipt{}, withID: map[string][]*seenMessage{}, withBody: map[string][]*seenMessage{},
 		published: map[string]*published{}}
+
 	for i := range h.Operations {
 		s.addToQueue(&h.Operations[i])
 		s.addRoutes(&h.Operations[i])
@@ -138,12 +139,14 @@ func newIndex(h *model.History) *index {
 		q.finish()
 		s.findPauses(q)
 	}
+
 	for i := range h.Operations {
 		s.addSends(&h.Operations[i])
 		s.addPublish(&h.Operations[i])
 		s.addSubscriptionChange(&h.Operations[i])
 	}
 	s.widenSends()
+
 	var receipts []*receipt
 	for i := range h.Operations {
 		receipts = append(receipts, s.receiptsIn(&h.Operations[i])...)
@@ -152,17 +155,20 @@ func newIndex(h *model.History) *index {
 	for _, r := range receipts {
 		s.addReceipt(r)
 	}
+
 	for i := range h.Operations {
 		s.addUses(&h.Operations[i])
 		s.addUnseenRetries(&h.Operations[i])
 	}
 	s.closeContents()
+
 	for _, m := range s.messages {
 		slices.SortStableFunc(m.receipts, byCount)
 		for _, r := range m.receipts {
 			slices.SortStableFunc(r.uses, func(a, b *handleUse) int { return cmp.Compare(a.op.Call, b.op.Call) })
 		}
 	}
+
 	s.closeArrivals()
 	s.findArrivals()
 	s.findVisible()

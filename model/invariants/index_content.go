@@ -13,6 +13,7 @@ func (s *index) addContent(m *seenMessage, out *wire.NewMessage) {
 	if known {
 		return
 	}
+
 	s.withBody[out.MessageBody] = append(s.withBody[out.MessageBody], m)
 	key := bodyKey{m.queue, out.MessageBody}
 	s.byBody[key] = append(s.byBody[key], m)

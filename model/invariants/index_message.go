@@ -30,6 +30,7 @@ func (s *index) addSend(o *model.Operation, queue string, out *wire.NewMessage, 
 	if !o.Unknown && resp == nil {
 		return // rejected: nothing was sent
 	}
+
 	m := &seenMessage{queue: queue, send: o, content: out}
 	if wire.IsFIFO(queue) {
 		if m = s.addDedup(m, resp); m == nil {
@@ -40,6 +41,7 @@ func (s *index) addSend(o *model.Operation, queue string, out *wire.NewMessage, 
 		m.acked, m.id = true, resp.MessageID
 		s.addID(m)
 	}
+
 	s.messages = append(s.messages, m)
 	q := s.queue(queue)
 	q.sent++
@@ -59,6 +61,7 @@ func (s *index) addDedup(m *seenMessage, resp *wire.SendMessageResponse) *seenMe
 			return nil
 		}
 	}
+
 	s.byDedup[name] = append(s.byDedup[name], m)
 	return m
 }
@@ -74,11 +77,13 @@ func (s *index) widenSends() {
 		if m.sends == nil {
 			continue
 		}
+
 		whole := *m.sends[0]
 		m.onlySend = m.acked && len(m.sends) == 1
 		for _, o := range m.sends {
 			whole.Call, whole.Return = min(whole.Call, o.Call), min(whole.Return, o.End())
 		}
+
 		for _, other := range s.byDedup[m.dedupName()] {
 			if other != m && !other.acked {
 				whole.Call = min(whole.Call, other.sends[0].Call)
@@ -86,6 +91,7 @@ func (s *index) widenSends() {
 				s.addContent(m, other.content)
 			}
 		}
+
 		m.send = &whole
 	}
 }
@@ -114,6 +120,7 @@ func (s *index) addUnseenRetries(o *model.Operation) {
 	if !ok || !o.Unknown || req.ReceiveRequestAttemptID == "" {
 		return
 	}
+
 	for _, r := range s.attempts[attemptName{req.Name, req.ReceiveRequestAttemptID}] {
 		r.uses = append(r.uses, &handleUse{op: o, handle: r.message.ReceiptHandle, timeout: 0, most: model.Never, result: Unknown,
 			isRetry: true})
@@ -126,6 +133,7 @@ func (s *index) receiptsIn(o *model.Operation) []*receipt {
 	if !ok || o.Unknown {
 		return nil
 	}
+
 	req := o.Request.(*wire.ReceiveMessageRequest)
 	timeouts := s.byQueue[req.Name].visibility
 	r := receipt{op: o, least: timeouts.least, most: timeouts.most, backoff: s.byQueue[req.Name].longestBackoff}
@@ -136,6 +144,7 @@ func (s *index) receiptsIn(o *model.Operation) []*receipt {
 	if o.ResponseLost {
 		r.least = 0 // the server may have released the delivery immediately
 	}
+
 	all := make([]*receipt, len(resp.Messages))
 	for i := range resp.Messages {
 		each := r
@@ -154,6 +163,7 @@ func sortReceipts(all []*receipt) {
 	for i, r := range all {
 		places[r.message.MessageID] = append(places[r.message.MessageID], i)
 	}
+
 	for _, at := range places { // order: messages are sorted independently
 		own := make([]*receipt, len(at))
 		for i, place := range at {
@@ -171,6 +181,7 @@ func (s *index) addReceipt(r *receipt) {
 	if s.noteRetry(r, r.message.ReceiptHandle) {
 		return
 	}
+
 	r.of = s.seenMessageOf(req.Name, r.message, r.count)
 	r.of.learnSequence(req.Name, r.message)
 	r.of.receipts = append(r.of.receipts, r)
@@ -197,6 +208,7 @@ func (s *index) seenMessageOf(queue string, got *wire.Message, count int) *seenM
 	if m := s.copyOf(queue, got); m != nil {
 		return m
 	}
+
 	if len(s.withID[got.MessageID]) == 0 && s.redrivenFrom(queue, got) == nil {
 		for _, sent := range s.byBody[bodyKey{queue, got.Body}] {
 			if !sent.acked && sent.id == "" {
@@ -206,12 +218,14 @@ func (s *index) seenMessageOf(queue string, got *wire.Message, count int) *seenM
 			}
 		}
 	}
+
 	if m := s.movedTo(queue, got, count); m != nil {
 		return m
 	}
 	if all := s.withID[got.MessageID]; len(all) > 0 {
 		return all[0] // no route leads to this queue; checkOrigin reports that
 	}
+
 	m := &seenMessage{queue: queue, id: got.MessageID}
 	s.messages = append(s.messages, m)
 	s.addID(m)

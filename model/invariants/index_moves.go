@@ -146,9 +146,11 @@ func (s *index) receivedBy(m *seenMessage, times int) int64 {
 	for _, r := range m.receipts {
 		calls = append(calls, r.op.Call)
 	}
+
 	slices.Sort(calls)
 	unseen := s.byQueue[m.queue].unknownReceives
 	at := int64(model.Never)
+
 	for range times {
 		switch {
 		case len(calls) > 0 && (len(unseen) == 0 || calls[0] <= unseen[0].Call):
@@ -169,6 +171,7 @@ func (s *index) possibleMoves(queue string) (t possibleMoves) {
 	if !slices.ContainsFunc(s.routes, func(r route) bool { return r.from == queue && r.receives > 0 }) {
 		return t
 	}
+
 	through := map[string]bool{}
 	for _, q := range s.queues {
 		through[q.name] = q.name == queue || s.mayMove(q.name, queue, false)
@@ -181,6 +184,7 @@ func (s *index) possibleMoves(queue string) (t possibleMoves) {
 			t.from, t.by = append(t.from, from), append(t.by, by)
 		}
 	}
+
 	slices.Sort(t.from)
 	slices.Sort(t.by)
 	return t
@@ -207,6 +211,7 @@ func (s *index) movedTo(queue string, got *wire.Message, count int) *seenMessage
 			return s.arrive(&seenMessage{queue: queue, id: m.id, movedFrom: m, content: m.content, contents: m.contents})
 		}
 	}
+
 	past := s.redrivenFrom(queue, got)
 	if past == nil { // no client may have seen the message before the move task
 		past = s.unseenRedrivenFrom(queue, got)
@@ -220,6 +225,7 @@ func (s *index) movedTo(queue string, got *wire.Message, count int) *seenMessage
 			return s.arrive(&seenMessage{queue: queue, id: m.id, movedFrom: m, content: m.content, contents: m.contents})
 		}
 	}
+
 	if past == nil {
 		return nil
 	}
@@ -260,6 +266,7 @@ func (s *index) closeArrivals() {
 		if m.content != nil {
 			s.sameBody[m.content.MessageBody] = append(s.sameBody[m.content.MessageBody], m)
 		}
+
 		if m.movedFrom == nil && m.redrivenFrom == nil && m.copyOf == nil {
 			continue
 		}
@@ -269,12 +276,14 @@ func (s *index) closeArrivals() {
 		if m.copyOf != nil {
 			continue
 		}
+
 		from := s.movableFrom(m.root())
 		for _, other := range s.withBody[m.content.MessageBody] { // any message with this body may be the source
 			if from = min(from, s.movableFrom(other)); other.queue == m.queue && !other.acked {
 				from = min(from, other.send.Call)
 			}
 		}
+
 		m.tooEarly = from > m.send.Return
 		m.send.Call = min(from, m.send.Return)
 	}

@@ -72,10 +72,12 @@ func (s *index) addToQueue(o *model.Operation) {
 	if name == "" || o.Request.Resource().Kind == wire.TopicKind {
 		return
 	}
+
 	q := s.queue(name)
 	if outcomeOf(o) == Rejected {
 		return
 	}
+
 	q.addBackoff(o)
 	switch o.Request.(type) {
 	case *wire.CreateQueueRequest, *wire.SetQueueAttributesRequest, *wire.DeleteQueueRequest:
@@ -85,6 +87,7 @@ func (s *index) addToQueue(o *model.Operation) {
 			q.policies = append(q.policies, policy)
 		}
 	}
+
 	switch r := o.Request.(type) {
 	case *wire.CreateQueueRequest:
 		q.creates = append(q.creates, o)
@@ -133,6 +136,7 @@ func (q *queueIndex) addAttributes(attributes wire.Pairs) {
 			each.b.add(value)
 		}
 	}
+
 	scope, ok := attributes.Get(wire.AttrDedupScope)
 	q.scopes.perGroup = q.scopes.perGroup || scope == "messageGroup"
 	q.scopes.whole = q.scopes.whole || (ok && scope != "messageGroup")
@@ -147,6 +151,7 @@ func (q *queueIndex) finish() {
 		q.wait = bounds{0, wire.MaxWaitTimeSeconds * second, true}
 		q.scopes = scopes{true, true}
 	}
+
 	for _, ops := range [][]*model.Operation{q.clears, q.unknownReceives} {
 		slices.SortStableFunc(ops, func(a, b *model.Operation) int { return cmp.Compare(a.Call, b.Call) })
 	}

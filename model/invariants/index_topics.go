@@ -41,6 +41,7 @@ func (s *index) addPublish(o *model.Operation) {
 	if !ok || outcomeOf(o) == Rejected {
 		return
 	}
+
 	for i := range req.Entries {
 		e := &req.Entries[i]
 		p := s.published[e.MessageBody]
@@ -48,6 +49,7 @@ func (s *index) addPublish(o *model.Operation) {
 			p = &published{topic: req.Name, content: &e.NewMessage, entry: e, order: len(s.publishes), publish: *o}
 			s.published[e.MessageBody], s.publishes = p, append(s.publishes, p)
 		}
+
 		p.publish.Call, p.publish.Return = min(p.publish.Call, o.Call), min(p.publish.End(), o.End())
 		p.publish.Unknown = p.publish.Unknown && o.Unknown
 		if resp, ok := o.Response.(*wire.PublishResponse); !ok {
@@ -63,11 +65,13 @@ func (s *index) addSubscribe(o *model.Operation) {
 	if !ok || outcomeOf(o) == Rejected {
 		return
 	}
+
 	queue := spec.QueueOf(req.Endpoint)
 	i := slices.IndexFunc(s.subscribers, func(b *subscriber) bool { return b.topic == req.Name && b.queue == queue })
 	if i < 0 {
 		i, s.subscribers = len(s.subscribers), append(s.subscribers, &subscriber{topic: req.Name, queue: queue})
 	}
+
 	b := s.subscribers[i]
 	b.subscribes = append(b.subscribes, o)
 	b.addChange(o, req.Attributes)
@@ -108,6 +112,7 @@ func (b *subscriber) values(attribute string, by int64) (all []string) {
 		case *wire.SetSubscriptionAttributesRequest:
 			value, isSet = req.Attributes.Get(attribute)
 		}
+
 		if isSet && o.Call <= by && !slices.Contains(all, value) {
 			all = append(all, value)
 		}
@@ -139,10 +144,12 @@ func (s *index) copyOf(queue string, got *wire.Message) *seenMessage {
 	if p == nil || len(s.withID[got.MessageID]) > 0 {
 		return nil
 	}
+
 	content := *p.content
 	content.MessageGroupID, _ = got.Attributes.Get("MessageGroupId")
 	m := &seenMessage{queue: queue, id: got.MessageID, content: &content, copyOf: p}
 	m.send = &model.Operation{ID: p.publish.ID, Call: p.publish.Call, Return: model.Never}
+
 	s.messages, p.copies = append(s.messages, m), append(p.copies, m)
 	s.addID(m)
 	return m

@@ -13,6 +13,7 @@ func Check(h *model.History) []*model.Violation {
 	if len(vs) > 0 {
 		return vs
 	}
+
 	s := newIndex(spec.Resolve(h))
 	for _, check := range []func(*index) []*model.Violation{
 		checkOrigin,         // every delivered message was sent

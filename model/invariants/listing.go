@@ -33,6 +33,7 @@ func checkListings(s *index) (vs []*model.Violation) {
 				return known && isSource, (known && !isSource) || q.removedFor(o) != nil
 			})
 		}
+
 		if v != nil {
 			vs = append(vs, v.By(o.ID))
 		}
@@ -57,11 +58,13 @@ func (l *listing) check(s *index, belongs func(*queueIndex) (is, isNot bool)) *m
 			return violated(model.Linearizable, name, "", "%s lists the queue out of order: %v after %q", action, l.names, l.after)
 		}
 	}
+
 	most := int(l.most.Or(wire.MaxListResults))
 	if len(l.names) > most || (l.next != "" && (!l.most.Set || len(l.names) == 0)) {
 		return violated(model.Linearizable, "", "", "%s returned %d names and the token %q, want at most %d names", action, len(l.names),
 			l.next, most)
 	}
+
 	for _, q := range s.queues {
 		is, isNot := belongs(q)
 		switch listed := slices.Contains(l.names, q.name); {

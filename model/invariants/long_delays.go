@@ -50,6 +50,7 @@ func checkLongDelays(s *index) (vs []*model.Violation) {
 		if !m.acked || m.longDelay() == 0 || len(q.creates) == 0 || s.h.RecoveredAt > 0 { // the history may lack the tag
 			continue
 		}
+
 		allows := func(o *model.Operation) bool {
 			tag, _ := wire.TagIn(o.Request, wire.MaxDelayTag)
 			seconds, _ := wire.ParseMaxDelay(tag)

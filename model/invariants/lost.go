@@ -11,6 +11,7 @@ func checkLost(s *index) (vs []*model.Violation) {
 	if s.h.DrainedAt == 0 {
 		return nil
 	}
+
 	for _, m := range s.messages {
 		if !m.acked || m.send.Return >= s.h.DrainedAt || s.mayBeGone(m, s.h.DrainedAt) {
 			continue
@@ -56,6 +57,7 @@ func (s *index) removableFrom(m *seenMessage) int64 { return min(s.endableFrom(m
 func (s *index) endableFrom(m *seenMessage) int64 {
 	q := s.byQueue[m.queue]
 	from := m.sentFrom() + q.retention.least - s.h.Tolerance
+
 	for _, r := range m.receipts {
 		for _, u := range r.uses {
 			if u.deleting && u.result != Rejected && r.replacedBy(u.op.Call) == nil && !r.wasReleasedBefore(u.op.Call) {
@@ -63,9 +65,11 @@ func (s *index) endableFrom(m *seenMessage) int64 {
 			}
 		}
 	}
+
 	for _, o := range s.discardsOf(m) {
 		from = min(from, o.Call)
 	}
+
 	for _, b := range q.clears {
 		if b.End() >= m.send.Call {
 			return min(from, b.Call) // clears are in call order
@@ -83,9 +87,11 @@ func (s *index) removedBy(m *seenMessage) int64 {
 			by = min(by, u.op.Return)
 		}
 	}
+
 	if !m.acked || s.mayReturn(m) {
 		return by
 	}
+
 	by = min(by, s.endedBy(m, s.expiredBy(m)))
 	for _, o := range s.discardsOf(m) {
 		by = min(by, o.End())

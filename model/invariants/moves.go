@@ -33,6 +33,7 @@ func (s *index) wrongMove(m *seenMessage) *model.Violation {
 	if s.mayMove(m.queue, home.queue, false) {
 		return nil // the message may have moved back
 	}
+
 	for _, r := range home.receipts {
 		u := r.deleted()
 		switch {

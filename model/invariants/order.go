@@ -17,12 +17,14 @@ func checkOrder(s *index) (vs []*model.Violation) {
 		if wire.IsFIFO(q.name) {
 			continue // see checkGroups
 		}
+
 		periods := map[string][]*visiblePeriod{}
 		for _, p := range s.visible[q.name] {
 			if p.message.content != nil && p.first {
 				periods[p.message.group()] = append(periods[p.message.group()], p)
 			}
 		}
+
 		receipts := s.ownReceipts(q.name)
 		for _, tenant := range slices.Sorted(maps.Keys(receipts)) {
 			vs = append(vs, s.checkTenant(periods[tenant], receipts[tenant])...)
@@ -35,6 +37,7 @@ func checkOrder(s *index) (vs []*model.Violation) {
 func (s *index) checkTenant(periods []*visiblePeriod, receipts []*receipt) (vs []*model.Violation) {
 	slices.SortStableFunc(periods, func(a, b *visiblePeriod) int { return cmp.Compare(a.from, b.from) })
 	slices.SortStableFunc(receipts, func(a, b *receipt) int { return cmp.Compare(a.op.Call, b.op.Call) })
+
 	var waiting bySendTime
 	for _, r := range receipts {
 		for len(periods) > 0 && periods[0].from <= r.op.Call {
@@ -44,6 +47,7 @@ func (s *index) checkTenant(periods []*visiblePeriod, receipts []*receipt) (vs [
 		for len(waiting) > 0 && waiting[0].until <= r.op.Call {
 			heap.Pop(&waiting)
 		}
+
 		// Checking the oldest message is sufficient. It may have stopped being visible during the receive.
 		if len(waiting) == 0 || waiting[0].until <= r.op.Return {
 			continue

@@ -41,6 +41,7 @@ func (s *index) origin(m *seenMessage, r *receipt) *model.Violation {
 	case got.MD5OfMessageAttributes != "" && got.MD5OfMessageAttributes != wire.AttributesMD5(got.MessageAttributes):
 		return violated(model.NoSilentCorruption, queue, m.id, "the MD5 digest of the message attributes is wrong")
 	}
+
 	for _, a := range got.MessageAttributes {
 		if !slices.ContainsFunc(m.content.MessageAttributes, func(b wire.MessageAttribute) bool { return spec.SameAttribute(a, b) }) {
 			return violated(model.NoSilentCorruption, queue, m.id, "message attribute %s differs from the one that was sent", a.Name)
@@ -83,11 +84,13 @@ func (s *index) receiveCounts(m *seenMessage) *model.Violation {
 	if m.movedFrom != nil {
 		return nil // its receipts are checked with those of its first queue
 	}
+
 	receipts := m.receipts
 	unseen := s.byQueue[m.queue].unknownReceivesBefore
 	if s.movableFrom(m) < model.Never || s.mayHaveMoved(m) {
 		receipts, unseen = s.allReceipts(s.withID[m.id])
 	}
+
 	var calls, returns []int64
 	for _, r := range receipts {
 		if r.count == 0 {
@@ -99,12 +102,14 @@ func (s *index) receiveCounts(m *seenMessage) *model.Violation {
 	}
 	slices.Sort(calls)
 	slices.Sort(returns)
+
 	var latest *receipt // the receipt with the latest call so far
 	for _, r := range receipts {
 		if latest != nil && r.op.Return < latest.op.Call {
 			return violated(model.Linearizable, m.queue, m.id, "delivered with receive count %d after a delivery with count %d", r.count,
 				latest.count).By(r.op.ID, latest.op.ID)
 		}
+
 		isRepeat := latest != nil && latest.count == r.count && !latest.isReleased()
 		if isRepeat && latest.of != r.of {
 			return violated(model.AtomicMoves, m.queue, m.id, "delivered from both queue %s and queue %s with receive count %d", latest.of.queue,
@@ -113,9 +118,11 @@ func (s *index) receiveCounts(m *seenMessage) *model.Violation {
 		if isRepeat {
 			return violated(model.ExclusiveDelivery, m.queue, m.id, "delivered twice with receive count %d", r.count).By(latest.op.ID, r.op.ID)
 		}
+
 		if latest == nil || r.op.Call > latest.op.Call {
 			latest = r
 		}
+
 		least, _ := slices.BinarySearch(returns, r.op.Call)
 		before, _ := slices.BinarySearch(calls, r.op.Return+1)
 		if most := before + unseen(r.op.Return); r.count < least+1 || r.count > most {
@@ -132,6 +139,7 @@ func (s *index) allReceipts(all []*seenMessage) (receipts []*receipt, unseenBefo
 		receipts = append(receipts, m.receipts...)
 	}
 	slices.SortStableFunc(receipts, byCount)
+
 	return receipts, func(at int64) (n int) {
 		for _, q := range s.queues {
 			n += q.unknownReceivesBefore(at) // the message may have passed through any queue

@@ -27,6 +27,7 @@ func settingIn(req wire.Request, name string) (text string, sets bool) {
 	if r, ok := req.(*wire.UntagQueueRequest); ok {
 		return "", slices.Contains(r.TagKeys, name)
 	}
+
 	text, sets = wire.TagIn(req, name)
 	text, _ = wire.CanonicalSetting(name, text)
 	return text, sets
@@ -52,10 +53,12 @@ func (q *queueIndex) periodsWith(name string) (all []settingPeriod) {
 		if text == "" {
 			continue
 		}
+
 		p := settingPeriod{op: o, value: text, possible: model.Span{From: o.Call, To: model.Never}}
 		if _, isTag := o.Request.(*wire.TagQueueRequest); isTag && o.Succeeded() {
 			p.certain = model.Span{From: o.Return, To: model.Never}
 		}
+
 		for _, next := range changes {
 			_, sets := settingIn(next.Request, name)
 			if sets && next.Succeeded() && next.Call > o.End() {
@@ -66,6 +69,7 @@ func (q *queueIndex) periodsWith(name string) (all []settingPeriod) {
 				p.certain.To = min(p.certain.To, next.Call)
 			}
 		}
+
 		all = append(all, p)
 	}
 	return all
@@ -78,6 +82,7 @@ func (s *index) findPauses(q *queueIndex) {
 	for _, p := range q.periodsWith(wire.DeliveryRateTag) {
 		q.pauses = append(q.pauses, p.possible)
 	}
+
 	for _, p := range q.periodsWith(wire.AttrPaused) {
 		if d, err := time.ParseDuration(p.value); err == nil {
 			p.possible.To = min(p.possible.To, later(p.op.End(), int64(d)+s.h.Tolerance))

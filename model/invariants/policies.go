@@ -34,6 +34,7 @@ func checkTaskSources(s *index) (vs []*model.Violation) {
 		if !ok || !o.Succeeded() || o.Call < s.h.RecoveredAt {
 			continue
 		}
+
 		names := func(q *queueIndex) bool { return q.mayHaveTarget(r.Source, o) }
 		uses := func(b *subscriber) bool { return b.mayDeadLetter(r.Source) }
 		if !slices.ContainsFunc(s.queues, names) && !slices.ContainsFunc(s.subscribers, uses) {
@@ -68,6 +69,7 @@ func (s *index) invalidTarget(q *queueIndex, target string, o *model.Operation) 
 	case t == nil:
 		return ""
 	}
+
 	text, known := t.certain(wire.AttrRedriveAllowPolicy, o)
 	allow, err := wire.ParseRedriveAllowPolicy(text)
 	if known && err == nil && !allow.Allows(wire.QueueARN(s.h.Config.Region, s.h.Config.Account, q.name)) {

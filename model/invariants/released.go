@@ -67,10 +67,12 @@ func (q *queueIndex) unexplained(all []anomaly) *model.Violation {
 	slices.SortStableFunc(all, func(a, b anomaly) int { return cmp.Compare(a.To, b.To) })
 	var receives, capacity, disjoint int
 	var end int64 // end of the last disjoint span
+
 	for i, a := range all {
 		for ; receives < q.unknownReceivesBefore(a.To); receives++ {
 			capacity += int(q.unknownReceives[receives].Request.(*wire.ReceiveMessageRequest).MaxNumberOfMessages.Or(1))
 		}
+
 		if i == 0 || a.From > end {
 			disjoint, end = disjoint+1, a.To
 		}

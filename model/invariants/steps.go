@@ -29,6 +29,7 @@ func (s *index) stepSize() int  { return min(s.entrySize(), stepMessages) }
 // findArrivals records when each message may first have existed. One with a long delay arrives again at its end.
 func (s *index) findArrivals() {
 	s.hasUnseen = s.h.RecoveredAt > 0 || slices.ContainsFunc(s.h.Commits, func(c model.Commit) bool { return model.IsImport(c.Request) })
+
 	for _, m := range s.messages {
 		if m.send == nil {
 			s.hasUnseen = true
@@ -40,11 +41,13 @@ func (s *index) findArrivals() {
 			s.longDelays++
 		}
 	}
+
 	for _, p := range s.publishes {
 		for range s.subscribers {
 			s.arrivals = append(s.arrivals, p.publish.Call)
 		}
 	}
+
 	slices.Sort(s.arrivals)
 }
 
@@ -54,6 +57,7 @@ func (s *index) mayBeBehind(q *queueIndex, at int64) bool {
 	if s.hasUnseen || before(s.arrivals, at)*workPerMessage > s.entrySize() {
 		return true
 	}
+
 	startsSteps := func(o *model.Operation) bool {
 		_, setsDelay := attributeIn(o.Request, wire.AttrDelaySeconds)
 		_, retries := attributeIn(o.Request, wire.AttrRetryNow)
@@ -61,6 +65,7 @@ func (s *index) mayBeBehind(q *queueIndex, at int64) bool {
 		affectsAll := delaysAll || retries
 		return affectsAll && o.Call <= at
 	}
+
 	mayExpire := before(s.arrivals, at-q.retention.least) > 0
 	hasSteps := mayExpire || slices.ContainsFunc(q.changes, startsSteps)
 	return hasSteps && s.mayFallBehind(q)
@@ -99,6 +104,7 @@ func (s *index) doneBy(m *seenMessage, due int64) int64 {
 	if !s.mayFallBehind(s.byQueue[m.queue]) && !s.mayBeLate(m, due) {
 		return due
 	}
+
 	for catchUp := s.catchUpTime(); m.send != nil && s.h.MaxPollLatency > 0 && due <= s.lastCall; due += catchUp {
 		if !s.disturbed(m.send, due, due+catchUp) {
 			return due + catchUp
@@ -113,6 +119,7 @@ func (s *index) delayOverBy(m *seenMessage) int64 {
 	if delay == 0 {
 		return later(m.send.End(), 1) // no clock is involved
 	}
+
 	due := later(m.send.End(), delay+s.h.Tolerance)
 	if wire.IsFIFO(m.queue) {
 		return s.doneBy(m, due)
@@ -126,10 +133,12 @@ func (c *counterBounds) lateExpiries(s *index, q *queueIndex, o *model.Operation
 	if !s.mayFallBehind(q) {
 		return 0
 	}
+
 	catchUp := s.catchUpTime()
 	if !s.disturbed(o, o.Call-catchUp, o.Call) {
 		return 0
 	}
+
 	for _, at := range slices.Backward(c.expired[:before(c.expired, o.Call)]) {
 		if !s.disturbed(o, at-catchUp-s.h.Tolerance, at) {
 			break

@@ -49,6 +49,7 @@ func checkTenants(s *index) (vs []*model.Violation) {
 			hasWaits[c.At.Location()] = c.Format >= formatTenantWaits
 		}
 	}
+
 	for _, q := range s.queues {
 		if wire.IsFIFO(q.name) || slices.ContainsFunc(s.routes, func(r route) bool { return r.from == q.name }) {
 			continue
@@ -65,6 +66,7 @@ func (s *index) checkTurns(q *queueIndex, hasWaits map[model.Location]bool) *mod
 	tenants, deliveries := s.tenantsOf(q)
 	receipts := s.ownReceipts(q.name)
 	equalTurns := q.periodsWith(wire.FairShareTag)
+
 	for _, t := range tenants {
 		turns := receipts[t.name]
 		slices.SortStableFunc(turns, func(a, b *receipt) int { return cmp.Compare(a.op.Call, b.op.Call) })
@@ -73,12 +75,14 @@ func (s *index) checkTurns(q *queueIndex, hasWaits map[model.Location]bool) *mod
 			if first.Return >= again.Call {
 				continue
 			}
+
 			mayBeEqual := slices.ContainsFunc(equalTurns, func(p settingPeriod) bool { return p.mayOverlap(first.Call, again.Return) })
 			isEqual := slices.ContainsFunc(equalTurns, func(p settingPeriod) bool { return p.covers(first.Call, again.Return) })
 			held := heldWithoutWait
 			if first.At != nil && hasWaits[first.At.Location()] && !mayBeEqual { // the 1 is the first delivery itself
 				held = max(held, before(t.certainly.starts, first.Call)+1-before(t.certainly.ends, again.Return+1))
 			}
+
 			for _, other := range tenants {
 				p := other.skipped(first, again, held, deliveries)
 				if isEqual {
@@ -130,6 +134,7 @@ func (t *tenantHistory) waitsThroughout(from, to int64) *visiblePeriod {
 // tenantsOf returns the tenants of a queue, and all its deliveries. It returns no tenant if that of any message is unknown.
 func (s *index) tenantsOf(q *queueIndex) (tenants []*tenantHistory, deliveries *spans) {
 	byName, deliveries := map[string]*tenantHistory{}, &spans{}
+
 	for _, m := range s.messages {
 		if m.queue != q.name {
 			continue
@@ -145,11 +150,13 @@ func (s *index) tenantsOf(q *queueIndex) (tenants []*tenantHistory, deliveries *
 			byName[m.group()].add(s, r)
 		}
 	}
+
 	for _, p := range s.visible[q.name] {
 		if t := byName[p.message.group()]; p.first {
 			t.waiting = append(t.waiting, p)
 		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		t := byName[name]
 		slices.SortStableFunc(t.waiting, func(a, b *visiblePeriod) int { return cmp.Compare(a.from, b.from) })
@@ -159,6 +166,7 @@ func (s *index) tenantsOf(q *queueIndex) (tenants []*tenantHistory, deliveries *
 		t.possibly.sort()
 		tenants = append(tenants, t)
 	}
+
 	deliveries.sort()
 	return tenants, deliveries
 }
@@ -172,6 +180,7 @@ func (t *tenantHistory) add(s *index, r *receipt) {
 	if end := s.endedBy(r.of, r.heldAtMost()+s.h.Tolerance); end >= 0 {
 		latest = min(latest, end)
 	}
+
 	t.served.add(r.op.Call, r.op.Return)
 	t.certainly.add(r.op.Return, max(r.op.Call, earliest))
 	t.possibly.add(r.op.Call, max(r.op.Call, latest))

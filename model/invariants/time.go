@@ -11,6 +11,7 @@ func checkTimes(s *index) (vs []*model.Violation) {
 		if m.send == nil || len(m.receipts) == 0 || s.mayHaveMoved(m) || m.redrivenFrom != nil {
 			continue
 		}
+
 		q := s.byQueue[m.queue]
 		visible := m.send.Call + q.delayOf(m.content).least
 		for _, r := range m.receipts {
@@ -81,6 +82,7 @@ func checkDeletedName(s *index) (vs []*model.Violation) {
 			}
 		}
 	}
+
 	for i := range s.h.Operations {
 		o := &s.h.Operations[i]
 		if !o.Succeeded() || s.byQueue[o.Request.Resource().Key()] == nil {
@@ -100,6 +102,7 @@ func (q *queueIndex) removedFor(o *model.Operation) *model.Operation {
 		if removal.Unknown || removal.Return >= o.Call {
 			continue
 		}
+
 		again := false
 		for _, c := range q.creates {
 			again = again || (c.End() >= removal.Call && c.Call <= o.Return)

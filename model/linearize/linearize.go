@@ -79,6 +79,7 @@ func (p *Partition) bounded(limit int, taken *int) porcupine.Model {
 			if node.decided || *taken >= limit {
 				return false, nil
 			}
+
 			*taken++
 			ok, next := p.model.Step(node.state, input, output)
 			in, isName := input.(nameInput)
@@ -105,8 +106,10 @@ func (p *Partition) WriteHTML(w io.Writer) error {
 	for i := range operations {
 		operations[i].Return = max(operations[i].Return, operations[i].Call)
 	}
+
 	taken := 0
 	_, info := porcupine.CheckOperationsVerbose(p.bounded(DefaultSteps().Partition, &taken), operations, 0)
+
 	var annotations []porcupine.Annotation
 	for _, n := range p.notes {
 		annotations = append(annotations, porcupine.Annotation{Tag: n.Tag, Start: n.From, End: n.To, Description: n.Text})
@@ -141,12 +144,14 @@ func (p *Partition) guarantee() model.Guarantee {
 	if p.Message == "" {
 		return model.Linearizable
 	}
+
 	undeleted := Partition{model: p.model}
 	for _, op := range p.operations {
 		if op.Input.(invariants.Event).Kind != invariants.Delete {
 			undeleted.operations = append(undeleted.operations, op)
 		}
 	}
+
 	undeleted.search(DefaultSteps().Partition)
 	if undeleted.Verdict == Legal {
 		return model.FinalDelete
@@ -160,6 +165,7 @@ func Check(h *model.History, steps Steps) []*Partition {
 	if len(invariants.CheckResponseTypes(h)) > 0 {
 		return nil
 	}
+
 	h = spec.Resolve(h)
 	all := append(catalogPartitions(h), messagePartitions(h)...)
 	for _, p := range all {

@@ -58,6 +58,7 @@ func (s *messageState) step(in *invariants.Event) bool {
 	case invariants.ChangeVisibility:
 		return s.change(in)
 	}
+
 	s.gone = s.gone || s.sent
 	s.queueGone = s.queueGone || (s.sent && in.Kind == invariants.DeleteQueue)
 	return true
@@ -68,6 +69,7 @@ func (s *messageState) receive(in *invariants.Event) bool {
 		s.visibleFrom = s.earliest + in.Timeout
 		return s.sent && !s.gone && !s.deleted
 	}
+
 	fresh := s.count + 1
 	if s.released && in.Count <= s.count {
 		fresh--
@@ -76,8 +78,10 @@ func (s *messageState) receive(in *invariants.Event) bool {
 	if in.MayReturn {                                                          // the message may have been in another queue in the meantime
 		s.gone, s.queueGone = false, false
 	}
+
 	legal := s.sent && !s.gone && s.visibleFrom <= in.Op.End()+in.Tolerance
 	legal = legal && (!s.deleted || missed || in.MayMove) && (in.Count == 0 || in.Count == fresh || (in.Count > fresh && in.Unseen))
+
 	s.deleted, s.handle, s.count, s.visibleFrom = false, in.Handle, max(fresh, in.Count), s.earliest+in.Timeout
 	s.mayBeStale, s.released = false, in.Op.Released.Has(in.Handle)
 	return legal
@@ -93,6 +97,7 @@ func (s *messageState) delete(in *invariants.Event) bool {
 			return false
 		}
 	}
+
 	if !s.deleted && current && s.sent && !s.gone {
 		s.deleted, s.mayBeStale = true, in.MayBeStale
 	}
@@ -105,6 +110,7 @@ func (s *messageState) change(in *invariants.Event) bool {
 		invalid := in.Code == wire.ReceiptHandleIsInvalid.Query() || (in.Code == wire.InvalidParameterValue.Query() && !in.MayBeLate)
 		return !invalid || !current || in.Unseen || in.MayExpire || in.MayMove || s.deleted || s.gone
 	}
+
 	effective := current && s.sent && !s.gone && !s.deleted
 	switch {
 	case !effective:

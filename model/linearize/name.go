@@ -42,6 +42,7 @@ var nameModel = porcupine.NondeterministicModel{
 		if in.changes() {
 			s.earliest = max(s.earliest, in.op.Call)
 		}
+
 		if in.op.Unknown {
 			return s.possibleStates(&in)
 		}
@@ -81,6 +82,7 @@ func (s nameState) possibleStates(in *nameInput) []any {
 	default:
 		after.edit(in)
 	}
+
 	if after == s {
 		return []any{s}
 	}
@@ -92,6 +94,7 @@ func (s *nameState) step(in *nameInput) bool {
 	if in.op.Err != nil {
 		return s.rejects(in)
 	}
+
 	switch r := in.op.Request.(type) {
 	case *wire.CreateQueueRequest:
 		if s.exists {
@@ -129,6 +132,7 @@ func (s *nameState) rejects(in *nameInput) bool {
 	case wire.QueueDeletedRecently:
 		return !s.exists && s.wasDeleted && in.op.Call-in.window-in.tolerance <= s.deletedBy
 	}
+
 	if edited := *s; s.exists && isEdit(in.op.Request) {
 		err := edited.edit(in)
 		return err != nil && err.Code == in.op.Err.Code
@@ -146,6 +150,7 @@ func (s *nameState) differences(r *wire.CreateQueueRequest) []string {
 			tags = tags.Without(name)
 		}
 	}
+
 	return []string{plain.Difference(attributes, tags, true), plain.Difference(attributes, tags, false),
 		plain.Difference(attributes, spelledAs(tags, r.Tags), false), r.Difference(attributes, splitPairs(s.tags), false)}
 }
@@ -192,6 +197,7 @@ func (s *nameState) shows(in *nameInput) bool {
 	if !ok {
 		return false
 	}
+
 	have := splitPairs(s.attributes)
 	for _, pair := range got.Attributes {
 		if pair.Name == wire.AttrPolicy && in.arn == "" {
@@ -250,6 +256,7 @@ func (s *nameState) String() string {
 func catalogPartitions(h *model.History) (all []*Partition) {
 	register := nameModel.ToModel()
 	byName := map[string]*Partition{}
+
 	for i := range h.Operations {
 		o := &h.Operations[i]
 		if r, ok := o.Request.(*wire.CreateQueueRequest); ok && (o.Unknown || o.Err == nil) && byName[r.QueueName] == nil {
@@ -257,12 +264,14 @@ func catalogPartitions(h *model.History) (all []*Partition) {
 			all = append(all, byName[r.QueueName])
 		}
 	}
+
 	for i := range h.Operations {
 		o := &h.Operations[i]
 		in := nameInput{op: o, window: h.Config.DeletedQueueWindow * 1e6, tolerance: h.Tolerance}
 		if h.Config.Account != "" {
 			in.arn = wire.QueueARN(h.Config.Region, h.Config.Account, o.Request.Resource().Key())
 		}
+
 		if req, ok := o.Request.(*wire.ListQueuesRequest); ok {
 			for _, p := range all {
 				if in.listed, ok = listedName(req, o, p.Queue); ok {
@@ -286,6 +295,7 @@ func concernsCatalog(o *model.Operation) bool {
 	case *wire.DeleteMessageRequest, *wire.ChangeMessageVisibilityRequest:
 		return false // QueueDoesNotExist may refer to the handle's queue, an earlier one of the same name
 	}
+
 	if isEdit(o.Request) {
 		return true
 	}

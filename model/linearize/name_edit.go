@@ -16,6 +16,7 @@ func (s *nameState) edit(in *nameInput) *wire.Error {
 	if !s.exists {
 		return nil
 	}
+
 	attributes := splitPairs(s.attributes)
 	policy, _ := attributes.Get(wire.AttrPolicy)
 	var err *wire.Error
@@ -36,6 +37,7 @@ func (s *nameState) edit(in *nameInput) *wire.Error {
 	default:
 		return nil
 	}
+
 	if err == nil {
 		s.set(wire.Pairs{{Name: wire.AttrPolicy, Value: policy}})
 	}

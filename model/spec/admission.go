@@ -75,6 +75,7 @@ func (a *admission) check() (vs []*model.Violation) {
 	if a == nil {
 		return nil
 	}
+
 	first := func(n int, check func(int) *model.Violation) {
 		for i := range n {
 			if v := check(i); v != nil {
@@ -83,6 +84,7 @@ func (a *admission) check() (vs []*model.Violation) {
 			}
 		}
 	}
+
 	first(len(a.h.Commits), a.checkAccepted)
 	first(len(a.h.Admission.Rejections), func(i int) *model.Violation { return a.checkRejected(&a.h.Admission.Rejections[i]) })
 	first(len(a.h.Operations), func(i int) *model.Violation { return a.checkGathered(&a.h.Operations[i]) })
@@ -99,11 +101,13 @@ func (a *admission) checkAccepted(commit int) *model.Violation {
 	if !owned || c.Err != nil {
 		return nil
 	}
+
 	o := &a.h.Operations[owner]
 	call, isGuessed := a.m.earliestCall[commit]
 	if !isGuessed {
 		call = o.Call
 	}
+
 	proposed := commit - int(c.At.Sub)
 	w := window{min(a.h.Admission.CommitsBefore(call), proposed), proposed}
 	if v := cmp.Or(a.checkLevel(c, w, model.Span{From: call, To: o.End()}), a.checkValid(c.Request, w)); v != nil {

@@ -19,11 +19,13 @@ func (a *admission) recordLevels(s *Spec, at int) {
 		a.levels[s.shard] = map[string]timeline[level]{}
 	}
 	levels, mayMove := a.levels[s.shard], slices.ContainsFunc(s.queues, func(q *queueState) bool { return q.active() != nil })
+
 	set := func(key string, now level) {
 		if t := levels[key]; len(t.values) == 0 || t.values[len(t.values)-1] != now {
 			levels[key] = t.with(at, now)
 		}
 	}
+
 	for _, q := range s.queues {
 		limit, size := s.sizeLimit(q), q.bytes()
 		set(q.name, level{
@@ -31,10 +33,12 @@ func (a *admission) recordLevels(s *Spec, at int) {
 			isCopied: s.split.copying && s.split.latest == q.name, isDormant: len(q.messages) == 0 && !mayMove,
 		})
 	}
+
 	for _, t := range s.topics { // order: topics are independent
 		isFull := s.hasFullOutbox(t)
 		set(t.key(), level{mayBeFull: isFull, isFull: isFull})
 	}
+
 	if len(levels) == len(s.queues)+len(s.topics) {
 		return
 	}
@@ -72,6 +76,7 @@ func (a *admission) checkLevel(c *model.Commit, w window, during model.Span) *mo
 		t := a.levels[c.At.Shard][key]
 		return t.holds(w, condition).always && t.holds(a.seenByLeader(w, c.At.Shard, c.At.Proposer, sized, during), condition).always
 	}
+
 	switch r, isReceive := c.Request.(*wire.ReceiveMessageRequest); {
 	case isReceive:
 		mayBeRetry := wire.IsFIFO(key) && r.ReceiveRequestAttemptID != ""
@@ -96,6 +101,7 @@ func (a *admission) checkRejected(r *model.Rejection) *model.Violation {
 	if wire.IsSend(r.Request) && a.mayApply(r, w) {
 		return nil
 	}
+
 	v := violated(model.Live, key, "", "%s, operation %d, was rejected for %s, which did not apply between %v and %v", r.Request.Action(),
 		model.OperationID(r.ID), string(r.Limit), model.TrueTime(r.Call), model.TrueTime(r.Return))
 	for _, c := range slices.Backward(a.h.Commits[:w.to]) {
@@ -119,6 +125,7 @@ func (a *admission) mayApply(r *model.Rejection, w window) bool {
 	case model.ThrottledCopy:
 		applies = func(l level) bool { return l.isCopied }
 	}
+
 	return slices.ContainsFunc(a.m.shards, func(log *shardLog) bool {
 		return a.levels[log.id][key].holds(a.seenByLeader(w, log.id, 0, sized, model.Span{From: r.Call, To: r.Return}), applies).ever
 	})

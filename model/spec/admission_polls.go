@@ -18,6 +18,7 @@ func (a *admission) checkPollOrder() *model.Violation {
 		if _, ok := o.Response.(*wire.ReceiveMessageResponse); !ok || margin == 0 || o.At == nil {
 			continue
 		}
+
 		hasWaited := o.Return > o.Call+margin
 		if hasWaited {
 			waited = append(waited, o)
@@ -27,6 +28,7 @@ func (a *admission) checkPollOrder() *model.Violation {
 			served = append(served, o)
 		}
 	}
+
 	isDisturbed := func(o *model.Operation) bool { return h.Disturbed != nil && h.Disturbed(o, o.Call, o.Return) }
 	for _, first := range waited {
 		req := first.Request.(*wire.ReceiveMessageRequest)

@@ -44,6 +44,7 @@ func (a *admission) recordDefinition(s *Spec, c *model.Commit, at int) {
 	default:
 		return
 	}
+
 	if key := c.Request.Resource().Key(); mayHaveChanged(c) && at < a.rolledBack {
 		a.definitions[key] = a.definitions[key].with(at, d)
 	}
@@ -91,6 +92,7 @@ func (a *admission) redriveRequirements(source string, attributes wire.Pairs, w 
 	if text == "" {
 		return nil
 	}
+
 	policy, _ := wire.ParseRedrivePolicy(text)
 	target, config := QueueOf(policy.TargetARN), &a.h.Config
 	allows := a.definitions[target].holds(w, func(d definition) bool {
@@ -136,6 +138,7 @@ func (a *admission) checkGathered(o *model.Operation) *model.Violation {
 	if o.Unknown || (o.At != nil && !listsSources) || model.IsImport(o.Request) {
 		return nil
 	}
+
 	var v *model.Violation
 	switch w := a.windowOf(o); {
 	case w.to >= a.rolledBack, a.rejectsLongDelay(o, w):
@@ -154,6 +157,7 @@ func (a *admission) checkGathered(o *model.Operation) *model.Violation {
 	default:
 		v = a.checkTopicListing(o, w)
 	}
+
 	if v != nil {
 		v.By(o.ID)
 	}
@@ -175,6 +179,7 @@ func (a *admission) checkTopicListing(o *model.Operation, w window) *model.Viola
 	if !isPage {
 		return nil
 	}
+
 	seen := map[string]int{}
 	for _, name := range slices.Sorted(maps.Keys(a.definitions)) {
 		topic, states := wire.ResourceOf(name), a.definitions[name].during(w)
@@ -189,6 +194,7 @@ func (a *admission) checkTopicListing(o *model.Operation, w window) *model.Viola
 			}
 		}
 	}
+
 	for _, key := range got.Keys {
 		if seen[key] == 0 || key <= after {
 			return violated(model.Linearizable, "", "", "%s lists %q, which is out of order or did not exist", o.Request.Action(), key)

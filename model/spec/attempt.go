@@ -22,6 +22,7 @@ func (q *queueState) attempt(req *wire.ReceiveMessageRequest, taken []*message, 
 	if q.fifo == nil || req.ReceiveRequestAttemptID == "" || len(taken) == 0 {
 		return
 	}
+
 	a := &attempt{at: now}
 	for _, m := range taken {
 		a.deliveries = append(a.deliveries, m.current)
@@ -36,6 +37,7 @@ func (s *Spec) attempted(q *queueState, req *wire.ReceiveMessageRequest) (a *att
 	if q.fifo == nil || req.ReceiveRequestAttemptID == "" {
 		return nil, false
 	}
+
 	a = q.fifo.attempts[req.ReceiveRequestAttemptID]
 	if a == nil || s.now >= a.at+AttemptWindow {
 		return nil, false
@@ -67,15 +69,18 @@ func (s *Spec) receiveAgain(before *attempt, timeout wire.Time, a reply) *model.
 	for _, d := range before.deliveries {
 		s.hold(d.message, s.now+timeout, d.message.backoff())
 	}
+
 	result, v := accepted[*wire.ReceiveMessageResponse](a, model.Live, q.name, "ReceiveMessage")
 	if v != nil {
 		return v
 	}
+
 	got := result.Messages
 	if len(got) != len(before.deliveries) {
 		return violated(model.Linearizable, q.name, "", "a receive returned %d messages at %d, but its retry returned %d",
 			len(before.deliveries), before.at, len(got))
 	}
+
 	for i, d := range before.deliveries {
 		m, handle := d.message, got[i].ReceiptHandle
 		if got[i].MessageID != m.id || handle != d.handle {

@@ -31,12 +31,14 @@ func (s *Spec) setAttributes(q *queueState, req *wire.SetQueueAttributesRequest,
 	if err := wire.CheckAttributes(merged); err != nil {
 		return a.wantError(err.Code, model.Linearizable, q.name, req.Action(), "%s", err.Text)
 	}
+
 	s.replaceAttributes(q, merged.Without(wire.AttrRetryNow))
 	if _, found := req.Attributes.Get(wire.AttrRetryNow); found {
 		q.retryNow()
 	}
 	q.settlePause(s.now)
 	q.modifiedAt = s.now
+
 	s.applyAttributes(q)
 	return a.wantSuccess(model.Linearizable, q.name, "", req.Action())
 }
@@ -55,6 +57,7 @@ func (s *Spec) getAttributes(q *queueState, a reply) *model.Violation {
 	if v != nil {
 		return v
 	}
+
 	want := s.allAttributes(q)
 	if got, want := sumOfCounters(result.Attributes), sumOfCounters(want); got != want && q.hasMovedMessages() {
 		return violated(model.AtomicMoves, q.name, "", "the queue counts %d messages, want %d including those moved from other queues", got,
@@ -62,6 +65,7 @@ func (s *Spec) getAttributes(q *queueState, a reply) *model.Violation {
 	} else if got > want && q.purged { // the purge is only a possible cause, so do not report G6
 		return violated(model.Linearizable, q.name, "", "the queue counts %d messages, want %d: it was purged at %d", got, want, q.purgedAt)
 	}
+
 	for _, pair := range want {
 		if got, ok := result.Attributes.Get(pair.Name); !ok || got != pair.Value {
 			if q.behind && strings.HasPrefix(pair.Name, "ApproximateNumberOfMessages") {
@@ -71,6 +75,7 @@ func (s *Spec) getAttributes(q *queueState, a reply) *model.Violation {
 			return violated(model.Linearizable, q.name, "", "attribute %s is %q, want %q", pair.Name, got, pair.Value).Of(pair.Name)
 		}
 	}
+
 	for _, pair := range result.Attributes {
 		if _, ok := want.Get(pair.Name); !ok {
 			return violated(model.Linearizable, q.name, "", "attribute %s is %q, want it absent", pair.Name, pair.Value).Of(pair.Name)

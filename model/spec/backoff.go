@@ -32,7 +32,7 @@ func (m *message) timer() wire.Time {
 	return m.heldUntil
 }
 
-// wasTaken tells whether a message that is not visible is in flight, rather than delayed. A deferred message has no current delivery.
+// wasTaken reports whether a message that is not visible is in flight, rather than delayed. A deferred message has no current delivery.
 func (m *message) wasTaken() bool { return m.current != nil || m.inBackoff }
 
 // inBackoff counts the messages in flight that no consumer holds at an instant, which may be in the future.
@@ -64,6 +64,7 @@ func (m *message) backoff() wire.Time {
 	if redrives && target != q.name && m.receives == policy.MaxReceiveCount {
 		return 0
 	}
+
 	return m.scheduledBackoff()
 }
 
@@ -74,6 +75,7 @@ func (m *message) scheduledBackoff() wire.Time {
 	for range m.receives - 1 {
 		delay = min(b.Max, delay*time.Duration(b.Factor)/100)
 	}
+
 	share := (m.position + uint64(m.receives)) * 0x9e3779b9 % (1 << 32) / (1 << 22) // in 1024ths
 	ms := delay.Milliseconds()
 	return wire.Time(ms - ms*int64(b.Jitter)*int64(share)/102400)

@@ -16,6 +16,7 @@ func (g *cluster) checkBackup(a *model.Backup) *model.Violation {
 	var queues []model.BackupQueue
 	stored := &backupCheck{backup: a, left: slices.Clone(a.Messages)}
 	sends := map[model.BackupSend]*message{}
+
 	for shard, at := range a.Barrier {
 		if slices.Contains(a.Missing, uint32(shard)) {
 			continue
@@ -38,17 +39,20 @@ func (g *cluster) checkBackup(a *model.Backup) *model.Violation {
 			}
 		}
 	}
+
 	for shard := range a.Barrier {
 		if !slices.Contains(a.Missing, uint32(shard)) {
 			stored.nextCopies(g.Spec(uint32(shard)))
 		}
 	}
+
 	stored.moving = true
 	for shard := range slices.Backward(a.Barrier) { // of an import that several shards relay, the last has the earliest messages
 		if !slices.Contains(a.Missing, uint32(shard)) {
 			stored.nextMoving(g.Spec(uint32(shard)))
 		}
 	}
+
 	same := func(a, b model.BackupQueue) bool {
 		return a.Name == b.Name && slices.Equal(a.Attributes, b.Attributes) && slices.Equal(a.Tags, b.Tags)
 	}
@@ -85,6 +89,7 @@ func checkSends(a *model.Backup, want map[model.BackupSend]*message) *model.Viol
 		}
 		delete(want, got)
 	}
+
 	if len(want) == 0 || !a.HasSends {
 		return nil
 	}
@@ -99,6 +104,7 @@ func (s *Spec) inBackup(m *message, queue string) model.BackupMessage {
 		Group:           m.content.MessageGroupID,
 		DeduplicationID: m.dedupID, Sender: m.sender, Body: m.content.MessageBody,
 	}, Attributes: m.content.MessageAttributes, System: m.content.MessageSystemAttributes}
+
 	_, _, a.DeadLetterOf, _ = wire.ParseARN(m.source)
 	if m.queue.fifo == nil && m.receives == 0 && !m.inBackoff && s.now < m.visibleAt {
 		a.Due = m.visibleAt
@@ -122,6 +128,7 @@ func (g *cluster) withReturning(q *queueState, s *Spec, a *model.Backup) []*mess
 			}
 		}
 	}
+
 	slices.SortStableFunc(all, func(a, b *message) int { return cmp.Compare(a.position, b.position) })
 	return all
 }
@@ -134,9 +141,11 @@ func (h *outbox) arrives(number int, to *Spec, a *model.Backup) bool {
 		!slices.ContainsFunc(a.Queues, func(q model.BackupQueue) bool { return q.Name == p.target })) {
 		return false
 	}
+
 	if (number < arrived && h.outcomes[number] != forwarded) || to.shards.queue(p.target) == nil || p.mustReturn() {
 		return false
 	}
+
 	for i := h.settled; i < min(number, arrived); i++ {
 		if p.task != nil && p.task.isActive() && h.entries[i].task == p.task && h.outcomes[i] == rejected {
 			return false
@@ -202,6 +211,7 @@ func (c *backupCheck) next(s *Spec, m *message, want model.BackupMessage) {
 	if c.violation != nil {
 		return
 	}
+
 	// A queue's stored messages appear in order, and so do the messages in transfer to it from any one queue. A backup does not record the
 	// source of a message that a task moves.
 	i := slices.IndexFunc(c.left, func(got model.BackupMessage) bool {
@@ -212,6 +222,7 @@ func (c *backupCheck) next(s *Spec, m *message, want model.BackupMessage) {
 		c.violation = violated(model.AtomicMoves, want.Queue, m.id, "missing from %s", c.backup.Name)
 		return
 	}
+
 	got := c.left[i]
 	c.left = slices.Delete(c.left, i, i+1)
 	s.learnID(m, got.ID)
@@ -222,6 +233,7 @@ func (c *backupCheck) next(s *Spec, m *message, want model.BackupMessage) {
 	if want.DeduplicationID != "" && !wire.IsFIFO(want.Queue) { // a standard subscriber's dead letter from a FIFO queue
 		want.Group, want.DeduplicationID = "", ""
 	}
+
 	if other := firstOther(got.BackupState, want.BackupState); other != nil {
 		c.violation = violated(model.AtomicMoves, want.Queue, m.id, "%s contains a message whose %v", c.backup.Name, other)
 	} else if !slices.EqualFunc(got.Attributes, want.Attributes, SameAttribute) || !slices.EqualFunc(got.System, want.System, SameAttribute) {

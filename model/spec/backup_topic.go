@@ -23,6 +23,7 @@ func (g *cluster) checkTopics(a *model.Backup) *model.Violation {
 			want = append(want, topic)
 		}
 	}
+
 	text := func(all []model.BackupTopic) string {
 		return fmt.Sprint(slices.SortedFunc(slices.Values(all), func(a, b model.BackupTopic) int { return cmp.Compare(a.Name, b.Name) }))
 	}
@@ -54,17 +55,20 @@ func (c *backupCheck) nextCopies(s *Spec) {
 		place int
 	}
 	latest := map[string]listed{} // by queue
+
 	for _, pending := range s.pendingCopies(c.backup) {
 		content, dedupID := pending.contentIn(pending.queue)
 		want := model.BackupState{
 			Queue: pending.queue, Sent: pending.Published, Group: content.MessageGroupID, DeduplicationID: dedupID, Sender: s.config.Account,
 			Body: content.MessageBody, DeadLetterOf: pending.refusedBy,
 		}
+
 		i := slices.IndexFunc(c.left, func(got model.BackupMessage) bool {
 			got.ID = ""
 			return got.BackupState == want && slices.EqualFunc(got.Attributes, content.MessageAttributes, SameAttribute) &&
 				slices.EqualFunc(got.System, content.MessageSystemAttributes, SameAttribute)
 		})
+
 		before := latest[pending.queue]
 		if i < 0 || (i < before.place && before.publication != pending.publication) {
 			c.violation = cmp.Or(c.violation, violated(model.FanOut, pending.queue, pending.MessageID,
@@ -73,5 +77,6 @@ func (c *backupCheck) nextCopies(s *Spec) {
 		}
 		latest[pending.queue], c.left[i].Queue = listed{pending.publication, max(i, before.place)}, "" // mark now to keep the indexes valid
 	}
+
 	c.left = slices.DeleteFunc(c.left, func(m model.BackupMessage) bool { return m.Queue == "" })
 }

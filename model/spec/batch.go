@@ -47,6 +47,7 @@ func (b *batch[R]) reject(entry string, code wire.Code, p model.Guarantee) {
 	if b.violation != nil {
 		return
 	}
+
 	i := slices.IndexFunc(b.failed, func(f wire.BatchResultError) bool { return f.ID == entry })
 	switch {
 	case i < 0:

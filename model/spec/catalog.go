@@ -23,25 +23,30 @@ func (s *Spec) createQueue(req *wire.CreateQueueRequest, a reply) *model.Violati
 				tags = tags.With(tag.Name, tag.Value)
 			}
 		}
+
 		if difference := req.Difference(q.attributes, tags, s.format < formatCreateQueueComparison); difference != "" {
 			return a.wantError(wire.QueueNameExists, model.Linearizable, name, req.Action(), "the existing queue has a different value for %s",
 				difference)
 		}
 		return s.created(q, a)
 	}
+
 	if at, ok := s.deleted[name]; ok && s.now < at+wire.Time(s.config.DeletedQueueWindow) {
 		return a.wantError(wire.QueueDeletedRecently, model.AtomicPurge, name, req.Action(), "a queue of that name was deleted recently")
 	}
+
 	attributes := wire.MergeAttributes(wire.DefaultAttributes(wire.IsFIFO(name)), req.Attributes)
 	tags, _ := wire.MergeTags(nil, req.Tags)
 	s.numbered++
 	s.shards.created++
 	q := &queueState{name: name, serial: s.numbered, attributes: attributes, tags: tags, createdAt: s.now, modifiedAt: s.now,
 		origin: s.shards.created, fifo: newFIFO(name), lastTurn: map[turnGroup]int{}, handlesName: s.format >= formatNamedHandles}
+
 	s.applySettings(q, req, req.Tags)
 	q.settlePause(s.now)
 	i, _ := s.index(name)
 	s.queues = slices.Insert(s.queues, i, q)
+
 	return s.created(q, a)
 }
 
@@ -57,10 +62,12 @@ func (s *Spec) deleteQueue(q *queueState, a reply) *model.Violation {
 	for len(q.messages) > 0 {
 		s.remove(q.messages[0], goneQueue)
 	}
+
 	s.past.Add(&q.happened)
 	if t := q.active(); t != nil {
 		t.status = wire.MoveTaskFailed // the task withdraws nothing, because no queue is left to return messages to
 	}
+
 	i, _ := s.index(q.name)
 	s.queues = slices.Delete(s.queues, i, i+1)
 	s.deleted[q.name] = s.now
@@ -72,6 +79,7 @@ func (s *Spec) getQueueURL(req *wire.GetQueueURLRequest, a reply) *model.Violati
 	if s.queue(name) == nil {
 		return s.noQueue(&wire.DeleteQueueRequest{QueueRef: wire.QueueRef{Name: name}}, a)
 	}
+
 	result, v := accepted[*wire.GetQueueURLResponse](a, model.Linearizable, name, req.Action())
 	if v == nil && result.QueueURL != name {
 		v = violated(model.Linearizable, name, "", "GetQueueUrl returned queue %q", result.QueueURL)
@@ -86,6 +94,7 @@ func (s *Spec) listQueues(req *wire.ListQueuesRequest, a reply) *model.Violation
 			want = append(want, q.name)
 		}
 	}
+
 	want, token := page(want, req.MaxResults)
 	result, v := accepted[*wire.ListQueuesResponse](a, model.Linearizable, "", req.Action())
 	if v != nil {
@@ -135,6 +144,7 @@ func (s *Spec) purgeQueue(q *queueState, a reply) *model.Violation {
 	if q.purged && s.now < q.purgedAt+wire.Time(s.config.PurgeWindow) {
 		return a.wantError(wire.PurgeQueueInProgress, model.Linearizable, q.name, "PurgeQueue", "the queue was purged recently")
 	}
+
 	for len(q.messages) > 0 {
 		s.remove(q.messages[0], purged)
 	}
@@ -143,6 +153,7 @@ func (s *Spec) purgeQueue(q *queueState, a reply) *model.Violation {
 	if q.fifo != nil {
 		q.fifo.forget()
 	}
+
 	q.purged, q.purgedAt = true, s.now
 	return a.wantSuccess(model.Linearizable, q.name, "", "PurgeQueue")
 }

@@ -87,6 +87,7 @@ func (s *Spec) checkDuplicate(q *queueState, originals []*message, result *wire.
 			return s.learnSequence(m, result.SequenceNumber)
 		}
 	}
+
 	m := originals[0]
 	if s.ids[result.MessageID] == nil {
 		return violated(model.AtMostOnce, q.name, result.MessageID,
@@ -114,6 +115,7 @@ func (s *Spec) learnSequence(m *message, number string) *model.Violation {
 	case !IsSequenceNumber(number):
 		return violated(model.AtMostOnce, q.name, m.id, "sequence number %q does not have 20 digits", number)
 	}
+
 	floor, i := m.sequenceFloor, slices.Index(q.messages, m)
 	for j, other := range q.messages {
 		switch {
@@ -124,9 +126,11 @@ func (s *Spec) learnSequence(m *message, number string) *model.Violation {
 			return outOfSequence(m, number, other.sequence)
 		}
 	}
+
 	if number <= floor {
 		return outOfSequence(m, number, floor)
 	}
+
 	m.sequence = number
 	q.fifo.last = max(q.fifo.last, number)
 	return nil

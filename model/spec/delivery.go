@@ -52,6 +52,7 @@ func (s *Spec) acceptDeliveries(req *model.Accept, a reply) *model.Violation {
 	if v != nil {
 		return v
 	}
+
 	for _, got := range unseen {
 		number := s.arrived(&h.handover)
 		c := h.copies[number]
@@ -60,6 +61,7 @@ func (s *Spec) acceptDeliveries(req *model.Accept, a reply) *model.Violation {
 				"arrived from topic %s on %v, where message %s of topic %s for queue %s is next",
 				got.Source, model.Shard(s.shard), c.MessageID, c.topic, c.queue)
 		}
+
 		if s.isFrozen(c.queue) {
 			break // the copy waits for the cutover
 		}
@@ -67,6 +69,7 @@ func (s *Spec) acceptDeliveries(req *model.Accept, a reply) *model.Violation {
 			s.decide(&h.handover, forwarded)
 			continue
 		}
+
 		why := s.refusal(req, c, h.copies[inEpoch(req.First):number], got.Refused)
 		if v := s.checkRefusal(c, h.base+uint64(number), why, a); v != nil {
 			return v
@@ -76,6 +79,7 @@ func (s *Spec) acceptDeliveries(req *model.Accept, a reply) *model.Violation {
 			s.countLate(req, c)
 		}
 	}
+
 	return s.checkOutcomes(&h.handover, req, a, model.FanOut)
 }
 
@@ -94,6 +98,7 @@ func (s *Spec) unexpectedCopy(req *model.Accept) *model.Violation {
 				"a copy arrived from topic %s on %v, but the subscriptions and filters call for none there", got.Source, model.Shard(s.shard))
 		}
 	}
+
 	var last model.Transfer
 	if n := len(req.Transfers); n > 0 {
 		last = req.Transfers[n-1]
@@ -130,6 +135,7 @@ func (s *Spec) storeCopy(c *topicCopy) {
 	if c.refusedBy != "" {
 		m.source = s.arn(c.refusedBy)
 	}
+
 	q.countSend(c.content)
 	s.append(m)
 }
@@ -138,6 +144,7 @@ func (s *Spec) storeCopy(c *topicCopy) {
 func (s *Spec) settleDeliveries(req *model.Settle) *model.Violation {
 	h := s.deliveriesTo(req.To)
 	first, end := inEpoch(req.First), inEpoch(req.First)+len(req.Accepted)
+
 	var want []bool
 	for _, o := range h.outcomes[first:end] {
 		want = append(want, o == taken)
@@ -147,6 +154,7 @@ func (s *Spec) settleDeliveries(req *model.Settle) *model.Violation {
 			"the deliveries to %v were settled from number %d as %v, but %d were settled and the outcomes are %v",
 			model.Shard(req.To), first, req.Accepted, h.settled, want)
 	}
+
 	for ; h.settled < end; h.settled++ {
 		switch c := *h.copies[h.settled]; {
 		case h.outcomes[h.settled] == taken:
@@ -159,6 +167,7 @@ func (s *Spec) settleDeliveries(req *model.Settle) *model.Violation {
 			s.refuse(c, model.Cause(h.outcomes[h.settled]))
 		}
 	}
+
 	if len(req.Accepted) > 0 {
 		s.resumeTasks()
 	}
@@ -183,6 +192,7 @@ func (s *Spec) pendingCopies(a *model.Backup) (all []topicCopy) {
 		return slices.ContainsFunc(a.Missing, func(shard uint32) bool { return s.mayHold(shard, name) }) ||
 			slices.ContainsFunc(a.Queues, func(q model.BackupQueue) bool { return q.Name == name })
 	}
+
 	for to, h := range s.deliveries { // order: sorted below
 		for number := h.settled; number < len(h.copies); number++ {
 			c, hasOutcome := *h.copies[number], number < s.shards.Spec(to).arrived(&h.handover) && !slices.Contains(a.Missing, to)
@@ -194,6 +204,7 @@ func (s *Spec) pendingCopies(a *model.Backup) (all []topicCopy) {
 			}
 		}
 	}
+
 	slices.SortFunc(all, func(a, b topicCopy) int { return cmp.Compare(a.serial, b.serial) })
 	return all
 }

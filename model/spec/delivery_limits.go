@@ -28,6 +28,7 @@ func (s *Spec) replaceAttributes(q *queueState, attributes wire.Pairs) {
 	if after == before {
 		return
 	}
+
 	q.metered = nil
 	if owed > 0 && s.format >= formatSpentTokens {
 		cost := big.NewInt(-owed) // Div rounds down, and the cost is rounded up
@@ -74,6 +75,7 @@ func (s *Spec) allowance(q *queueState, at wire.Time) (n int, setting string) {
 	if q.pauseEnd() > at {
 		return 0, wire.AttrPaused
 	}
+
 	n = q.rateAllows(at)
 	if limit := q.maxInFlight(); limit > 0 {
 		held := q.count(at, at > s.now).InFlight - s.inBackoff(q, at)

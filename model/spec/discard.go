@@ -13,6 +13,7 @@ func (s *Spec) discard(q *queueState, req *wire.DiscardRequest, a reply) *model.
 	if v != nil {
 		return v
 	}
+
 	var want []wire.BatchResultEntry
 	for _, ref := range req.Messages {
 		i := slices.IndexFunc(q.messages, func(m *message) bool { return m.position == ref.Position && m.id == ref.ID })
@@ -21,6 +22,7 @@ func (s *Spec) discard(q *queueState, req *wire.DiscardRequest, a reply) *model.
 			want = append(want, wire.BatchResultEntry{ID: ref.ID})
 		}
 	}
+
 	if !slices.Equal(result.Successful, want) || len(result.Failed) > 0 {
 		return violated(model.Linearizable, q.name, "", "the discard deleted %v, want %v", result.Successful, want)
 	}

@@ -37,12 +37,12 @@
 //	redrive.go     redrive policies and dead-letter queues
 //	task_*.go      move tasks
 //	transfer.go    transfers of messages between shards
-//	handover.go    the numbering of transfers and deliveries
+//	handover.go    the numbering of transfers and copies
 //	topic.go       topics
 //	subscription.go  their subscriptions
 //	filter.go      filter policies
 //	publish.go     publishing, and deduplication in FIFO topics
-//	delivery.go    the delivery of published messages to queues
+//	delivery.go    the copies of published messages, on their way to queues
 //	refusal.go     which copies a queue rejects, and how their subscriptions count them
 //	policy.go      whether a queue's policy allows a topic
 //	size.go        size limits and late copies

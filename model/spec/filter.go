@@ -20,10 +20,12 @@ func Matches(f wire.Filter, m *wire.NewMessage) bool {
 	if f.Policy == "" {
 		return true
 	}
+
 	var policy map[string]any
 	if err := json.Unmarshal([]byte(f.Policy), &policy); err != nil {
 		panic(fmt.Sprintf("spec: filter policy %s: %v", f.Policy, err))
 	}
+
 	values := filterInput(f.OnBody, m)
 	return len(policy) == 0 || (len(values) > 0 && matchesObject(policy, values))
 }
@@ -69,6 +71,7 @@ func filterInput(onBody bool, m *wire.NewMessage) map[string]any {
 		}
 		return values
 	}
+
 	for _, a := range m.MessageAttributes {
 		switch {
 		case a.Name == SubjectAttribute:

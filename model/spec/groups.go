@@ -18,6 +18,7 @@ func (s *Spec) chooseGroups(q *queueState, limit int) (want, dead []*message) {
 			if !hasCapacity() {
 				break
 			}
+
 			if !s.isDead(m) {
 				want = append(want, m)
 				continue
@@ -27,6 +28,7 @@ func (s *Spec) chooseGroups(q *queueState, limit int) (want, dead []*message) {
 				break // the message blocks its group until its transfer is settled
 			}
 		}
+
 		walks = slices.Delete(walks, next, next+1)
 	}
 	return want, dead
@@ -47,6 +49,7 @@ func (q *queueState) open(now wire.Time) [][]*message {
 	var all [][]*message
 	const blocked = -1
 	places := map[string]int{} // by group: its index in all, or blocked
+
 	for _, m := range q.line() {
 		group := m.content.MessageGroupID
 		i, ok := places[group]
@@ -64,6 +67,7 @@ func (q *queueState) open(now wire.Time) [][]*message {
 		}
 		all[i] = append(all[i], m)
 	}
+
 	return all
 }
 
@@ -92,9 +96,11 @@ func (s *Spec) explainOrder(m *message, want []*message, i int) *model.Violation
 			return v
 		}
 	}
+
 	if i >= len(want) {
 		return violated(model.Linearizable, q.name, m.id, "the receive returned more messages than requested or allowed")
 	}
+
 	switch next := want[i].content.MessageGroupID; {
 	case q.fifo == nil:
 		return explainMissing(want[i], model.Linearizable, "it was skipped in favor of "+m.id)
@@ -114,6 +120,7 @@ func (s *Spec) explainBlocked(m *message) *model.Violation {
 		return violated(model.AtMostOnce, m.queue.name, m.id,
 			"delivered at %d, but a move task has messages of its group in transfer", s.now)
 	}
+
 	for _, before := range m.queue.line() {
 		switch {
 		case before == m:

@@ -57,6 +57,7 @@ func (s *Spec) delete(q *queueState, handle string, lapsed wire.Code) (*delivery
 		d.message.oldHandleUse, d.message.disputed = staleDelete, true
 		return d, lapsed, model.StaleHandles
 	}
+
 	q.isEstimate = q.isEstimate || d.format < formatExactSizes
 	s.remove(d.message, deleted)
 	return d, 0, model.Linearizable
@@ -98,6 +99,7 @@ func (s *Spec) change(
 	if mode == "" && q.attribute(wire.VisibilityChangeTag) == "retry" {
 		mode = wire.VisibilityRetry
 	}
+
 	d, code, p := s.delivery(q, handle)
 	hidden := wire.Time(timeout.Value) * 1000
 	switch {
@@ -122,6 +124,7 @@ func (s *Spec) change(
 	case s.now-d.at+hidden > MaxHeld:
 		return d, wire.InvalidParameterValue, model.Linearizable
 	}
+
 	m := d.message
 	until, visibleAt := s.now+hidden, s.now+hidden+m.backoff()
 	switch mode {
@@ -135,9 +138,11 @@ func (s *Spec) change(
 	case wire.VisibilityExtend:
 		until, visibleAt = max(until, m.heldUntil), max(visibleAt, m.visibleAt)
 	}
+
 	if d.changed = cmp.Or(d.changed, s.format, 1); visibleAt > s.now || m.hidden { // otherwise it keeps its place
 		s.hold(m, until, visibleAt-until)
 	}
+
 	s.noteWaiting(q)
 	return d, 0, model.Linearizable
 }
@@ -153,6 +158,7 @@ func (s *Spec) release(req *model.Release) {
 	if q == nil {
 		return
 	}
+
 	for _, handle := range req.Handles {
 		if d, code, _ := s.delivery(q, handle); code == 0 && d.message.fate == stored && d.message.current == d {
 			s.undo(d, 0)
@@ -170,12 +176,14 @@ func (s *Spec) undo(d *delivery, backoff wire.Time) {
 			m.firstAt = 0
 		}
 	}
+
 	if m.hidden || backoff > 0 {
 		d.changed = 0 // no client got this delivery, so none has changed it
 		s.hold(m, s.now, backoff)
 	} else if m.content.MessageGroupID != "" { // it joins its group's redeliveries, if it became visible before there were any
 		s.reveal(m)
 	}
+
 	s.noteWaiting(m.queue)
 }
 

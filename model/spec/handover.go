@@ -66,6 +66,7 @@ func (s *Spec) unseenTransfers(h *handover, req *model.Accept) ([]model.Transfer
 	case req.First > in.first:
 		in = inbox{req.First, in.accepted[req.First-in.first:]}
 	}
+
 	s.inboxes[h.route] = in
 	return req.Transfers[min(in.next()-req.First, uint64(len(req.Transfers))):], nil
 }
@@ -87,11 +88,13 @@ func (s *Spec) checkOutcomes(h *handover, req *model.Accept, a reply, p model.Gu
 	if v != nil || (got.First == in.first && slices.Equal(got.Accepted, in.accepted)) {
 		return v
 	}
+
 	for i := range min(len(got.Accepted), len(in.accepted), len(req.Transfers)) {
 		if got.First == in.first && got.First == req.First && got.Accepted[i] != in.accepted[i] {
 			return s.wrongOutcome(p, req.Transfers[i], got.Accepted[i])
 		}
 	}
+
 	return violated(p, "", "", "the outcomes of the transfers from number %d are %v, want %v from number %d", got.First, got.Accepted,
 		in.accepted, in.first)
 }

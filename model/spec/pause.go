@@ -14,6 +14,7 @@ func (q *queueState) settlePause(now wire.Time) {
 	if !found {
 		return
 	}
+
 	q.attributes = q.attributes.Without(wire.AttrPaused)
 	if end, _ := wire.PauseEnd(text, now); end > now {
 		q.attributes = q.attributes.With(wire.AttrPaused, wire.FormatPause(end))

@@ -16,6 +16,7 @@ func (s *Spec) peek(q *queueState, req *wire.PeekRequest, a reply) *model.Violat
 	if v != nil {
 		return v
 	}
+
 	rest := slices.DeleteFunc(slices.Clone(q.messages), func(m *message) bool { return m.position <= req.After })
 	for i := range result.Messages {
 		got := &result.Messages[i]
@@ -27,6 +28,7 @@ func (s *Spec) peek(q *queueState, req *wire.PeekRequest, a reply) *model.Violat
 			return cmp.Or(s.explainRemoved(q, got.Message.MessageID), v)
 		}
 	}
+
 	if n := len(result.Messages); (n < len(rest)) != result.More {
 		return violated(model.Linearizable, q.name, "", "the peek returned %d of %d messages with More set to %t", n, len(rest), result.More)
 	}
@@ -40,6 +42,7 @@ func (s *Spec) checkPeeked(m *message, got *wire.PeekedMessage) *model.Violation
 			got.Message.MessageID,
 			got.Position, m.position)
 	}
+
 	state, until := wire.Visible, wire.Time(0)
 	if s.now < m.hiddenUntil() {
 		state, until = wire.Delayed, m.visibleAt
@@ -49,6 +52,7 @@ func (s *Spec) checkPeeked(m *message, got *wire.PeekedMessage) *model.Violation
 			until = m.delayEnds()
 		}
 	}
+
 	if d := m.current; state == wire.InFlight && d != nil && d.handle != "" && d.handle != got.Message.ReceiptHandle {
 		return violated(model.StaleHandles, m.queue.name, m.id, "peeked with receipt handle %s, want %s from its latest delivery",
 			describe.Handle(got.Message.ReceiptHandle), describe.Handle(d.handle))
@@ -60,6 +64,7 @@ func (s *Spec) checkPeeked(m *message, got *wire.PeekedMessage) *model.Violation
 	if got.InBackoff != m.inBackoff {
 		return violated(model.Linearizable, m.queue.name, m.id, "peeked at %d with InBackoff set to %t", s.now, got.InBackoff)
 	}
+
 	return s.checkContentIn(formatRetentionStart, m, &got.Message) // a peek has that attribute in every format
 }
 

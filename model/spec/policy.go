@@ -21,6 +21,7 @@ func AllowsTopic(c *model.Config, policy, queue, topic string) bool {
 	if !c.EnforcesPolicies || policy == "" {
 		return !c.EnforcesPolicies
 	}
+
 	var document struct {
 		Version   string
 		ID        string `json:"Id"`
@@ -30,11 +31,13 @@ func AllowsTopic(c *model.Config, policy, queue, topic string) bool {
 	if err != nil || !slices.Contains([]string{"", "2008-10-17", "2012-10-17"}, document.Version) {
 		return false // no statement can be evaluated
 	}
-	keys := map[string]string{ // the supported keys; "" means absent from a delivery
+
+	keys := map[string]string{ // the supported keys; "" means absent for a copy
 		"aws:sourcearn": wire.TopicARN(c.Region, c.Account, topic), "aws:sourceaccount": c.Account, "aws:sourceowner": c.Account,
 		"aws:securetransport": "true", "aws:currenttime": roughlyNow, "aws:epochtime": roughlyNow,
 		"aws:principalaccount": "", "aws:principalarn": "", "aws:username": "", "aws:sourceip": "", "sns:protocol": "", "sns:endpoint": "",
 	}
+
 	effects := map[string]bool{}
 	for _, text := range document.Statement {
 		var s wire.PolicyStatement
@@ -47,12 +50,14 @@ func AllowsTopic(c *model.Config, policy, queue, topic string) bool {
 				applies, isSupported = applies && holds, isSupported && isKnownKey && ok
 			}
 		}
+
 		if isSupported && applies {
 			effects[s.Effect] = true
 		} else if !isSupported && possibleDeny.Match(text) {
 			return false
 		}
 	}
+
 	return effects["Allow"] && !effects["Deny"]
 }
 
@@ -89,7 +94,7 @@ var comparisons = map[string]func(pattern, value string) bool{
 
 var operatorModifiers = strings.NewReplacer("ForAllValues:", "", "ForAnyValue:", "", "Not", "", "IfExists", "")
 
-// evaluateCondition tests a key's value, which is empty if the delivery lacks the key.
+// evaluateCondition tests a key's value, which is empty if the copy lacks the key.
 func evaluateCondition(operator string, patterns []wire.PolicyWord, value string) (holds, isSupported bool) {
 	has := func(modifier string) bool { return strings.Contains(operator, modifier) }
 	compare, isKnown := comparisons[operatorModifiers.Replace(operator)]

@@ -26,6 +26,7 @@ func (s *Spec) publish(t *topicState, req *wire.PublishRequest, a reply) *model.
 	if stale, isStale := a.response.(*wire.FiltersResponse); isStale {
 		return t.checkFilters(req, stale)
 	}
+
 	got, v := accepted[*wire.PublishResponse](a, model.Live, t.key(), req.Action())
 	if v != nil {
 		return v
@@ -33,6 +34,7 @@ func (s *Spec) publish(t *topicState, req *wire.PublishRequest, a reply) *model.
 	if len(got.Messages) != len(req.Entries) {
 		return violated(model.FanOut, t.key(), "", "%d of %d messages were acknowledged", len(got.Messages), len(req.Entries))
 	}
+
 	for i := range req.Entries {
 		e := &req.Entries[i]
 		p := &publication{topic: t.name, content: &e.NewMessage, Notification: wire.Notification{
@@ -94,9 +96,11 @@ func (s *Spec) record(t *topicState, p *publication) (isNew bool, v *model.Viola
 			v = violated(model.FanOut, t.key(), p.MessageID, "deduplication ID %q belongs to message %s, but its duplicate was published too",
 				p.dedupID, first.MessageID)
 		}
+
 		if v == nil && (!IsSequenceNumber(p.SequenceNumber) || p.SequenceNumber <= t.lastSequence) {
 			v = violated(model.FanOut, t.key(), p.MessageID, "sequence number %q does not follow %q", p.SequenceNumber, t.lastSequence)
 		}
+
 		if t.attribute(wire.AttrFIFOThroughputScope) == "MessageGroup" {
 			keys = keys[1:]
 		}
@@ -104,6 +108,7 @@ func (s *Spec) record(t *topicState, p *publication) (isNew bool, v *model.Viola
 	} else {
 		p.SignatureVersion = cmp.Or(t.attribute(wire.AttrSignatureVersion), "1")
 	}
+
 	if v == nil && (p.MessageID == "" || s.publishedIDs[p.MessageID]) {
 		v = violated(model.FanOut, t.key(), p.MessageID, "a new message was acknowledged with an ID that is empty or already in use")
 	}
@@ -119,6 +124,7 @@ func (s *Spec) fanOut(t *topicState, p *publication, envelopeOnly bool) {
 		if !isRaw {
 			c.subscriptionID = b.id
 		}
+
 		switch {
 		case !s.matches(b.filter(), p.content):
 			s.fanOutCounts.Filtered++

@@ -23,10 +23,12 @@ func (s *Spec) checkReading(r *model.Reading) *model.Violation {
 		return violated(model.MonotonicTime, "", "", "node %d reports time %d, but the shard had already reached %d", r.Node, r.At.Time, s.now).
 			At(&r.At)
 	}
+
 	s.advance(r.At.Time)
 	if s.split.leaving != nil {
 		return nil // the frozen queue may already have resumed on its new shard
 	}
+
 	wrong := func(queue, what string, got, want any) *model.Violation {
 		m := &model.Mismatch{Path: what, Got: fmt.Sprint(got), Want: fmt.Sprint(want)}
 		return violated(model.Linearizable, queue, "", "node %d reports that %v", r.Node, m).At(&r.At)
@@ -39,9 +41,11 @@ func (s *Spec) checkReading(r *model.Reading) *model.Violation {
 	if v := s.checkSubscriptions(r); v != nil {
 		return v.At(&r.At)
 	}
+
 	if len(r.Queues) != len(s.queues) {
 		return wrong("", "the number of queues", len(r.Queues), len(s.queues))
 	}
+
 	sum := model.Status{Statistics: s.past}
 	var tasks []wire.MoveTaskResult
 	for i, q := range s.queues {
@@ -59,9 +63,11 @@ func (s *Spec) checkReading(r *model.Reading) *model.Violation {
 			return wrong(q.name, m.Path, m.Got, m.Want)
 		}
 	}
+
 	if m := firstOther(r.Sum, sum); m != nil {
 		return wrong("", "the total of "+m.Path, m.Got, m.Want)
 	}
+
 	if len(r.Tasks) != len(tasks) {
 		return wrong("", "the number of move tasks", len(r.Tasks), len(tasks))
 	}
@@ -92,12 +98,14 @@ func (s *Spec) reading(q *queueState) model.QueueReading {
 		Status: model.Status{Visible: c.Visible, InFlight: c.InFlight, Delayed: c.Delayed, Statistics: q.happened},
 		Rate:   q.rate(), MaxInFlight: q.maxInFlight(), Throttled: q.pauseEnd() == 0 && q.rateAllows(s.now) == 0,
 	}
+
 	r.InBackoff = s.inBackoff(q, s.now)
 	for _, m := range q.messages {
 		if !m.isScheduled() {
 			r.Oldest = min(cmp.Or(r.Oldest, m.sentAt), m.sentAt)
 		}
 	}
+
 	if policy, ok := q.redrivePolicy(); ok {
 		_, _, r.DeadLetterQueue, _ = wire.ParseARN(policy.TargetARN)
 		r.MaxReceives = policy.MaxReceiveCount

@@ -16,16 +16,19 @@ func (s *Spec) receive(q *queueState, req *wire.ReceiveMessageRequest, a reply) 
 	if !a.isRead || !q.isLongPoll(req) { // a waiting long poll is woken by the queue's next step
 		s.stepForReceive(q, int(req.MaxNumberOfMessages.Or(1)))
 	}
+
 	if before, isRejected := s.attempted(q, req); isRejected {
 		return a.wantError(wire.InvalidParameterValue, model.Linearizable, q.name, req.Action(),
 			"a message of the first attempt was deleted or had its visibility changed")
 	} else if before != nil {
 		return s.receiveAgain(before, timeout, a)
 	}
+
 	allowed, v := s.checkAllowance(q, a)
 	if v != nil || allowed == 0 {
 		return v
 	}
+
 	limit := min(allowed, int(req.MaxNumberOfMessages.Or(1)))
 	if s.config.MaxInFlight > 0 {
 		limit = max(0, min(limit, s.config.MaxInFlight-s.count(q).InFlight))
@@ -33,6 +36,7 @@ func (s *Spec) receive(q *queueState, req *wire.ReceiveMessageRequest, a reply) 
 	if limit == 0 && q.fifo == nil {
 		return s.receiveNothing(q, req, a, len(q.available(s.now)))
 	}
+
 	result, v := accepted[*wire.ReceiveMessageResponse](a, model.Live, q.name, req.Action())
 	if v != nil {
 		if a.err != nil && a.err.Code == wire.OverLimit {
@@ -40,6 +44,7 @@ func (s *Spec) receive(q *queueState, req *wire.ReceiveMessageRequest, a reply) 
 		}
 		return v
 	}
+
 	want, dead := s.choose(q, limit, timeout)
 	if v := s.checkChoice(q, want, dead, result.Messages); v != nil {
 		if v.Guarantee == model.PromptDelivery {
@@ -47,17 +52,20 @@ func (s *Spec) receive(q *queueState, req *wire.ReceiveMessageRequest, a reply) 
 		}
 		return v
 	}
+
 	for _, m := range want { // before the moves, which would shorten the waits for these
 		s.deliver(m, timeout)
 	}
 	for _, m := range dead {
 		s.moveDead(m)
 	}
+
 	for i, m := range want {
 		if v := s.checkDelivery(m, &result.Messages[i]); v != nil {
 			return v
 		}
 	}
+
 	s.noteWaiting(q)
 	q.attempt(req, want, s.now)
 	return nil
@@ -153,6 +161,7 @@ func (s *Spec) checkChoice(q *queueState, want, dead []*message, got []wire.Mess
 			return s.explainOrder(s.ids[id], want, i)
 		}
 	}
+
 	if len(got) < len(want) {
 		return explainMissing(want[len(got)], model.PromptDelivery, "only "+strconv.Itoa(len(got))+" messages were returned")
 	}
@@ -166,6 +175,7 @@ func (s *Spec) learnID(m *message, id string) {
 	if !strings.HasPrefix(m.id, unseenPrefix) || (known != nil && !isTwin) {
 		return
 	}
+
 	if s.shards.postponed[m.id] {
 		s.shards.postponed[id] = true
 	}
@@ -253,6 +263,7 @@ func (s *Spec) checkContentIn(format byte, m *message, got *wire.Message) *model
 		return violated(model.NoSilentCorruption, m.queue.name, m.id, "the message attributes differ from those that were sent: %v",
 			model.Compare("MessageAttributes", got.MessageAttributes, m.content.MessageAttributes))
 	}
+
 	if number, _ := got.Attributes.Get("SequenceNumber"); m.queue.fifo != nil {
 		if v := s.learnSequence(m, number); v != nil {
 			return v
@@ -260,6 +271,7 @@ func (s *Spec) checkContentIn(format byte, m *message, got *wire.Message) *model
 	} else if m.dedupID != "" {
 		m.sequence = number
 	}
+
 	return s.checkSystemAttributes(format, m, got.Attributes)
 }
 
@@ -274,6 +286,7 @@ func (s *Spec) checkSystemAttributes(format byte, m *message, got wire.Pairs) *m
 	if m.moved && m.queue.fifo != nil {
 		dedupID = m.id // a moved message must never count as a duplicate
 	}
+
 	want := []wire.Pair{
 		{Name: "ApproximateFirstReceiveTimestamp", Value: strconv.FormatInt(int64(m.firstAt), 10)},
 		{Name: "ApproximateReceiveCount", Value: strconv.Itoa(m.receives)},
@@ -290,6 +303,7 @@ func (s *Spec) checkSystemAttributes(format byte, m *message, got wire.Pairs) *m
 	for _, sent := range m.content.MessageSystemAttributes {
 		want = append(want, wire.Pair{Name: sent.Name, Value: sent.StringValue})
 	}
+
 	for _, pair := range want {
 		if value, _ := got.Get(pair.Name); value != pair.Value {
 			if m.moved && (pair.Name == "MessageGroupId" || pair.Name == "MessageDeduplicationId") {
@@ -299,6 +313,7 @@ func (s *Spec) checkSystemAttributes(format byte, m *message, got wire.Pairs) *m
 			return violated(model.Linearizable, m.queue.name, m.id, "attribute %s is %q, want %q", pair.Name, value, pair.Value).Of(pair.Name)
 		}
 	}
+
 	for _, pair := range got {
 		if !slices.ContainsFunc(want, func(w wire.Pair) bool { return w.Name == pair.Name }) {
 			return violated(model.Linearizable, m.queue.name, m.id, "attribute %s is %q, want it absent", pair.Name, pair.Value).Of(pair.Name)

@@ -34,6 +34,7 @@ func (s *Spec) rollBack(req *model.Rollback, kept *Spec) {
 	if *s = *kept; s.split.leaving != nil {
 		s.refreeze()
 	}
+
 	s.learnOutcomes() // the survivor's log may end with a Settle that only the recovery commits
 }
 
@@ -84,10 +85,12 @@ func (s *Spec) recover(req *model.Recover) *model.Violation {
 				model.Shard(s.shard), s.base/model.NumbersPerEpoch)
 		}
 	}
+
 	for _, h := range s.handovers() {
 		h.base, h.outcomes = s.base, h.outcomes[:h.settled]
 	}
 	s.split.left = s.base
+
 	for _, q := range slices.Clone(s.withLeaving()) {
 		switch isDropped, heir := slices.Contains(req.Moved, q.name), s.heirOf(q.name); {
 		case isDropped && heir == nil:

@@ -57,6 +57,7 @@ func (s *Spec) moveDead(m *message) {
 		s.startTransfer(&outboxEntry{message: m, target: target, deliverFirst: true})
 		return
 	}
+
 	s.remove(m, redriven)
 	m.queue.countMoved(false)
 	s.addMoved(s.queue(target), m)
@@ -68,6 +69,7 @@ func (s *Spec) addMoved(q *queueState, from *message) {
 	m := &message{queue: q, id: from.id, content: from.content, sender: from.sender, sentAt: min(from.sentAt, s.now), visibleAt: s.now,
 		receives: from.receives, deliverFirst: s.format >= formatDeliveredDeadLetters,
 		firstAt: from.firstAt, firstSent: from.firstSent, fate: stored, moved: true, source: s.arn(from.queue.name)}
+
 	if q.fifo != nil {
 		if s.format >= formatOriginalSentTime && m.firstSent == 0 && m.sentAt < s.now { // the message may have arrived in this same millisecond
 			m.firstSent = m.sentAt
@@ -82,6 +84,7 @@ func (s *Spec) listSources(req *wire.ListDeadLetterSourceQueuesRequest, a reply)
 	if s.queue(req.Name) == nil && a.err != nil && a.err.Code == wire.QueueDoesNotExist {
 		return nil
 	}
+
 	var want []string
 	for _, q := range s.queues {
 		policy, ok := q.redrivePolicy()
@@ -89,6 +92,7 @@ func (s *Spec) listSources(req *wire.ListDeadLetterSourceQueuesRequest, a reply)
 			want = append(want, q.name)
 		}
 	}
+
 	want, token := page(want, req.MaxResults)
 	result, v := accepted[*wire.ListDeadLetterSourceQueuesResponse](a, model.Linearizable, req.Name, req.Action())
 	if v != nil {

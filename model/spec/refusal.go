@@ -64,6 +64,7 @@ func (s *Spec) checkRefusal(c *topicCopy, number uint64, want model.Cause, a rep
 	if !ok || number-response.First >= uint64(len(response.Accepted)) {
 		return nil
 	}
+
 	var got model.Cause
 	if i := int(number - response.First); !response.Accepted[i] {
 		got = cmp.Or(causeAt(response.Causes, i), model.UnknownCause)
@@ -71,9 +72,11 @@ func (s *Spec) checkRefusal(c *topicCopy, number uint64, want model.Cause, a rep
 	if got == s.reported(want) {
 		return nil
 	}
+
 	if got != "" {
 		want = s.reported(want)
 	}
+
 	verdict := func(why model.Cause) string {
 		if why == "" {
 			return "accepted"
@@ -108,12 +111,14 @@ func (s *Spec) refuse(c topicCopy, why model.Cause) {
 	if c.refusedBy == "" {
 		n.RefusedAt, n.Refusal = s.now, why
 	}
+
 	if c.deadLetterQueue == "" || why == model.TooManyAttributes {
 		s.fanOutCounts.Dropped++
 		n.Dropped++
 		n.DroppedAt, n.DropCause, n.DroppedAsDeadLetter = s.now, why, c.refusedBy != ""
 		return
 	}
+
 	s.fanOutCounts.DeadLettered++
 	if s.format >= formatCopyRedrive {
 		c.refusedBy = c.queue
@@ -130,6 +135,7 @@ func (s *Spec) checkSubscriptions(r *model.Reading) *model.Violation {
 			all = append(all, model.SubscriptionReading{Topic: name, ID: b.id, Queue: QueueOf(b.endpoint), CopyCounts: b.counts})
 		}
 	}
+
 	if len(r.Subscriptions) != len(all) {
 		return violated(model.FanOut, "", "", "node %d reports %d subscriptions, want %d", r.Node, len(r.Subscriptions), len(all))
 	}

@@ -16,10 +16,12 @@ func (g *cluster) checkRepair(r *model.Repair, log []model.Commit) *model.Violat
 		*message
 		mayBeGone bool
 	}
+
 	aside := map[string]bool{}
 	for _, m := range r.SetAside {
 		aside[m.Body] = true
 	}
+
 	want := map[string][]expected{} // by body; messages that may be lost come last
 	g.eachAtBarrier(&r.Backup, func(s *Spec, m *message) {
 		same := want[m.content.MessageBody]
@@ -31,6 +33,7 @@ func (g *cluster) checkRepair(r *model.Repair, log []model.Commit) *model.Violat
 		}
 		want[m.content.MessageBody] = same
 	})
+
 	// Bodies repeat, so messages that have kept their ID and queue are matched first, and then those that have kept their queue.
 	changed := slices.Clone(r.Messages)
 	for _, needsID := range []bool{true, false} {
@@ -44,6 +47,7 @@ func (g *cluster) checkRepair(r *model.Repair, log []model.Commit) *model.Violat
 			return i >= 0
 		})
 	}
+
 	// Next, match messages that could have been lost but survived. Otherwise a permitted duplicate in another queue could take their place.
 	var survivors, others []model.BackupMessage
 	for _, got := range changed {
@@ -54,6 +58,7 @@ func (g *cluster) checkRepair(r *model.Repair, log []model.Commit) *model.Violat
 			others = append(others, got)
 		}
 	}
+
 	for _, got := range append(survivors, others...) { // the replay may also have moved some for the first time
 		if left := want[got.Body]; len(left) > 0 {
 			want[got.Body] = left[1:]
@@ -61,6 +66,7 @@ func (g *cluster) checkRepair(r *model.Repair, log []model.Commit) *model.Violat
 			return violated(model.FinalDelete, got.Queue, got.ID, "the repair duplicated the message or brought it back after its removal")
 		}
 	}
+
 	var gone *message
 	for _, left := range want { // order: selects the lowest ID
 		for _, m := range left {
@@ -81,6 +87,7 @@ func (g *cluster) eachAtBarrier(a *model.Backup, f func(*Spec, *message)) {
 		s := g.Spec(uint32(shard))
 		s.advance(max(s.now, at.Time))
 	}
+
 	for shard := range a.Barrier {
 		s := g.Spec(uint32(shard))
 		for _, q := range s.withLeaving() {

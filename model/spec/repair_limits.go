@@ -121,11 +121,13 @@ func moveLinks(log []model.Commit) (links [][2]string) {
 			links = append(links, [2]string{queue, target})
 		}
 	}
+
 	queueOf, subscribers := map[string]string{}, map[string][]string{} // by subscription ID, and by dead-letter queue
 	addSubscriber := func(id string, attributes wire.Pairs) {
 		target := QueueOf(wire.DeadLetterARN(attributes))
 		subscribers[target] = append(subscribers[target], queueOf[id])
 	}
+
 	for _, c := range log {
 		switch req := c.Request.(type) {
 		case *wire.SubscribeRequest:

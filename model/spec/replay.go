@@ -31,18 +31,22 @@ func replay(h *model.History, m *matching, builder *storyBuilder) []*model.Viola
 	if h.Postponed != nil {
 		specs.postponed = h.Postponed
 	}
+
 	var all []*shardReplay
 	for _, shard := range m.shards {
 		all = append(all, &shardReplay{h: h, m: m, story: builder, admission: admitted, spec: specs.Spec(shard.id), shardLog: *shard, last: -1})
 	}
+
 	wrong, blocked := replayBarriers(h, all)
 	replayTo(all, nil)
+
 	// A stopped shard blocks the others. A wrong read stops no shard, and may be caused by a command that is blocked permanently.
 	stopped := len(vs) > 0 || slices.ContainsFunc(all, func(r *shardReplay) bool { return r.violation != nil })
 	// Blame a barrier only if the replay completes without it.
 	if !slices.ContainsFunc(all, func(r *shardReplay) bool { return r.violation != nil || len(r.commits) > 0 }) {
 		wrong = slices.Concat(admitted.check(), blocked, wrong)
 	}
+
 	for _, r := range all {
 		for _, v := range []*model.Violation{r.wrongRead, r.violation} {
 			if v != nil {
@@ -50,9 +54,11 @@ func replay(h *model.History, m *matching, builder *storyBuilder) []*model.Viola
 			}
 		}
 	}
+
 	if stopped {
 		return append(vs, wrong...)
 	}
+
 	// Report only the first blocked command, because the later ones may be blocked by it.
 	if waiting := slices.DeleteFunc(slices.Clone(all), func(r *shardReplay) bool { return len(r.commits) == 0 }); len(waiting) > 0 {
 		all = []*shardReplay{slices.MinFunc(waiting, func(a, b *shardReplay) int { return a.commits[0] - b.commits[0] })}
@@ -62,6 +68,7 @@ func replay(h *model.History, m *matching, builder *storyBuilder) []*model.Viola
 			vs = append(vs, v)
 		}
 	}
+
 	return append(vs, wrong...)
 }
 
@@ -73,6 +80,7 @@ func replayBarriers(h *model.History, all []*shardReplay) (wrong, blocked []*mod
 		if slices.ContainsFunc(all, func(r *shardReplay) bool { return r.violation != nil }) {
 			return
 		}
+
 		for _, r := range all {
 			if len(r.commits) > 0 && h.Commits[r.commits[0]].At.Entry() < r.end {
 				blocked = append(blocked, violated(model.AtomicMoves, "", "",
@@ -81,10 +89,12 @@ func replayBarriers(h *model.History, all []*shardReplay) (wrong, blocked []*mod
 				return
 			}
 		}
+
 		if v := check(all[0].spec.shards); v != nil {
 			wrong = append(wrong, atBarrier(v, a, all))
 		}
 	}
+
 	isLater := func(a, b model.Position) int { return max(0, cmp.Compare(a.Index, b.Index)) }
 	for backups, repairs := h.Backups, h.Repairs; len(backups)+len(repairs) > 0; {
 		if len(repairs) == 0 || (len(backups) > 0 && slices.CompareFunc(backups[0].Barrier, repairs[0].Barrier, isLater) == 0) {
@@ -115,6 +125,7 @@ func replayTo(all []*shardReplay, a *model.Backup) {
 			r.end = a.Barrier[r.id].Entry() + 1
 		}
 	}
+
 	for r := nextReady(all); r != nil; r = nextReady(all) {
 		r.takeCommit()
 	}
@@ -126,11 +137,13 @@ func CheckDivergence(h *model.History, other *model.Commit) *model.Violation {
 	i := slices.IndexFunc(h.Commits, func(c model.Commit) bool {
 		return c.At.Shard == other.At.Shard && comparePositions(&c.At, &other.At) == 0
 	})
+
 	alone := model.History{Config: h.Config, Commits: slices.Clone(h.Commits[:i])}
 	for _, next := range []*model.Commit{nil, other} {
 		if next != nil {
 			alone.Commits = append(alone.Commits, *next)
 		}
+
 		m := &matching{}
 		m.gather(&alone)
 		if vs := replay(&alone, m, nil); len(vs) > 0 {
@@ -183,6 +196,7 @@ func (r *shardReplay) reachCommit() bool {
 	if len(r.commits) > 0 {
 		next = min(next, r.h.Commits[r.commits[0]].At.Entry())
 	}
+
 	for r.violation == nil && r.checkNextRead(next) {
 	}
 	return r.violation == nil && next < r.end && r.spec.isReady(r.h.Commits[r.commits[0]].Request)
@@ -196,6 +210,7 @@ func (r *shardReplay) takeCommit() {
 	if !owned {
 		owner = -1
 	}
+
 	r.keepBefore(&c.At)
 	r.violation = r.story.observe(r, i, owner, func() *model.Violation {
 		if rollback, ok := c.Request.(*model.Rollback); ok {
@@ -204,6 +219,7 @@ func (r *shardReplay) takeCommit() {
 		}
 		return r.spec.commit(c)
 	})
+
 	r.admission.record(r.spec, i)
 	if r.violation != nil {
 		if r.violation.At(&c.At); owned {
@@ -245,6 +261,7 @@ func (r *shardReplay) read() {
 	v := r.story.observe(r, -1, read, func() *model.Violation {
 		return cmp.Or(r.spec.read(o, len(r.m.shards)), r.spec.overdue(o, r.h.LeaderTime))
 	})
+
 	if isReadOnly(o.Request) {
 		r.wrongRead = cmp.Or(r.wrongRead, v)
 	} else {
@@ -258,6 +275,7 @@ func (r *shardReplay) unfinished() *model.Violation {
 		c := &r.h.Commits[r.commits[0]]
 		return r.spec.blockedBy(c.Request).At(&c.At)
 	}
+
 	if r.h.DrainedAt == 0 {
 		return nil
 	}
@@ -284,6 +302,7 @@ func (s *Spec) read(o *model.Operation, shards int) *model.Violation {
 			return nil
 		}
 	}
+
 	if got, ok := o.Response.(*wire.ReceiveMessageResponse); ok && len(got.Messages) > 0 {
 		return violated(model.ExclusiveDelivery, o.Request.Resource().Key(), got.Messages[0].MessageID, "delivered without a command in the log").
 			By(o.ID)
@@ -292,6 +311,7 @@ func (s *Spec) read(o *model.Operation, shards int) *model.Violation {
 		return violated(model.Durable, o.Request.Resource().Key(), "", "%s succeeded without a command in the log",
 			o.Request.Action()).At(o.At).By(o.ID)
 	}
+
 	moves := s.moves
 	v := s.step(o.At.Time, o.Request, reply{response: o.Response, err: o.Err, isRead: true})
 	if v == nil && s.moves > moves {
@@ -312,10 +332,12 @@ func realTimeOrder(operations []model.Operation) []*model.Violation {
 			placed = append(placed, o)
 		}
 	}
+
 	byCall := slices.Clone(placed)
 	slices.SortFunc(byCall, func(a, b *model.Operation) int { return cmp.Or(cmp.Compare(a.Call, b.Call), a.ID-b.ID) })
 	byReturn := placed
 	slices.SortFunc(byReturn, func(a, b *model.Operation) int { return cmp.Or(cmp.Compare(a.Return, b.Return), a.ID-b.ID) })
+
 	var vs []*model.Violation
 	last := map[uint32]*model.Operation{} // by shard: the completed operation with the latest position
 	for _, o := range byCall {
@@ -361,6 +383,7 @@ func sameResponse(o *model.Operation, c *model.Commit) bool {
 	if reflect.TypeOf(o.Response) != reflect.TypeOf(c.Response) || IsEmpty(o.Response) {
 		return false
 	}
+
 	// Codecs do not distinguish empty lists from absent ones, so compare the printed values, which do not either.
 	return printed(o.Response) == printed(c.Response)
 }

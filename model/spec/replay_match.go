@@ -47,11 +47,13 @@ func pair(h *model.History) *matching {
 	m := &matching{owner: map[int]int{}, resolved: map[int]int{}, earliestCall: map[int]int64{}}
 	m.gather(h)
 	commits := m.identify(h)
+
 	for i := range h.Operations {
 		if o := &h.Operations[i]; o.At != nil && !o.Unknown && !o.At.Read {
 			m.claim(h, i, commits)
 		}
 	}
+
 	m.assign(h)
 	return m
 }
@@ -64,6 +66,7 @@ func (m *matching) gather(h *model.History) {
 		}
 		return shards[id]
 	}
+
 	for i := range h.Commits {
 		g := shard(h.Commits[i].At.Shard)
 		if n := len(g.commits); n > 0 && comparePositions(&h.Commits[g.commits[n-1]].At, &h.Commits[i].At) >= 0 {
@@ -77,16 +80,19 @@ func (m *matching) gather(h *model.History) {
 			g.kept[rollback] = nil
 		}
 	}
+
 	for i := range h.Operations {
 		if o := &h.Operations[i]; o.At != nil && !o.Unknown && o.At.Read {
 			g := shard(o.At.Shard)
 			g.reads = append(g.reads, i)
 		}
 	}
+
 	for i := range h.Readings {
 		g := shard(h.Readings[i].At.Shard)
 		g.readings = append(g.readings, &h.Readings[i])
 	}
+
 	for _, id := range slices.Sorted(maps.Keys(shards)) {
 		g := shards[id]
 		slices.SortStableFunc(g.reads, func(a, b int) int {
@@ -105,6 +111,7 @@ func (m *matching) identify(h *model.History) map[identity]int {
 		if !isFromClient(c.Request) {
 			continue
 		}
+
 		id := identityOf(&c.At)
 		if first, twice := commits[id]; twice {
 			m.violations = append(m.violations, violated(model.AtMostOnce, c.Request.Resource().Key(), sentID(c.Response),
@@ -131,11 +138,13 @@ func (m *matching) claim(h *model.History, operation int, commits map[identity]i
 			o.Request.Action(), describe.Result(o.Response, o.Err), o.At.Location()).By(o.ID))
 		return
 	}
+
 	if other, taken := m.owner[i]; taken {
 		m.report(violated(model.Linearizable, queue, "", "two %s requests were acknowledged for a single command", o.Request.Action()).
 			By(h.Operations[other].ID, o.ID))
 		return
 	}
+
 	m.owner[i] = operation
 	m.claims = append(m.claims, i)
 }
@@ -168,11 +177,13 @@ func (m *matching) assign(h *model.History) {
 		}
 	}
 	slices.SortStableFunc(byCall, func(a, b int) int { return cmp.Compare(h.Operations[a].Call, h.Operations[b].Call) })
+
 	waiting := map[string][]int{} // by request key: indexes of History.Operations, in call order
 	for _, i := range byCall {
 		key := requestKey(h.Operations[i].Request)
 		waiting[key] = append(waiting[key], i)
 	}
+
 	candidates := maps.Clone(waiting)
 	for i := range h.Commits {
 		c := &h.Commits[i]

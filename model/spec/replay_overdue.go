@@ -15,6 +15,7 @@ func (s *Spec) overdue(o *model.Operation, leaderTime func(int64) (earliest, lat
 	if leaderTime == nil || q == nil || q.behind {
 		return nil
 	}
+
 	called, _ := leaderTime(o.Call)
 	_, responded := leaderTime(o.Return)
 	var v *model.Violation
@@ -28,6 +29,7 @@ func (s *Spec) overdue(o *model.Operation, leaderTime func(int64) (earliest, lat
 			v = s.overdueMessage(q, o, called, responded)
 		}
 	}
+
 	if v != nil {
 		v.By(o.ID)
 	}
@@ -44,10 +46,12 @@ func (s *Spec) overdueCounters(q *queueState, o *model.Operation, called wire.Ti
 	if !ok {
 		return nil
 	}
+
 	if _, shown := resp.Attributes.Get(wire.AttrPaused); shown && q.pauseEnd() <= called {
 		return violated(model.MonotonicTime, q.name, "", "stale read: the queue is paused as of %d, but the request started at %d or later, "+
 			"and the pause ended at %d", s.now, called, q.pauseEnd())
 	}
+
 	want := q.count(called, true)
 	for _, c := range []struct {
 		name string
@@ -72,11 +76,13 @@ func (s *Spec) overdueMessage(q *queueState, o *model.Operation, called, respond
 	if limit := s.config.MaxInFlight; (limit > 0 && inFlight >= limit) || allowed == 0 {
 		return nil
 	}
+
 	if o.Err != nil && o.Err.Code == wire.OverLimit {
 		return violated(model.MonotonicTime, q.name, "",
 			"stale read: got %s for the in-flight limit as of %d, but the request started at %d or "+
 				"later, when %d messages were in flight", describe.Result(nil, o.Err), s.now, called, inFlight)
 	}
+
 	if m := q.receivableThroughout(called, responded); m != nil {
 		return violated(model.MonotonicTime, q.name, m.id,
 			"stale read: the receive was empty as of %d, but started at %d or later, and this message was visible from %d", s.now, called,
@@ -91,6 +97,7 @@ func (q *queueState) receivableThroughout(from, until wire.Time) *message {
 	if q.fifo != nil {
 		line = q.line()
 	}
+
 	period := q.seconds(wire.AttrMessageRetentionPeriod)
 	blocked := map[string]bool{} // by FIFO message group
 	for _, m := range line {

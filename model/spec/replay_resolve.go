@@ -14,11 +14,13 @@ func Resolve(h *model.History) *model.History {
 	if len(h.Commits) == 0 {
 		return h
 	}
+
 	m := pair(h)
 	settled := *h
 	settled.Operations = make([]model.Operation, 0, len(h.Operations))
 	ends, released := newEnds(h), releasedReceives(h.Commits)
 	byConsumers := consumerReleases(h.Commits)
+
 	for i := range h.Operations {
 		o := h.Operations[i]
 		at := o.At
@@ -33,6 +35,7 @@ func Resolve(h *model.History) *model.History {
 				o.Response, o.Err, o.Released, at = c.Response, c.Err, released[place], &c.At
 			}
 		}
+
 		if got, ok := o.Response.(*wire.ReceiveMessageResponse); ok && at != nil {
 			for _, m := range got.Messages {
 				if byConsumers[m.ReceiptHandle] && !o.Released.Has(m.ReceiptHandle) {
@@ -41,6 +44,7 @@ func Resolve(h *model.History) *model.History {
 				}
 			}
 		}
+
 		settled.Operations = append(settled.Operations, o)
 	}
 	return &settled
@@ -75,6 +79,7 @@ func releasedReceives(log []model.Commit) map[int]*model.Released {
 			}
 		}
 	}
+
 	released, next := map[int]*model.Released{}, map[string]*model.Position{} // next is a message's next receive, by ID
 	for i := len(log) - 1; i >= 0; i-- {
 		got, ok := log[i].Response.(*wire.ReceiveMessageResponse)
@@ -109,6 +114,7 @@ func newEnds(h *model.History) ends {
 			all[o.At.Shard] = append(all[o.At.Shard], placedEnd{o.At, o.Return})
 		}
 	}
+
 	for _, shard := range all { // order: shards are sorted independently
 		slices.SortFunc(shard, func(a, b placedEnd) int { return cmp.Or(comparePositions(a.at, b.at), cmp.Compare(a.end, b.end)) })
 		for i := len(shard) - 2; i >= 0; i-- {

@@ -84,18 +84,22 @@ func (t *storyBuilder) observe(r *shardReplay, commit, operation int, take func(
 	if t == nil {
 		return take()
 	}
+
 	step, at := t.step(commit, operation), wire.Time(0)
 	if commit >= 0 {
 		r.last, at = commit, t.h.Commits[commit].At.Time
 	} else {
 		at = t.h.Operations[operation].At.Time
 	}
+
 	step.Before = t.subject.state(r.spec, at)
 	migrates := commit >= 0 && t.subject.queue != "" && r.spec.migrates(t.h.Commits[commit].Request) == t.subject.queue
+
 	step.Violation = take()
 	if step.Violation == nil {
 		step.After = t.subject.state(r.spec, at)
 	}
+
 	changed := t.subject.message != "" && step.After.Known && step.Before != step.After
 	if t.isAbout(&step) || changed || migrates || (step.Violation != nil && step.Before.Known) {
 		t.add(step, r.last)
@@ -121,6 +125,7 @@ func (t *storyBuilder) step(commit, operation int) Step {
 		}
 		return s
 	}
+
 	o := &t.h.Operations[operation]
 	s.RequestText = describe.Request(o.Request)
 	if !o.Unknown {
@@ -152,11 +157,13 @@ func (t *storyBuilder) addUnplaced(m *matching) {
 			t.add(s, i)
 		}
 	}
+
 	for _, s := range t.steps {
 		if s.Operation >= 0 {
 			placed[s.Operation] = true
 		}
 	}
+
 	for i := range t.h.Operations {
 		if s := t.step(-1, i); !placed[i] && t.isAbout(&s) {
 			t.add(s, len(t.h.Commits))

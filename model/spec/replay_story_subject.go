@@ -40,6 +40,7 @@ func (s *subject) isAbout(req wire.Request, resp wire.Response) bool {
 	if s.message == "" {
 		return s.queue != "" && req.Resource().Key() == s.queue
 	}
+
 	switch r := req.(type) {
 	case *wire.SendMessageRequest:
 		return sentID(resp) == s.message
@@ -77,10 +78,12 @@ func (s *subject) state(spec *Spec, at wire.Time) State {
 		counts, ok := spec.countsAt(s.queue, at)
 		return State{Known: ok, Queue: s.queue, Counts: counts}
 	}
+
 	m := spec.ids[s.message]
 	if m == nil {
 		return State{}
 	}
+
 	st := State{Known: true, Queue: m.queue.name, Fate: string(m.fate), Since: m.fateAt, Delivery: m.receives}
 	if m.current != nil {
 		st.Handle = m.current.handle
@@ -88,6 +91,7 @@ func (s *subject) state(spec *Spec, at wire.Time) State {
 	if m.fate != stored {
 		return st
 	}
+
 	ends := m.sentAt + m.queue.seconds(wire.AttrMessageRetentionPeriod)
 	switch hidden := m.hiddenUntil(); {
 	case at >= ends:

@@ -16,6 +16,7 @@ func (s *Spec) acceptImport(req *model.Accept, a reply) *model.Violation {
 	if v != nil {
 		return v
 	}
+
 	for _, t := range unseen {
 		// A stream begins with a filler that names its queue as the source. It must not begin in a shard that new transfers skip.
 		if s.isFrozen(t.Target) || (t.Source != "" && s.entryShard(t.Source) > s.shard) {
@@ -23,6 +24,7 @@ func (s *Spec) acceptImport(req *model.Accept, a reply) *model.Violation {
 		}
 		s.decide(h, outcomeOf(t.Restored != nil && s.restore(t.Restored)))
 	}
+
 	return s.checkOutcomes(h, req, a, model.AtomicMoves)
 }
 
@@ -36,6 +38,7 @@ func (s *Spec) restore(b *model.BackupMessage) bool {
 			MessageBody: b.Body, MessageGroupID: b.Group, MessageAttributes: b.Attributes, MessageSystemAttributes: b.System,
 		},
 	}
+
 	if s.format >= formatImportedDelays {
 		m.visibleAt = min(m.visibleAt, s.now+max(0, b.Due-b.Sent))
 	}
@@ -47,6 +50,7 @@ func (s *Spec) restore(b *model.BackupMessage) bool {
 		m.source = s.arn(b.DeadLetterOf)
 		m.deliverFirst = b.Receives > 0 && s.format >= formatDeliveredDeadLetters
 	}
+
 	switch {
 	case s.isRedirected(b.Queue):
 		m.queue = &queueState{} // the message has no source queue to return to
@@ -95,10 +99,12 @@ func (s *Spec) restoreSends(req *model.Remember) {
 	if r := wire.ResourceOf(req.QueueName); r.Kind == wire.TopicKind && s.topics[r.Name] != nil {
 		s.restorePublishes(s.topics[r.Name], req.Sends)
 	}
+
 	q := s.queue(req.QueueName)
 	if q == nil || q.fifo == nil {
 		return
 	}
+
 	original := &queueState{name: q.name, fifo: newFIFO(q.name)}
 	for _, b := range req.Sends {
 		key := dedupKey{b.Group != "", b.Group, b.DeduplicationID}

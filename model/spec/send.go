@@ -12,6 +12,7 @@ func (s *Spec) sendMessage(q *queueState, req *wire.SendMessageRequest, a reply)
 	if code := q.rejects(&req.NewMessage); code != 0 {
 		return a.wantError(code, model.Linearizable, q.name, req.Action(), "the queue cannot accept this message")
 	}
+
 	result, v := accepted[*wire.SendMessageResponse](a, model.Live, q.name, req.Action())
 	if v != nil {
 		return v
@@ -28,16 +29,19 @@ func (s *Spec) sendBatch(q *queueState, req *wire.SendMessageBatchRequest, a rep
 			return a.wantError(wire.InvalidParameterValue, model.Linearizable, q.name, req.Action(), "the queue cannot accept entry %s", e.ID)
 		}
 	}
+
 	b := openBatch(a, q.name, req.Action(),
 		func(r *wire.SendMessageBatchResponse) ([]wire.SendMessageBatchResult, []wire.BatchResultError) {
 			return r.Successful, r.Failed
 		})
+
 	for i := range req.Entries {
 		e := &req.Entries[i]
 		if code := q.rejectsEntry(e); code != 0 {
 			b.reject(e.ID, code, model.Linearizable)
 			continue
 		}
+
 		result := b.accept(e.ID, func(r *wire.SendMessageBatchResult) string { return r.ID })
 		if result == nil {
 			return b.violation
@@ -72,10 +76,12 @@ func (q *queueState) rejectsEntry(e *wire.SendMessageBatchEntry) wire.Code {
 func (s *Spec) sendAs(q *queueState, o *wire.NewMessage, result *wire.SendMessageResponse) *model.Violation {
 	q.countSend(o)
 	q.largest = max(q.largest, uint64(wire.MessageSize(o))) // duplicates count too
+
 	if originals := q.sentBefore(o, s.now); len(originals) > 0 {
 		q.happened.Duplicates++
 		return s.checkDuplicate(q, originals, result)
 	}
+
 	id := result.MessageID
 	if old := s.ids[id]; old != nil || id == "" {
 		return violated(model.AtMostOnce, q.name, id, "the send was acknowledged with message ID %q, which is empty or already in use", id)
@@ -93,6 +99,7 @@ func (s *Spec) store(q *queueState, o *wire.NewMessage, id string) *message {
 		m.visibleAt = s.now
 		q.remember(m)
 	}
+
 	if m.visibleAt-s.now > longestShortDelay {
 		s.schedule(m)
 	} else {

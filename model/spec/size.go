@@ -80,8 +80,10 @@ func (s *Spec) grow(m *message) {
 	q, size := m.queue, uint64(wire.MessageSize(m.content))
 	now := q.bytes()
 	q.late.bytes = byteRange{min(q.late.bytes.least, now.least), min(q.late.bytes.most, now.most)}
+
 	q.allowSize(size)
 	q.total += size
+
 	q.isEstimate = (q.isEstimate && len(q.messages) > 0) || s.format < formatAllSizesKnown
 	q.mayUndercount = (q.mayUndercount && len(q.messages) > 0) || (s.format < formatAllSizesKnown && q.happened.Sent == 0)
 	if q.grown, q.grownTo = (byteRange{now.least + size, now.most + size}), 0; s.format >= formatAllSizesKnown {
@@ -132,6 +134,7 @@ func (s *Spec) isFullFor(req *model.Accept, q *queueState, c *topicCopy, ahead [
 			return false, false
 		}
 	}
+
 	must = true
 	for _, v := range q.views {
 		isOnTime := s.now-s.age(req, c) > v.late.until
@@ -146,6 +149,7 @@ func (s *Spec) countLate(req *model.Accept, c *topicCopy) {
 	if s.format < formatCatchUp {
 		return
 	}
+
 	q, age := s.queue(c.queue), s.age(req, c)
 	if age >= lateAfter {
 		q.late.until = s.now

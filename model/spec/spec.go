@@ -84,9 +84,11 @@ func (s *Spec) step(at wire.Time, req wire.Request, a reply) *model.Violation {
 			"time went backwards: %s was applied at %d, after the shard had reached %d",
 			req.Action(), at, s.now)
 	}
+
 	s.advance(at)
 	s.caller = req.By().Identity
 	v := s.do(req, a)
+
 	for _, q := range s.queues {
 		s.resumeTask(q)
 		q.catchUp(s.now)
@@ -105,6 +107,7 @@ func (s *Spec) do(req wire.Request, a reply) *model.Violation {
 	if is, v := s.checkRedirect(req, a); is || v != nil {
 		return v
 	}
+
 	switch r := req.(type) {
 	case *model.Release:
 		s.release(r)
@@ -136,6 +139,7 @@ func (s *Spec) do(req wire.Request, a reply) *model.Violation {
 	case *wire.ListMessageMoveTasksRequest:
 		return s.listTasks(r, a)
 	}
+
 	r, ok := req.(wire.QueueRequest)
 	if !ok {
 		if req.Action() == "Tick" {
@@ -143,6 +147,7 @@ func (s *Spec) do(req wire.Request, a reply) *model.Violation {
 		}
 		return violated(model.Linearizable, "", "", "the specification does not define the action %s", req.Action())
 	}
+
 	q := s.queue(r.Ref().Name)
 	if q == nil {
 		return s.noQueue(r, a)
@@ -232,16 +237,19 @@ func (s *Spec) append(m *message) {
 		}
 		return
 	}
+
 	m.queue.positions++
 	s.grow(m)
 	m.position = m.queue.positions
 	m.queue.insert(m)
 	m.queue.oldest = min(m.queue.oldest, m.sentAt)
 	s.hide(m, m.visibleAt)
+
 	mustQueue := m.queue.behind && slices.ContainsFunc(m.queue.messages, func(o *message) bool { return o.delayed })
 	if m.queue.fifo != nil && (s.now < m.delayEnds() || mustQueue) {
 		m.delayed, m.queue.delayed = true, min(m.queue.delayed, m.cameAt)
 	}
+
 	m.queue.takesTurns = m.queue.takesTurns || m.hasTurnGroup()
 	s.noteWaiting(m.queue)
 }

@@ -38,6 +38,7 @@ func (s *Spec) isRedirected(name string) bool {
 	if s.isFrozen(name) {
 		return true
 	}
+
 	at, ok := s.deleted[name]
 	isRejected := ok && s.now < at+wire.Time(s.config.DeletedQueueWindow)
 	return s.split.shards > 0 && s.queue(name) == nil && !isRejected && s.config.Sharding.Next(name, s.shard) < s.split.shards
@@ -68,6 +69,7 @@ func (s *Spec) checkRedirect(req wire.Request, a reply) (is bool, v *model.Viola
 		is == s.isRedirected(req.Resource().Key()) {
 		return is, nil
 	}
+
 	if is {
 		return is, violated(model.AtomicMoves, req.Resource().Key(), "", "%v redirected %s to another shard, although it owns the queue",
 			model.Shard(s.shard), req.Action())
@@ -112,6 +114,7 @@ func (s *Spec) freeze(a reply) *model.Violation {
 	if a.err != nil {
 		return nil
 	}
+
 	name := s.split.latest
 	i, exists := s.index(name)
 	switch shard := model.Shard(s.shard); {
@@ -123,6 +126,7 @@ func (s *Spec) freeze(a reply) *model.Violation {
 		return violated(model.AtomicMoves, name, "",
 			"%v froze the queue for the cutover while messages of it were in transfer to another shard, and could still be returned", shard)
 	}
+
 	s.split.leaving, s.split.frozen, s.split.since = s.queues[i], clone(s.queues[i]), s.now
 	s.queues = slices.Delete(s.queues, i, i+1)
 	return nil
@@ -146,6 +150,7 @@ func (s *Spec) ingest(r *model.Ingest, a reply) *model.Violation {
 	if v != nil || got.Number < r.Number || r.Number <= s.split.lastIngested {
 		return v
 	}
+
 	from := s.shards.sender(s.parent().shard, r.Number)
 	q := from.split.leaving
 	switch name, here, parent := from.split.latest, model.Shard(s.shard), model.Shard(from.shard); {
@@ -161,17 +166,20 @@ func (s *Spec) ingest(r *model.Ingest, a reply) *model.Violation {
 		return violated(model.AtomicMoves, name, "", "the queue's time went backwards in a split: %v resumed it at %d, but %v froze it at %d",
 			here, s.now, parent, from.split.since)
 	}
+
 	id := migration{from.shard, r.Number}
 	if s.shards.ingested[id] {
 		q = clone(from.split.frozen)
 	}
 	s.split.lastIngested, s.shards.ingested[id] = r.Number, true
+
 	if s.queue(q.name) != nil && from.base > 0 {
 		return nil // the queue continues here, and the recovered parent drops its old copy
 	} else if s.queue(q.name) != nil {
 		return violated(model.AtomicMoves, q.name, "", "migrated from %v, but it already exists on %v", model.Shard(from.shard),
 			model.Shard(s.shard))
 	}
+
 	if s.format < formatCatchUp { // the parent has upgraded first
 		q.late = backlog{}
 	}
@@ -179,6 +187,7 @@ func (s *Spec) ingest(r *model.Ingest, a reply) *model.Violation {
 	q.serial = s.numbered
 	i, _ := s.index(q.name)
 	s.queues = slices.Insert(s.queues, i, q)
+
 	s.adopt(from, q)
 	s.advance(s.now) // apply what became due while the queue was frozen
 	return nil
@@ -257,6 +266,7 @@ func (s *Spec) forward(p *outboxEntry, from uint32) (passed, arrived bool) {
 		}
 		to = s.config.Sharding.Next(p.target, s.shard)
 	}
+
 	h := s.outbox(to)
 	next := *p
 	next.withdrawn = false

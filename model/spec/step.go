@@ -68,16 +68,19 @@ func CatchUpTime(c *model.Config, messages int, commit int64) int64 {
 // makeStep handles up to limit due messages of each kind, oldest first, and returns their number.
 func (s *Spec) makeStep(q *queueState, limit int) (cost int) {
 	q.behind = true // until its turn in this step, a due message stays hidden
+
 	if s.format < formatDueSteps {
 		s.endHiding(q, math.MaxInt, math.MaxInt, math.MaxInt)
 		limit = s.stepSize()
 	}
+
 	cost = s.endHiding(q, limit, limit, limit) + s.endDelays(q, limit)
 	if q.delayTo != 0 {
 		s.delayAgain(q)
 		cost += maxStepOf(&s.config)
 	}
 	cost += s.expire(q, min(limit, s.stepSize()))
+
 	q.setTimers()
 	q.catchUp(s.now)
 	return cost
@@ -106,10 +109,12 @@ func (s *Spec) stepBehind() {
 			s.notePostponed(q)
 		}
 	}
+
 	slices.SortFunc(behind, func(a, b *queueState) int { return a.serial - b.serial })
 	if s.format < formatDueSteps && len(behind) > 0 { // only the queue that is furthest behind
 		behind = []*queueState{slices.MinFunc(behind, func(a, b *queueState) int { return cmp.Compare(a.overdue(), b.overdue()) })}
 	}
+
 	for left := s.stepSize(); left > 0 && len(behind) > 0; {
 		i := int(s.now / stepInterval % wire.Time(len(behind)))
 		left -= s.makeStep(behind[i], left)
@@ -135,6 +140,7 @@ func (s *Spec) notePostponed(q *queueState) {
 	if !q.behind || s.format < formatDueSteps {
 		return
 	}
+
 	retention := q.seconds(wire.AttrMessageRetentionPeriod)
 	for _, m := range q.messages {
 		if m.due(retention) <= s.now {
@@ -190,10 +196,12 @@ func (s *Spec) endHiding(q *queueState, maxTimeouts, maxDelays, budget int) (n i
 			delays = append(delays, m)
 		}
 	}
+
 	first := func(due []*message, limit int) []*message {
 		slices.SortStableFunc(due, byTimer)
 		return due[:min(len(due), max(0, limit))]
 	}
+
 	for _, due := range [][]*message{first(timeouts, maxTimeouts), first(delays, maxDelays)} {
 		before := n
 		for _, m := range due {
@@ -212,6 +220,7 @@ func (s *Spec) endHiding(q *queueState, maxTimeouts, maxDelays, budget int) (n i
 			n++
 		}
 	}
+
 	if n > 0 {
 		s.noteWaiting(q)
 	}
@@ -252,6 +261,7 @@ func (s *Spec) delayAgain(q *queueState) {
 			m.delayed = true
 		}
 	}
+
 	if q.delayTo = from; isDone {
 		q.delayTo = 0
 	}
@@ -271,6 +281,7 @@ func (s *Spec) expire(q *queueState, limit int) (cost int) {
 			over = append(over, m)
 		}
 	}
+
 	slices.SortStableFunc(over, func(a, b *message) int {
 		switch {
 		case a.isOutOfOrder() && b.isOutOfOrder():
@@ -282,6 +293,7 @@ func (s *Spec) expire(q *queueState, limit int) (cost int) {
 		}
 		return 0
 	})
+
 	size, grouped := 0, 0
 	for _, m := range over {
 		isFull := (size >= maxStepBytes && s.format >= formatBoundedSteps) || (grouped == maxStepGrouped && s.format >= formatGroupedExpiryLimit)
@@ -295,5 +307,6 @@ func (s *Spec) expire(q *queueState, limit int) (cost int) {
 		size += len(m.content.MessageBody)
 		s.remove(m, expired)
 	}
+
 	return max(cost, grouped*maxStep/maxStepGrouped, size/(maxStepBytes/maxStep))
 }

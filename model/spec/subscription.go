@@ -56,6 +56,7 @@ func (t *topicState) subscribe(req *wire.SubscribeRequest, a reply) *model.Viola
 	old := t.subscriptionOf(QueueOf(req.Endpoint))
 	b := &subscription{id: req.ID, endpoint: req.Endpoint, SubscriptionChange: req.SubscriptionChange}
 	b.Attributes = wire.SetAttributes(nil, req.Attributes...)
+
 	if old != nil && req.ID == "" {
 		if b = old; !wire.Agrees(old.Attributes, req.Attributes) {
 			return a.wantResult(req, wire.Invalid("Attributes", "the queue is subscribed with other attributes"))
@@ -64,6 +65,7 @@ func (t *topicState) subscribe(req *wire.SubscribeRequest, a reply) *model.Viola
 	if err := wire.CheckSubscription(t.name, b.endpoint, b.SubscriptionChange); err != nil {
 		return a.wantResult(req, err)
 	}
+
 	got, v := accepted[*wire.SubscribeResponse](a, model.Linearizable, t.key(), req.Action())
 	switch {
 	case v != nil:
@@ -75,6 +77,7 @@ func (t *topicState) subscribe(req *wire.SubscribeRequest, a reply) *model.Viola
 		b.counts = old.counts
 		delete(t.subscriptions, old.id)
 	}
+
 	b.id, t.subscriptions[got.ID] = got.ID, b
 	return nil
 }
@@ -92,10 +95,12 @@ func (t *topicState) setSubscription(req *wire.SetSubscriptionAttributesRequest)
 	if b == nil {
 		return wire.NoSuchSubscription()
 	}
+
 	next := wire.SubscriptionChange{Attributes: wire.SetAttributes(b.Attributes, req.Attributes...), NestedFilter: b.NestedFilter}
 	if _, setsFilter := req.Attributes.Get(wire.AttrFilterPolicy); setsFilter {
 		next.NestedFilter = req.NestedFilter
 	}
+
 	err := wire.CheckSubscription(t.name, b.endpoint, next)
 	if err == nil {
 		b.SubscriptionChange = next

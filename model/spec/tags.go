@@ -57,6 +57,7 @@ func (s *Spec) applySettings(q *queueState, req wire.Request, tags wire.Pairs) {
 		if !s.isSetting(tag.Name) || model.IsImport(req) {
 			continue
 		}
+
 		attributes := q.attributes.Without(tag.Name)
 		if value := s.attributeFor(q, tag); value != "" {
 			attributes = attributes.With(tag.Name, value)

@@ -84,6 +84,7 @@ func (s *Spec) stepTask(q *queueState, t *moveTask) (attempts int) {
 	count, _ := t.rateLimit()
 	t.later(s.now)
 	far := s.beyondScan(q, t)
+
 	for size := 0; t.canStep(); attempts++ {
 		m := s.taskNext(q, t)
 		if len(far) > 0 && m == far[0] {
@@ -95,10 +96,12 @@ func (s *Spec) stepTask(q *queueState, t *moveTask) (attempts int) {
 			}
 			break
 		}
+
 		if m == nil {
 			s.endScan(q, t)
 			break
 		}
+
 		if t.cursor = m.position; attempts == count || size >= maxStepBytes {
 			break
 		}
@@ -242,6 +245,7 @@ func (s *Spec) settleTask(p *outboxEntry, accepted bool) {
 	if t == nil {
 		return
 	}
+
 	t.pending--
 	switch {
 	case accepted:
@@ -249,6 +253,7 @@ func (s *Spec) settleTask(p *outboxEntry, accepted bool) {
 	case t.status == wire.MoveTaskRunning || (t.status == wire.MoveTaskCancelling && s.format >= formatTaskGroupTransfers):
 		s.failTask(t, noDestination)
 	}
+
 	if t.pending > 0 {
 		return
 	}

@@ -22,6 +22,7 @@ func (s *Spec) startTask(req *wire.StartMessageMoveTaskRequest, a reply) *model.
 	if q.active() != nil {
 		return a.wantError(wire.InvalidParameterValue, model.Linearizable, q.name, req.Action(), "a move task is already active")
 	}
+
 	t := &moveTask{request: req, started: s.now, last: q.positions, toMove: s.count(q).Visible, status: wire.MoveTaskRunning}
 	switch {
 	case len(req.Positions) > 0:
@@ -29,13 +30,16 @@ func (s *Spec) startTask(req *wire.StartMessageMoveTaskRequest, a reply) *model.
 	case s.format >= formatTaskAwaitsInFlight:
 		t.toMove += s.count(q).InFlight
 	}
+
 	t.later(s.now)
 	q.tasks = append(q.tasks, t)
 	q.tasks = q.tasks[max(0, len(q.tasks)-maxTasks):]
+
 	result, v := accepted[*wire.StartMessageMoveTaskResponse](a, model.Linearizable, q.name, req.Action())
 	if v != nil {
 		return v
 	}
+
 	t.handle = result.TaskHandle
 	task, ok := wire.ParseTaskHandle(t.handle)
 	if !ok || task.SourceARN != req.SourceARN || s.taskHandles[t.handle] {
@@ -51,6 +55,7 @@ func (s *Spec) cancelTask(req *wire.CancelMessageMoveTaskRequest, a reply) *mode
 	if q == nil {
 		return noTaskSource(a, req.Source, req.Action())
 	}
+
 	i := slices.IndexFunc(q.tasks, func(t *moveTask) bool {
 		task, ok := wire.ParseTaskHandle(t.handle)
 		return ok && task == req.Task
@@ -58,14 +63,17 @@ func (s *Spec) cancelTask(req *wire.CancelMessageMoveTaskRequest, a reply) *mode
 	if i < 0 {
 		return a.wantError(wire.ResourceNotFound, model.Linearizable, q.name, req.Action(), "the move task does not exist")
 	}
+
 	t := q.tasks[i]
 	if t.status != wire.MoveTaskRunning {
 		return a.wantError(wire.UnsupportedOperation, model.Linearizable, q.name, req.Action(), "the move task is %s", t.status)
 	}
+
 	t.status = wire.MoveTaskCancelled
 	if t.pending > 0 {
 		t.status = wire.MoveTaskCancelling
 	}
+
 	result, v := accepted[*wire.CancelMessageMoveTaskResponse](a, model.Linearizable, q.name, req.Action())
 	if v == nil && result.ApproximateNumberOfMessagesMoved != int64(t.moved) {
 		v = violated(model.AtomicMoves, q.name, "", "the cancelled move task reports %d moved messages, want %d",
@@ -80,16 +88,19 @@ func (s *Spec) listTasks(req *wire.ListMessageMoveTasksRequest, a reply) *model.
 	if q == nil {
 		return noTaskSource(a, req.Source, req.Action())
 	}
+
 	result, v := accepted[*wire.ListMessageMoveTasksResponse](a, model.Linearizable, q.name, req.Action())
 	if v != nil {
 		return v
 	}
+
 	var want []wire.MoveTaskResult
 	for _, t := range slices.Backward(q.tasks) {
 		if len(want) < int(req.MaxResults.Or(1)) {
 			want = append(want, t.result())
 		}
 	}
+
 	if len(want) != len(result.Results) {
 		return violated(model.Linearizable, q.name, "", "%d move tasks are listed, want %d", len(result.Results), len(want))
 	}

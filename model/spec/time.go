@@ -16,11 +16,13 @@ func (s *Spec) advance(until wire.Time) {
 	if isRecovery := s.format < s.upgradedTo; isRecovery && until == s.now {
 		return // its entries have a fixed format and carry no time, so a queue that is behind stays behind
 	}
+
 	before, left := s.now, math.MaxInt
 	hasBudget := s.format >= formatDueSteps
 	if hasBudget {
 		left = cmp.Or(s.config.DueBatch, defaultDueBatch)
 	}
+
 	for q := s.nextDue(until); q != nil; q = s.nextDue(until) {
 		s.now = max(s.now, s.due(q))
 		q.settlePause(s.now)
@@ -30,6 +32,7 @@ func (s *Spec) advance(until wire.Time) {
 			s.endHiding(q, left, left, left)
 			q.setTimers()
 		}
+
 		switch t := q.active(); {
 		case t == nil || t.due() > s.now:
 		case hasBudget && (left <= 0 || q.hasLateMessage(s.now)):
@@ -37,9 +40,11 @@ func (s *Spec) advance(until wire.Time) {
 		default:
 			left -= s.stepTask(q, t)
 		}
+
 		q.catchUp(s.now)
 		s.resumeTask(q)
 	}
+
 	if s.now = until; until/stepInterval > before/stepInterval {
 		s.stepBehind()
 	}
@@ -101,6 +106,7 @@ func (s *Spec) explainLimit(q *queueState, got int) *model.Violation {
 			}
 		}
 	}
+
 	left := max(0, s.config.MaxInFlight-s.count(q).InFlight-gone)
 	if first == nil || s.config.MaxInFlight == 0 || got != left {
 		return nil

@@ -41,10 +41,12 @@ func (s *Spec) doTopic(req wire.Request, a reply) *model.Violation {
 		}
 		return checkKeys(r, &r.PageRequest, keys, a)
 	}
+
 	t, key := s.topics[req.Resource().Name], req.Resource().Key()
 	if t != nil {
 		return s.doExistingTopic(t, req, a)
 	}
+
 	code := wire.NotFound
 	switch req.(type) {
 	case *wire.DeleteTopicRequest, *wire.UnsubscribeRequest:
@@ -59,6 +61,7 @@ func (s *Spec) doExistingTopic(t *topicState, req wire.Request, a reply) *model.
 	arn := wire.TopicARN(s.config.Region, s.config.Account, t.name)
 	policy := cmp.Or(t.attribute(wire.AttrPolicy), wire.DefaultTopicPolicy(arn))
 	var err *wire.Error
+
 	switch r := req.(type) {
 	case *wire.PublishRequest:
 		return s.publish(t, r, a)
@@ -95,6 +98,7 @@ func (s *Spec) doExistingTopic(t *topicState, req wire.Request, a reply) *model.
 	default:
 		return violated(model.Linearizable, t.key(), "", "the specification does not define the action %s", req.Action())
 	}
+
 	return a.wantResult(req, err)
 }
 
@@ -142,6 +146,7 @@ func checkKeys(req wire.Request, p *wire.PageRequest, keys []string, a reply) *m
 	if v != nil {
 		return v
 	}
+
 	slices.Sort(keys)
 	want, next := page(slices.DeleteFunc(keys, func(key string) bool { return key <= p.After }), p.Size)
 	return checkPage(req.Action(), got.Keys, got.Next, want, next)

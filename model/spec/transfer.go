@@ -68,10 +68,12 @@ func (s *Spec) outbox(to uint32) *outbox {
 func (s *Spec) startTransfer(p *outboxEntry) {
 	p.staysNew = s.format >= formatReturnAsNew && p.message.queue.fifo == nil && !p.message.isRedelivery()
 	s.remove(p.message, redriven)
+
 	h := s.outbox(s.shardFor(p.target))
 	p.serial, h.entries = s.serials, append(h.entries, p)
 	s.serials++
 	s.holdIfBehind(&h.handover)
+
 	if f := p.message.queue.fifo; f != nil {
 		if p.task != nil && s.format >= formatTaskGroupTransfers {
 			f.leaving = append(f.leaving, p.message)
@@ -89,12 +91,14 @@ func (s *Spec) accept(req *model.Accept, a reply) *model.Violation {
 	if req.Deliveries {
 		return s.acceptDeliveries(req, a)
 	}
+
 	from := s.shards.sender(req.From, req.First)
 	h := from.outbox(s.shard)
 	unseen, v := s.unseenTransfers(&h.handover, req)
 	if v != nil {
 		return v
 	}
+
 	repeats := len(unseen) < len(req.Transfers)
 	for i := range unseen {
 		move, number := &unseen[i], s.arrived(&h.handover)
@@ -105,11 +109,13 @@ func (s *Spec) accept(req *model.Accept, a reply) *model.Violation {
 		if repeats && move.Redriven && s.format >= formatTaskGroupTransfers {
 			break // the sender did not yet know whether it must withdraw this transfer
 		}
+
 		p := h.entries[number]
 		from.learnID(p.message, move.MessageID)
 		want := model.Transfer{
 			Source: p.message.queue.name, Target: p.target, MessageID: p.message.id, Redriven: p.task != nil, Restored: p.restored,
 		}
+
 		p.first = inEpoch(req.First)
 		if p.withdrawn = move.Target == "" && p.task != nil && p.task.failure == noDestination; p.withdrawn { // the task may have ended since
 			want.Target = ""
@@ -118,6 +124,7 @@ func (s *Spec) accept(req *model.Accept, a reply) *model.Violation {
 			return violated(model.AtomicMoves, move.Target, move.MessageID, "transfer %d of %v is wrong: %v", number, model.Shard(req.From),
 				model.Compare("", *move, want))
 		}
+
 		if s.isFrozen(want.Target) {
 			break // the transfer waits for the cutover
 		}
@@ -127,6 +134,7 @@ func (s *Spec) accept(req *model.Accept, a reply) *model.Violation {
 			s.decide(&h.handover, outcomeOf(s.acceptTransfer(p, want.Target)))
 		}
 	}
+
 	return s.checkOutcomes(&h.handover, req, a, model.AtomicMoves)
 }
 
@@ -169,16 +177,19 @@ func (s *Spec) settle(req *model.Settle) *model.Violation {
 	if req.First < s.base { // the shard resends the transfers of an earlier epoch
 		return nil
 	}
+
 	defer s.releaseHeld()
 	if req.Deliveries {
 		return s.settleDeliveries(req)
 	}
+
 	h, first := s.outbox(req.To), inEpoch(req.First)
 	if first > h.settled || first+len(req.Accepted) > len(h.outcomes) {
 		return violated(model.AtomicMoves, "", "",
 			"transfers %d to %d to %v were settled, but only %d were settled before and %d have an outcome",
 			first, first+len(req.Accepted), model.Shard(req.To), h.settled, len(h.outcomes))
 	}
+
 	for i, accepted := range req.Accepted {
 		number := first + i
 		p := h.entries[number]
@@ -187,6 +198,7 @@ func (s *Spec) settle(req *model.Settle) *model.Violation {
 				"transfer %d to %v was settled with accepted=%t, but its outcome was accepted=%t", number,
 				model.Shard(req.To), accepted, !accepted)
 		}
+
 		if number < h.settled {
 			continue
 		}
@@ -194,6 +206,7 @@ func (s *Spec) settle(req *model.Settle) *model.Violation {
 			return violated(model.AtMostOnce, p.target, p.message.id,
 				"transferred by a move task of queue %s, although the task's earlier message %s had been rejected", m.queue.name, m.id)
 		}
+
 		h.settled++
 		if h.outcomes[number] == forwarded {
 			var passed bool
@@ -201,10 +214,12 @@ func (s *Spec) settle(req *model.Settle) *model.Violation {
 				continue
 			}
 		}
+
 		if f := p.message.queue.fifo; f != nil {
 			isIt := func(m *message) bool { return m == p.message }
 			f.inTransit, f.leaving = slices.DeleteFunc(f.inTransit, isIt), slices.DeleteFunc(f.leaving, isIt)
 		}
+
 		if accepted {
 			p.message.queue.countMoved(p.task != nil)
 		} else {
@@ -213,6 +228,7 @@ func (s *Spec) settle(req *model.Settle) *model.Violation {
 		s.noteWaiting(p.message.queue)
 		s.settleTask(p, accepted)
 	}
+
 	if len(req.Accepted) > 0 { // empty while the first transfer waits for a migrating queue
 		s.resumeTasks()
 	}
@@ -231,11 +247,13 @@ func (s *Spec) returnMessage(p *outboxEntry) {
 		m.fate, m.fateAt = purged, s.now
 		return
 	}
+
 	if s.now >= m.sentAt+m.queue.seconds(wire.AttrMessageRetentionPeriod) {
 		m.fate, m.fateAt = expired, s.now
 		m.queue.happened.Expired++
 		return
 	}
+
 	m.fate, m.current, m.returned, m.deliverFirst = stored, nil, !p.staysNew, p.deliverFirst
 	s.hide(m, s.now)
 	s.grow(m)
@@ -283,6 +301,7 @@ func (s *Spec) isReady(req wire.Request) bool {
 		isStale := s.split.leaving == nil || r.Number < s.split.left // a stale cutover has no effect
 		return isStale || s.shards.ingested[migration{s.shard, r.Number}]
 	}
+
 	// A request for a name that is new to this shard must follow all of that name's history in earlier shards.
 	name := req.Resource().Key()
 	isFirst := req.Resource().Name == "" || s.config.Sharding.First(name) == s.shard

@@ -29,6 +29,7 @@ func (s *Spec) holdings(q *queueState) holdings {
 	if s.format < formatTenantWaits || q.fifo != nil || q.sharesDeliveries() {
 		return nil
 	}
+
 	held := holdings{}
 	for _, m := range q.messages {
 		if m.hidden && m.wasTaken() && !m.inBackoff {
@@ -40,7 +41,7 @@ func (s *Spec) holdings(q *queueState) holdings {
 
 func (q *queueState) sharesDeliveries() bool { return q.attribute(wire.FairShareTag) == "deliveries" }
 
-// endWaits lets the turns pass for which one tenant would wait if it held all messages.
+// endWaits advances the turn counter by the longest possible wait: that of one tenant that holds all messages.
 func (q *queueState) endWaits(held holdings) {
 	total := 0
 	for _, n := range held { // order: a sum
@@ -85,6 +86,7 @@ func (q *queueState) noteWaiting(open []*message, held holdings) {
 		if i > 0 && group == open[i-1].turnGroup() {
 			continue // fast path: most messages are in the same group
 		}
+
 		place := q.turns + held.wait(group)
 		if last, waited := q.lastTurn[group]; waited {
 			place = min(place, last)
@@ -99,6 +101,7 @@ func (q *queueState) noteWaiting(open []*message, held holdings) {
 func (q *queueState) takeTurn(open []*message, held holdings) int {
 	q.takesTurns = true
 	q.noteWaiting(open, held)
+
 	next, retry := q.firstInLine(open, false), q.firstInLine(open, true)
 	switch {
 	case next < 0:
@@ -108,6 +111,7 @@ func (q *queueState) takeTurn(open []*message, held holdings) int {
 	default:
 		q.newIsNext = false
 	}
+
 	q.turns++
 	delete(q.lastTurn, open[next].turnGroup())
 	return next

@@ -63,6 +63,7 @@ func Request(req wire.Request) string {
 	case *wire.RemovePermissionRequest:
 		return fmt.Sprintf("RemovePermission(%s, %s)", r.Name, r.Label)
 	}
+
 	return fmt.Sprintf("%s(%s%s)", req.Action(), req.Resource().Name, topicParameters(req))
 }
 
@@ -71,12 +72,14 @@ func accept(r *model.Accept) string {
 	if r.IsImport() {
 		from = "an import"
 	}
+
 	transfers := make([]string, len(r.Transfers))
 	for i, t := range r.Transfers {
 		if transfers[i] = "no target"; t.Target != "" {
 			transfers[i] = t.MessageID + text(" from", t.Source) + text(" to", t.Target)
 		}
 	}
+
 	return fmt.Sprintf("Accept(from %s, number %d: %s)", from, r.First, strings.Join(transfers, "; "))
 }
 

@@ -35,6 +35,7 @@ func Lost(call float64, st Exchange) Timed { return Timed{st, call, 0, true} }
 func (p *Case) History() *model.History {
 	h := &model.History{Config: DefaultConfig, Tolerance: 1e8, MaxPollLatency: 1e8, DrainedAt: int64(p.Drained * 1e9)}
 	b := NewLedger()
+
 	for i, s := range p.Calls {
 		o := model.Operation{Client: i, ID: i, Call: int64(s.call * 1e9), Return: int64(s.finish * 1e9), Request: s.Req}
 		if s.lost {

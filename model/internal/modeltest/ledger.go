@@ -55,10 +55,12 @@ func (b *Ledger) deliver(handle string, at wire.Time) wire.Message {
 		m = &ledgerEntry{out: wire.NewMessage{MessageBody: "made up"}, sender: DefaultConfig.Account}
 		b.messages[id] = m
 	}
+
 	m.receives++
 	if m.receives == 1 {
 		m.firstAt = at
 	}
+
 	delivered := b.Shown(id)
 	delivered.ReceiptHandle = handle
 	return delivered
@@ -73,6 +75,7 @@ func (b *Ledger) Shown(id string) wire.Message {
 		{Name: "SenderId", Value: m.sender},
 		{Name: "SentTimestamp", Value: strconv.FormatInt(int64(m.sentAt), 10)},
 	}
+
 	if m.out.MessageGroupID != "" {
 		attributes = attributes.With("MessageGroupId", m.out.MessageGroupID)
 	}
@@ -82,6 +85,7 @@ func (b *Ledger) Shown(id string) wire.Message {
 	for _, a := range m.out.MessageSystemAttributes {
 		attributes = attributes.With(a.Name, a.StringValue)
 	}
+
 	return wire.Message{
 		MessageID: id, Body: m.out.MessageBody, MD5OfBody: wire.BodyMD5(m.out.MessageBody),
 		Attributes: attributes, MessageAttributes: m.out.MessageAttributes,

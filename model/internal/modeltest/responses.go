@@ -152,12 +152,14 @@ func (st Exchange) Results(results ...string) Exchange {
 				resp.Failed = append(resp.Failed, Failure(strings.TrimSuffix(entry, "!"), wire.InvalidMessageContents))
 				continue
 			}
+
 			req := st.Req.(*wire.SendMessageBatchRequest)
 			i := slices.IndexFunc(req.Entries, func(e wire.SendMessageBatchEntry) bool { return e.ID == entry })
 			o := &req.Entries[i].NewMessage
 			if b.messages[id] == nil {
 				b.record(req.Ref(), o, id, at)
 			}
+
 			resp.Successful = append(resp.Successful,
 				wire.SendMessageBatchResult{ID: entry, SendMessageResponse: *b.Acknowledge(o, id)})
 		}
