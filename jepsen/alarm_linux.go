@@ -20,9 +20,11 @@ func (h *Host) SafetyAlarms() (all []error) {
 		return []error{err}
 	}
 	defer log.Close()
+
 	if _, err := log.Seek(h.logRead, io.SeekStart); err != nil {
 		return []error{err}
 	}
+
 	seen := map[string]bool{}
 	lines := bufio.NewReader(log)
 	for {

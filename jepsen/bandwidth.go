@@ -56,6 +56,7 @@ func (b *bandwidth) forward(to, from net.Conn) {
 		io.Copy(to, from)
 		return
 	}
+
 	from.(*net.TCPConn).SetReadBuffer(linkBufferBytes)
 	for chunk := make([]byte, chunkBytes); ; {
 		n, err := from.Read(chunk)

@@ -65,6 +65,7 @@ func BuildFaulty(dir, bug string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	changed := map[string]string{}
 	name := programName
 	if bug != "" {
@@ -81,6 +82,7 @@ func BuildFaulty(dir, bug string) (string, error) {
 			return "", err
 		}
 	}
+
 	source := filepath.Join(root, filepath.FromSlash(clockSource))
 	text, err := os.ReadFile(source)
 	if err != nil {
@@ -89,8 +91,10 @@ func BuildFaulty(dir, bug string) (string, error) {
 	if strings.Count(string(text), clockRead) != 1 {
 		return "", fmt.Errorf("%s does not read the clock by %s in one place", clockSource, clockRead)
 	}
+
 	changed[source] = strings.Replace(string(text), clockRead, "wrongClock()", 1)
 	changed[filepath.Join(filepath.Dir(source), "wrong_clock.go")] = clockText
+
 	binary := filepath.Join(dir, name)
 	return binary, mutants.Build(root, "./cmd/sqsd", binary, changed)
 }

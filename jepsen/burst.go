@@ -41,6 +41,7 @@ func (r *Running) burst(ctx context.Context, firstID int) error {
 		all.Wait()
 		return errors.Join(failed...)
 	}
+
 	for round := 0; ; round++ {
 		if err := together(func(c *Client) error { return b.send(ctx, c, round) }); err != nil {
 			return err

@@ -37,6 +37,7 @@ func Check(h *History, disturbed []model.Span, drained int64) Verdict {
 		Operations: h.Operations(), Tolerance: int64(tolerance), DrainedAt: drained,
 		MaxPollLatency: int64(maxPollLatency), Disturbed: model.During(append(stalls(h.Attempts()), disturbed...)...),
 	})
+
 	j := Verdict{wrong[:min(maxFailures, len(wrong))], report}
 	stale := staleLists(h.Attempts())
 	j.Failures = append(j.Failures, stale[:min(maxFailures, len(stale))]...)
@@ -79,6 +80,7 @@ func mayBeStale(a *Attempt) bool {
 	if a.Err == nil || (a.Err.Code != wire.InvalidParameterValue && a.Err.Code != wire.ReceiptHandleIsInvalid) {
 		return false
 	}
+
 	switch r := a.Request.(type) {
 	case *wire.ChangeMessageVisibilityRequest:
 		return true
@@ -94,6 +96,7 @@ func outlivedHandles(a *Attempt, failed []wire.BatchResultError, attempts []*Att
 	if !ok || !wire.IsFIFO(batch.Name) {
 		return false
 	}
+
 	expired := map[string]bool{}
 	for _, earlier := range attempts {
 		if received, ok := earlier.Response.(*wire.ReceiveMessageResponse); ok && earlier.Client == a.Client {
@@ -103,6 +106,7 @@ func outlivedHandles(a *Attempt, failed []wire.BatchResultError, attempts []*Att
 			}
 		}
 	}
+
 	return !slices.ContainsFunc(failed, func(f wire.BatchResultError) bool {
 		i := slices.IndexFunc(batch.Entries, func(e wire.DeleteMessageBatchEntry) bool { return e.ID == f.ID })
 		return i < 0 || f.Code != "ReceiptHandleIsInvalid" || !expired[batch.Entries[i].ReceiptHandle]

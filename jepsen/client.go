@@ -68,6 +68,7 @@ func (c *Client) Call(ctx context.Context, req wire.Request) (wire.Response, err
 		case Rejected:
 			return nil, fmt.Errorf("%s: %w: %v", req.Action(), ErrRejected, answer.Err)
 		}
+
 		c.next = (c.next + 1) % len(c.nodes)
 		if err := sleep(ctx, retryPause); err != nil {
 			return nil, err
@@ -82,8 +83,10 @@ func (c *Client) Attempt(ctx context.Context, req wire.Request) Attempt {
 	if receive, ok := req.(*wire.ReceiveMessageRequest); ok {
 		limit += time.Duration(receive.WaitTimeSeconds.Value) * time.Second
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+
 	attempt := Attempt{Node: node.ID, Operation: model.Operation{Client: c.id, Request: expandRequest(req)}}
 	attempt.Call = c.history.Now()
 	attempt.Unknown = true
@@ -92,6 +95,7 @@ func (c *Client) Attempt(ctx context.Context, req wire.Request) Attempt {
 	} else {
 		c.exchange(ctx, node.Endpoint, &attempt)
 	}
+
 	attempt.Return = c.history.Now()
 	attempt.Request = req
 	abbreviate(attempt.Response)
@@ -106,11 +110,13 @@ func (c *Client) exchange(ctx context.Context, endpoint string, a *Attempt) {
 		a.Outcome, a.Problem = Broken, err
 		return
 	}
+
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, endpoint+"/", bytes.NewReader(payload))
 	if err != nil {
 		a.Outcome, a.Problem = Broken, err
 		return
 	}
+
 	req.Header.Set("Content-Type", "application/x-amz-json-1.0")
 	req.Header.Set("X-Amz-Target", "AmazonSQS."+a.Request.Action())
 	c.carry(req, a)
@@ -123,6 +129,7 @@ func (c *Client) carry(req *http.Request, a *Attempt) (resp *http.Response, body
 		body, err = io.ReadAll(resp.Body)
 		resp.Body.Close()
 	}
+
 	switch {
 	case errors.Is(err, context.Canceled):
 		a.Outcome, a.Problem = Abandoned, err

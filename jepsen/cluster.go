@@ -39,6 +39,7 @@ func NewCluster(binary, dataDir, logDir string, n int) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	c := &Cluster{}
 	for i := range n {
 		link, err := NewLink(layout.Peers[i])
@@ -48,6 +49,7 @@ func NewCluster(binary, dataDir, logDir string, n int) (*Cluster, error) {
 		c.Nodes = append(c.Nodes, &Node{ID: i + 1, Endpoint: "http://" + layout.Clients[i], link: link})
 		layout.Proxies = append(layout.Proxies, link.Addr())
 	}
+
 	for _, node := range c.Nodes {
 		args := layout.BootstrapArgs(node.ID, n, "--deleted-queue-window", "0s", "--purge-window", "0s")
 		node.Process = NewProcess(binary, args, filepath.Join(logDir, fmt.Sprintf("node%d.log", node.ID)))

@@ -34,10 +34,12 @@ func (c *Client) receiveAndDelete(ctx context.Context, queue string, visibility 
 	if wire.IsFIFO(queue) {
 		req.ReceiveRequestAttemptID = fmt.Sprintf("client-%d-%d", c.id, turn)
 	}
+
 	response, err := c.Call(ctx, req)
 	if err != nil {
 		return err
 	}
+
 	var done wire.Batch[wire.DeleteMessageBatchEntry]
 	for i, m := range response.(*wire.ReceiveMessageResponse).Messages {
 		done = append(done, wire.DeleteMessageBatchEntry{ID: fmt.Sprint(i), ReceiptHandle: m.ReceiptHandle})
@@ -45,6 +47,7 @@ func (c *Client) receiveAndDelete(ctx context.Context, queue string, visibility 
 	if len(done) == 0 {
 		return nil
 	}
+
 	_, err = c.Call(ctx, &wire.DeleteMessageBatchRequest{QueueRef: ref(queue), Entries: done})
 	return err
 }
@@ -65,10 +68,12 @@ func (c *Client) count(ctx context.Context, queue string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
+
 	attributes := response.(*wire.GetQueueAttributesResponse).Attributes
 	if len(attributes) != len(names) {
 		return 0, fmt.Errorf("asked for %v, got %v", names, attributes)
 	}
+
 	sum := 0
 	for _, a := range attributes {
 		var n int

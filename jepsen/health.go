@@ -77,6 +77,7 @@ func (c *Cluster) OneQueuePerShard(prefix string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	names := make([]string, l.Shards)
 	for i, found := 0, 0; found < len(names); i++ {
 		name := fmt.Sprintf("%s-%d", prefix, i)

@@ -51,6 +51,7 @@ func abbreviate(response wire.Response) {
 		if !isLarge(m.Body) {
 			continue
 		}
+
 		label, _, _ := strings.Cut(m.Body, "\n")
 		if m.Body != expand(label) {
 			label = fmt.Sprintf("%.100s (corrupt, %d bytes)", label, len(m.Body))

@@ -114,11 +114,13 @@ func (l *Link) serve(from net.Conn) {
 	if _, ok := l.addConn(from, 0); !ok {
 		return
 	}
+
 	opening, sender, err := readOpening(from)
 	if err != nil {
 		l.noteBadOpening(err)
 		return
 	}
+
 	state, ok := l.addConn(from, sender)
 	if !ok || state == Refusing {
 		return
@@ -127,6 +129,7 @@ func (l *Link) serve(from net.Conn) {
 		io.Copy(io.Discard, from)
 		return
 	}
+
 	to, err := net.Dial("tcp", l.route(sender))
 	if err != nil {
 		return
@@ -139,6 +142,7 @@ func (l *Link) serve(from net.Conn) {
 	if _, err := to.Write(opening); err != nil {
 		return
 	}
+
 	limit := l.limit(sender)
 	var back sync.WaitGroup
 	back.Go(func() {
@@ -168,6 +172,7 @@ func readOpening(r io.Reader) (opening []byte, sender int, err error) {
 	if _, err := io.ReadFull(r, magic); err != nil {
 		return nil, 0, err
 	}
+
 	switch string(magic) {
 	case askingMagic:
 		return magic, 0, nil
@@ -175,6 +180,7 @@ func readOpening(r io.Reader) (opening []byte, sender int, err error) {
 	default:
 		return nil, 0, fmt.Errorf("%w: %q", errBadOpening, magic)
 	}
+
 	if _, err := io.ReadFull(r, opening[len(magic):]); err != nil {
 		return nil, 0, err
 	}

@@ -70,6 +70,7 @@ func (l Load) Begin(ctx context.Context, cluster *Cluster, history *History) (*R
 			return nil, err
 		}
 	}
+
 	ctx, stop := context.WithCancel(ctx)
 	r := &Running{load: l, cluster: cluster, history: history, stop: stop}
 	for i := range l.Producers {
@@ -87,6 +88,7 @@ func (l Load) Begin(ctx context.Context, cluster *Cluster, history *History) (*R
 	if l.Bursts.Clients > 0 {
 		r.done.Go(func() { r.report("bursts", r.burst(ctx, 1+l.Producers+l.Consumers+l.MetadataClients)) })
 	}
+
 	return r, nil
 }
 
@@ -181,12 +183,14 @@ func (r *Running) consume(ctx context.Context, c *Client) error {
 	if r.load.DeadLetters[r.queue(c).Name] != "" {
 		choices = 4
 	}
+
 	var kept []string // handles that will be stale
 	for {
 		received, err := c.Call(ctx, receive(r.queue(c).Name, 1+random.Int32N(10), r.load.Visibility))
 		if err != nil {
 			return err
 		}
+
 		for _, m := range received.(*wire.ReceiveMessageResponse).Messages {
 			choice := random.IntN(choices)
 			switch choice {
@@ -205,6 +209,7 @@ func (r *Running) consume(ctx context.Context, c *Client) error {
 				return err
 			}
 		}
+
 		if len(kept) > 10 {
 			if err := r.delete(ctx, c, kept[0]); err != nil {
 				return err
@@ -235,6 +240,7 @@ func (r *Running) administer(ctx context.Context, c *Client) error {
 		writes = c.id/n%clientsPerMetadataQueue == 0
 		reads, c.Timeout = !writes, metadataTimeout
 	}
+
 	key := func(i int) string { return fmt.Sprintf("client-%d-%d", c.id, i) } // unique, because the previous write's outcome may be unknown
 	for i := 0; ; i++ {
 		var round []wire.Request
@@ -249,6 +255,7 @@ func (r *Running) administer(ctx context.Context, c *Client) error {
 		if writes && i >= tagsKept {
 			round = append(round, &wire.UntagQueueRequest{QueueRef: queue, TagKeys: wire.Names{key(i - tagsKept)}})
 		}
+
 		for _, req := range round {
 			if _, err := c.Call(ctx, req); err != nil {
 				return err

@@ -69,8 +69,10 @@ func (n *Nemesis) renew(ctx context.Context, h *Host, cluster ...string) error {
 		h.arrange()
 		err = errors.Join(h.mount(), h.Start())
 	}
+
 	h.busy.Unlock()
 	n.others.RUnlock()
+
 	return errors.Join(err, h.WaitReady(ctx), n.waitFull(ctx))
 }
 
@@ -128,6 +130,7 @@ func (h *Host) learnNumber(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+
 		var now struct {
 			Node int `json:"node"`
 		}
@@ -144,6 +147,7 @@ var shardVoters = regexp.MustCompile(`(?m)^sqsd_shard_voters\{shard="(\d+)"\} (\
 // waitFull waits until all shards are fully replicated.
 func (n *Nemesis) waitFull(ctx context.Context) error {
 	full := map[string]bool{}
+
 	if err := harness.Until(ctx, func() bool {
 		clear(full)
 		for _, h := range n.Hosts {

@@ -59,6 +59,7 @@ const operatorTimeout = 5 * time.Minute
 func (n *Nemesis) Run(ctx context.Context, lasts time.Duration) error {
 	disturbing, end := context.WithTimeout(ctx, lasts)
 	defer end()
+
 	var all sync.WaitGroup
 	ended := make([]error, len(kinds))
 	for i, k := range kinds {
@@ -82,6 +83,7 @@ func (n *Nemesis) disturb(ctx, disturbing context.Context, k kind, random *rand.
 		meanGap := time.Duration(random.Int64N(int64(2 * k.meanGap)))
 		lasts := time.Duration(random.Int64N(int64(k.lasts)))
 		what, begin, end := k.draw(n, random)
+
 		if sleep(disturbing, meanGap) != nil {
 			return nil
 		}
@@ -97,8 +99,10 @@ func (n *Nemesis) fault(ctx context.Context, k kind, what string, lasts time.Dur
 		n.others.RLock()
 		defer n.others.RUnlock()
 	}
+
 	defer n.record(k.name, what)()
 	n.Logf("%s: %s, for %v", k.name, what, lasts.Round(time.Millisecond))
+
 	ctx, cancel := context.WithTimeout(ctx, lasts+2*operatorTimeout)
 	defer cancel()
 	err := begin(ctx)
@@ -155,6 +159,7 @@ func (n *Nemesis) some(random *rand.Rand) (names string, victims []*Host) {
 	case 1, 2, 3:
 		count = 1 + random.IntN(len(n.Hosts)/2)
 	}
+
 	for _, i := range random.Perm(len(n.Hosts))[:count] {
 		victims = append(victims, n.Hosts[i])
 		names += fmt.Sprintf(" %d", n.Hosts[i].ID)
@@ -178,6 +183,7 @@ func each(hosts []*Host, do func(*Host) error) func(context.Context) error {
 // drawProcess draws a process fault: a pause, a kill or a power failure.
 func (n *Nemesis) drawProcess(random *rand.Rand) (what string, begin, end func(context.Context) error) {
 	names, victims := n.some(random)
+
 	var stop, start func(*Host) error
 	switch random.IntN(3) {
 	case 0:
@@ -194,6 +200,7 @@ func (n *Nemesis) drawProcess(random *rand.Rand) (what string, begin, end func(c
 		}
 		what, stop, start = "power failure of ", func(h *Host) error { return h.LosePower(chances[h]) }, (*Host).Start
 	}
+
 	return what + names, each(victims, func(h *Host) error {
 			h.busy.Lock()
 			return stop(h)
@@ -217,6 +224,7 @@ func (n *Nemesis) drawDisk(random *rand.Rand) (what string, begin, end func(cont
 		}
 		return fmt.Sprintf("writes and syncs take %v at %s", slow, names), set(slow), set(0)
 	}
+
 	free := leastFree + random.Int64N(reserve-leastFree)
 	set := func(free int64) func(context.Context) error {
 		return each(victims, func(h *Host) error { h.disk.SetFree(free); return nil })
@@ -235,11 +243,14 @@ func (n *Nemesis) drawClock(random *rand.Rand) (what string, begin, end func(con
 	set := func(ahead time.Duration) func(context.Context) error {
 		return each(victims, func(h *Host) error { return h.SetClock(ahead) })
 	}
+
 	if random.IntN(4) > 0 {
 		return fmt.Sprintf("%v ahead at %s", ahead.Round(time.Millisecond), names), set(ahead), set(0)
 	}
+
 	ahead *= time.Duration(random.IntN(10000))
 	victims = victims[:1]
+
 	begin = func(ctx context.Context) error {
 		n.others.Lock()
 		soon, cancel := context.WithTimeout(ctx, readyTimeout)
@@ -252,12 +263,14 @@ func (n *Nemesis) drawClock(random *rand.Rand) (what string, begin, end func(con
 		sleep(ctx, measured)
 		return set(ahead)(ctx)
 	}
+
 	end = func(ctx context.Context) error {
 		defer n.others.Unlock()
 		err := set(0)(ctx)
 		sleep(ctx, measured)
 		return err
 	}
+
 	return fmt.Sprintf("%v ahead at node %d alone", ahead.Round(time.Millisecond), victims[0].ID), begin, end
 }
 

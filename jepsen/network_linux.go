@@ -47,6 +47,7 @@ func (n *Network) Drop(lost func(from, to int) bool) error {
 			if from == to || lost(from, to) == n.lost[way] {
 				continue
 			}
+
 			n.lost[way] = !n.lost[way]
 			next := hardware(to)
 			if n.lost[way] {
@@ -54,6 +55,7 @@ func (n *Network) Drop(lost func(from, to int) bool) error {
 			}
 			fmt.Fprintf(&changes, "neigh replace %s lladdr %s dev eth0 nud permanent\n", Address(to), next)
 		}
+
 		if changes.Len() == 0 {
 			continue
 		}

@@ -27,6 +27,7 @@ func WorstOutage(attempts []*Attempt, queues []string, from, to int64) Outage {
 				ends = append(ends, a.Return)
 			}
 		}
+
 		slices.Sort(ends)
 		for i, end := range ends[1:] {
 			if start := ends[i]; start < to && end > from && time.Duration(end-start) > worst.Gap {
@@ -47,9 +48,11 @@ func SummarizeAttempts(attempts []*Attempt) string {
 	for _, a := range attempts {
 		count[kind{a.Request.Action(), a.Outcome}]++
 	}
+
 	kinds := slices.SortedFunc(maps.Keys(count), func(a, b kind) int {
 		return cmp.Or(cmp.Compare(a.action, b.action), cmp.Compare(a.outcome, b.outcome))
 	})
+
 	var b strings.Builder
 	for _, k := range kinds {
 		fmt.Fprintf(&b, "%8d %s %s\n", count[k], k.action, k.outcome)

@@ -59,6 +59,7 @@ func (p *Page) Add(w *Wave, j *Verdict) {
 	offset := w.History.start.Sub(p.start)
 	attempts := w.History.Attempts()
 	last := offset
+
 	for _, a := range attempts {
 		at := offset + time.Duration(a.Return)
 		last = max(last, at)
@@ -72,12 +73,14 @@ func (p *Page) Add(w *Wave, j *Verdict) {
 			c.failed++
 		}
 	}
+
 	p.Lasted = max(p.Lasted, last).Round(time.Second)
 	class := "wave"
 	if len(j.Failures) > 0 {
 		class = "broken"
 	}
 	p.waves = append(p.waves, newBar(class, offset, last, fmt.Sprintf("%s: %d requests, %d failures", w.Name, len(attempts), len(j.Failures))))
+
 	for _, wrong := range j.Failures {
 		breach := Violation{Wave: w.Name, Text: wrong.Error()}
 		if v, ok := wrong.(*model.Violation); ok {
@@ -102,6 +105,7 @@ func (p *Page) life(attempts []*Attempt, v *model.Violation, offset time.Duratio
 			}
 		}
 	}
+
 	var about []*Attempt
 	for _, a := range attempts {
 		text, _ := json.Marshal([]any{a.Request, a.Response})
@@ -110,6 +114,7 @@ func (p *Page) life(attempts []*Attempt, v *model.Violation, offset time.Duratio
 		}
 	}
 	slices.SortFunc(about, func(a, b *Attempt) int { return cmp.Compare(a.Call, b.Call) })
+
 	for _, a := range about[max(0, len(about)-maxSteps):] {
 		from, to := offset+time.Duration(a.Call), offset+time.Duration(a.Return)
 		said := spec.StepOf(&model.History{Operations: []model.Operation{a.Operation}}, 0)
@@ -117,6 +122,7 @@ func (p *Page) life(attempts []*Attempt, v *model.Violation, offset time.Duratio
 			Time: seconds(from) + " to " + seconds(to), Client: fmt.Sprintf("client %d, node %d", a.Client, a.Node),
 			Request: said.RequestText, Response: said.ResponseText, IsEvidence: slices.Contains(v.Operations, a.ID),
 		}
+
 		if a.Outcome != Succeeded {
 			step.Response = a.Outcome.String()
 		}

@@ -47,6 +47,7 @@ func (p *Page) Lanes() (lanes []lane) {
 		}
 		lanes[i].Bars = append(lanes[i].Bars, newBar("fault", f.From, f.To, f.What))
 	}
+
 	lanes = append(lanes, lane{Name: "waves", Bars: p.waves})
 	for i := range lanes {
 		lanes[i].Y = laneTop + i*laneHeight
@@ -64,6 +65,7 @@ func (p *Page) load(y int) lane {
 	for _, c := range p.counts {
 		most = max(most, c.answered+c.failed)
 	}
+
 	for i, c := range p.counts {
 		text := fmt.Sprintf("second %d: %d succeeded, %d failed", i, c.answered, c.failed)
 		answered, failed := c.answered*loadHeight/most, c.failed*loadHeight/most

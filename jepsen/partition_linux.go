@@ -15,6 +15,7 @@ func (n *Nemesis) drawPartition(random *rand.Rand) (what string, begin, end func
 		first++
 	}
 	half := 1 + random.IntN(n.Network.hosts-1)
+
 	shapes := []struct {
 		what string
 		lost func(from, to int) bool
@@ -33,6 +34,7 @@ func (n *Nemesis) drawPartition(random *rand.Rand) (what string, begin, end func
 		}},
 		{"a quarter of all routes are dropped", func(from, to int) bool { return (place(from)*31+place(to)*17)%4 == 0 }},
 	}
+
 	shape := shapes[random.IntN(len(shapes))]
 	return shape.what, func(context.Context) error { return n.Network.Drop(shape.lost) },
 		func(context.Context) error { return n.Network.Drop(func(int, int) bool { return false }) }

@@ -21,10 +21,12 @@ func Sandboxed(out io.Writer) (inside bool, err error) {
 		return true, run("mount --make-rprivate /", "mount --make-rshared /", // propagates later mounts and unmounts to the hosts
 			"mount -t proc proc /proc", "mount -t tmpfs tmpfs /run", "ip link set lo up")
 	}
+
 	program, err := os.Executable()
 	if err != nil {
 		return false, err
 	}
+
 	again := exec.Command(program, os.Args[1:]...)
 	again.Env = append(os.Environ(), sandboxVariable+"=1")
 	again.Stdout, again.Stderr = out, out
@@ -36,6 +38,7 @@ func Sandboxed(out io.Writer) (inside bool, err error) {
 		again.SysProcAttr.UidMappings = []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}}
 		again.SysProcAttr.GidMappings = []syscall.SysProcIDMap{{HostID: os.Getgid(), Size: 1}}
 	}
+
 	runtime.LockOSThread() // Pdeathsig fires when this thread exits
 	defer runtime.UnlockOSThread()
 	err = again.Run()

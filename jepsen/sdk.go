@@ -65,6 +65,7 @@ func (s *sdk) Do(r *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	r.URL.Host, r.Host = to.Host, ""
+
 	answer, body := s.by.carry(r, s.attempt)
 	if answer == nil {
 		return nil, s.attempt.Problem
@@ -79,10 +80,12 @@ func (s *sdk) ask(ctx context.Context, a *Attempt) error {
 	if req.Resource().Kind == wire.TopicKind {
 		return s.askSNS(ctx, a)
 	}
+
 	text, err := json.Marshal(req)
 	if err != nil {
 		return err
 	}
+
 	call := reflect.ValueOf(s.client).MethodByName(req.Action())
 	input := reflect.New(call.Type().In(1).Elem())
 	// The input's field names match the protocol's except for case, which encoding/json ignores.

@@ -42,10 +42,12 @@ func (q *Sequence) Lock(ctx context.Context) error {
 	if err := q.Send(ctx); err != nil {
 		return err
 	}
+
 	response, err := q.client.Call(ctx, receive(q.queue, 1, lockTime))
 	if err != nil {
 		return err
 	}
+
 	got := response.(*wire.ReceiveMessageResponse).Messages
 	if len(got) != 1 || got[0].MessageID != q.Sent[0].MessageID {
 		return fmt.Errorf("received %+v, want the only message, %+v", got, q.Sent[0])
@@ -78,10 +80,12 @@ func (q *Sequence) SendBatch(ctx context.Context, n int) error {
 	for i := range n {
 		req.Entries = append(req.Entries, wire.SendMessageBatchEntry{ID: fmt.Sprint(i), NewMessage: q.next(i)})
 	}
+
 	response, err := q.call(ctx, req)
 	if err != nil {
 		return err
 	}
+
 	answers := response.(*wire.SendMessageBatchResponse).Successful
 	if len(answers) != n {
 		return fmt.Errorf("%d of %d entries were sent", len(answers), n)
@@ -140,6 +144,7 @@ func (q *Sequence) Faults(received []Sent) (faults []error) {
 			faults = append(faults, fmt.Errorf("group %s: "+format, append([]any{q.group}, args...)...))
 		}
 	}
+
 	place := make(map[string]int, len(q.Sent))
 	for i, m := range q.Sent {
 		place[m.Body] = i
@@ -150,6 +155,7 @@ func (q *Sequence) Faults(received []Sent) (faults []error) {
 			say("inversion: %+v was sent after %+v", m, q.Sent[i-1])
 		}
 	}
+
 	last, times := -1, make([]int, len(q.Sent))
 	for _, m := range received {
 		i, known := place[m.Body]
@@ -165,6 +171,7 @@ func (q *Sequence) Faults(received []Sent) (faults []error) {
 		last = i
 		times[i]++
 	}
+
 	for i, n := range times {
 		if n != 1 {
 			say("%s was received %d times", q.Sent[i].Body, n)

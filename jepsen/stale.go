@@ -23,6 +23,7 @@ func staleLists(attempts []*Attempt) (wrong []error) {
 		}
 		return tags[queue][key]
 	}
+
 	for _, a := range attempts {
 		switch r := a.Request.(type) {
 		case *wire.TagQueueRequest:
@@ -38,6 +39,7 @@ func staleLists(attempts []*Attempt) (wrong []error) {
 			}
 		}
 	}
+
 	for _, a := range attempts {
 		list, ok := a.Response.(*wire.ListQueueTagsResponse)
 		if !ok || a.Outcome != Succeeded {

@@ -27,9 +27,11 @@ func (n *Nemesis) upgrade(ctx context.Context, random *rand.Rand) error {
 		if sleep(ctx, time.Duration(random.Int64N(int64(5*time.Second)))) != nil {
 			return nil
 		}
+
 		h := n.Hosts[i]
 		n.Logf("members: upgrade of node %d", h.ID)
 		end := n.record("members", fmt.Sprintf("upgrade of node %d", h.ID))
+
 		n.others.RLock()
 		h.busy.Lock()
 		err := h.Kill()
@@ -38,6 +40,7 @@ func (n *Nemesis) upgrade(ctx context.Context, random *rand.Rand) error {
 		err = errors.Join(err, h.Start())
 		h.busy.Unlock()
 		n.others.RUnlock()
+
 		end()
 		if err != nil {
 			return err

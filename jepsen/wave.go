@@ -48,6 +48,7 @@ func (w *Wave) End(ctx context.Context, visibility int32, disturbed func(since t
 	if err := w.running.End(); err != nil {
 		return Verdict{Report: &check.Report{}}, err
 	}
+
 	for ended := time.Now(); ; {
 		drained, err := w.drain(ctx, visibility)
 		if err != nil {
@@ -69,6 +70,7 @@ func (w *Wave) drain(ctx context.Context, visibility int32) (at int64, err error
 	var all sync.WaitGroup
 	queues := w.Load.messageQueues()
 	failed := make([]error, len(queues))
+
 	for i, queue := range queues {
 		all.Go(func() {
 			c := NewClient(1+w.Load.clients()+i, w.cluster.Nodes, i, w.History)
@@ -83,6 +85,7 @@ func (w *Wave) drain(ctx context.Context, visibility int32) (at int64, err error
 	if err := errors.Join(failed...); err != nil {
 		return 0, err
 	}
+
 	c := NewClient(1+w.Load.clients()+len(queues), w.cluster.Nodes, 0, w.History)
 	defer c.Close()
 	c.UseSDK()
@@ -97,6 +100,7 @@ func (w *Wave) deleteAll(ctx context.Context) error {
 			return err
 		}
 	}
+
 	for _, queue := range slices.Concat(w.Load.messageQueues(), w.Load.MetadataQueues) {
 		_, err := c.Call(ctx, &wire.DeleteQueueRequest{QueueRef: ref(queue)})
 		if err != nil && !errors.Is(err, ErrRejected) { // a rejection means that it is already deleted

@@ -29,6 +29,7 @@ func run(ctx context.Context) error {
 	if os.Getenv("AWS_ENDPOINT_URL_SQS") == "" {
 		return errors.New("AWS_ENDPOINT_URL_SQS is not set, so the SDK would call AWS: use run.sh")
 	}
+
 	settings, err := config.LoadDefaultConfig(ctx)
 	if err != nil {
 		return err
@@ -37,6 +38,7 @@ func run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	for _, to := range []string{"ada@example.org", "busy@example.org", "nobody@example.org"} {
 		if err := queue.Enqueue(ctx, Mail{To: to, Text: "Welcome!"}); err != nil {
 			return err
@@ -63,6 +65,7 @@ func reportWhenDone(ctx context.Context, queue *Queue) error {
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
+
 	failed, err := queue.Failed(ctx)
 	if err != nil {
 		return err

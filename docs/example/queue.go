@@ -34,12 +34,14 @@ func OpenQueue(ctx context.Context, client *sqs.Client) (*Queue, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	described, err := client.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
 		QueueUrl: failed.QueueUrl, AttributeNames: []types.QueueAttributeName{"QueueArn"},
 	})
 	if err != nil {
 		return nil, err
 	}
+
 	redrive := fmt.Sprintf(`{"deadLetterTargetArn": %q, "maxReceiveCount": %d}`, described.Attributes["QueueArn"], maxAttempts)
 	mail, err := client.CreateQueue(ctx, &sqs.CreateQueueInput{
 		QueueName:  aws.String("mail"),
@@ -49,6 +51,7 @@ func OpenQueue(ctx context.Context, client *sqs.Client) (*Queue, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	return &Queue{client: client, url: mail.QueueUrl, failedURL: failed.QueueUrl}, nil
 }
 
@@ -75,6 +78,7 @@ func (q *Queue) count(ctx context.Context, url *string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
+
 	total := 0
 	for _, value := range counters.Attributes {
 		n, err := strconv.Atoi(value)

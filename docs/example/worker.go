@@ -37,6 +37,7 @@ func (q *Queue) workOnce(ctx context.Context, send Sender) error {
 	if err != nil || len(received.Messages) == 0 {
 		return err
 	}
+
 	message := received.Messages[0]
 	ctx = context.WithoutCancel(ctx) // a shutdown must not interrupt the job or its delete
 	if err := process(ctx, *message.Body, send); err != nil {
@@ -47,6 +48,7 @@ func (q *Queue) workOnce(ctx context.Context, send Sender) error {
 		})
 		return err
 	}
+
 	_, err = q.client.DeleteMessage(ctx, &sqs.DeleteMessageInput{QueueUrl: q.url, ReceiptHandle: message.ReceiptHandle})
 	return err
 }

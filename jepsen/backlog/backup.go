@@ -36,10 +36,12 @@ func backupAndImport(ctx context.Context, b *bench) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
+
 	r := &backupRun{bench: b, ctx: ctx, points: dir, file: filepath.Join(dir, "full.jsonl.gz")}
 	if err := r.onNewServer(r.backUp); err != nil {
 		return err
 	}
+
 	points, _ := filepath.Glob(filepath.Join(dir, "*.point"))
 	return errors.Join(
 		r.onNewServer(func() error { return r.restore("restore point", points[len(points)-1]) }),
@@ -52,6 +54,7 @@ func (r *backupRun) onNewServer(f func() error) (err error) {
 	if err := r.server.start(r.ctx, r.dir); err != nil {
 		return err
 	}
+
 	// The commands also need the admin socket.
 	if err := testbed.Await(r.ctx, r.server.Err, func() error { return r.command("health").Run() }); err != nil {
 		return err
@@ -62,25 +65,30 @@ func (r *backupRun) onNewServer(f func() error) (err error) {
 func (r *backupRun) backUp() (err error) {
 	size := max(1000, r.size/1e6)
 	count := r.size / size
+
 	if err := r.server.createQueue(r.ctx); err != nil {
 		return err
 	}
 	if r.sent, err = timed(func() error { return r.send(count, size) }); err != nil {
 		return err
 	}
+
 	firstTime, firstBytes, err := r.measure("backup", "--incremental", r.points)
 	if err = cmp.Or(err, r.consume(count/100), r.send(count/100, size)); err != nil {
 		return err
 	}
+
 	nextTime, nextBytes, err1 := r.measure("backup", "--incremental", r.points)
 	fileTime, fileBytes, err2 := r.measure("backup", r.file)
 	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
+
 	r.record("backup: to a file", "%.1f s", fileTime, noTarget)
 	r.record("backup: first restore point", "%.1f s", firstTime, noTarget)
 	r.record("backup after 1 % changed: time, of a full one", "%.1f %%", 100*nextTime/min(firstTime, fileTime), atMost(20))
 	r.record("backup after 1 % changed: bytes, of a full one", "%.1f %%", 100*nextBytes/min(firstBytes, fileBytes), atMost(5))
+
 	r.state, err = r.digest()
 	return err
 }
@@ -91,6 +99,7 @@ func (r *backupRun) restore(kind, path string) error {
 		return err
 	}
 	r.record("import of a "+kind+": rate, relative to sending", "%.2f", r.sent/took, atLeast(1))
+
 	state, err := r.digest()
 	if err == nil && !bytes.Equal(state, r.state) {
 		err = fmt.Errorf("the import of a %s has restored a different state", kind)
@@ -113,6 +122,7 @@ func (r *backupRun) measure(args ...string) (took, added float64, err error) {
 		}
 		return sum
 	}
+
 	before := stored()
 	took, err = timed(func() error {
 		if out, err := r.command(args...).CombinedOutput(); err != nil {
@@ -130,6 +140,7 @@ func (r *backupRun) digest() ([]byte, error) {
 	if err = cmp.Or(err, cmd.Start()); err != nil {
 		return nil, err
 	}
+
 	lines := bufio.NewScanner(out)
 	for lines.Buffer(make([]byte, 1<<20), 0); lines.Scan(); {
 		if bytes.HasPrefix(lines.Bytes(), []byte(`{"message"`)) {

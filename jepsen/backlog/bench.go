@@ -28,6 +28,7 @@ func (b *bench) run(ctx context.Context, selected []scenario) (failures error) {
 		if ctx.Err() != nil {
 			return errors.Join(failures, ctx.Err(), b.release())
 		}
+
 		log.Printf("%s: case %s", formatSize(b.size), s.name)
 		ctx, cancel := context.WithTimeout(ctx, *timeout)
 		if err := s.run(ctx, b); err != nil {
@@ -45,6 +46,7 @@ func (b *bench) cluster(ctx context.Context) (*cluster, error) {
 	if b.shared != nil {
 		return b.shared, nil
 	}
+
 	dir, err := os.MkdirTemp(b.dir, "sqsd")
 	if err != nil {
 		return nil, err
@@ -53,12 +55,13 @@ func (b *bench) cluster(ctx context.Context) (*cluster, error) {
 	if err := b.shared.start(ctx, dir); err != nil {
 		return nil, err
 	}
+
 	took, err := timed(func() error { return b.shared.send(ctx, b.size) })
 	log.Printf("%s: filled in %.0f s", formatSize(b.size), took)
 	return b.shared, err
 }
 
-// release stops the shared cluster and deletes its data, to make room for other servers.
+// release stops the shared cluster and deletes its data, to free disk space for other servers.
 func (b *bench) release() error {
 	if b.shared == nil {
 		return nil
@@ -85,6 +88,7 @@ func share(steps int64, clients int, step func(client int) error) error {
 	var claimed atomic.Int64
 	var all sync.WaitGroup
 	failures := make([]error, clients)
+
 	for i := range clients {
 		all.Go(func() {
 			for failures[i] == nil && claimed.Add(1) <= steps {

@@ -21,6 +21,7 @@ func clientRate(ctx context.Context, b *bench) error {
 	if err != nil {
 		return err
 	}
+
 	l := c.startLoad(ctx, queues[0], saturatingClients, 1024, 0)
 	during := func(step func(context.Context) error) (rate, seconds float64, err error) {
 		before := l.Sent()
@@ -31,15 +32,18 @@ func clientRate(ctx context.Context, b *bench) error {
 		testbed.Sleep(ctx, *downtime/3)
 		return ctx.Err()
 	}
+
 	before, _, err := during(wait)
 	if err := errors.Join(err, c.stop()); err != nil {
 		return err
 	}
+
 	testbed.Sleep(ctx, *downtime)
 	catchUpRate, catchUpTime, err := during(c.catchUp)
 	if err := errors.Join(err, c.stop(), c.erase()); err != nil {
 		return err
 	}
+
 	replaceRate, replaceTime, err := during(c.replace)
 	if err != nil {
 		return err
@@ -47,12 +51,15 @@ func clientRate(ctx context.Context, b *bench) error {
 	if err := c.removeReplaced(); err != nil {
 		return err
 	}
+
 	after, _, err := during(wait)
 	if err != nil {
 		return err
 	}
+
 	lost := l.Finish().Stranded
 	usual := (before + after) / 2
+
 	b.record("saturated: client rate before and after", "%.0f/s", usual, noTarget)
 	b.record("saturated: catch-up", "%.1f s", catchUpTime, noTarget)
 	b.record("saturated: relative client rate during the catch-up", "%.2f", catchUpRate/usual, atLeast(0.7))

@@ -40,6 +40,7 @@ func (c *cluster) start(ctx context.Context, dir string) error {
 	if err := c.Start(ctx, dir); err != nil {
 		return err
 	}
+
 	queues, err := c.createQueues(ctx, "backlog", 12*time.Hour)
 	if err == nil {
 		c.backlog = queues[0]

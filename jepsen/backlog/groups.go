@@ -40,11 +40,13 @@ func manyGroups(kind, queue string) func(context.Context, *bench) error {
 		if *groupCount < minGroups {
 			return fmt.Errorf("-groups is %d, want at least %d", *groupCount, minGroups)
 		}
+
 		release := harness.Releases[slices.IndexFunc(harness.Releases, func(r harness.Release) bool { return r.Version == groupBaseline })]
 		programs := filepath.Join(b.programs, release.Version)
 		if err := errors.Join(b.release(), release.Build(programs, "sqsd")); err != nil {
 			return err
 		}
+
 		var servers [2]*groupServer
 		for i, program := range []string{*testbed.Binary, filepath.Join(programs, "sqsd")} {
 			s := new(groupServer)
@@ -57,6 +59,7 @@ func manyGroups(kind, queue string) func(context.Context, *bench) error {
 				return err
 			}
 		}
+
 		return compareGroups(ctx, b, fmt.Sprintf("%s queue behind %d groups", kind, *groupCount), servers)
 	}
 }
@@ -68,6 +71,7 @@ func compareGroups(ctx context.Context, b *bench, name string, servers [2]*group
 		return err
 	}
 	log.Printf("%s: filled at %.0f/s, and %s at %.0f/s", name, rates[0], groupBaseline, rates[1])
+
 	for _, phase := range []struct {
 		name string
 		step groupStep
@@ -78,6 +82,7 @@ func compareGroups(ctx context.Context, b *bench, name string, servers [2]*group
 		b.record(name+": "+phase.name, "%.0f/s", rates[0], noTarget)
 		b.record(name+": "+phase.name+", relative to "+groupBaseline, "%.2f", rates[0]/rates[1], atLeast(1.5))
 	}
+
 	peak, err := servers[0].PeakMiB()
 	b.record(name+": peak memory", "%.0f MiB", peak, atMost(1024))
 	return err
@@ -98,6 +103,7 @@ func alternate(ctx context.Context, servers [2]*groupServer, messages int, step 
 		}
 		seconds[i] += took
 	}
+
 	total := float64(groupRounds * batches * batchSize)
 	return [2]float64{total / seconds[0], total / seconds[1]}, nil
 }

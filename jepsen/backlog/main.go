@@ -71,25 +71,30 @@ func run(ctx context.Context) error {
 	if *downtime < time.Second {
 		return fmt.Errorf("-down is %v, want at least 1s", *downtime)
 	}
+
 	sizes, err1 := parseSizes(*sizeList)
 	selected, err2 := selectScenarios(*caseList)
 	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
+
 	dir, err := os.MkdirTemp("", "backlog")
 	if err != nil {
 		return err
 	}
+
 	programs := filepath.Join(dir, "bin")
 	defer os.RemoveAll(programs)
 	if err := testbed.Build(programs); err != nil {
 		return err
 	}
+
 	results := &table{sizes: sizes}
 	for _, size := range sizes {
 		b := &bench{size: size, dir: dir, programs: programs, table: results}
 		err = errors.Join(err, b.run(ctx, selected))
 	}
+
 	fmt.Print(results)
 	if err = errors.Join(err, results.check()); err != nil {
 		return fmt.Errorf("%w\nlogs: %s", err, dir)
@@ -113,6 +118,7 @@ func parseSizes(list string) (sizes []int64, err error) {
 		}
 		sizes = append(sizes, int64(size))
 	}
+
 	slices.Sort(sizes)
 	return slices.Compact(sizes), nil
 }
@@ -126,6 +132,7 @@ func selectScenarios(list string) (selected []scenario, err error) {
 			selected = append(selected, s)
 		}
 	}
+
 	for _, name := range wanted {
 		if !slices.Contains(names, name) {
 			return nil, fmt.Errorf("-case has %q, want some of %s", name, strings.Join(names, ", "))

@@ -27,6 +27,7 @@ func besideNATS(ctx context.Context, b *bench) (err error) {
 	if err := errors.Join(b.release(), buildNATS(b.programs)); err != nil {
 		return err
 	}
+
 	n := &nats{programs: b.programs}
 	defer func() { err = errors.Join(err, n.Close()) }()
 	if err := n.start(b.dir); err != nil {
@@ -38,10 +39,12 @@ func besideNATS(ctx context.Context, b *bench) (err error) {
 	if err := n.awaitCurrent(ctx); err != nil {
 		return err
 	}
+
 	const suffix = ", NATS JetStream"
 	if err := timeMaintenance(ctx, b, n, suffix); err != nil {
 		return err
 	}
+
 	for _, name := range []string{catchUpRow, replaceRow} {
 		if own, measured := b.table.values(name)[b.size]; measured {
 			b.record(name+", speed relative to NATS", "%.2f", b.table.values(name + suffix)[b.size]/own, atLeast(1))
@@ -72,10 +75,12 @@ func (n *nats) start(parent string) error {
 	if err != nil {
 		return err
 	}
+
 	n.Size = nodes
 	if err := n.Prepare(dir); err != nil {
 		return err
 	}
+
 	for i, server := range n.Nodes {
 		args, err := n.Layout.ConfigureNATS(server.ID)
 		if err != nil {
@@ -131,6 +136,7 @@ func (n *nats) awaitCurrent(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+
 		if err := json.Unmarshal(body, &stored); err != nil {
 			return err
 		}

@@ -19,16 +19,19 @@ func purge(ctx context.Context, b *bench) error {
 	if err != nil {
 		return err
 	}
+
 	before := c.diskUsage()
 	if err := c.Call(ctx, &wire.PurgeQueueRequest{QueueRef: wire.QueueRef{QueueURL: c.backlog}}); err != nil {
 		return err
 	}
+
 	start, goal := time.Now(), min(emptyNodeBytes, before-0.9*float64(b.size))
 	for c.diskUsage() > goal && time.Since(start) <= time.Minute {
 		if testbed.Sleep(ctx, time.Second); ctx.Err() != nil {
 			return ctx.Err()
 		}
 	}
+
 	b.record("purge: time until the space is free", "%.0f s", time.Since(start).Seconds(), atMost(60))
 	b.record("purge: disk usage of a node before", "%.0f MB", before/1e6, noTarget)
 	b.record("purge: disk usage of a node after", "%.0f MB", c.diskUsage()/1e6, atMost(emptyNodeBytes/1e6))

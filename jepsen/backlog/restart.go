@@ -35,11 +35,13 @@ func rollingRestart(ctx context.Context, b *bench) error {
 	if err != nil {
 		return err
 	}
+
 	busy := c.startLoad(ctx, queues[0], busyClients, busyBytes, busyInterval)
 	loads := []*traffic.Load{busy}
 	for _, queue := range queues[1:] {
 		loads = append(loads, c.startLoad(ctx, queue, 1, probeBytes, probeInterval))
 	}
+
 	var meanSeconds, meanMissed float64
 	var amplification []float64
 	for _, n := range c.Nodes {
@@ -48,6 +50,7 @@ func rollingRestart(ctx context.Context, b *bench) error {
 		}
 		before := busy.Sent()
 		testbed.Sleep(ctx, *downtime)
+
 		seconds, err1 := timed(func() error { return c.StartNodes(ctx, n) })
 		written, err2 := n.BytesWritten()
 		if err := errors.Join(err1, err2); err != nil {
@@ -56,12 +59,14 @@ func rollingRestart(ctx context.Context, b *bench) error {
 		if written == 0 {
 			return errors.New("the kernel counted no writes: set TMPDIR to a directory on a disk")
 		}
+
 		missed := float64(busy.Sent()-before) * busyBytes
 		log.Printf("node %d missed %.0f MB, wrote %d MB and was ready in %.1f s", n.ID, missed/1e6, written/1e6, seconds)
 		meanSeconds += seconds / nodes
 		meanMissed += missed / nodes
 		amplification = append(amplification, float64(written)/missed)
 	}
+
 	testbed.Sleep(ctx, min(*downtime, 5*time.Second)) // leadership returns to the last node
 	var lost, outage float64
 	for _, l := range loads {
@@ -70,6 +75,7 @@ func rollingRestart(ctx context.Context, b *bench) error {
 			outage = max(outage, client.Slowest.Seconds())
 		}
 	}
+
 	const startRow = "rolling restart: start and catch-up, mean"
 	b.record("rolling restart: longest unavailability of a shard", "%.2f s", outage, atMost(2))
 	b.record("rolling restart: messages lost", "%.0f", lost, atMost(0))

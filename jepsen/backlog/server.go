@@ -61,6 +61,7 @@ func (s *server) postBatch(ctx context.Context, action string, size int, appendF
 	for i := range batchSize {
 		request = append(appendFields(fmt.Appendf(request, `{"Id":"%d",`, i), i), "},"...)
 	}
+
 	response, err := s.post(ctx, action, append(request[:len(request)-1], "]}"...))
 	if err == nil && bytes.Contains(response, []byte(`"SenderFault"`)) {
 		err = fmt.Errorf("%s: an entry failed: %s", action, response)
@@ -76,11 +77,13 @@ func (s *server) post(ctx context.Context, action string, body []byte) ([]byte, 
 	}
 	request.Header.Set("Content-Type", "application/x-amz-json-1.0")
 	request.Header.Set("X-Amz-Target", "AmazonSQS."+action)
+
 	response, err := s.client.Do(request)
 	if err != nil {
 		return nil, err
 	}
 	defer response.Body.Close()
+
 	if body, err = io.ReadAll(response.Body); err == nil && response.StatusCode != http.StatusOK {
 		err = fmt.Errorf("%s: %s: %s", action, response.Status, body)
 	}

@@ -66,6 +66,7 @@ func (t *table) String() string {
 		fmt.Fprintf(&out, " %s |", formatSize(size))
 	}
 	fmt.Fprintf(&out, " target |\n|---|%s---|\n", strings.Repeat("---:|", len(t.sizes)))
+
 	for _, r := range t.rows {
 		fmt.Fprintf(&out, "| %s |", r.name)
 		for _, size := range t.sizes {

@@ -27,12 +27,14 @@ func unthrottled(ctx context.Context, b *bench) error {
 	if err != nil {
 		return err
 	}
+
 	c.Settings = []string{"--move-rate", "1024GiB"}
 	for _, n := range c.Nodes {
 		if err := errors.Join(c.StopNode(n, syscall.SIGTERM), c.StartNodes(ctx, n)); err != nil {
 			return err
 		}
 	}
+
 	if err := timeMaintenance(ctx, b, c, ""); err != nil {
 		return err
 	}
@@ -49,6 +51,7 @@ func timeMaintenance(ctx context.Context, b *bench, s system, rowSuffix string) 
 		return err
 	}
 	b.record(catchUpRow+rowSuffix, "%.1f s", seconds, noTarget)
+
 	if err := errors.Join(s.stop(), s.erase()); err != nil {
 		return err
 	}

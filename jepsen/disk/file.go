@@ -69,6 +69,7 @@ func (f *file) change(number int64) []byte {
 	} else if !changed {
 		f.unsynced[number] = page
 	}
+
 	page = append(make([]byte, 0, pageSize), page...)[:pageSize]
 	f.pages[number] = page
 	return page
@@ -109,6 +110,7 @@ func (f *file) crash(random *rand.Rand, seen map[*file]bool) {
 		f.revert()
 	}
 	f.sync()
+
 	for _, name := range sorted(f.entries) {
 		f.entries[name].crash(random, seen)
 	}
@@ -123,6 +125,7 @@ func (f *file) revert() {
 		}
 		return
 	}
+
 	for number, page := range f.unsynced {
 		if page == nil {
 			delete(f.pages, number)

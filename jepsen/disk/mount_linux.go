@@ -17,6 +17,7 @@ func (d *Disk) Mount(at string) (unmount func() error, err error) {
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
 	forever := 24 * time.Hour // all changes go through the kernel
+
 	server, err := fs.Mount(at, &node{disk: d, file: d.root}, &fs.Options{
 		EntryTimeout: &forever, AttrTimeout: &forever, RootStableAttr: &fs.StableAttr{Ino: d.root.ino},
 		MountOptions: fuse.MountOptions{DirectMountStrict: true, DisableXAttrs: true, FsName: "jepsen", Name: "jepsen", MaxWrite: 1 << 20},
@@ -35,6 +36,7 @@ func keepDevices() error {
 	if err != nil {
 		return err
 	}
+
 	for _, file := range open {
 		if name, _ := os.Readlink(filepath.Join(own, file.Name())); name == "/dev/fuse" {
 			descriptor, err := strconv.Atoi(file.Name())

@@ -20,6 +20,7 @@ func build(source, dir string, commands []string) error {
 	if err != nil {
 		return err
 	}
+
 	args := []string{"build", "-C", source, "-buildvcs=false", "-ldflags=-s -w", "-o", dir + string(filepath.Separator)}
 	for _, name := range commands {
 		args = append(args, "sqsd/cmd/"+name)
@@ -72,10 +73,12 @@ func (r Release) Source() (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	source := filepath.Join(cache, "sqsd-releases", r.Commit)
 	if _, err := os.Stat(source); err == nil {
 		return source, nil
 	}
+
 	partial := source + "." + rand.Text()
 	defer os.RemoveAll(partial)
 	if err := r.extract(partial); err != nil {
@@ -93,17 +96,20 @@ func (r Release) extract(dir string) error {
 	if err != nil {
 		return err
 	}
+
 	git := func(args ...string) ([]byte, error) {
 		return Output("git", append([]string{"-C", string(bytes.TrimSpace(root)), "--git-dir=.git"}, args...)...)
 	}
 	if _, err := git("rev-parse", "HEAD"); err != nil {
 		return fmt.Errorf("%w: %w", ErrNoHistory, err)
 	}
+
 	if _, err := git("cat-file", "-e", r.Commit+"^{commit}"); err != nil { // a shallow clone lacks it
 		if _, err := git("fetch", "--no-tags", "--depth=1", "origin", r.Commit); err != nil {
 			return err
 		}
 	}
+
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return err
 	}

@@ -26,6 +26,7 @@ func NewCluster(dir string, nodes int) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	c := &Cluster{Clients: free[:nodes:nodes], Peers: free[nodes:]}
 	for i := range nodes {
 		c.Dirs = append(c.Dirs, filepath.Join(dir, fmt.Sprint("node", i+1)))
@@ -52,6 +53,7 @@ func (c *Cluster) BootstrapArgs(n, size int, more ...string) []string {
 	for i, address := range c.Advertised()[:size] {
 		peers = append(peers, fmt.Sprintf("%d=%s", i+1, address))
 	}
+
 	args := c.Args(n, "--id", fmt.Sprint(n), "--peers", strings.Join(peers, ","))
 	if c.Proxies != nil {
 		args = append(args, "--peer-listen", c.Peers[n-1])
@@ -83,11 +85,13 @@ func FreeAddresses(n int) (found []string, err error) {
 			continue
 		}
 		reservations.Store(address, reservation)
+
 		var listener net.Listener
 		if listener, err = net.Listen("tcp", address); err != nil {
 			continue
 		}
 		listener.Close()
+
 		if found = append(found, address); len(found) == n {
 			return found, nil
 		}

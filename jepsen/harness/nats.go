@@ -32,6 +32,7 @@ func (c *Cluster) ConfigureSecureNATS(n int, s NATSSecurity) (args []string, err
 	if s.EncryptionKey != "" {
 		encryption = fmt.Sprintf(", cipher: aes, key: %q", s.EncryptionKey)
 	}
+
 	// The default of max_file_store depends on the free space at each start, which the other servers reduce.
 	config := fmt.Sprintf("server_name: nats%d\nlisten: %q\njetstream { store_dir: %q, sync_interval: always, max_file_store: 1TB%s }\n%s",
 		n, c.Clients[n-1], c.Dirs[n-1], encryption, tls)
@@ -44,6 +45,7 @@ func (c *Cluster) ConfigureSecureNATS(n int, s NATSSecurity) (args []string, err
 		config += fmt.Sprintf("cluster { name: bench, listen: %q, advertise: %q, routes: [\"nats://%s\"]\n%s}\n",
 			c.Peers[n-1], c.Advertised()[n-1], strings.Join(c.Advertised(), `", "nats://`), tls)
 	}
+
 	file := c.Dirs[n-1] + ".conf"
 	return []string{"--config", file}, os.WriteFile(file, []byte(config), 0o600)
 }

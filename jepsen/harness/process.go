@@ -45,11 +45,13 @@ func (p *Process) Start() error {
 	if p.shouldRun {
 		return fmt.Errorf("%s is already running", p.binary)
 	}
+
 	log, err := os.OpenFile(p.logPath, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}
 	defer log.Close()
+
 	cmd, exited := exec.Command(p.binary, p.args...), make(chan struct{})
 	cmd.Stdout, cmd.Stderr = log, log
 	if p.Configure != nil {
@@ -58,6 +60,7 @@ func (p *Process) Start() error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
+
 	p.cmd, p.exited, p.shouldRun = cmd, exited, true
 	go func() {
 		defer close(exited)
@@ -90,12 +93,14 @@ func (p *Process) Stop(signals ...os.Signal) (state *os.ProcessState, err error)
 	cmd, exited := p.cmd, p.exited
 	p.shouldRun = false
 	p.mu.Unlock()
+
 	if cmd == nil {
 		return nil, os.ErrProcessDone
 	}
 	for _, s := range signals {
 		err = errors.Join(err, cmd.Process.Signal(s))
 	}
+
 	defer time.AfterFunc(WaitLimit, func() { _ = cmd.Process.Kill() }).Stop()
 	<-exited
 	return cmd.ProcessState, err

@@ -36,6 +36,7 @@ func Until(ctx context.Context, condition func() bool) error {
 func WaitReady(ctx context.Context, client *http.Client, endpoint string) error {
 	ctx, cancel := context.WithTimeout(ctx, WaitLimit)
 	defer cancel()
+
 	var last error
 	if err := Until(ctx, func() bool {
 		_, last = Get(client, endpoint+"/health/ready")
@@ -53,6 +54,7 @@ func Get(client *http.Client, url string) ([]byte, error) {
 		return nil, err
 	}
 	defer resp.Body.Close()
+
 	body, err := io.ReadAll(resp.Body)
 	if err == nil && resp.StatusCode != http.StatusOK {
 		err = fmt.Errorf("status %d: %.200s", resp.StatusCode, body)

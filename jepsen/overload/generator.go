@@ -39,11 +39,13 @@ func (l load) spawn(ctx context.Context) (r result, err error) {
 	if err != nil {
 		return r, err
 	}
+
 	cmd := exec.CommandContext(ctx, "/proc/self/exe")
 	cmd.Env, cmd.Stderr = append(os.Environ(), generatorVariable+"="+string(text)), os.Stderr
 	if text, err = cmd.Output(); err != nil {
 		return r, fmt.Errorf("load generator: %w", err)
 	}
+
 	r.cpu = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 	err = json.Unmarshal(text, &r)
 	return r, err
@@ -54,20 +56,24 @@ func runGenerator(ctx context.Context) error {
 	if err := json.Unmarshal([]byte(os.Getenv(generatorVariable)), &l); err != nil {
 		return err
 	}
+
 	clients := &traffic.Load{Queue: l.Queue, Size: l.Size}
 	for i := range l.Clients { // one at a time, so that the nodes' accept queues do not overflow
 		if err := clients.Add(l.Addresses[i%len(l.Addresses)]).Connect(); err != nil {
 			return err
 		}
 	}
+
 	r := result{Start: time.Now()}
 	clients.From = r.Start.Add(l.Duration / 4)
 	clients.To = clients.From.Add(l.Duration)
 	r.End = clients.To
+
 	clients.Start(ctx)
 	if testbed.Sleep(ctx, time.Until(r.End)); ctx.Err() != nil {
 		return ctx.Err()
 	}
+
 	r.Counts = clients.Finish()
 	sent, received := clients.Measured()
 	r.SendRate, r.ReceiveRate = float64(sent)/l.Duration.Seconds(), float64(received)/l.Duration.Seconds()

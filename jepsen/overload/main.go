@@ -57,10 +57,12 @@ func run(ctx context.Context) error {
 	if os.Getenv(generatorVariable) != "" {
 		return runGenerator(ctx)
 	}
+
 	selected, err := selectScenarios()
 	if err != nil {
 		return err
 	}
+
 	programs, err := os.MkdirTemp("", "overload")
 	if err != nil {
 		return err
@@ -69,6 +71,7 @@ func run(ctx context.Context) error {
 	if err := testbed.Build(programs); err != nil {
 		return err
 	}
+
 	printHeader()
 	var failures []error
 	for _, s := range selected {
@@ -89,6 +92,7 @@ func selectScenarios() (selected []scenario, err error) {
 	if *duration <= 0 {
 		return nil, fmt.Errorf("-duration is %v, want more than 0", *duration)
 	}
+
 	var names []string
 	for _, s := range scenarios {
 		names = append(names, s.name)
@@ -96,6 +100,7 @@ func selectScenarios() (selected []scenario, err error) {
 			selected = append(selected, s)
 		}
 	}
+
 	if selected == nil {
 		return nil, fmt.Errorf("-case %q matches none of %s", *only, strings.Join(names, ", "))
 	}
@@ -108,14 +113,17 @@ func (s scenario) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	m := &measurement{row: row{scenario: s}}
 	settings := []string{"--max-connections", fmt.Sprint(maxConnections)}
 	m.cluster = testbed.Cluster{Size: nodes, BitsPerSecond: s.bitsPerSecond, Settings: settings}
+
 	balanced := time.After(balanceTime)
 	if err = m.cluster.Start(ctx, dir); err == nil {
 		<-balanced
 		err = m.run(ctx)
 	}
+
 	if err == nil {
 		m.print()
 		err = m.check()

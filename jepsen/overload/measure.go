@@ -50,6 +50,7 @@ func (m *measurement) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	var steps ramp
 	for !steps.done() {
 		rate, _, err := m.phase(ctx, nodes<<len(steps), rampTime)
@@ -58,23 +59,27 @@ func (m *measurement) run(ctx context.Context) error {
 		}
 		steps = append(steps, rate)
 	}
+
 	// The maximum of the ramp's short samples would overstate the peak, so it is measured again.
 	best := steps.clientsFor(slices.Max(steps))
 	if m.before, _, err = m.phase(ctx, best, peakTime); err != nil {
 		return err
 	}
+
 	m.saturating = steps.clientsFor(saturation * min(m.before, slices.Max(steps)))
 	var files syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
 		return err
 	}
 	m.clients = int(min(uint64(overloadFactor*m.saturating), files.Cur-spareFiles))
+
 	if m.rate, m.latencies, err = m.phase(ctx, m.clients, *duration); err != nil {
 		return err
 	}
 	if m.after, _, err = m.phase(ctx, best, peakTime); err != nil {
 		return err
 	}
+
 	memory, err := m.cluster.PeakMiB()
 	if err != nil {
 		return err
@@ -105,17 +110,20 @@ func (m *measurement) phase(ctx context.Context, clients int, d time.Duration) (
 	if err := errors.Join(err1, err2); err != nil {
 		return 0, nil, err
 	}
+
 	addresses := m.cluster.Layout.Clients
 	light := &traffic.Load{Queue: lightQueue, Size: lightSize, Pause: lightPause}
 	for _, address := range addresses {
 		light.Add(address).Timed = true
 	}
 	light.Start(ctx)
+
 	heavy, err := load{addresses, heavyQueue, m.size, clients, d}.spawn(ctx)
 	lightCounts := light.Finish()
 	if err != nil {
 		return 0, nil, err
 	}
+
 	m.heavy.Add(heavy.Counts)
 	m.light.Add(lightCounts)
 	if *verbose {
@@ -131,6 +139,7 @@ func (m *measurement) phase(ctx context.Context, clients int, d time.Duration) (
 func (m *measurement) newQueue(ctx context.Context, prefix string) (name string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, harness.WaitLimit)
 	defer cancel()
+
 	m.queues++
 	names, err := m.cluster.OneQueuePerShard(fmt.Sprint(prefix, m.queues))
 	if err != nil {
@@ -154,6 +163,7 @@ func (m *measurement) terms() (int, error) {
 			terms[[2]string(match[1:])] = true
 		}
 	}
+
 	if len(terms) == 0 {
 		return 0, fmt.Errorf("cannot count elections: no log line matches %s", leaderLine)
 	}

@@ -57,6 +57,7 @@ func (r *row) check() error {
 			missed = append(missed, fmt.Sprintf(format, args...))
 		}
 	}
+
 	require(r.clients == overloadFactor*r.saturating, "the open file limit allows only %d clients: raise ulimit -Hn", r.clients)
 	require(r.ratio() >= minRatio, "the rate is below %v of the peak", minRatio)
 	require(r.after >= r.before/2, "the peak after the overload is below half of the peak before it") // that would flatter the ratio
@@ -67,6 +68,7 @@ func (r *row) check() error {
 	require(r.memory < maxMemoryMiB, "a node reached %d MiB", r.memory)
 	require(r.light.Total() == 0, "failures on the light queue")
 	require(r.bitsPerSecond > 0 || r.percentile(99) < maxLightP99, "the light queue's p99 is not below %v", maxLightP99)
+
 	if missed == nil {
 		return nil
 	}

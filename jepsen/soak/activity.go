@@ -34,16 +34,19 @@ func (a *activity) run(ctx context.Context, stop <-chan struct{}) {
 	var rounds errgroup.Group
 	rounds.SetLimit(1 + int(maxOverlap*a.perSecond))
 	defer rounds.Wait()
+
 	for n, due := 0, time.Tick(time.Duration(float64(time.Second)/a.perSecond)); ; n++ {
 		select {
 		case <-stop:
 			return
 		case <-due:
 		}
+
 		rounds.TryGo(func() error {
 			ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 			defer cancel()
 			err := a.round(ctx, n)
+
 			a.mu.Lock()
 			defer a.mu.Unlock()
 			if err == nil {

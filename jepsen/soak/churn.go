@@ -28,6 +28,7 @@ func (l *load) churnQueues(ctx context.Context, n int) (err error) {
 	kind := []string{"", ".fifo", "-fair"}[n%3]
 	topic, queue, dead := fmt.Sprint("topic-", n, kind), fmt.Sprint("queue-", n, kind), fmt.Sprint("dead-", n, kind)
 	defer func() { err = errors.Join(err, l.deleteAll(ctx, topic, dead, queue)) }()
+
 	request := &sns.CreateTopicInput{Name: &topic}
 	if wire.IsFIFO(topic) {
 		request.Attributes = map[string]string{"FifoTopic": "true", "ContentBasedDeduplication": "true"}
@@ -36,17 +37,21 @@ func (l *load) churnQueues(ctx context.Context, n int) (err error) {
 	if err != nil {
 		return err
 	}
+
 	subscription, err := l.subscribe(ctx, topic, queue)
 	if err != nil {
 		return err
 	}
+
 	abandoned, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	l.sqs.ReceiveMessage(abandoned, &sqs.ReceiveMessageInput{QueueUrl: &queue, WaitTimeSeconds: 20})
 	go l.sqs.ReceiveMessage(context.WithoutCancel(ctx), &sqs.ReceiveMessageInput{QueueUrl: &dead, WaitTimeSeconds: 5}) // may outlast the queue
+
 	if err := errors.Join(l.publish(ctx, topic, queue, "copy"), l.fill(ctx, queue)); err != nil {
 		return err
 	}
+
 	if n%2 == 0 {
 		err = errorOf(l.sns.Unsubscribe(ctx, &sns.UnsubscribeInput{SubscriptionArn: subscription.SubscriptionArn}))
 	}
@@ -100,23 +105,27 @@ func (l *load) churnUser(ctx context.Context, n int) (err error) {
 	c, name := l.cluster, fmt.Sprint("user-", n)
 	defer func() { err = errors.Join(err, errorOf(c.changeUsers(ctx, userChange{Do: "RemoveUser", User: name}))) }()
 	policy := fmt.Sprintf(`{"Version":"2012-10-17","Statement":[{"Sid":"User%d","Effect":"Allow","Action":"sns:Publish","Resource":"*"}]}`, n)
+
 	k, err := c.addUser(ctx, name, map[string]string{"name": name, "text": policy})
 	if err != nil {
 		return err
 	}
+
 	user := c.newClient(k)
 	body, record := l.ledger.NewMessage(smallBytes)
 	if err := record(user.publish(ctx, topic, standard, body)); err != nil {
 		return err
 	}
+
 	if user.createQueue(ctx, name, "", "") == nil {
 		return fmt.Errorf("%s created a queue without permission", name)
 	}
+
 	testbed.Sleep(ctx, 6*time.Second) // nodes note the use of keys every five seconds
 	return errorOf(c.changeUsers(ctx, userChange{Do: "RotateKey", Key: k.ID, For: "1h"}))
 }
 
-// partingWords are what a short-lived connection sends.
+// partingWords are the complete or truncated requests that a short-lived connection sends before it closes.
 var partingWords = []string{
 	"",
 	"GET /health/ready HTTP/1.1\r\nHost: sqsd\r\n\r\n",
@@ -135,12 +144,14 @@ func (c *cluster) churnConnection(ctx context.Context, n int) error {
 	case 1:
 		address, words = c.Layout.Peers[i], "" // like a TCP health check
 	}
+
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 1, byte(n>>8), byte(n))}}
 	conn, err := dialer.DialContext(ctx, "tcp", address)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
+
 	_, err = io.WriteString(conn, words)
 	testbed.Sleep(ctx, rand.N(100*time.Millisecond))
 	if n%2 == 0 {
@@ -161,10 +172,12 @@ func (c *cluster) operate(_ context.Context, n int) error {
 	if err := os.MkdirAll(points, 0o700); err != nil {
 		return err
 	}
+
 	commands := [][]string{
 		{"status"}, {"backup", filepath.Join(c.scratch, "backup.jsonl")}, {"doctor"}, {"backup", "--incremental", "--keep", "2", points},
 	}
 	command := commands[n%len(commands)]
+
 	output, err := harness.Output(*testbed.Binary, append(command, "--data-dir", c.Layout.Dirs[steadyNode-1])...)
 	if command[0] != "backup" && len(output) > 0 { // status and doctor fail when they report a restart
 		return nil

@@ -51,11 +51,13 @@ type load struct {
 func newLoad(ctx context.Context, c *cluster) (*load, error) {
 	ctx, cancel := context.WithTimeout(ctx, harness.WaitLimit)
 	defer cancel()
+
 	admin, err1 := c.addUser(ctx, "admin", map[string]string{"name": "admin"})
 	bulk, err2 := c.OneQueuePerShard("bulk")
 	if err := errors.Join(err1, err2); err != nil {
 		return nil, err
 	}
+
 	l := &load{client: c.newClient(admin), cluster: c, bulk: bulk}
 	l.queues = slices.Concat([]string{standard, fifo, fair, deadLetters, poison}, bulk)
 	for _, queue := range l.queues {
@@ -63,6 +65,7 @@ func newLoad(ctx context.Context, c *cluster) (*load, error) {
 			return nil, err
 		}
 	}
+
 	_, err := l.sns.CreateTopic(ctx, &sns.CreateTopicInput{Name: new(topic)})
 	return l, errors.Join(err, errorOf(l.subscribe(ctx, topic, standard)), errorOf(l.subscribe(ctx, topic, fair)))
 }
@@ -99,10 +102,12 @@ func (l *load) sendBulk(ctx context.Context, n int) error {
 		request.Entries = append(request.Entries, types.SendMessageBatchRequestEntry{Id: &id, MessageBody: &body, DelaySeconds: bulkDelay})
 		records[id] = record
 	}
+
 	response, err := l.sqs.SendMessageBatch(ctx, request)
 	if err != nil {
 		return err
 	}
+
 	for _, entry := range response.Successful {
 		records[*entry.Id](nil)
 	}
@@ -144,6 +149,7 @@ func (l *load) audit(ctx context.Context) error {
 		harness.Until(ctx, func() bool { return l.ledger.Audit().Stranded == 0 })
 		cancel()
 	}()
+
 	l.consumeAll(ctx)
 	lost := l.ledger.Audit().Stranded
 	fmt.Printf("messages     %7d acknowledged, %d lost\n", l.ledger.Sent(), lost)

@@ -72,16 +72,19 @@ func run(ctx context.Context) error {
 	if err := checkFlags(); err != nil {
 		return err
 	}
+
 	dir, err := os.MkdirTemp("", "soak")
 	if err != nil {
 		return err
 	}
 	fmt.Fprintln(os.Stderr, "logs, samples and profiles:", dir)
+
 	scratch := filepath.Join(dir, "scratch")
 	defer os.RemoveAll(scratch)
 	if err := testbed.Build(scratch); err != nil {
 		return err
 	}
+
 	c := &cluster{dir: dir, scratch: scratch}
 	if err = c.start(ctx); err == nil {
 		err = soak(ctx, c)
@@ -98,11 +101,13 @@ func soak(ctx context.Context, c *cluster) error {
 	if err != nil {
 		return err
 	}
+
 	var samples history
 	activities := l.activities()
 	all, failed := errgroup.WithContext(ctx)
 	running, stop := context.WithCancel(failed)
 	defer stop()
+
 	all.Go(func() error { return c.restartInTurn(failed, running.Done()) })
 	for _, a := range activities {
 		all.Go(func() error { a.run(failed, running.Done()); return nil })

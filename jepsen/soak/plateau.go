@@ -97,6 +97,7 @@ func (h history) check() error {
 			}
 		}
 	}
+
 	led := h.values(steadyNode, shardsLed, 0, 1)
 	if idle := len(led) - len(slices.DeleteFunc(led, func(n float64) bool { return n == 0 })); idle > len(led)/10 {
 		failures = append(failures, fmt.Errorf("node %d led no shard in %d of %d samples, want at most a tenth", steadyNode, idle, len(led)))
@@ -122,6 +123,7 @@ func (h history) print(w io.Writer) {
 		}
 		return fmt.Sprintf("%+.1f", value)
 	}
+
 	row("median", func(f int) string { return figures[f].name })
 	row("---", func(f int) string { return strings.Repeat("-", len(figures[f].name)-1) + ":" })
 	for node := 1; node <= nodes; node++ {
@@ -131,5 +133,6 @@ func (h history) print(w io.Writer) {
 		}
 		row(fmt.Sprintf("node %d, growth", node), func(f int) string { return judged(node, f, h.growth(node, f)) })
 	}
+
 	row("tolerance", func(f int) string { return judged(steadyNode, f, figures[f].tolerance) })
 }

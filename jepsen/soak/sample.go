@@ -23,6 +23,7 @@ func (c *cluster) watch(ctx context.Context) (h history, err error) {
 		return h, err
 	}
 	defer log.Close()
+
 	start, due := time.Now(), time.Tick(h.length/samplesPerRun)
 	middle, end := time.After(h.length/2), time.After(h.length)
 	for err == nil {
@@ -54,6 +55,7 @@ func (c *cluster) measure(s *sample) error {
 	metrics, err1 := c.get(s.node, "/metrics")
 	queues, err2 := c.get(s.node, "/metrics/queues")
 	err := errors.Join(err1, err2)
+
 	number := func(name string) (value float64) {
 		_, rest, _ := bytes.Cut(metrics, []byte("\n"+name+" "))
 		if _, failed := fmt.Fscan(bytes.NewReader(rest), &value); failed != nil && err == nil {
@@ -61,17 +63,20 @@ func (c *cluster) measure(s *sample) error {
 		}
 		return value
 	}
+
 	v := &s.values
 	v[resident] = number("process_resident_memory_bytes") / mib
 	v[liveHeap] = number("go_gc_heap_live_bytes") / mib
 	v[descriptors] = number("process_open_fds")
 	v[goroutines] = number("go_goroutines")
 	v[shardsLed] = number("sqsd_shards_led")
+
 	for line := range strings.Lines(string(metrics) + string(queues)) {
 		if !strings.HasPrefix(line, "#") {
 			v[metricSeries]++
 		}
 	}
+
 	count, used, failed := c.DiskUsage(c.Nodes[s.node-1])
 	v[files], v[diskUse] = count, used/mib
 	return errors.Join(err, failed)

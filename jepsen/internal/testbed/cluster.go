@@ -52,6 +52,7 @@ func (c *Cluster) Prepare(dir string) error {
 	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
+
 	c.Layout, c.Admins, c.Program = *layout, admins, cmp.Or(c.Program, *Binary)
 	if c.BitsPerSecond > 0 {
 		for _, peer := range c.Layout.Peers {
@@ -63,6 +64,7 @@ func (c *Cluster) Prepare(dir string) error {
 		}
 		jepsen.LimitBandwidth(c.links, c.BitsPerSecond)
 	}
+
 	for id := 1; id <= c.Size; id++ {
 		c.AddNode(id)
 	}
@@ -104,11 +106,13 @@ func (c *Cluster) StartNodes(ctx context.Context, stopped ...*jepsen.Node) error
 		} else if c.Size == 1 {
 			args = c.Layout.Args(n.ID)
 		}
+
 		n.SetCommand(c.Program, slices.Concat(args, []string{"--admin-listen", c.Admins[n.ID-1]}, c.Settings))
 		if err := n.Start(); err != nil {
 			return err
 		}
 	}
+
 	for _, n := range stopped {
 		if err := Await(ctx, c.Err, func() error {
 			_, err := harness.Get(probes, n.Endpoint+"/health/ready")

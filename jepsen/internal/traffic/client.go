@@ -98,10 +98,12 @@ func (c *Client) consume(ctx context.Context, waitSeconds int) (found bool) {
 			entries = append(entries, fmt.Appendf(nil, `{"Id":"%d","ReceiptHandle":"%s"}`, len(entries), value))
 		}
 	}
+
 	request := fmt.Appendf(nil, `{"QueueUrl":"%s","MaxNumberOfMessages":10,"WaitTimeSeconds":%d}`, c.queue, waitSeconds)
 	if retry(ctx, func() error { return c.call("ReceiveMessage", read, request) }); entries == nil || c.Keep {
 		return entries != nil
 	}
+
 	readFailure := func(key, value []byte) {
 		if string(key) == "Code" {
 			c.ledger.recordError("DeleteMessageBatch", fmt.Errorf("an entry failed with %s", value))

@@ -62,18 +62,21 @@ func (c *connection) post(action string, read func(key, value []byte), parts [][
 	if err := c.Connect(); err != nil {
 		return err
 	}
+
 	writeErr := c.write(action, parts) // a node may reject a request without reading all of it
 	response, err := http.ReadResponse(c.reader, nil)
 	if err != nil {
 		c.Close()
 		return cmp.Or(writeErr, err)
 	}
+
 	buffer := responseBuffers.Get().(*bytes.Buffer)
 	defer responseBuffers.Put(buffer)
 	buffer.Reset()
 	if _, err = buffer.ReadFrom(response.Body); err != nil || writeErr != nil || response.Close {
 		c.Close()
 	}
+
 	switch body := buffer.Bytes(); {
 	case err != nil:
 		return err
@@ -92,11 +95,13 @@ func (c *connection) write(action string, parts [][]byte) error {
 	for _, part := range parts {
 		length += len(part)
 	}
+
 	head := fmt.Appendf(nil, "POST / HTTP/1.1\r\nHost: %s\r\nContent-Type: application/x-amz-json-1.0\r\n"+
 		"X-Amz-Target: AmazonSQS.%s\r\nContent-Length: %d\r\n\r\n", c.addresses[0], action, length)
 	if err := c.conn.SetDeadline(time.Now().Add(RequestTimeout)); err != nil {
 		return err
 	}
+
 	request := append(net.Buffers{head}, parts...)
 	_, err := request.WriteTo(c.conn)
 	return err

@@ -99,10 +99,12 @@ func (l *Ledger) recordSend(id int, err error) {
 func (l *Ledger) recordDelivery(id int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	if id < 0 || id >= len(l.messages) || l.messages[id].received {
 		l.counts.Phantom++
 		return
 	}
+
 	l.messages[id].received = true
 	if l.measuring() {
 		l.received++
@@ -117,6 +119,7 @@ func (l *Ledger) recordError(action string, err error) {
 	} else {
 		l.counts.Unknown++
 	}
+
 	if failed, ok := errors.AsType[*net.OpError](err); ok {
 		err = failed.Err // without the ports, which would make each text unique
 	}

@@ -44,9 +44,11 @@ func (b *Balancer) Do(r *http.Request) (*http.Response, error) {
 	if b.Random {
 		i = rand.IntN(len(b.Hosts))
 	}
+
 	r = r.Clone(r.Context())
 	r.Host = cmp.Or(r.Host, r.URL.Host) // the signature covers it
 	r.URL.Host = b.Hosts[i]
+
 	response, err := b.Client.Do(r)
 	if err != nil || response.StatusCode >= http.StatusInternalServerError {
 		b.failovers.CompareAndSwap(failovers, failovers+1)
@@ -61,11 +63,13 @@ func Consume(ctx context.Context, client *sqs.Client, queue *string, waitSeconds
 	if err != nil || len(received.Messages) == 0 {
 		return nil, err
 	}
+
 	var entries []types.DeleteMessageBatchRequestEntry
 	for i, m := range received.Messages {
 		bodies = append(bodies, aws.ToString(m.Body))
 		entries = append(entries, types.DeleteMessageBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), ReceiptHandle: m.ReceiptHandle})
 	}
+
 	deleted, err := client.DeleteMessageBatch(ctx, &sqs.DeleteMessageBatchInput{QueueUrl: queue, Entries: entries})
 	if err != nil {
 		return bodies, err

@@ -37,6 +37,7 @@ func inEachShard(ctx context.Context, c *cluster, megabytes int, work func(conte
 	if err != nil {
 		return err
 	}
+
 	start, messages := time.Now(), megabytes*1_000_000/bodyBytes
 	all, ctx := errgroup.WithContext(ctx)
 	for shard, q := range queues {
@@ -46,6 +47,7 @@ func inEachShard(ctx context.Context, c *cluster, megabytes int, work func(conte
 		}
 		all.Go(func() error { return work(ctx, q, numbers) })
 	}
+
 	if err := all.Wait(); err != nil {
 		return err
 	}
@@ -78,11 +80,13 @@ func drain(ctx context.Context, c *cluster, megabytes int) error {
 		for _, number := range numbers {
 			missing[number] = true
 		}
+
 		for progress := time.Now(); len(missing) > 0; {
 			bodies, err := traffic.Consume(ctx, q.client, q.url, waitSeconds)
 			if err != nil {
 				return err
 			}
+
 			for _, body := range bodies {
 				label, _, _ := strings.Cut(body, " ")
 				number, _ := strconv.Atoi(label)

@@ -39,11 +39,13 @@ func loadDuring(ctx context.Context, c *cluster, args []string) error {
 	if err != nil {
 		return err
 	}
+
 	start := time.Now()
 	running, stop := context.WithCancel(ctx)
 	defer stop()
 	var clients sync.WaitGroup
 	var results []*result
+
 	for _, q := range queues {
 		l := shardLoad{queue: q, result: &result{available: start}}
 		for _, host := range c.hosts {
@@ -52,12 +54,14 @@ func loadDuring(ctx context.Context, c *cluster, args []string) error {
 		results = append(results, l.result)
 		clients.Go(func() { l.run(running) })
 	}
+
 	command := exec.Command(args[0], args[1:]...)
 	command.Stdin, command.Stdout, command.Stderr = os.Stdin, os.Stdout, os.Stderr
 	if err = command.Run(); err != nil {
 		err = fmt.Errorf("%s: %w", args[0], err)
 	}
 	log.Printf("the command ran for %.0f s, from %s", time.Since(start).Seconds(), start.Format(time.TimeOnly))
+
 	time.Sleep(aftermath)
 	stop()
 	clients.Wait()
@@ -69,12 +73,14 @@ func (l shardLoad) run(ctx context.Context) {
 	var calls sync.WaitGroup
 	calls.Go(func() { repeat(ctx, l.produce) })
 	calls.Go(func() { repeat(ctx, l.consume) })
+
 	probes := 0
 	repeat(ctx, func() {
 		probes++
 		prober := l.probers[probes%len(l.probers)]
 		calls.Go(func() { l.probe(prober) })
 	})
+
 	l.result.recordAvailable(time.Now()) // ends an outage that is still in progress
 	calls.Wait()
 	for deadline := time.Now().Add(lostAfter); l.result.Audit().Stranded > 0 && time.Now().Before(deadline); {

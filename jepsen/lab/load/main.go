@@ -37,6 +37,7 @@ func main() {
 	if *endpoints == "" || (flag.NArg() > 0) == (*fillMB > 0 || *drainMB > 0) {
 		log.Fatal("usage: load -endpoint URL[,URL...] [flags] {COMMAND... | -fill MB | -drain MB}")
 	}
+
 	c, err := newCluster(strings.Split(*endpoints, ","), *caFile, *shards)
 	switch ctx := context.Background(); {
 	case err != nil:

@@ -38,9 +38,11 @@ func newCluster(endpoints []string, caFile string, shards int) (*cluster, error)
 		}
 		c.hosts = append(c.hosts, parsed.Host)
 	}
+
 	if caFile == "" {
 		return c, nil
 	}
+
 	pem, err := os.ReadFile(caFile)
 	if c.roots = x509.NewCertPool(); err == nil && !c.roots.AppendCertsFromPEM(pem) {
 		err = fmt.Errorf("%s has no certificate in PEM format", caFile)

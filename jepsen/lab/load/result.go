@@ -41,6 +41,7 @@ func report(results []*result, maxErrors int, maxOutage time.Duration) (err erro
 	const failuresShown = 3 // for each shard
 	var sent, lost, failed int
 	var outages []time.Duration
+
 	for shard, r := range results {
 		sent, lost, failed = sent+r.Sent(), lost+r.Audit().Stranded, failed+len(r.failures)
 		for _, failure := range r.failures[:min(len(r.failures), failuresShown)] {
@@ -52,6 +53,7 @@ func report(results []*result, maxErrors int, maxOutage time.Duration) (err erro
 				shard, r.outage.Round(time.Millisecond), r.outageStart.Format(time.TimeOnly), maxOutage))
 		}
 	}
+
 	log.Printf("%d messages acknowledged, %d lost; %d calls failed; each shard's longest time without a send: %v", sent, lost, failed, outages)
 	if lost > 0 {
 		err = errors.Join(err, fmt.Errorf("%d acknowledged messages never arrived", lost))

@@ -40,9 +40,11 @@ func readChecks(dir string, c cluster) (checks []check, err error) {
 			Targets []struct{ Expr string }
 		}
 	}
+
 	if err := cmp.Or(decode(dir, "alerts.yml", yaml.Unmarshal, &alerts), decode(dir, "grafana.json", json.Unmarshal, &dashboard)); err != nil {
 		return nil, err
 	}
+
 	for _, group := range alerts.Groups {
 		for _, rule := range group.Rules {
 			checks = append(checks, check{rule.Alert, rule.Expr, true})
@@ -51,6 +53,7 @@ func readChecks(dir string, c cluster) (checks []check, err error) {
 			}
 		}
 	}
+
 	variables := strings.NewReplacer("$namespace", c.namespace, "$job", c.job, "$queue", ".*", "$topic", ".*", "$__rate_interval", "1m")
 	for _, v := range dashboard.Templating.List {
 		if v.Type == "query" { // label_values(SELECTOR, LABEL)
@@ -58,6 +61,7 @@ func readChecks(dir string, c cluster) (checks []check, err error) {
 			checks = append(checks, check{source: "variable " + v.Name, query: variables.Replace(selector)})
 		}
 	}
+
 	for _, panel := range dashboard.Panels {
 		for _, target := range panel.Targets {
 			source, query := "panel "+panel.Title, variables.Replace(target.Expr)
@@ -69,6 +73,7 @@ func readChecks(dir string, c cluster) (checks []check, err error) {
 			checks = append(append(checks, check{source: source, query: query}), c.selectorChecks(source, query)...)
 		}
 	}
+
 	return checks, nil
 }
 
@@ -95,6 +100,7 @@ func (c cluster) selectorChecks(source, query string) (checks []check) {
 				narrowed = append(narrowed, fmt.Sprintf("%s=%q,", m[1], value))
 			}
 		}
+
 		for _, matcher := range narrowed {
 			own := fmt.Sprintf("namespace=%q,job=~%q,", c.namespace, regexp.QuoteMeta(c.job)+"(-queues)?")
 			checks = append(checks, check{source: source, query: s.metric + "{" + own + matcher + s.matchers + "}"})

@@ -29,6 +29,7 @@ func main() {
 	flag.Parse()
 	log.SetFlags(0)
 	log.SetPrefix("promcheck: ")
+
 	if *prometheusURL == "" || *endpoint == "" || flag.NArg() > 0 {
 		log.Fatal("usage: promcheck -prometheus URL -endpoint URL [flags]")
 	}
@@ -42,11 +43,13 @@ func run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+
 	w, err := newWorkload(ctx, *endpoint)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, w.remove(ctx)) }()
+
 	total := len(checks)
 	for deadline := time.Now().Add(*timeout); ; time.Sleep(2 * time.Second) {
 		if err := w.step(ctx); err != nil { // in every round, because a rate needs a change between two scrapes

@@ -32,6 +32,7 @@ func countSeries(prometheus, query string) (int, error) {
 		return 0, err
 	}
 	defer resp.Body.Close()
+
 	var body struct {
 		Status, Error string
 		Data          struct{ Result []json.RawMessage }

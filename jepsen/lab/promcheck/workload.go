@@ -29,6 +29,7 @@ func newWorkload(ctx context.Context, endpoint string) (*workload, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	w := &workload{sqs: sqs.NewFromConfig(settings), sns: sns.NewFromConfig(settings)}
 	queue, err := w.sqs.CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: new(uniqueName)})
 	if err != nil {
@@ -38,6 +39,7 @@ func newWorkload(ctx context.Context, endpoint string) (*workload, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	w.queue, w.topic = queue.QueueUrl, topic.TopicArn
 	return w, nil
 }

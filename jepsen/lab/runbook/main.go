@@ -31,13 +31,16 @@ func main() {
 	flag.Parse()
 	log.SetFlags(0)
 	log.SetPrefix("runbook: ")
+
 	if os.Getenv("RUNBOOK") == "" || os.Getenv("LAB") == "" || *check == (flag.NArg() > 0) {
 		log.Fatal("usage: RUNBOOK=PAGE LAB=DIRECTORY runbook {[-block N] HEADING [PREFIX...] | -check}")
 	}
+
 	text, err := os.ReadFile(os.Getenv("RUNBOOK"))
 	if err != nil {
 		log.Fatal(err)
 	}
+
 	p, record := parse(string(text)), filepath.Join(os.Getenv("LAB"), "runbook.done")
 	if *check {
 		err = checkAllRan(p, record)
@@ -59,12 +62,14 @@ func run(p page, heading string, number int, prefix []string, record string) err
 	if err != nil {
 		return err
 	}
+
 	args := slices.Concat(prefix, []string{"bash", "-euo", "pipefail", "-c", script})
 	shell := exec.Command(args[0], args[1:]...)
 	shell.Stdin, shell.Stdout, shell.Stderr = os.Stdin, os.Stdout, os.Stderr
 	if err := shell.Run(); err != nil {
 		return fmt.Errorf("%q failed (%w):\n%s", heading, err, script)
 	}
+
 	file, err := os.OpenFile(record, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644)
 	if err != nil {
 		return err
@@ -93,6 +98,7 @@ func checkAllRan(p page, record string) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
+
 	ran := strings.Split(string(text), "\n")
 	for _, b := range p {
 		if !slices.Contains(ran, b.String()) {

@@ -61,6 +61,7 @@ func (p page) script(blocks []*block, replacements map[string]string) (string, e
 			return "", fmt.Errorf("RUNBOOK_%s is set, but a test may replace only these addresses and paths: %v", name, replaceable)
 		}
 	}
+
 	var script strings.Builder
 	for _, b := range p[:slices.Index(p, blocks[len(blocks)-1])+1] {
 		for _, line := range b.lines {
