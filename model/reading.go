@@ -67,7 +67,12 @@ type Statistics struct {
 
 // Add adds the counts of other to h.
 func (h *Statistics) Add(other *Statistics) {
-	h.Sent, h.SentBytes, h.Duplicates = h.Sent+other.Sent, h.SentBytes+other.SentBytes, h.Duplicates+other.Duplicates
-	h.Received, h.Deleted, h.Expired = h.Received+other.Received, h.Deleted+other.Deleted, h.Expired+other.Expired
-	h.DeadLettered, h.Moved = h.DeadLettered+other.DeadLettered, h.Moved+other.Moved
+	h.Sent += other.Sent
+	h.SentBytes += other.SentBytes
+	h.Duplicates += other.Duplicates
+	h.Received += other.Received
+	h.Deleted += other.Deleted
+	h.Expired += other.Expired
+	h.DeadLettered += other.DeadLettered
+	h.Moved += other.Moved
 }

@@ -21,7 +21,8 @@ func (s Sharding) Owner(queue string, shards int) uint32 {
 	if isTopic(queue) {
 		shards = s.Initial
 	}
-	hash, base := fnv1a(queue), s.base(uint64(shards))
+	hash := fnv1a(queue)
+	base := s.base(uint64(shards))
 	if owner := hash % (2 * base); owner < uint64(shards) {
 		return uint32(owner)
 	}
@@ -34,7 +35,8 @@ func (s Sharding) First(queue string) uint32 { return s.Owner(queue, s.Initial) 
 // Next returns the shard to which a split migrates a queue from the given shard. It returns [NoShard] if the queue never leaves that shard,
 // or never lives in it.
 func (s Sharding) Next(queue string, shard uint32) uint32 {
-	hash, base := fnv1a(queue), s.base(0)
+	hash := fnv1a(queue)
+	base := s.base(0)
 	for ; base < NoShard && !isTopic(queue); base *= 2 {
 		if before, after := hash%base, hash%(2*base); before == uint64(shard) && after != before {
 			return uint32(min(after, NoShard))

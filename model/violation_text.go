@@ -111,7 +111,8 @@ func (p *Phrase) UnmarshalJSON(text []byte) error {
 	if err := json.Unmarshal(text, &sent); err != nil {
 		return err
 	}
-	p.Words, p.Values = sent.Words, slices.Grow([]any(nil), len(sent.Values))
+	p.Words = sent.Words
+	p.Values = slices.Grow([]any(nil), len(sent.Values))
 	for _, v := range sent.Values {
 		if v.Phrase != nil {
 			p.Values = append(p.Values, *v.Phrase)

@@ -23,7 +23,8 @@ func Run(h *model.History) *Report {
 	r := &Report{}
 	if len(h.Commits) > 0 {
 		replayed := *h
-		h, replayed.Postponed = &replayed, map[string]bool{}
+		replayed.Postponed = map[string]bool{}
+		h = &replayed
 		r.Violations = spec.Replay(h)
 	}
 

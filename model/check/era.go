@@ -35,7 +35,8 @@ func eras(h *model.History) (all []era) {
 
 // newEra returns the era that ends with the last command of log, at true time end.
 func newEra(h *model.History, log []model.Commit, end int64) era {
-	e, undone := era{History: *h}, rollbacksIn(log)
+	e := era{History: *h}
+	undone := rollbacksIn(log)
 	if len(undone) == 0 && end == model.Never {
 		return e
 	}
@@ -44,7 +45,8 @@ func newEra(h *model.History, log []model.Commit, end int64) era {
 		e.DrainedAt = 0
 	}
 
-	e.forked, e.Operations = forkedQueues(h.Config.Sharding, log, undone), nil
+	e.forked = forkedQueues(h.Config.Sharding, log, undone)
+	e.Operations = nil
 	e.Commits = slices.DeleteFunc(slices.Clone(log), func(c model.Commit) bool {
 		return undone.discard(&c.At) || e.forked[c.Request.Resource().Key()]
 	})

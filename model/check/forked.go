@@ -10,9 +10,11 @@ import (
 // or migration into them, or an import has restored them, so docs/recovery.md lets them lose or duplicate messages. The same holds for
 // the queues with which they may exchange messages.
 func forkedQueues(sharding model.Sharding, log []model.Commit, undone rollbacks) map[string]bool {
-	forked, done := map[string]bool{}, completedSteps(log, undone)
+	forked := map[string]bool{}
+	done := completedSteps(log, undone)
 	for _, c := range log {
-		shard, isDiscarded := c.At.Shard, undone.discard(&c.At)
+		shard := c.At.Shard
+		isDiscarded := undone.discard(&c.At)
 		switch r := c.Request.(type) {
 		case *model.Accept:
 			for i, t := range r.Transfers {
@@ -39,11 +41,13 @@ func forkedQueues(sharding model.Sharding, log []model.Commit, undone rollbacks)
 	delete(forked, "")
 
 	// Whatever is linked to a forked queue is forked too. Repeat until nothing changes.
-	for links, spreads := linksIn(log), true; spreads; {
+	links := linksIn(log)
+	for spreads := true; spreads; {
 		spreads = false
 		for _, l := range links {
 			if forked[l.from] != forked[l.to] {
-				forked[l.from], forked[l.to], spreads = true, true, true
+				forked[l.from], forked[l.to] = true, true
+				spreads = true
 			}
 		}
 	}

@@ -68,7 +68,8 @@ func (c *counterBounds) add(s *index, m *seenMessage) {
 			end = min(end, m.receipts[i+1].op.Call)
 		}
 		if end > r.op.Return {
-			c.heldFrom, c.heldBefore = append(c.heldFrom, r.op.Return), append(c.heldBefore, end)
+			c.heldFrom = append(c.heldFrom, r.op.Return)
+			c.heldBefore = append(c.heldBefore, end)
 		}
 	}
 }
@@ -98,8 +99,9 @@ func (c *counterBounds) addPossible(s *index, m *seenMessage) {
 	}
 
 	if len(m.receipts) > 0 {
-		c.inFlightFrom, c.inFlightUntil = append(c.inFlightFrom, from),
-			append(c.inFlightUntil, max(from, min(later(until, s.h.Tolerance), s.removedBy(m))))
+		until = max(from, min(later(until, s.h.Tolerance), s.removedBy(m)))
+		c.inFlightFrom = append(c.inFlightFrom, from)
+		c.inFlightUntil = append(c.inFlightUntil, until)
 	}
 
 	if m.send == nil {

@@ -103,8 +103,11 @@ func checkAttempts(s *index) (vs []*model.Violation) {
 		name := attemptName{req.Name, req.ReceiveRequestAttemptID}
 		before := last[name]
 		last[name] = o
-		if before == nil || before.Unknown || o.Unknown || o.ResponseLost || before.ResponseLost || before.Return >= o.Call {
-			continue
+		if before == nil || !hasSeenResponse(before) || !hasSeenResponse(o) {
+			continue // nothing to compare
+		}
+		if before.Return >= o.Call {
+			continue // concurrent receives may take effect in either order
 		}
 
 		if v := s.retryDiffers(req.Name, before, o); v != nil {
@@ -114,8 +117,12 @@ func checkAttempts(s *index) (vs []*model.Violation) {
 	return vs
 }
 
+// hasSeenResponse reports whether the client got the response to an operation.
+func hasSeenResponse(o *model.Operation) bool { return !o.Unknown && !o.ResponseLost }
+
 func (s *index) retryDiffers(queue string, before, o *model.Operation) *model.Violation {
-	first, second := before.Response.(*wire.ReceiveMessageResponse), o.Response.(*wire.ReceiveMessageResponse)
+	first := before.Response.(*wire.ReceiveMessageResponse)
+	second := o.Response.(*wire.ReceiveMessageResponse)
 	if len(first.Messages) == 0 || o.Return-before.Call >= spec.AttemptWindow*1e6-s.h.Tolerance {
 		return nil
 	}

@@ -46,7 +46,8 @@ func (s *index) exceedsRate(q *queueIndex, p settingPeriod) *model.Violation {
 
 	var calls, returns []int64
 	for _, r := range s.receiptsUnder(q, p) {
-		calls, returns = append(calls, r.op.Call), append(returns, r.op.Return)
+		calls = append(calls, r.op.Call)
+		returns = append(returns, r.op.Return)
 	}
 	slices.Sort(calls)
 	slices.Sort(returns)
@@ -72,7 +73,8 @@ func (s *index) exceedsInFlight(q *queueIndex, p settingPeriod) *model.Violation
 	var starts, ends []int64
 	for _, r := range s.receiptsUnder(q, p) {
 		if end := s.heldWithoutGapUntil(r); r.op.Return <= end {
-			starts, ends = append(starts, r.op.Return), append(ends, end)
+			starts = append(starts, r.op.Return)
+			ends = append(ends, end)
 		}
 	}
 	slices.Sort(starts)

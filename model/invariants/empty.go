@@ -174,7 +174,8 @@ func (s *index) findVisible() {
 		alone := int64(0) // the time by which all earlier messages were certainly removed
 		for _, m := range group {
 			for _, p := range s.visiblePeriods(m) {
-				if p.from = max(p.from, alone); p.from < p.until || p.next != nil {
+				p.from = max(p.from, alone)
+				if p.from < p.until || p.next != nil {
 					s.visible[m.queue] = append(s.visible[m.queue], p)
 				}
 			}
@@ -218,7 +219,8 @@ func (s *index) visiblePeriods(m *seenMessage) (all []*visiblePeriod) {
 func (p *visiblePeriod) endAt(receipts []*receipt) {
 	for i, r := range receipts {
 		if r.op.Call < p.until {
-			p.until, p.next = r.op.Call, nil
+			p.until = r.op.Call
+			p.next = nil
 			if i == 0 {
 				p.next = r
 			}

@@ -62,9 +62,11 @@ func Messages(h *model.History) (all []Message) {
 		}
 
 		out := Message{Queue: m.queue, ID: m.id}
-		q, returns := s.byQueue[m.queue], s.mayReturn(m)
+		q := s.byQueue[m.queue]
+		returns := s.mayReturn(m)
 		add := func(o *model.Operation, in Event) {
-			in.Op, in.Tolerance = o, s.h.Tolerance
+			in.Op = o
+			in.Tolerance = s.h.Tolerance
 			in.MayReturn = returns
 			in.Unseen = s.mayHaveMoved(m) || returns || q.unknownReceivesBefore(o.End()) > 0 // receive counts carry over between queues
 			in.MayMove = o.End() >= s.movableFrom(m)

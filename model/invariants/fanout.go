@@ -49,7 +49,8 @@ func (b *subscriber) accepts(p *published, by int64) (some, all bool) {
 			// A history does not show the format, which selects the rules. The specification checks that choice.
 			f := wire.Filter{Policy: policy, OnBody: scope != ""}
 			matches, matched := p.matches(f), p.matches(spec.LegacyFilter(f))
-			some, all = some || matches || matched, all && matches && matched
+			some = some || matches || matched
+			all = all && matches && matched
 		}
 	}
 	return some, all
@@ -65,7 +66,9 @@ func (s *index) allows(queue, topic string) (some, all bool) {
 	all = true
 	for _, policy := range q.policies {
 		allows := memoize(&q.allows, [2]string{policy, topic}, func() bool { return spec.AllowsTopic(&s.h.Config, policy, queue, topic) })
-		if some, all = some || allows, all && allows; some && !all {
+		some = some || allows
+		all = all && allows
+		if some && !all {
 			break
 		}
 	}
@@ -102,7 +105,9 @@ func (s *index) extraCopy(p *published) *model.Violation {
 		if slices.ContainsFunc(s.queues, func(q *queueIndex) bool { return s.mayMove(q.name, m.queue, true) && s.ways(p, q.name) > 0 }) {
 			continue
 		}
-		switch n, most := len(p.copiesIn(m.queue)), s.ways(p, m.queue)*p.times(); {
+		n := len(p.copiesIn(m.queue))
+		most := s.ways(p, m.queue) * p.times()
+		switch {
 		case most == 0:
 			return violated(model.FanOut, m.queue, m.id, "delivered from topic %s, but no subscription accepted it, or the queue denies it",
 				p.topic)
@@ -218,7 +223,8 @@ func (s *index) mayBeInRejectedMove(m *seenMessage, receive *model.Operation) bo
 			return false
 		}
 
-		to, untilReturned := s.byQueue[task.Destination], &model.Operation{Call: o.Call, Return: m.receipts[0].op.Return}
+		to := s.byQueue[task.Destination]
+		untilReturned := &model.Operation{Call: o.Call, Return: m.receipts[0].op.Return}
 		return m.send.Call <= o.End() && o.Call <= receive.Return && (to == nil || !to.existsFor(untilReturned))
 	})
 }

@@ -33,12 +33,14 @@ func (s *index) addSend(o *model.Operation, queue string, out *wire.NewMessage, 
 
 	m := &seenMessage{queue: queue, send: o, content: out}
 	if wire.IsFIFO(queue) {
-		if m = s.addDedup(m, resp); m == nil {
+		m = s.addDedup(m, resp)
+		if m == nil {
 			return
 		}
 	}
 	if !o.Unknown {
-		m.acked, m.id = true, resp.MessageID
+		m.acked = true
+		m.id = resp.MessageID
 		s.addID(m)
 	}
 
@@ -81,7 +83,8 @@ func (s *index) widenSends() {
 		whole := *m.sends[0]
 		m.onlySend = m.acked && len(m.sends) == 1
 		for _, o := range m.sends {
-			whole.Call, whole.Return = min(whole.Call, o.Call), min(whole.Return, o.End())
+			whole.Call = min(whole.Call, o.Call)
+			whole.Return = min(whole.Return, o.End())
 		}
 
 		for _, other := range s.byDedup[m.dedupName()] {

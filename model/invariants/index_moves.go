@@ -180,8 +180,11 @@ func (s *index) possibleMoves(queue string) (t possibleMoves) {
 		if !through[m.queue] || m.send == nil {
 			continue
 		}
-		if from, by := s.movableFrom(m), min(s.removedBy(m), s.leftBy(m)); from < model.Never && from <= by {
-			t.from, t.by = append(t.from, from), append(t.by, by)
+		from := s.movableFrom(m)
+		by := min(s.removedBy(m), s.leftBy(m))
+		if from < model.Never && from <= by {
+			t.from = append(t.from, from)
+			t.by = append(t.by, by)
 		}
 	}
 
@@ -279,7 +282,8 @@ func (s *index) closeArrivals() {
 
 		from := s.movableFrom(m.root())
 		for _, other := range s.withBody[m.content.MessageBody] { // any message with this body may be the source
-			if from = min(from, s.movableFrom(other)); other.queue == m.queue && !other.acked {
+			from = min(from, s.movableFrom(other))
+			if other.queue == m.queue && !other.acked {
 				from = min(from, other.send.Call)
 			}
 		}

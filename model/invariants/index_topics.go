@@ -47,10 +47,12 @@ func (s *index) addPublish(o *model.Operation) {
 		p := s.published[e.MessageBody]
 		if p == nil {
 			p = &published{topic: req.Name, content: &e.NewMessage, entry: e, order: len(s.publishes), publish: *o}
-			s.published[e.MessageBody], s.publishes = p, append(s.publishes, p)
+			s.published[e.MessageBody] = p
+			s.publishes = append(s.publishes, p)
 		}
 
-		p.publish.Call, p.publish.Return = min(p.publish.Call, o.Call), min(p.publish.End(), o.End())
+		p.publish.Call = min(p.publish.Call, o.Call)
+		p.publish.Return = min(p.publish.End(), o.End())
 		p.publish.Unknown = p.publish.Unknown && o.Unknown
 		if resp, ok := o.Response.(*wire.PublishResponse); !ok {
 			p.unknown++
@@ -69,7 +71,8 @@ func (s *index) addSubscribe(o *model.Operation) {
 	queue := spec.QueueOf(req.Endpoint)
 	i := slices.IndexFunc(s.subscribers, func(b *subscriber) bool { return b.topic == req.Name && b.queue == queue })
 	if i < 0 {
-		i, s.subscribers = len(s.subscribers), append(s.subscribers, &subscriber{topic: req.Name, queue: queue})
+		i = len(s.subscribers)
+		s.subscribers = append(s.subscribers, &subscriber{topic: req.Name, queue: queue})
 	}
 
 	b := s.subscribers[i]
@@ -150,7 +153,8 @@ func (s *index) copyOf(queue string, got *wire.Message) *seenMessage {
 	m := &seenMessage{queue: queue, id: got.MessageID, content: &content, copyOf: p}
 	m.send = &model.Operation{ID: p.publish.ID, Call: p.publish.Call, Return: model.Never}
 
-	s.messages, p.copies = append(s.messages, m), append(p.copies, m)
+	s.messages = append(s.messages, m)
+	p.copies = append(p.copies, m)
 	s.addID(m)
 	return m
 }

@@ -24,7 +24,8 @@ func checkMoves(s *index) (vs []*model.Violation) {
 }
 
 func (s *index) wrongMove(m *seenMessage) *model.Violation {
-	home, first := m.movedFrom, m.receipts[0]
+	home := m.movedFrom
+	first := m.receipts[0]
 	if m.tooEarly || s.isTooFewReceives(m.queue, first.count) {
 		return violated(model.AtomicMoves, m.queue, m.id,
 			"delivered with receive count %d, but queue %s may dead-letter it only after %d receives",

@@ -96,7 +96,8 @@ func (s *index) receiveCounts(m *seenMessage) *model.Violation {
 		if r.count == 0 {
 			return nil
 		}
-		if calls = append(calls, r.op.Call); !r.isReleased() {
+		calls = append(calls, r.op.Call)
+		if !r.isReleased() {
 			returns = append(returns, r.op.Return)
 		}
 	}

@@ -21,7 +21,8 @@ func (q *queueIndex) addBackoff(o *model.Operation) {
 
 // settingIn returns the value that a request gives to an attribute, directly or through the tag of the same name.
 func settingIn(req wire.Request, name string) (text string, sets bool) {
-	if text, sets = attributeIn(req, name); sets || !wire.IsSettingTag(name) {
+	text, sets = attributeIn(req, name)
+	if sets || !wire.IsSettingTag(name) {
 		return text, sets
 	}
 	if r, ok := req.(*wire.UntagQueueRequest); ok {
@@ -78,7 +79,8 @@ func (q *queueIndex) periodsWith(name string) (all []settingPeriod) {
 // findPauses finds the periods in which a setting may have stopped a queue's deliveries. Only the specification knows whether a queue with
 // a rate has reached it.
 func (s *index) findPauses(q *queueIndex) {
-	q.inFlightLimits, q.delayedRetries = q.periodsWith(wire.MaxInFlightTag), q.periodsWith(wire.VisibilityChangeTag)
+	q.inFlightLimits = q.periodsWith(wire.MaxInFlightTag)
+	q.delayedRetries = q.periodsWith(wire.VisibilityChangeTag)
 	for _, p := range q.periodsWith(wire.DeliveryRateTag) {
 		q.pauses = append(q.pauses, p.possible)
 	}

@@ -14,8 +14,11 @@ func checkPolicies(s *index) (vs []*model.Violation) {
 		for _, o := range q.changes {
 			text, written := attributeIn(o.Request, wire.AttrRedrivePolicy)
 			target := targetOf(text)
-			if !o.Succeeded() || !written || target == "" || target == q.name || o.Call < s.h.RecoveredAt || model.IsImport(o.Request) {
-				continue
+			if !o.Succeeded() || !written || target == "" || target == q.name {
+				continue // it did not name another queue as the dead-letter queue
+			}
+			if o.Call < s.h.RecoveredAt || model.IsImport(o.Request) {
+				continue // a rollback may have discarded the target, and an import may restore it later
 			}
 			if why := s.invalidTarget(q, target, o); why != "" {
 				vs = append(vs, violated(model.Linearizable, q.name, "", "%s accepted the redrive policy %s, but queue %s %s", o.Request.Action(),

@@ -74,7 +74,8 @@ func (q *queueIndex) unexplained(all []anomaly) *model.Violation {
 		}
 
 		if i == 0 || a.From > end {
-			disjoint, end = disjoint+1, a.To
+			disjoint++
+			end = a.To
 		}
 		if i >= capacity || disjoint > receives {
 			return a.violation

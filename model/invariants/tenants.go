@@ -29,7 +29,8 @@ type tenantHistory struct {
 type spans struct{ starts, ends []int64 }
 
 func (p *spans) add(start, end int64) {
-	p.starts, p.ends = append(p.starts, start), append(p.ends, end)
+	p.starts = append(p.starts, start)
+	p.ends = append(p.ends, end)
 }
 
 func (p *spans) sort() {
@@ -133,7 +134,8 @@ func (t *tenantHistory) waitsThroughout(from, to int64) *visiblePeriod {
 
 // tenantsOf returns the tenants of a queue, and all its deliveries. It returns no tenant if that of any message is unknown.
 func (s *index) tenantsOf(q *queueIndex) (tenants []*tenantHistory, deliveries *spans) {
-	byName, deliveries := map[string]*tenantHistory{}, &spans{}
+	byName := map[string]*tenantHistory{}
+	deliveries = &spans{}
 
 	for _, m := range s.messages {
 		if m.queue != q.name {
@@ -173,7 +175,8 @@ func (s *index) tenantsOf(q *queueIndex) (tenants []*tenantHistory, deliveries *
 
 // add records a delivery. It is certainly held only until the first use of its handle, which may start a backoff.
 func (t *tenantHistory) add(s *index, r *receipt) {
-	earliest, latest := min(s.removableFrom(r.of), r.op.Call+r.least-s.h.Tolerance), s.removedBy(r.of)
+	earliest := min(s.removableFrom(r.of), r.op.Call+r.least-s.h.Tolerance)
+	latest := s.removedBy(r.of)
 	if len(r.uses) > 0 {
 		earliest = min(earliest, r.uses[0].op.Call)
 	}

@@ -49,7 +49,8 @@ func (s *messageState) step(in *invariants.Event) bool {
 	switch in.Kind {
 	case invariants.Send:
 		legal := !s.sent
-		s.sent, s.visibleFrom = true, s.earliest+in.Timeout
+		s.sent = true
+		s.visibleFrom = s.earliest + in.Timeout
 		return legal
 	case invariants.Receive:
 		return s.receive(in)
@@ -79,12 +80,17 @@ func (s *messageState) receive(in *invariants.Event) bool {
 		s.gone, s.queueGone = false, false
 	}
 
-	legal := s.sent && !s.gone && s.visibleFrom <= in.Op.End()+in.Tolerance
-	legal = legal && (!s.deleted || missed || in.MayMove) && (in.Count == 0 || in.Count == fresh || (in.Count > fresh && in.Unseen))
+	isVisible := s.sent && !s.gone && s.visibleFrom <= in.Op.End()+in.Tolerance
+	mayBeStored := !s.deleted || missed || in.MayMove
+	isCountPlausible := in.Count == 0 || in.Count == fresh || (in.Count > fresh && in.Unseen)
 
-	s.deleted, s.handle, s.count, s.visibleFrom = false, in.Handle, max(fresh, in.Count), s.earliest+in.Timeout
-	s.mayBeStale, s.released = false, in.Op.Released.Has(in.Handle)
-	return legal
+	s.deleted = false
+	s.handle = in.Handle
+	s.count = max(fresh, in.Count)
+	s.visibleFrom = s.earliest + in.Timeout
+	s.mayBeStale = false
+	s.released = in.Op.Released.Has(in.Handle)
+	return isVisible && mayBeStored && isCountPlausible
 }
 
 func (s *messageState) delete(in *invariants.Event) bool {
@@ -99,7 +105,8 @@ func (s *messageState) delete(in *invariants.Event) bool {
 	}
 
 	if !s.deleted && current && s.sent && !s.gone {
-		s.deleted, s.mayBeStale = true, in.MayBeStale
+		s.deleted = true
+		s.mayBeStale = in.MayBeStale
 	}
 	return true
 }
@@ -108,14 +115,23 @@ func (s *messageState) change(in *invariants.Event) bool {
 	current := in.Handle == s.handle
 	if in.Result == invariants.Rejected {
 		invalid := in.Code == wire.ReceiptHandleIsInvalid.Query() || (in.Code == wire.InvalidParameterValue.Query() && !in.MayBeLate)
-		return !invalid || !current || in.Unseen || in.MayExpire || in.MayMove || s.deleted || s.gone
+		if !invalid || !current {
+			return true // only the rejection of the current handle as invalid needs a reason
+		}
+		if in.Unseen || in.MayExpire || in.MayMove {
+			return true // the message may have been redelivered or removed, unseen by any client
+		}
+		return s.deleted || s.gone
 	}
 
 	effective := current && s.sent && !s.gone && !s.deleted
 	switch {
 	case !effective:
 	case spec.UndoesReceive(in.Mode):
-		s.handle, s.count, s.released, s.visibleFrom = "", s.count-1, false, s.earliest+in.Timeout
+		s.handle = ""
+		s.count--
+		s.released = false
+		s.visibleFrom = s.earliest + in.Timeout
 	case in.Mode == wire.VisibilityExtend:
 		s.visibleFrom = max(s.visibleFrom, s.earliest+in.Timeout)
 	default:

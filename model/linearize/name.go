@@ -143,7 +143,9 @@ func (s *nameState) rejects(in *nameInput) bool {
 // differences compares a request with the queue by the rules of format 1 and of later formats, because clients cannot tell which apply.
 // The state has no extensions, so those of an import's request may or may not match.
 func (s *nameState) differences(r *wire.CreateQueueRequest) []string {
-	attributes, tags, plain := splitPairs(s.attributes), splitPairs(s.tags), *r
+	attributes := splitPairs(s.attributes)
+	tags := splitPairs(s.tags)
+	plain := *r
 	plain.Attributes = wire.WithoutExtensions(r.Attributes)
 	for _, name := range wire.SettingTags() {
 		if _, found := r.Tags.Get(name); !found {

@@ -26,7 +26,8 @@ func (t timeline[T]) with(at int, value T) timeline[T] {
 
 // during returns the values in a window. The result is never empty.
 func (t timeline[T]) during(w window) []T {
-	first, end := sort.SearchInts(t.since, w.from+1)-1, sort.SearchInts(t.since, w.to+1)
+	first := sort.SearchInts(t.since, w.from+1) - 1
+	end := sort.SearchInts(t.since, w.to+1)
 	if first < 0 {
 		return append(make([]T, 1), t.values[:end]...)
 	}

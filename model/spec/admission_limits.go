@@ -18,7 +18,8 @@ func (a *admission) recordLevels(s *Spec, at int) {
 	if a.levels[s.shard] == nil {
 		a.levels[s.shard] = map[string]timeline[level]{}
 	}
-	levels, mayMove := a.levels[s.shard], slices.ContainsFunc(s.queues, func(q *queueState) bool { return q.active() != nil })
+	levels := a.levels[s.shard]
+	mayMove := slices.ContainsFunc(s.queues, func(q *queueState) bool { return q.active() != nil })
 
 	set := func(key string, now level) {
 		if t := levels[key]; len(t.values) == 0 || t.values[len(t.values)-1] != now {
@@ -27,7 +28,8 @@ func (a *admission) recordLevels(s *Spec, at int) {
 	}
 
 	for _, q := range s.queues {
-		limit, size := s.sizeLimit(q), q.bytes()
+		limit := s.sizeLimit(q)
+		size := q.bytes()
 		set(q.name, level{
 			mayBeFull: limit > 0 && size.most >= limit, isFull: limit > 0 && size.least >= limit,
 			isCopied: s.split.copying && s.split.latest == q.name, isDormant: len(q.messages) == 0 && !mayMove,
@@ -97,7 +99,8 @@ func (a *admission) checkLevel(c *model.Commit, w window, during model.Span) *mo
 
 // checkRejected checks that the limit which a rejection names applied. No fault excuses a wrong reason.
 func (a *admission) checkRejected(r *model.Rejection) *model.Violation {
-	key, w := r.Request.Resource().Key(), a.windowOf(&r.Operation)
+	key := r.Request.Resource().Key()
+	w := a.windowOf(&r.Operation)
 	if wire.IsSend(r.Request) && a.mayApply(r, w) {
 		return nil
 	}
@@ -113,7 +116,8 @@ func (a *admission) checkRejected(r *model.Rejection) *model.Violation {
 }
 
 func (a *admission) mayApply(r *model.Rejection, w window) bool {
-	key, applies := r.Request.Resource().Key(), func(l level) bool { return l.mayBeFull }
+	key := r.Request.Resource().Key()
+	applies := func(l level) bool { return l.mayBeFull }
 	sized := ""
 	switch r.Limit {
 	case model.SizeLimit:

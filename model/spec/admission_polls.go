@@ -11,7 +11,8 @@ import (
 // checkPollOrder checks that a leader serves the long polls of a queue in arrival order. Two instants have a known order if they
 // are more than History.MaxPollLatency apart.
 func (a *admission) checkPollOrder() *model.Violation {
-	h, margin := a.h, a.h.MaxPollLatency
+	h := a.h
+	margin := a.h.MaxPollLatency
 	var waited, served []*model.Operation
 	for i := range h.Operations {
 		o := &h.Operations[i]

@@ -94,7 +94,8 @@ func (a *admission) redriveRequirements(source string, attributes wire.Pairs, w 
 	}
 
 	policy, _ := wire.ParseRedrivePolicy(text)
-	target, config := QueueOf(policy.TargetARN), &a.h.Config
+	target := QueueOf(policy.TargetARN)
+	config := &a.h.Config
 	allows := a.definitions[target].holds(w, func(d definition) bool {
 		allow, _ := wire.ParseRedriveAllowPolicy(d.allowPolicy)
 		return policy.TargetARN == wire.QueueARN(config.Region, config.Account, target) &&
@@ -167,10 +168,12 @@ func (a *admission) checkGathered(o *model.Operation) *model.Violation {
 // checkTopicListing checks that a page has the topics or subscriptions that existed throughout the request, and none that never did.
 func (a *admission) checkTopicListing(o *model.Operation, w window) *model.Violation {
 	got, isPage := o.Response.(*wire.Page)
-	after, keysOf := "", func(_ string, d definition) []string { return d.subscriptions }
+	after := ""
+	keysOf := func(_ string, d definition) []string { return d.subscriptions }
 	switch r := o.Request.(type) {
 	case *wire.ListTopicsRequest:
-		after, keysOf = r.After, func(topic string, _ definition) []string { return []string{topic} }
+		after = r.After
+		keysOf = func(topic string, _ definition) []string { return []string{topic} }
 	case *wire.ListSubscriptionsRequest:
 		after = r.After
 	default:
@@ -182,13 +185,15 @@ func (a *admission) checkTopicListing(o *model.Operation, w window) *model.Viola
 
 	seen := map[string]int{}
 	for _, name := range slices.Sorted(maps.Keys(a.definitions)) {
-		topic, states := wire.ResourceOf(name), a.definitions[name].during(w)
+		topic := wire.ResourceOf(name)
+		states := a.definitions[name].during(w)
 		for _, d := range states {
 			if topic.Kind != wire.TopicKind || !d.exists {
 				continue
 			}
 			for _, key := range keysOf(topic.Name, d) {
-				if seen[key]++; seen[key] == len(states) && key > after && (got.Next == "" || key <= got.Next) && !slices.Contains(got.Keys, key) {
+				seen[key]++
+				if seen[key] == len(states) && key > after && (got.Next == "" || key <= got.Next) && !slices.Contains(got.Keys, key) {
 					return violated(model.Linearizable, name, "", "%s omits %q, which existed throughout the request", o.Request.Action(), key)
 				}
 			}

@@ -82,7 +82,8 @@ func (s *Spec) receiveAgain(before *attempt, timeout wire.Time, a reply) *model.
 	}
 
 	for i, d := range before.deliveries {
-		m, handle := d.message, got[i].ReceiptHandle
+		m := d.message
+		handle := got[i].ReceiptHandle
 		if got[i].MessageID != m.id || handle != d.handle {
 			return violated(model.Linearizable, q.name, m.id,
 				"a retried receive delivered %s with receipt handle %s, want the message and handle of the first attempt", got[i].MessageID,

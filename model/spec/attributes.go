@@ -99,7 +99,8 @@ func (q *queueState) hasMovedMessages() bool {
 }
 
 func (s *Spec) allAttributes(q *queueState) wire.Pairs {
-	c, all := s.count(q), q.attributes
+	c := s.count(q)
+	all := q.attributes
 	if n := s.inBackoff(q, s.now); n > 0 {
 		all = all.With(wire.AttrMessagesInBackoff, strconv.Itoa(n))
 	}

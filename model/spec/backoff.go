@@ -15,8 +15,10 @@ type backoffState struct {
 
 // hold starts a visibility timeout that ends at until, followed by a backoff. In older formats, that is a part of the timeout.
 func (s *Spec) hold(m *message, until, backoff wire.Time) {
-	if s.hide(m, until+backoff); backoff > 0 && s.format >= formatDeliveryLimits {
-		m.heldUntil, m.inBackoff = until, until <= s.now
+	s.hide(m, until+backoff)
+	if backoff > 0 && s.format >= formatDeliveryLimits {
+		m.heldUntil = until
+		m.inBackoff = until <= s.now
 		m.queue.hidden = min(m.queue.hidden, m.timer())
 	}
 }
@@ -39,7 +41,10 @@ func (m *message) wasTaken() bool { return m.current != nil || m.inBackoff }
 func (s *Spec) inBackoff(q *queueState, at wire.Time) (n int) {
 	period := q.seconds(wire.AttrMessageRetentionPeriod)
 	for _, m := range q.messages {
-		if (at == s.now && m.inBackoff) || (at > s.now && m.isInFlight(at) && m.heldUntil <= at && at < m.sentAt+period) {
+		switch {
+		case at == s.now && m.inBackoff:
+			n++
+		case at > s.now && m.isInFlight(at) && m.heldUntil <= at && at < m.sentAt+period: // in backoff by then, and not expired
 			n++
 		}
 	}

@@ -57,7 +57,8 @@ func (g *cluster) checkBackup(a *model.Backup) *model.Violation {
 		return a.Name == b.Name && slices.Equal(a.Attributes, b.Attributes) && slices.Equal(a.Tags, b.Tags)
 	}
 	byName := func(a, b model.BackupQueue) int { return cmp.Compare(a.Name, b.Name) }
-	if slices.SortStableFunc(queues, byName); !slices.EqualFunc(slices.SortedStableFunc(slices.Values(a.Queues), byName), queues, same) {
+	slices.SortStableFunc(queues, byName)
+	if !slices.EqualFunc(slices.SortedStableFunc(slices.Values(a.Queues), byName), queues, same) {
 		return violated(model.AtomicMoves, "", "", "%s contains the queues %s, want %s", a.Name, fmt.Sprint(a.Queues), fmt.Sprint(queues))
 	}
 	return cmp.Or(g.checkTopics(a), stored.end(), checkSends(a, sends))
@@ -110,7 +111,9 @@ func (s *Spec) inBackup(m *message, queue string) model.BackupMessage {
 		a.Due = m.visibleAt
 	}
 	if m.isScheduled() {
-		a.Sent, a.FirstSent, a.Due = m.firstSent, 0, m.visibleAt
+		a.Sent = m.firstSent
+		a.FirstSent = 0
+		a.Due = m.visibleAt
 	}
 	return a
 }
@@ -136,7 +139,8 @@ func (g *cluster) withReturning(q *queueState, s *Spec, a *model.Backup) []*mess
 // arrives reports whether the target shard, in its current state, will accept a transfer. A move task withdraws the transfer if an earlier
 // one was rejected. No transfer arrives in a shard or queue that the backup omits.
 func (h *outbox) arrives(number int, to *Spec, a *model.Backup) bool {
-	p, arrived := h.entries[number], to.arrived(&h.handover)
+	p := h.entries[number]
+	arrived := to.arrived(&h.handover)
 	if len(a.Missing) > 0 && (slices.Contains(a.Missing, to.shard) ||
 		!slices.ContainsFunc(a.Queues, func(q model.BackupQueue) bool { return q.Name == p.target })) {
 		return false
@@ -175,14 +179,19 @@ func (s *Spec) eachMoving(to *Spec, backup *model.Backup, f func(*Spec, *message
 // inTransfer is like inBackup for a message in transfer to another shard.
 func (s *Spec) inTransfer(p *outboxEntry) model.BackupMessage {
 	a := s.inBackup(p.message, p.target)
-	if a.DeadLetterOf = p.message.queue.name; p.restored != nil {
-		a.Sent, a.DeadLetterOf = p.restored.Sent, p.restored.DeadLetterOf
+	a.DeadLetterOf = p.message.queue.name
+	if p.restored != nil {
+		a.Sent = p.restored.Sent
+		a.DeadLetterOf = p.restored.DeadLetterOf
 		if p.restored.Due-a.Sent > longestShortDelay {
-			a.FirstSent, a.Due = p.restored.FirstSent, p.restored.Due
+			a.FirstSent = p.restored.FirstSent
+			a.Due = p.restored.Due
 		}
 	}
 	if p.task != nil {
-		a.Receives, a.FirstReceived, a.DeadLetterOf = 0, 0, ""
+		a.Receives = 0
+		a.FirstReceived = 0
+		a.DeadLetterOf = ""
 	}
 	return a
 }

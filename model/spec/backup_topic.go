@@ -75,7 +75,8 @@ func (c *backupCheck) nextCopies(s *Spec) {
 				"on its way from topic %s, but missing from %s or out of order", pending.topic, c.backup.Name))
 			return
 		}
-		latest[pending.queue], c.left[i].Queue = listed{pending.publication, max(i, before.place)}, "" // mark now to keep the indexes valid
+		latest[pending.queue] = listed{pending.publication, max(i, before.place)}
+		c.left[i].Queue = "" // mark now to keep the indexes valid
 	}
 
 	c.left = slices.DeleteFunc(c.left, func(m model.BackupMessage) bool { return m.Queue == "" })

@@ -148,7 +148,8 @@ func (s *Spec) purgeQueue(q *queueState, a reply) *model.Violation {
 	for len(q.messages) > 0 {
 		s.remove(q.messages[0], purged)
 	}
-	q.delayTo, q.newIsNext = 0, false
+	q.delayTo = 0
+	q.newIsNext = false
 	s.purgeOutboxes(q)
 	if q.fifo != nil {
 		q.fifo.forget()

@@ -42,7 +42,8 @@ func (c copies) of(v reflect.Value) reflect.Value {
 		}
 		return list
 	case v.Kind() == reflect.Map:
-		table, each := reflect.MakeMapWithSize(v.Type(), v.Len()), reflect.New(elem).Elem()
+		table := reflect.MakeMapWithSize(v.Type(), v.Len())
+		each := reflect.New(elem).Elem()
 		for key, value := range v.Seq2() {
 			each.Set(value)
 			c.detach(each)

@@ -36,7 +36,10 @@ func newFIFO(name string) *fifoState {
 }
 
 func (f *fifoState) forget() {
-	f.sends, f.attempts, f.inTransit, f.leaving = map[dedupKey]*message{}, map[string]*attempt{}, nil, nil
+	f.sends = map[dedupKey]*message{}
+	f.attempts = map[string]*attempt{}
+	f.inTransit = nil
+	f.leaving = nil
 }
 
 // lacksDedupID reports whether a FIFO queue must reject a message because it has no deduplication ID.
@@ -68,7 +71,8 @@ func (q *queueState) sentBefore(o *wire.NewMessage, now wire.Time) (originals []
 }
 
 func (q *queueState) remember(m *message) {
-	m.dedupID, m.sequenceFloor = q.dedupIDOf(m.content), q.fifo.last
+	m.dedupID = q.dedupIDOf(m.content)
+	m.sequenceFloor = q.fifo.last
 	q.fifo.sends[q.dedupKey(m)] = m
 }
 
@@ -116,7 +120,8 @@ func (s *Spec) learnSequence(m *message, number string) *model.Violation {
 		return violated(model.AtMostOnce, q.name, m.id, "sequence number %q does not have 20 digits", number)
 	}
 
-	floor, i := m.sequenceFloor, slices.Index(q.messages, m)
+	floor := m.sequenceFloor
+	i := slices.Index(q.messages, m)
 	for j, other := range q.messages {
 		switch {
 		case i < 0 || j == i || other.sequence == "":

@@ -74,7 +74,8 @@ func (s *Spec) acceptDeliveries(req *model.Accept, a reply) *model.Violation {
 		if v := s.checkRefusal(c, h.base+uint64(number), why, a); v != nil {
 			return v
 		}
-		if s.decide(&h.handover, outcome(s.reported(why))); why == "" {
+		s.decide(&h.handover, outcome(s.reported(why)))
+		if why == "" {
 			s.storeCopy(c)
 			s.countLate(req, c)
 		}
@@ -109,7 +110,8 @@ func (s *Spec) unexpectedCopy(req *model.Accept) *model.Violation {
 
 // contentIn returns the message as a queue stores it, and its deduplication ID there.
 func (c *topicCopy) contentIn(queue string) (content wire.NewMessage, dedupID string) {
-	content, dedupID = *c.content, c.dedupID
+	content = *c.content
+	dedupID = c.dedupID
 	if n := c.Notification; c.subscriptionID != "" {
 		n.SubscriptionID = c.subscriptionID
 		content.MessageSystemAttributes = wire.WithNotification(content.MessageSystemAttributes, n.Encode())
@@ -143,7 +145,8 @@ func (s *Spec) storeCopy(c *topicCopy) {
 // settleDeliveries forwards each unaccepted copy to its queue's next shard, sends it to its dead-letter queue, or drops it.
 func (s *Spec) settleDeliveries(req *model.Settle) *model.Violation {
 	h := s.deliveriesTo(req.To)
-	first, end := inEpoch(req.First), inEpoch(req.First)+len(req.Accepted)
+	first := inEpoch(req.First)
+	end := first + len(req.Accepted)
 
 	var want []bool
 	for _, o := range h.outcomes[first:end] {
@@ -195,9 +198,11 @@ func (s *Spec) pendingCopies(a *model.Backup) (all []topicCopy) {
 
 	for to, h := range s.deliveries { // order: sorted below
 		for number := h.settled; number < len(h.copies); number++ {
-			c, hasOutcome := *h.copies[number], number < s.shards.Spec(to).arrived(&h.handover) && !slices.Contains(a.Missing, to)
+			c := *h.copies[number]
+			hasOutcome := number < s.shards.Spec(to).arrived(&h.handover) && !slices.Contains(a.Missing, to)
 			if (hasOutcome && h.outcomes[number] != forwarded) || !has(c.queue) {
-				c.refusedBy, c.queue = c.queue, c.deadLetterQueue
+				c.refusedBy = c.queue
+				c.queue = c.deadLetterQueue
 			}
 			if has(c.queue) && !(hasOutcome && h.outcomes[number] == taken) {
 				all = append(all, c)

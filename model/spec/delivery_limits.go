@@ -17,7 +17,8 @@ type expense struct {
 
 // replaceAttributes changes a queue's attributes. A different rate inherits what the old one has not yet earned back, up to its burst.
 func (s *Spec) replaceAttributes(q *queueState, attributes wire.Pairs) {
-	before, owed := q.rate(), q.owed(s.now)
+	before := q.rate()
+	owed := q.owed(s.now)
 	held := s.holdings(q)
 	q.attributes = attributes
 	if q.sharesDeliveries() {
@@ -39,7 +40,8 @@ func (s *Spec) replaceAttributes(q *queueState, attributes wire.Pairs) {
 
 // owed returns the most by which the expenses exceed the rate, in any interval that ends at an instant.
 func (q *queueState) owed(at wire.Time) (most int64) {
-	earnedPerMs, spent := int64(q.rate().Count), int64(0)
+	earnedPerMs := int64(q.rate().Count)
+	spent := int64(0)
 	for _, e := range slices.Backward(q.metered) {
 		spent += e.cost
 		most = max(most, spent-int64(at-e.at)*earnedPerMs)

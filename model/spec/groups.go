@@ -90,7 +90,8 @@ func (q *queueState) line() []*message {
 
 // explainOrder returns the violation for a visible message that was delivered at index i of a receive that should have returned want.
 func (s *Spec) explainOrder(m *message, want []*message, i int) *model.Violation {
-	q, group := m.queue, m.content.MessageGroupID
+	q := m.queue
+	group := m.content.MessageGroupID
 	if q.fifo != nil {
 		if v := s.explainBlocked(m); v != nil {
 			return v

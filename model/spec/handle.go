@@ -51,10 +51,12 @@ func (s *Spec) delete(q *queueState, handle string, lapsed wire.Code) (*delivery
 	case d.message.fate != stored:
 		return d, 0, model.Linearizable
 	case d.message.current != d && q.fifo == nil:
-		d.message.oldHandleUse, d.message.disputed = staleDelete, true
+		d.message.oldHandleUse = staleDelete
+		d.message.disputed = true
 		return d, 0, model.StaleHandles
 	case d.message.current != d, q.fifo != nil && s.now >= d.message.hiddenUntil():
-		d.message.oldHandleUse, d.message.disputed = staleDelete, true
+		d.message.oldHandleUse = staleDelete
+		d.message.disputed = true
 		return d, lapsed, model.StaleHandles
 	}
 
@@ -126,7 +128,8 @@ func (s *Spec) change(
 	}
 
 	m := d.message
-	until, visibleAt := s.now+hidden, s.now+hidden+m.backoff()
+	until := s.now + hidden
+	visibleAt := s.now + hidden + m.backoff()
 	switch mode {
 	case wire.VisibilityDefer:
 		s.undo(d, hidden+m.scheduledBackoff())
@@ -136,10 +139,12 @@ func (s *Spec) change(
 	case wire.VisibilityExact:
 		visibleAt = until
 	case wire.VisibilityExtend:
-		until, visibleAt = max(until, m.heldUntil), max(visibleAt, m.visibleAt)
+		until = max(until, m.heldUntil)
+		visibleAt = max(visibleAt, m.visibleAt)
 	}
 
-	if d.changed = cmp.Or(d.changed, s.format, 1); visibleAt > s.now || m.hidden { // otherwise it keeps its place
+	d.changed = cmp.Or(d.changed, s.format, 1)
+	if visibleAt > s.now || m.hidden { // otherwise it keeps its place
 		s.hold(m, until, visibleAt-until)
 	}
 
@@ -171,8 +176,10 @@ func (s *Spec) release(req *model.Release) {
 func (s *Spec) undo(d *delivery, backoff wire.Time) {
 	m := d.message
 	if s.format >= formatUncountedRelease {
-		m.current, m.returned = nil, true
-		if m.receives--; m.receives == 0 {
+		m.current = nil
+		m.returned = true
+		m.receives--
+		if m.receives == 0 {
 			m.firstAt = 0
 		}
 	}

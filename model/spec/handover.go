@@ -73,7 +73,8 @@ func (s *Spec) unseenTransfers(h *handover, req *model.Accept) ([]model.Transfer
 
 // decide records the outcome of the next transfer.
 func (s *Spec) decide(h *handover, o outcome) {
-	in, number := s.inboxes[h.route], s.arrived(h)
+	in := s.inboxes[h.route]
+	number := s.arrived(h)
 	s.inboxes[h.route] = inbox{in.first, append(in.accepted, o == taken)}
 	for len(h.outcomes) <= number {
 		h.outcomes = append(h.outcomes, rejected)

@@ -71,7 +71,8 @@ func (s *Spec) checkPeeked(m *message, got *wire.PeekedMessage) *model.Violation
 // explainRemoved names the guarantee that a peeked message violates if it has left the queue. It returns nil for any other message.
 func (s *Spec) explainRemoved(q *queueState, id string) (v *model.Violation) {
 	if m := s.ids[id]; m != nil && (m.fate != stored || m.queue != q) {
-		if v = s.explainDelivery(q, id, nil); v != nil {
+		v = s.explainDelivery(q, id, nil)
+		if v != nil {
 			v.Text = model.NewPhrase("a peek lists it, so it could be %v", v.Text)
 		}
 	}

@@ -47,7 +47,8 @@ func AllowsTopic(c *model.Config, policy, queue, topic string) bool {
 			for key, patterns := range tests { // order: all must hold
 				value, isKnownKey := keys[strings.ToLower(key)]
 				holds, ok := evaluateCondition(operator, patterns, value)
-				applies, isSupported = applies && holds, isSupported && isKnownKey && ok
+				applies = applies && holds
+				isSupported = isSupported && isKnownKey && ok
 			}
 		}
 

@@ -104,7 +104,8 @@ func (s *Spec) record(t *topicState, p *publication) (isNew bool, v *model.Viola
 		if t.attribute(wire.AttrFIFOThroughputScope) == "MessageGroup" {
 			keys = keys[1:]
 		}
-		t.published[keys[0]], t.lastSequence = p, p.SequenceNumber
+		t.published[keys[0]] = p
+		t.lastSequence = p.SequenceNumber
 	} else {
 		p.SignatureVersion = cmp.Or(t.attribute(wire.AttrSignatureVersion), "1")
 	}

@@ -50,13 +50,16 @@ func (s *Spec) checkReading(r *model.Reading) *model.Violation {
 	var tasks []wire.MoveTaskResult
 	for i, q := range s.queues {
 		want := s.reading(q)
-		sum.Visible, sum.InFlight, sum.Delayed = sum.Visible+want.Visible, sum.InFlight+want.InFlight, sum.Delayed+want.Delayed
+		sum.Visible += want.Visible
+		sum.InFlight += want.InFlight
+		sum.Delayed += want.Delayed
 		sum.InBackoff += want.InBackoff
 		sum.Add(&want.Statistics)
 		for _, t := range q.tasks {
 			tasks = append(tasks, t.result())
 		}
-		if want.Bytes = r.Queues[i].Bytes; !q.mayHold(want.Bytes) {
+		want.Bytes = r.Queues[i].Bytes
+		if !q.mayHold(want.Bytes) {
 			return wrong(q.name, "the size", want.Bytes, fmt.Sprintf("%d to %d bytes", q.bytes().least, q.bytes().most))
 		}
 		if m := firstOther(r.Queues[i], want); m != nil {

@@ -77,7 +77,8 @@ func (s *Spec) choose(q *queueState, limit int, timeout wire.Time) (want, dead [
 	if q.fifo != nil {
 		return s.chooseGroups(q, limit)
 	}
-	visible, held := q.available(s.now), s.holdings(q)
+	visible := q.available(s.now)
+	held := s.holdings(q)
 	for len(visible) > 0 && len(want) < limit && len(dead) < MaxDeadLetters {
 		i := q.takeTurn(visible, held)
 		if s.isDead(visible[i]) {
@@ -140,7 +141,8 @@ func (s *Spec) deliver(m *message, timeout wire.Time) {
 	m.current = &delivery{message: m, at: s.now, format: s.format}
 	m.queue.metered = append(m.queue.metered, expense{s.now, m.queue.rate().Period.Milliseconds()})
 	s.hold(m, s.now+timeout, m.backoff())
-	m.oldHandleUse, m.moveDenied = "", false
+	m.oldHandleUse = ""
+	m.moveDenied = false
 }
 
 // checkChoice checks that the right messages were returned in the right order.

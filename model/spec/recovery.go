@@ -27,11 +27,13 @@ func (g *cluster) sender(shard uint32, number uint64) *Spec {
 
 // rollBack replaces the shard's state with an earlier copy.
 func (s *Spec) rollBack(req *model.Rollback, kept *Spec) {
-	g, lost := s.shards, *s
+	g := s.shards
+	lost := *s
 	if key := (epochOf{s.shard, s.base}); g.discarded[key] == nil && !req.Forgotten {
 		g.discarded[key] = &lost
 	}
-	if *s = *kept; s.split.leaving != nil {
+	*s = *kept
+	if s.split.leaving != nil {
 		s.refreeze()
 	}
 
@@ -40,13 +42,15 @@ func (s *Spec) rollBack(req *model.Rollback, kept *Spec) {
 
 // refreeze restores the frozen queue, which the new shard may have changed. It keeps the IDs that backups have revealed since the freeze.
 func (s *Spec) refreeze() {
-	old, q := s.split.leaving, clone(s.split.frozen)
+	old := s.split.leaving
+	q := clone(s.split.frozen)
 	for id, known := range s.ids { // order: entries are independent
 		if known.queue != old || strings.HasPrefix(id, unseenPrefix) {
 			continue
 		}
 		if i := slices.IndexFunc(q.messages, func(m *message) bool { return m.position == known.position }); i >= 0 {
-			q.messages[i].id, s.ids[id] = id, q.messages[i]
+			q.messages[i].id = id
+			s.ids[id] = q.messages[i]
 		}
 	}
 	s.split.leaving = q
@@ -87,12 +91,15 @@ func (s *Spec) recover(req *model.Recover) *model.Violation {
 	}
 
 	for _, h := range s.handovers() {
-		h.base, h.outcomes = s.base, h.outcomes[:h.settled]
+		h.base = s.base
+		h.outcomes = h.outcomes[:h.settled]
 	}
 	s.split.left = s.base
 
 	for _, q := range slices.Clone(s.withLeaving()) {
-		switch isDropped, heir := slices.Contains(req.Moved, q.name), s.heirOf(q.name); {
+		isDropped := slices.Contains(req.Moved, q.name)
+		heir := s.heirOf(q.name)
+		switch {
 		case isDropped && heir == nil:
 			return violated(model.Durable, q.name, "", "the recovery of %v dropped the queue, which no other shard has", model.Shard(s.shard))
 		case isDropped:

@@ -74,7 +74,8 @@ func (s *Spec) addMoved(q *queueState, from *message) {
 		if s.format >= formatOriginalSentTime && m.firstSent == 0 && m.sentAt < s.now { // the message may have arrived in this same millisecond
 			m.firstSent = m.sentAt
 		}
-		m.sentAt, m.sequenceFloor = s.now, q.fifo.last
+		m.sentAt = s.now
+		m.sequenceFloor = q.fifo.last
 	}
 	s.append(m)
 }

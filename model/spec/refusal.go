@@ -98,7 +98,8 @@ func (s *Spec) countsOf(c *topicCopy) *model.CopyCounts {
 }
 
 func (s *Spec) countAccepted(c *topicCopy) {
-	if s.fanOutCounts.Delivered++; c.refusedBy == "" {
+	s.fanOutCounts.Delivered++
+	if c.refusedBy == "" {
 		s.countsOf(c).Delivered++
 	} else {
 		s.countsOf(c).DeadLettered++
@@ -115,7 +116,9 @@ func (s *Spec) refuse(c topicCopy, why model.Cause) {
 	if c.deadLetterQueue == "" || why == model.TooManyAttributes {
 		s.fanOutCounts.Dropped++
 		n.Dropped++
-		n.DroppedAt, n.DropCause, n.DroppedAsDeadLetter = s.now, why, c.refusedBy != ""
+		n.DroppedAt = s.now
+		n.DropCause = why
+		n.DroppedAsDeadLetter = c.refusedBy != ""
 		return
 	}
 
@@ -123,7 +126,8 @@ func (s *Spec) refuse(c topicCopy, why model.Cause) {
 	if s.format >= formatCopyRedrive {
 		c.refusedBy = c.queue
 	}
-	c.queue, c.deadLetterQueue = c.deadLetterQueue, ""
+	c.queue = c.deadLetterQueue
+	c.deadLetterQueue = ""
 	s.sendCopy(c)
 }
 

@@ -29,7 +29,8 @@ func (g *cluster) repairLimits(r *model.Repair, log []model.Commit) repairLimits
 	}
 	for _, shard := range shardsWithAbandonedEntry(log) {
 		for _, q := range g.Spec(shard).withLeaving() {
-			diverged[q.name], l.mayRestore[q.name] = true, true
+			diverged[q.name] = true
+			l.mayRestore[q.name] = true
 		}
 	}
 
@@ -41,7 +42,9 @@ func (g *cluster) repairLimits(r *model.Repair, log []model.Commit) repairLimits
 			if diverged[""] || diverged[link[0]] || diverged[link[1]] {
 				for _, name := range link {
 					spreads = spreads || !diverged[name]
-					diverged[name], l.maySetAside[name], l.mayRestore[name] = true, true, true
+					diverged[name] = true
+					l.maySetAside[name] = true
+					l.mayRestore[name] = true
 				}
 			}
 		}
@@ -122,7 +125,8 @@ func moveLinks(log []model.Commit) (links [][2]string) {
 		}
 	}
 
-	queueOf, subscribers := map[string]string{}, map[string][]string{} // by subscription ID, and by dead-letter queue
+	queueOf := map[string]string{}       // by subscription ID
+	subscribers := map[string][]string{} // by dead-letter queue
 	addSubscriber := func(id string, attributes wire.Pairs) {
 		target := QueueOf(wire.DeadLetterARN(attributes))
 		subscribers[target] = append(subscribers[target], queueOf[id])

@@ -27,7 +27,8 @@ func Replay(h *model.History) []*model.Violation { return replay(h, match(h), ni
 func replay(h *model.History, m *matching, builder *storyBuilder) []*model.Violation {
 	vs := m.violations
 	vs = append(vs, realTimeOrder(h.Operations)...)
-	specs, admitted := newCluster(h.Config), newAdmission(h, m)
+	specs := newCluster(h.Config)
+	admitted := newAdmission(h, m)
 	if h.Postponed != nil {
 		specs.postponed = h.Postponed
 	}
@@ -121,7 +122,8 @@ func atBarrier(v *model.Violation, a *model.Backup, all []*shardReplay) *model.V
 // replayTo replays all shards up to the barrier of a backup, or to the end of their logs if a is nil.
 func replayTo(all []*shardReplay, a *model.Backup) {
 	for _, r := range all {
-		if r.end = math.MaxUint64; a != nil {
+		r.end = math.MaxUint64
+		if a != nil {
 			r.end = a.Barrier[r.id].Entry() + 1
 		}
 	}
@@ -222,7 +224,8 @@ func (r *shardReplay) takeCommit() {
 
 	r.admission.record(r.spec, i)
 	if r.violation != nil {
-		if r.violation.At(&c.At); owned {
+		r.violation.At(&c.At)
+		if owned {
 			r.violation.By(r.h.Operations[owner].ID)
 		}
 	}
@@ -287,7 +290,8 @@ func (r *shardReplay) unfinished() *model.Violation {
 
 // commit applies and checks one command.
 func (s *Spec) commit(c *model.Commit) *model.Violation {
-	s.format, s.upgradedTo = c.Format, max(s.upgradedTo, c.Format)
+	s.format = c.Format
+	s.upgradedTo = max(s.upgradedTo, c.Format)
 	if c.At.Sub == 0 {
 		s.viewSizes()
 	}

@@ -192,8 +192,10 @@ func (m *matching) assign(h *model.History) {
 		}
 		key := requestKey(c.Request)
 		if all := waiting[key]; len(all) > 0 {
-			m.owner[i], m.resolved[all[0]] = all[0], i
-			waiting[key], m.earliestCall[i] = all[1:], h.Operations[candidates[key][0]].Call
+			m.owner[i] = all[0]
+			m.resolved[all[0]] = i
+			waiting[key] = all[1:]
+			m.earliestCall[i] = h.Operations[candidates[key][0]].Call
 			continue
 		}
 		m.report(unexplained(h, c, key))

@@ -18,7 +18,8 @@ func Resolve(h *model.History) *model.History {
 	m := pair(h)
 	settled := *h
 	settled.Operations = make([]model.Operation, 0, len(h.Operations))
-	ends, released := newEnds(h), releasedReceives(h.Commits)
+	ends := newEnds(h)
+	released := releasedReceives(h.Commits)
 	byConsumers := consumerReleases(h.Commits)
 
 	for i := range h.Operations {
@@ -31,8 +32,13 @@ func Resolve(h *model.History) *model.History {
 			}
 			c := &h.Commits[place]
 			if end := ends.after(&c.At); end != model.Never {
-				o.Unknown, o.ResponseLost, o.Return = false, true, end
-				o.Response, o.Err, o.Released, at = c.Response, c.Err, released[place], &c.At
+				o.Unknown = false
+				o.ResponseLost = true
+				o.Return = end
+				o.Response = c.Response
+				o.Err = c.Err
+				o.Released = released[place]
+				at = &c.At
 			}
 		}
 
@@ -80,14 +86,17 @@ func releasedReceives(log []model.Commit) map[int]*model.Released {
 		}
 	}
 
-	released, next := map[int]*model.Released{}, map[string]*model.Position{} // next is a message's next receive, by ID
+	released := map[int]*model.Released{}
+	next := map[string]*model.Position{} // a message's next receive, by ID
 	for i := len(log) - 1; i >= 0; i-- {
 		got, ok := log[i].Response.(*wire.ReceiveMessageResponse)
 		if !ok {
 			continue
 		}
 		for _, m := range got.Messages {
-			at, release, rival := &log[i].At, releases[m.ReceiptHandle], next[m.MessageID]
+			at := &log[i].At
+			release := releases[m.ReceiptHandle]
+			rival := next[m.MessageID]
 			// Positions in different shards have no order.
 			if release != nil && (rival == nil || rival.Shard != at.Shard || release.Shard != at.Shard || comparePositions(release, rival) < 0) {
 				released[i] = cmp.Or(released[i], &model.Released{At: *at})

@@ -85,9 +85,11 @@ func (t *storyBuilder) observe(r *shardReplay, commit, operation int, take func(
 		return take()
 	}
 
-	step, at := t.step(commit, operation), wire.Time(0)
+	step := t.step(commit, operation)
+	at := wire.Time(0)
 	if commit >= 0 {
-		r.last, at = commit, t.h.Commits[commit].At.Time
+		r.last = commit
+		at = t.h.Commits[commit].At.Time
 	} else {
 		at = t.h.Operations[operation].At.Time
 	}

@@ -95,13 +95,16 @@ func (s *subject) state(spec *Spec, at wire.Time) State {
 	ends := m.sentAt + m.queue.seconds(wire.AttrMessageRetentionPeriod)
 	switch hidden := m.hiddenUntil(); {
 	case at >= ends:
-		st.Fate, st.Since = string(expired), ends
+		st.Fate = string(expired)
+		st.Since = ends
 	case at >= hidden:
 		st.Fate = Visible
 	case m.wasTaken():
-		st.Fate, st.Until = InFlight, hidden
+		st.Fate = InFlight
+		st.Until = hidden
 	default:
-		st.Fate, st.Until = Delayed, hidden
+		st.Fate = Delayed
+		st.Until = hidden
 	}
 	return st
 }

@@ -44,7 +44,8 @@ func (s *Spec) restore(b *model.BackupMessage) bool {
 	}
 	hasLongDelay := s.format >= formatLongDelays && b.Due-b.Sent > longestShortDelay && !wire.IsFIFO(b.Queue)
 	if hasLongDelay && b.Due <= s.now {
-		m.firstSent, m.sentAt = cmp.Or(b.FirstSent, b.Sent), b.Due
+		m.firstSent = cmp.Or(b.FirstSent, b.Sent)
+		m.sentAt = b.Due
 	}
 	if b.DeadLetterOf != "" {
 		m.source = s.arn(b.DeadLetterOf)
@@ -82,14 +83,16 @@ func (s *Spec) extendSorted(q *queueState, sent wire.Time) {
 	}
 	follows := q.sortedTo == q.positions && q.sortedSent <= sent
 	if s.format >= formatSortedImports && (isEmpty || follows) {
-		q.sortedTo, q.sortedSent = q.positions+1, sent
+		q.sortedTo = q.positions + 1
+		q.sortedSent = sent
 	}
 }
 
 // resetImport discards the shard's queues and topics, and the progress of its imports. The simulator checks that the shard was waiting.
 func (s *Spec) resetImport(a reply) {
 	if a.err == nil {
-		s.queues, s.topics = nil, map[string]*topicState{}
+		s.queues = nil
+		s.topics = map[string]*topicState{}
 		maps.DeleteFunc(s.inboxes, func(r route, _ inbox) bool { return (&model.Accept{From: r.from}).IsImport() })
 	}
 }

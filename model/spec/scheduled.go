@@ -29,7 +29,9 @@ func (s *Spec) schedule(m *message) {
 	s.ids[m.id] = m
 	s.grow(m)
 	q.scheduled++
-	m.position, m.firstSent, m.sentAt = scheduledAfter+q.scheduled, cmp.Or(m.firstSent, m.sentAt), m.visibleAt
+	m.position = scheduledAfter + q.scheduled
+	m.firstSent = cmp.Or(m.firstSent, m.sentAt)
+	m.sentAt = m.visibleAt
 	q.messages = append(q.messages, m)
 	s.hide(m, m.visibleAt)
 }

@@ -77,7 +77,8 @@ func (z *sizing) allowSize(size uint64) {
 
 // grow must be called before a message is added to its queue.
 func (s *Spec) grow(m *message) {
-	q, size := m.queue, uint64(wire.MessageSize(m.content))
+	q := m.queue
+	size := uint64(wire.MessageSize(m.content))
 	now := q.bytes()
 	q.late.bytes = byteRange{min(q.late.bytes.least, now.least), min(q.late.bytes.most, now.most)}
 
@@ -86,7 +87,9 @@ func (s *Spec) grow(m *message) {
 
 	q.isEstimate = (q.isEstimate && len(q.messages) > 0) || s.format < formatAllSizesKnown
 	q.mayUndercount = (q.mayUndercount && len(q.messages) > 0) || (s.format < formatAllSizesKnown && q.happened.Sent == 0)
-	if q.grown, q.grownTo = (byteRange{now.least + size, now.most + size}), 0; s.format >= formatAllSizesKnown {
+	q.grown = byteRange{now.least + size, now.most + size}
+	q.grownTo = 0
+	if s.format >= formatAllSizesKnown {
 		q.grownTo = uint64(len(q.messages)) + 1
 	}
 }
@@ -150,7 +153,8 @@ func (s *Spec) countLate(req *model.Accept, c *topicCopy) {
 		return
 	}
 
-	q, age := s.queue(c.queue), s.age(req, c)
+	q := s.queue(c.queue)
+	age := s.age(req, c)
 	if age >= lateAfter {
 		q.late.until = s.now
 	}

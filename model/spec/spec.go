@@ -217,7 +217,8 @@ func (s *Spec) remove(m *message, f fate) {
 	i := slices.Index(m.queue.messages, m)
 	m.queue.messages = slices.Delete(m.queue.messages, i, i+1)
 	m.queue.shrink(m, s.format)
-	switch m.fate, m.fateAt = f, s.now; f {
+	m.fate, m.fateAt = f, s.now
+	switch f {
 	case deleted:
 		m.queue.happened.Deleted++
 	case expired:
@@ -231,7 +232,9 @@ func (s *Spec) append(m *message) {
 	s.ids[m.id] = m
 	m.cameAt = s.now
 	if s.now >= m.sentAt+m.queue.seconds(wire.AttrMessageRetentionPeriod) {
-		m.fate, m.fateAt, m.position = expired, s.now, m.queue.positions
+		m.fate = expired
+		m.fateAt = s.now
+		m.position = m.queue.positions
 		if s.format >= formatExpiredDeadLetters {
 			m.queue.happened.Expired++
 		}
@@ -247,7 +250,8 @@ func (s *Spec) append(m *message) {
 
 	mustQueue := m.queue.behind && slices.ContainsFunc(m.queue.messages, func(o *message) bool { return o.delayed })
 	if m.queue.fifo != nil && (s.now < m.delayEnds() || mustQueue) {
-		m.delayed, m.queue.delayed = true, min(m.queue.delayed, m.cameAt)
+		m.delayed = true
+		m.queue.delayed = min(m.queue.delayed, m.cameAt)
 	}
 
 	m.queue.takesTurns = m.queue.takesTurns || m.hasTurnGroup()

@@ -94,7 +94,8 @@ func (s *Spec) doSplit(req wire.Request, a reply) (is bool, v *model.Violation) 
 	case *model.Copy:
 		if !s.split.copying && s.queue(r.Name) != nil && s.config.Sharding.Next(r.Name, s.shard) < s.split.shards {
 			s.split.left++
-			s.split.latest, s.split.copying = r.Name, true
+			s.split.latest = r.Name
+			s.split.copying = true
 		}
 	case *model.Freeze:
 		v = s.freeze(a)
@@ -102,7 +103,8 @@ func (s *Spec) doSplit(req wire.Request, a reply) (is bool, v *model.Violation) 
 		v = s.ingest(r, a)
 	case *model.Cutover:
 		if r.Number == s.split.left {
-			s.split.copying, s.split.leaving = false, nil
+			s.split.copying = false
+			s.split.leaving = nil
 		}
 	default:
 		return false, nil
@@ -127,7 +129,9 @@ func (s *Spec) freeze(a reply) *model.Violation {
 			"%v froze the queue for the cutover while messages of it were in transfer to another shard, and could still be returned", shard)
 	}
 
-	s.split.leaving, s.split.frozen, s.split.since = s.queues[i], clone(s.queues[i]), s.now
+	s.split.leaving = s.queues[i]
+	s.split.frozen = clone(s.queues[i])
+	s.split.since = s.now
 	s.queues = slices.Delete(s.queues, i, i+1)
 	return nil
 }
@@ -153,7 +157,9 @@ func (s *Spec) ingest(r *model.Ingest, a reply) *model.Violation {
 
 	from := s.shards.sender(s.parent().shard, r.Number)
 	q := from.split.leaving
-	switch name, here, parent := from.split.latest, model.Shard(s.shard), model.Shard(from.shard); {
+	name := from.split.latest
+	here, parent := model.Shard(s.shard), model.Shard(from.shard)
+	switch {
 	case got.Number != r.Number:
 		return violated(model.AtomicMoves, name, "", "%v acknowledged migration %d, although it has received only migration %d from %v", here,
 			got.Number, r.Number, parent)
@@ -171,7 +177,8 @@ func (s *Spec) ingest(r *model.Ingest, a reply) *model.Violation {
 	if s.shards.ingested[id] {
 		q = clone(from.split.frozen)
 	}
-	s.split.lastIngested, s.shards.ingested[id] = r.Number, true
+	s.split.lastIngested = r.Number
+	s.shards.ingested[id] = true
 
 	if s.queue(q.name) != nil && from.base > 0 {
 		return nil // the queue continues here, and the recovered parent drops its old copy

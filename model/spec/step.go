@@ -88,7 +88,9 @@ func (s *Spec) makeStep(q *queueState, limit int) (cost int) {
 
 // setTimers makes the lower bounds of stepping exact.
 func (q *queueState) setTimers() {
-	q.oldest, q.delayed, q.hidden = never, never, never
+	q.oldest = never
+	q.delayed = never
+	q.hidden = never
 	for _, m := range q.messages {
 		q.oldest = min(q.oldest, m.sentAt)
 		if m.delayed {
@@ -170,7 +172,8 @@ func (q *queueState) overdue() wire.Time {
 	if q.delayTo != 0 {
 		return 0
 	}
-	since, retention := never, q.seconds(wire.AttrMessageRetentionPeriod)
+	since := never
+	retention := q.seconds(wire.AttrMessageRetentionPeriod)
 	for _, m := range q.messages {
 		since = min(since, m.due(retention))
 	}
@@ -239,7 +242,8 @@ func byTimer(a, b *message) int {
 func (s *Spec) endDelays(q *queueState, limit int) (n int) {
 	for _, m := range q.messages {
 		if m.delayed && n < limit && m.delayEnds() <= s.now {
-			m.delayed, m.visibleAt = false, m.delayEnds()
+			m.delayed = false
+			m.visibleAt = m.delayEnds()
 			m.rescan()
 			n++
 		}
@@ -262,7 +266,8 @@ func (s *Spec) delayAgain(q *queueState) {
 		}
 	}
 
-	if q.delayTo = from; isDone {
+	q.delayTo = from
+	if isDone {
 		q.delayTo = 0
 	}
 	s.noteWaiting(q)

@@ -58,7 +58,8 @@ func (t *topicState) subscribe(req *wire.SubscribeRequest, a reply) *model.Viola
 	b.Attributes = wire.SetAttributes(nil, req.Attributes...)
 
 	if old != nil && req.ID == "" {
-		if b = old; !wire.Agrees(old.Attributes, req.Attributes) {
+		b = old
+		if !wire.Agrees(old.Attributes, req.Attributes) {
 			return a.wantResult(req, wire.Invalid("Attributes", "the queue is subscribed with other attributes"))
 		}
 	}
@@ -78,7 +79,8 @@ func (t *topicState) subscribe(req *wire.SubscribeRequest, a reply) *model.Viola
 		delete(t.subscriptions, old.id)
 	}
 
-	b.id, t.subscriptions[got.ID] = got.ID, b
+	b.id = got.ID
+	t.subscriptions[got.ID] = b
 	return nil
 }
 

@@ -57,7 +57,8 @@ func (t *moveTask) rateLimit() (count int, interval wire.Time) {
 
 func (t *moveTask) later(now wire.Time) {
 	_, interval := t.rateLimit()
-	t.waits, t.step = false, now+interval
+	t.waits = false
+	t.step = now + interval
 }
 
 // active returns the queue's running or cancelling task, or nil.
@@ -102,7 +103,8 @@ func (s *Spec) stepTask(q *queueState, t *moveTask) (attempts int) {
 			break
 		}
 
-		if t.cursor = m.position; attempts == count || size >= maxStepBytes {
+		t.cursor = m.position
+		if attempts == count || size >= maxStepBytes {
 			break
 		}
 		size += len(m.content.MessageBody)
@@ -174,7 +176,8 @@ func (m *message) isInFlight(now wire.Time) bool { return m.wasTaken() && now < 
 // resumeTask resumes a task that waits for in-flight messages, if their number has changed.
 func (s *Spec) resumeTask(q *queueState) {
 	if t := q.active(); t != nil && t.held > 0 && t.held != s.count(q).InFlight {
-		t.held, t.step = 0, max(t.step, s.now+1)
+		t.held = 0
+		t.step = max(t.step, s.now+1)
 	}
 }
 
@@ -234,7 +237,8 @@ func (s *Spec) addRedriven(q *queueState, from *message) {
 		m.dedupID = from.dedupID
 	} else if from.dedupID != "" { // a standard subscriber of a FIFO topic gets no groups
 		content := *from.content
-		content.MessageGroupID, m.content = "", &content
+		content.MessageGroupID = ""
+		m.content = &content
 	}
 	s.append(m)
 }
@@ -277,7 +281,8 @@ func (s *Spec) failTask(t *moveTask, why string) {
 func (s *Spec) resumeTasks() {
 	for _, q := range s.queues {
 		if t := q.active(); t != nil && t.waits && t.status == wire.MoveTaskRunning {
-			t.waits, t.step = false, max(t.step, s.now+1)
+			t.waits = false
+			t.step = max(t.step, s.now+1)
 		}
 	}
 }

@@ -17,7 +17,8 @@ func (s *Spec) advance(until wire.Time) {
 		return // its entries have a fixed format and carry no time, so a queue that is behind stays behind
 	}
 
-	before, left := s.now, math.MaxInt
+	before := s.now
+	left := math.MaxInt
 	hasBudget := s.format >= formatDueSteps
 	if hasBudget {
 		left = cmp.Or(s.config.DueBatch, defaultDueBatch)
@@ -45,7 +46,8 @@ func (s *Spec) advance(until wire.Time) {
 		s.resumeTask(q)
 	}
 
-	if s.now = until; until/stepInterval > before/stepInterval {
+	s.now = until
+	if until/stepInterval > before/stepInterval {
 		s.stepBehind()
 	}
 }
@@ -79,17 +81,22 @@ func (s *Spec) due(q *queueState) wire.Time {
 
 // hide starts a visibility timeout, or a delay in a standard queue. One that is already over leaves the message visible.
 func (s *Spec) hide(m *message, until wire.Time) {
-	if m.visibleAt, m.backoffState = until, (backoffState{heldUntil: until}); until <= s.now {
+	m.visibleAt = until
+	m.backoffState = backoffState{heldUntil: until}
+	if until <= s.now {
 		s.reveal(m)
 		return
 	}
-	m.hidden, m.queue.hidden = true, min(m.queue.hidden, until)
+	m.hidden = true
+	m.queue.hidden = min(m.queue.hidden, until)
 }
 
 // reveal ends what hide has started.
 func (s *Spec) reveal(m *message) {
-	m.visibleAt, m.backoffState = min(m.visibleAt, s.now), backoffState{}
-	m.hidden, m.isRetry = false, s.format >= formatRetryLine && m.queue.fifo == nil && m.isRedelivery()
+	m.visibleAt = min(m.visibleAt, s.now)
+	m.backoffState = backoffState{}
+	m.hidden = false
+	m.isRetry = s.format >= formatRetryLine && m.queue.fifo == nil && m.isRedelivery()
 	m.rescan()
 }
 

@@ -42,7 +42,8 @@ func (s *Spec) doTopic(req wire.Request, a reply) *model.Violation {
 		return checkKeys(r, &r.PageRequest, keys, a)
 	}
 
-	t, key := s.topics[req.Resource().Name], req.Resource().Key()
+	t := s.topics[req.Resource().Name]
+	key := req.Resource().Key()
 	if t != nil {
 		return s.doExistingTopic(t, req, a)
 	}

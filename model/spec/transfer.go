@@ -31,7 +31,8 @@ func newCluster(config model.Config) *cluster {
 func (g *cluster) Spec(shard uint32) *Spec {
 	if g.specs[shard] == nil {
 		s := New(g.config)
-		s.shard, s.shards = shard, g
+		s.shard = shard
+		s.shards = g
 		g.specs[shard] = s
 	}
 	return g.specs[shard]
@@ -70,7 +71,8 @@ func (s *Spec) startTransfer(p *outboxEntry) {
 	s.remove(p.message, redriven)
 
 	h := s.outbox(s.shardFor(p.target))
-	p.serial, h.entries = s.serials, append(h.entries, p)
+	p.serial = s.serials
+	h.entries = append(h.entries, p)
 	s.serials++
 	s.holdIfBehind(&h.handover)
 
@@ -101,7 +103,8 @@ func (s *Spec) accept(req *model.Accept, a reply) *model.Violation {
 
 	repeats := len(unseen) < len(req.Transfers)
 	for i := range unseen {
-		move, number := &unseen[i], s.arrived(&h.handover)
+		move := &unseen[i]
+		number := s.arrived(&h.handover)
 		if number >= len(h.entries) {
 			return violated(model.AtomicMoves, move.Target, move.MessageID, "arrived from queue %s as transfer %d of %v, which started only %d",
 				move.Source, number, model.Shard(req.From), len(h.entries))
@@ -117,7 +120,8 @@ func (s *Spec) accept(req *model.Accept, a reply) *model.Violation {
 		}
 
 		p.first = inEpoch(req.First)
-		if p.withdrawn = move.Target == "" && p.task != nil && p.task.failure == noDestination; p.withdrawn { // the task may have ended since
+		p.withdrawn = move.Target == "" && p.task != nil && p.task.failure == noDestination // the task may have ended since
+		if p.withdrawn {
 			want.Target = ""
 		}
 		if *move != want {
@@ -183,7 +187,8 @@ func (s *Spec) settle(req *model.Settle) *model.Violation {
 		return s.settleDeliveries(req)
 	}
 
-	h, first := s.outbox(req.To), inEpoch(req.First)
+	h := s.outbox(req.To)
+	first := inEpoch(req.First)
 	if first > h.settled || first+len(req.Accepted) > len(h.outcomes) {
 		return violated(model.AtomicMoves, "", "",
 			"transfers %d to %d to %v were settled, but only %d were settled before and %d have an outcome",
@@ -210,14 +215,16 @@ func (s *Spec) settle(req *model.Settle) *model.Violation {
 		h.settled++
 		if h.outcomes[number] == forwarded {
 			var passed bool
-			if passed, accepted = s.forward(p, req.To); passed {
+			passed, accepted = s.forward(p, req.To)
+			if passed {
 				continue
 			}
 		}
 
 		if f := p.message.queue.fifo; f != nil {
 			isIt := func(m *message) bool { return m == p.message }
-			f.inTransit, f.leaving = slices.DeleteFunc(f.inTransit, isIt), slices.DeleteFunc(f.leaving, isIt)
+			f.inTransit = slices.DeleteFunc(f.inTransit, isIt)
+			f.leaving = slices.DeleteFunc(f.leaving, isIt)
 		}
 
 		if accepted {
@@ -254,7 +261,10 @@ func (s *Spec) returnMessage(p *outboxEntry) {
 		return
 	}
 
-	m.fate, m.current, m.returned, m.deliverFirst = stored, nil, !p.staysNew, p.deliverFirst
+	m.fate = stored
+	m.current = nil
+	m.returned = !p.staysNew
+	m.deliverFirst = p.deliverFirst
 	s.hide(m, s.now)
 	s.grow(m)
 	m.queue.insert(m)
@@ -286,8 +296,10 @@ func (s *Spec) unsettled() *message {
 func (s *Spec) isReady(req wire.Request) bool {
 	switch r := req.(type) {
 	case *model.Accept:
-		from, first := s.shards.sender(r.From, r.First), inEpoch(r.First)
-		h, started := from.handover(route{r.From, s.shard, r.Deliveries}), len(from.outbox(s.shard).entries)
+		from := s.shards.sender(r.From, r.First)
+		first := inEpoch(r.First)
+		h := from.handover(route{r.From, s.shard, r.Deliveries})
+		started := len(from.outbox(s.shard).entries)
 		if r.Deliveries {
 			started = len(from.deliveriesTo(s.shard).copies)
 		}

@@ -105,9 +105,11 @@ func (q *queueState) takeTurn(open []*message, held holdings) int {
 	next, retry := q.firstInLine(open, false), q.firstInLine(open, true)
 	switch {
 	case next < 0:
-		next, q.newIsNext = retry, false
+		next = retry
+		q.newIsNext = false
 	case retry >= 0 && q.isRetryNext(open[next].turnGroup(), open[retry].turnGroup()):
-		next, q.newIsNext = retry, true
+		next = retry
+		q.newIsNext = true
 	default:
 		q.newIsNext = false
 	}

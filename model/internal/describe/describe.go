@@ -75,7 +75,8 @@ func accept(r *model.Accept) string {
 
 	transfers := make([]string, len(r.Transfers))
 	for i, t := range r.Transfers {
-		if transfers[i] = "no target"; t.Target != "" {
+		transfers[i] = "no target"
+		if t.Target != "" {
 			transfers[i] = t.MessageID + text(" from", t.Source) + text(" to", t.Target)
 		}
 	}

@@ -39,7 +39,8 @@ func (p *Case) History() *model.History {
 	for i, s := range p.Calls {
 		o := model.Operation{Client: i, ID: i, Call: int64(s.call * 1e9), Return: int64(s.finish * 1e9), Request: s.Req}
 		if s.lost {
-			o.Unknown, o.Return = true, model.Never
+			o.Unknown = true
+			o.Return = model.Never
 		} else {
 			o.Response, o.Err = s.Respond(b, wire.Time(s.call*1000))
 		}
@@ -57,7 +58,8 @@ func Received(more ...Timed) []Timed {
 
 // Changes is a successful batch that changes the visibility of one message in queue q several times.
 func Changes(handle string, timeouts ...int32) Exchange {
-	req, resp := &wire.ChangeMessageVisibilityBatchRequest{QueueRef: Ref("q")}, &wire.BatchResponse{}
+	req := &wire.ChangeMessageVisibilityBatchRequest{QueueRef: Ref("q")}
+	resp := &wire.BatchResponse{}
 	for i, timeout := range timeouts {
 		id := strconv.Itoa(i)
 		req.Entries = append(req.Entries, wire.ChangeMessageVisibilityBatchEntry{

@@ -12,7 +12,8 @@ func BatchTo(group string, entries ...string) Exchange {
 	st := BatchSend(FIFOQueue, entries...)
 	for i := range st.Req.(*wire.SendMessageBatchRequest).Entries {
 		o := &st.Req.(*wire.SendMessageBatchRequest).Entries[i].NewMessage
-		o.MessageGroupID, o.MessageDeduplicationID = group, o.MessageBody
+		o.MessageGroupID = group
+		o.MessageDeduplicationID = o.MessageBody
 	}
 	return st
 }

@@ -11,7 +11,8 @@ import (
 // Moved delivers one message that a move task brought to a FIFO queue under a new ID.
 func (st Exchange) Moved(body, handle string) Exchange {
 	return st.GotWith(handle, func(m *wire.Message) {
-		m.Body, m.MD5OfBody = body, ""
+		m.Body = body
+		m.MD5OfBody = ""
 		m.Attributes = m.Attributes.With("SequenceNumber", "10000000000000000007").With("MessageGroupId", "a")
 	})
 }
