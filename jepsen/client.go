@@ -156,7 +156,9 @@ func (a *Attempt) read(header http.Header, body []byte) {
 				return
 			}
 		}
-		a.Outcome, a.Response, a.Unknown = Succeeded, response, false
+		a.Outcome = Succeeded
+		a.Response = response
+		a.Unknown = false
 	case http.StatusServiceUnavailable:
 		a.Outcome = Unavailable
 	default:
@@ -166,7 +168,8 @@ func (a *Attempt) read(header http.Header, body []byte) {
 			a.Outcome, a.Problem = Malformed, fmt.Errorf("status %d with error code %q: %.200q", a.Status, query, body)
 			return
 		}
-		a.Outcome, a.Unknown = Rejected, a.Status >= 500
+		a.Outcome = Rejected
+		a.Unknown = a.Status >= 500
 		if !a.Unknown {
 			a.Err = wire.Errorf(code, "%s", body)
 		}

@@ -32,13 +32,14 @@ func (n *Node) WaitReady(ctx context.Context) error {
 func (c *Cluster) Leader(ctx context.Context) (*Node, error) {
 	var leader *Node
 	err := harness.Until(ctx, func() bool {
-		most, sum, shards := 0, 0, 0
+		var most, sum, shards int
 		for _, n := range c.Nodes {
 			l, err := n.leadership()
 			if err != nil {
 				continue
 			}
-			sum, shards = sum+l.Led, l.Shards
+			sum += l.Led
+			shards = l.Shards
 			if l.Led > most {
 				leader, most = n, l.Led
 			}

@@ -234,11 +234,13 @@ const (
 // administer tags its queue, reads the tags and attributes, and removes old tags. Metadata queues have separate writers and readers.
 // Clients rotate over all nodes, including unresponsive ones, to check that a deposed leader serves no stale reads.
 func (r *Running) administer(ctx context.Context, c *Client) error {
-	queue, writes, reads := r.queue(c), true, true
+	queue := r.queue(c)
+	writes, reads := true, true
 	if n := len(r.load.MetadataQueues); n > 0 {
 		queue = ref(r.load.MetadataQueues[c.id%n])
 		writes = c.id/n%clientsPerMetadataQueue == 0
-		reads, c.Timeout = !writes, metadataTimeout
+		reads = !writes
+		c.Timeout = metadataTimeout
 	}
 
 	key := func(i int) string { return fmt.Sprintf("client-%d-%d", c.id, i) } // unique, because the previous write's outcome may be unknown

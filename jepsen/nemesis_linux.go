@@ -67,7 +67,8 @@ func (n *Nemesis) Run(ctx context.Context, lasts time.Duration) error {
 		all.Go(func() {
 			defer end() // a failed injection ends all other faults
 			if k.name == "members" && n.Upgrade != nil {
-				if ended[i] = n.upgrade(disturbing, random); ended[i] != nil {
+				ended[i] = n.upgrade(disturbing, random)
+				if ended[i] != nil {
 					return
 				}
 			}
@@ -187,9 +188,13 @@ func (n *Nemesis) drawProcess(random *rand.Rand) (what string, begin, end func(c
 	var stop, start func(*Host) error
 	switch random.IntN(3) {
 	case 0:
-		what, stop, start = "pause of ", (*Host).Pause, (*Host).Resume
+		what = "pause of "
+		stop = (*Host).Pause
+		start = (*Host).Resume
 	case 1:
-		what, stop, start = "kill -9 of ", (*Host).Kill, (*Host).Start
+		what = "kill -9 of "
+		stop = (*Host).Kill
+		start = (*Host).Start
 	default:
 		if random.IntN(4) == 0 { // a power failure hits all nodes more often than other faults do
 			names, victims = "all nodes", n.Hosts
@@ -198,7 +203,9 @@ func (n *Nemesis) drawProcess(random *rand.Rand) (what string, begin, end func(c
 		for _, h := range victims {
 			chances[h] = rand.New(rand.NewPCG(random.Uint64(), 0))
 		}
-		what, stop, start = "power failure of ", func(h *Host) error { return h.LosePower(chances[h]) }, (*Host).Start
+		what = "power failure of "
+		stop = func(h *Host) error { return h.LosePower(chances[h]) }
+		start = (*Host).Start
 	}
 
 	return what + names, each(victims, func(h *Host) error {

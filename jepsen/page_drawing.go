@@ -61,7 +61,8 @@ func (p *Page) Lanes() (lanes []lane) {
 
 // load returns the lane of completed calls per second.
 func (p *Page) load(y int) lane {
-	l, most := lane{Name: "calls", Y: y}, 1
+	l := lane{Name: "calls", Y: y}
+	most := 1
 	for _, c := range p.counts {
 		most = max(most, c.answered+c.failed)
 	}
@@ -69,7 +70,8 @@ func (p *Page) load(y int) lane {
 	for i, c := range p.counts {
 		text := fmt.Sprintf("second %d: %d succeeded, %d failed", i, c.answered, c.failed)
 		answered, failed := c.answered*loadHeight/most, c.failed*loadHeight/most
-		x, bottom := place(time.Duration(i)*time.Second), y+loadHeight
+		x := place(time.Duration(i) * time.Second)
+		bottom := y + loadHeight
 		l.Bars = append(l.Bars, bar{"ok", text, x, bottom - answered, secondWidth, answered},
 			bar{"failed", text, x, bottom - answered - failed, secondWidth, failed})
 	}

@@ -29,7 +29,9 @@ func (p *Progress) step() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
-	p.steps, p.last, p.worst = p.steps+1, now, max(p.worst, now.Sub(p.last))
+	p.steps++
+	p.worst = max(p.worst, now.Sub(p.last))
+	p.last = now
 	for p.steps >= p.limit {
 		p.moved.Wait()
 	}
@@ -39,7 +41,8 @@ func (p *Progress) step() {
 func (p *Progress) Allow(limit int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.limit, p.last = limit, time.Now()
+	p.limit = limit
+	p.last = time.Now()
 	p.moved.Broadcast()
 }
 

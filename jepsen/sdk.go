@@ -41,7 +41,8 @@ func newSDK(c *Client) *sdk {
 			return aws.Credentials{AccessKeyID: "x", SecretAccessKey: "x"}, nil
 		}),
 	}
-	s.client, s.topics = sqs.NewFromConfig(config), sns.NewFromConfig(config)
+	s.client = sqs.NewFromConfig(config)
+	s.topics = sns.NewFromConfig(config)
 	return s
 }
 

@@ -106,7 +106,8 @@ func (q *Sequence) next(more int) wire.NewMessage {
 }
 
 func (q *Sequence) call(ctx context.Context, req wire.Request) (wire.Response, error) {
-	if q.calls++; q.calls%hangUpEvery == 0 {
+	q.calls++
+	if q.calls%hangUpEvery == 0 {
 		patience := q.client.Timeout
 		q.client.Timeout = hangUpAfter
 		q.client.Attempt(ctx, req)
@@ -156,7 +157,8 @@ func (q *Sequence) Faults(received []Sent) (faults []error) {
 		}
 	}
 
-	last, times := -1, make([]int, len(q.Sent))
+	last := -1
+	times := make([]int, len(q.Sent))
 	for _, m := range received {
 		i, known := place[m.Body]
 		switch {

@@ -35,7 +35,8 @@ func (n *Nemesis) upgrade(ctx context.Context, random *rand.Rand) error {
 		n.others.RLock()
 		h.busy.Lock()
 		err := h.Kill()
-		h.program, h.settings = n.Upgrade.Program, append(h.settings, n.Upgrade.Settings...)
+		h.program = n.Upgrade.Program
+		h.settings = append(h.settings, n.Upgrade.Settings...)
 		h.arrange()
 		err = errors.Join(err, h.Start())
 		h.busy.Unlock()

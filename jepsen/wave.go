@@ -76,7 +76,8 @@ func (w *Wave) drain(ctx context.Context, visibility int32) (at int64, err error
 			c := NewClient(1+w.Load.clients()+i, w.cluster.Nodes, i, w.History)
 			defer c.Close()
 			c.UseSDK()
-			if _, failed[i] = Drain(ctx, c, []string{queue}, visibility); failed[i] == nil && !wire.IsFIFO(queue) {
+			_, failed[i] = Drain(ctx, c, []string{queue}, visibility)
+			if failed[i] == nil && !wire.IsFIFO(queue) {
 				failed[i] = c.receiveAndDelete(ctx, queue, visibility, 0)
 			}
 		})

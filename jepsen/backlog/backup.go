@@ -135,7 +135,8 @@ func (r *backupRun) measure(args ...string) (took, added float64, err error) {
 
 // digest hashes the server's messages with their order, IDs, times and receive counts.
 func (r *backupRun) digest() ([]byte, error) {
-	cmd, sum := r.command("backup", "-"), sha256.New()
+	cmd := r.command("backup", "-")
+	sum := sha256.New()
 	out, err := cmd.StdoutPipe()
 	if err = cmp.Or(err, cmd.Start()); err != nil {
 		return nil, err

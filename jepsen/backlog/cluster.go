@@ -36,7 +36,8 @@ type cluster struct {
 
 // start starts the nodes and creates the empty backlog queue. The caller must call Close, also after an error.
 func (c *cluster) start(ctx context.Context, dir string) error {
-	c.Size, c.Spares = nodes, spareNodes
+	c.Size = nodes
+	c.Spares = spareNodes
 	if err := c.Start(ctx, dir); err != nil {
 		return err
 	}

@@ -50,7 +50,9 @@ func manyGroups(kind, queue string) func(context.Context, *bench) error {
 		var servers [2]*groupServer
 		for i, program := range []string{*testbed.Binary, filepath.Join(programs, "sqsd")} {
 			s := new(groupServer)
-			servers[i], s.Program, s.queue = s, program, queue
+			servers[i] = s
+			s.Program = program
+			s.queue = queue
 			defer func() { err = errors.Join(err, s.Close()) }()
 			if err := s.start(ctx, b.dir); err != nil {
 				return err

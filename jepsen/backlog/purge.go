@@ -25,9 +25,11 @@ func purge(ctx context.Context, b *bench) error {
 		return err
 	}
 
-	start, goal := time.Now(), min(emptyNodeBytes, before-0.9*float64(b.size))
+	start := time.Now()
+	goal := min(emptyNodeBytes, before-0.9*float64(b.size))
 	for c.diskUsage() > goal && time.Since(start) <= time.Minute {
-		if testbed.Sleep(ctx, time.Second); ctx.Err() != nil {
+		testbed.Sleep(ctx, time.Second)
+		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 	}

@@ -30,7 +30,8 @@ func (s *server) start(ctx context.Context, parent string) error {
 	if err != nil {
 		return err
 	}
-	s.Size, s.client.Transport = 1, &http.Transport{MaxIdleConnsPerHost: serverClients}
+	s.Size = 1
+	s.client.Transport = &http.Transport{MaxIdleConnsPerHost: serverClients}
 	return s.Start(ctx, dir)
 }
 

@@ -29,7 +29,8 @@ func newFile(ino uint64, mode uint32, isDirectory bool) *file {
 	if isDirectory {
 		f.entries = map[string]*file{}
 	} else {
-		f.pages, f.unsynced = map[int64][]byte{}, map[int64][]byte{}
+		f.pages = map[int64][]byte{}
+		f.unsynced = map[int64][]byte{}
 	}
 	return f
 }
@@ -42,7 +43,8 @@ func (f *file) read(b []byte, from int64) int {
 	n := int(max(0, min(int64(len(b)), f.size-from)))
 	for done := 0; done < n; {
 		at := from + int64(done)
-		page, part := f.pages[at/pageSize], b[done:min(n, done+int(pageSize-at%pageSize))]
+		page := f.pages[at/pageSize]
+		part := b[done:min(n, done+int(pageSize-at%pageSize))]
 		if page == nil {
 			clear(part)
 		} else {

@@ -84,7 +84,9 @@ func (n *node) lock() (unlock func()) {
 // Statfs reports the total and free space.
 func (n *node) Statfs(_ context.Context, out *fuse.StatfsOut) syscall.Errno {
 	defer n.lock()()
-	out.Bsize, out.Frsize, out.NameLen = pageSize, pageSize, 255
+	out.Bsize = pageSize
+	out.Frsize = pageSize
+	out.NameLen = 255
 	out.Blocks = uint64(n.disk.size / pageSize)
 	out.Bfree = uint64(n.disk.free() / pageSize)
 	out.Bavail = out.Bfree
@@ -93,7 +95,11 @@ func (n *node) Statfs(_ context.Context, out *fuse.StatfsOut) syscall.Errno {
 }
 
 func (n *node) attributes(out *fuse.Attr) {
-	out.Ino, out.Mode, out.Size, out.Blksize, out.Nlink = n.file.ino, n.file.mode, uint64(n.file.size), pageSize, 1
+	out.Ino = n.file.ino
+	out.Mode = n.file.mode
+	out.Size = uint64(n.file.size)
+	out.Blksize = pageSize
+	out.Nlink = 1
 	out.Blocks = uint64(n.file.space() / 512)
 }
 
@@ -185,7 +191,8 @@ func (n *node) Rename(_ context.Context, name string, to fs.InodeEmbedder, newNa
 		return syscall.EINVAL
 	}
 	defer n.lock()()
-	f, there := n.file.entries[name], to.(*node).file.entries
+	f := n.file.entries[name]
+	there := to.(*node).file.entries
 	if old := there[newName]; old != nil && len(old.entries) > 0 {
 		return syscall.ENOTEMPTY
 	}

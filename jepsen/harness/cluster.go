@@ -92,7 +92,8 @@ func FreeAddresses(n int) (found []string, err error) {
 		}
 		listener.Close()
 
-		if found = append(found, address); len(found) == n {
+		found = append(found, address)
+		if len(found) == n {
 			return found, nil
 		}
 	}

@@ -52,7 +52,8 @@ func (p *Process) Start() error {
 	}
 	defer log.Close()
 
-	cmd, exited := exec.Command(p.binary, p.args...), make(chan struct{})
+	cmd := exec.Command(p.binary, p.args...)
+	exited := make(chan struct{})
 	cmd.Stdout, cmd.Stderr = log, log
 	if p.Configure != nil {
 		p.Configure(cmd)
@@ -61,7 +62,9 @@ func (p *Process) Start() error {
 		return err
 	}
 
-	p.cmd, p.exited, p.shouldRun = cmd, exited, true
+	p.cmd = cmd
+	p.exited = exited
+	p.shouldRun = true
 	go func() {
 		defer close(exited)
 		_ = cmd.Wait() // ProcessState has the outcome

@@ -41,7 +41,8 @@ func (l load) spawn(ctx context.Context) (r result, err error) {
 	}
 
 	cmd := exec.CommandContext(ctx, "/proc/self/exe")
-	cmd.Env, cmd.Stderr = append(os.Environ(), generatorVariable+"="+string(text)), os.Stderr
+	cmd.Env = append(os.Environ(), generatorVariable+"="+string(text))
+	cmd.Stderr = os.Stderr
 	if text, err = cmd.Output(); err != nil {
 		return r, fmt.Errorf("load generator: %w", err)
 	}
@@ -70,12 +71,14 @@ func runGenerator(ctx context.Context) error {
 	r.End = clients.To
 
 	clients.Start(ctx)
-	if testbed.Sleep(ctx, time.Until(r.End)); ctx.Err() != nil {
+	testbed.Sleep(ctx, time.Until(r.End))
+	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 
 	r.Counts = clients.Finish()
 	sent, received := clients.Measured()
-	r.SendRate, r.ReceiveRate = float64(sent)/l.Duration.Seconds(), float64(received)/l.Duration.Seconds()
+	r.SendRate = float64(sent) / l.Duration.Seconds()
+	r.ReceiveRate = float64(received) / l.Duration.Seconds()
 	return json.NewEncoder(os.Stdout).Encode(r)
 }

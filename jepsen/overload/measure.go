@@ -85,7 +85,8 @@ func (m *measurement) run(ctx context.Context) error {
 		return err
 	}
 	terms, err := m.terms()
-	m.memory, m.elections = int(memory), terms-firstTerms
+	m.memory = int(memory)
+	m.elections = terms - firstTerms
 	return err
 }
 

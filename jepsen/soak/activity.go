@@ -35,7 +35,8 @@ func (a *activity) run(ctx context.Context, stop <-chan struct{}) {
 	rounds.SetLimit(1 + int(maxOverlap*a.perSecond))
 	defer rounds.Wait()
 
-	for n, due := 0, time.Tick(time.Duration(float64(time.Second)/a.perSecond)); ; n++ {
+	due := time.Tick(time.Duration(float64(time.Second) / a.perSecond))
+	for n := 0; ; n++ {
 		select {
 		case <-stop:
 			return

@@ -26,7 +26,9 @@ import (
 // so all their combinations occur.
 func (l *load) churnQueues(ctx context.Context, n int) (err error) {
 	kind := []string{"", ".fifo", "-fair"}[n%3]
-	topic, queue, dead := fmt.Sprint("topic-", n, kind), fmt.Sprint("queue-", n, kind), fmt.Sprint("dead-", n, kind)
+	topic := fmt.Sprint("topic-", n, kind)
+	queue := fmt.Sprint("queue-", n, kind)
+	dead := fmt.Sprint("dead-", n, kind)
 	defer func() { err = errors.Join(err, l.deleteAll(ctx, topic, dead, queue)) }()
 
 	request := &sns.CreateTopicInput{Name: &topic}
@@ -102,7 +104,8 @@ func (l *load) deleteAll(ctx context.Context, topic string, queues ...string) (e
 
 // churnUser adds a user who may only publish, uses and rotates the key, and removes the user.
 func (l *load) churnUser(ctx context.Context, n int) (err error) {
-	c, name := l.cluster, fmt.Sprint("user-", n)
+	c := l.cluster
+	name := fmt.Sprint("user-", n)
 	defer func() { err = errors.Join(err, errorOf(c.changeUsers(ctx, userChange{Do: "RemoveUser", User: name}))) }()
 	policy := fmt.Sprintf(`{"Version":"2012-10-17","Statement":[{"Sid":"User%d","Effect":"Allow","Action":"sns:Publish","Resource":"*"}]}`, n)
 

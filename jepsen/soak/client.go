@@ -45,7 +45,8 @@ func (c *cluster) newClient(k key) client {
 	config := b.Config(c.Nodes[0].Endpoint, k.ID, k.Secret)
 	config.Retryer = func() aws.Retryer {
 		return retry.NewStandard(func(o *retry.StandardOptions) {
-			o.MaxAttempts, o.RateLimiter = attempts, ratelimit.None
+			o.MaxAttempts = attempts
+			o.RateLimiter = ratelimit.None
 			o.Backoff = retry.BackoffDelayerFunc(func(int, error) (time.Duration, error) { return retryPause, nil })
 		})
 	}

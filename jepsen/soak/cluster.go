@@ -35,7 +35,8 @@ type cluster struct {
 
 // start starts the nodes. The caller must call Close, also after an error.
 func (c *cluster) start(ctx context.Context) error {
-	c.Size, c.Settings = nodes, []string{"--access", "enforce", "--memory-budget", memoryBudget}
+	c.Size = nodes
+	c.Settings = []string{"--access", "enforce", "--memory-budget", memoryBudget}
 	err := c.Start(ctx, c.dir)
 	for _, dir := range c.Layout.Dirs {
 		dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
@@ -53,13 +54,15 @@ func (c *cluster) get(node int, path string) ([]byte, error) {
 // restartInTurn restarts the nodes other than the steady one until stop is closed. It leaves them running.
 func (c *cluster) restartInTurn(ctx context.Context, stop <-chan struct{}) error {
 	signals := []os.Signal{syscall.SIGTERM, syscall.SIGKILL}
-	for turn, due := 0, time.Tick(*restartEvery); ; turn++ {
+	due := time.Tick(*restartEvery)
+	for turn := 0; ; turn++ {
 		select {
 		case <-stop:
 			return nil
 		case <-due:
 		}
-		n, signal := c.Nodes[1+turn%2], signals[turn/2%2]
+		n := c.Nodes[1+turn%2]
+		signal := signals[turn/2%2]
 		if err := c.restart(ctx, n, signal); err != nil {
 			return fmt.Errorf("restart node %d (%v): %w", n.ID, signal, err)
 		}

@@ -24,7 +24,8 @@ func (c *cluster) watch(ctx context.Context) (h history, err error) {
 	}
 	defer log.Close()
 
-	start, due := time.Now(), time.Tick(h.length/samplesPerRun)
+	start := time.Now()
+	due := time.Tick(h.length / samplesPerRun)
 	middle, end := time.After(h.length/2), time.After(h.length)
 	for err == nil {
 		select {
@@ -78,7 +79,8 @@ func (c *cluster) measure(s *sample) error {
 	}
 
 	count, used, failed := c.DiskUsage(c.Nodes[s.node-1])
-	v[files], v[diskUse] = count, used/mib
+	v[files] = count
+	v[diskUse] = used / mib
 	return errors.Join(err, failed)
 }
 

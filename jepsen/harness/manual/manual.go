@@ -27,14 +27,17 @@ func Parse(page string) []Section {
 	var open *Block
 	var indent string
 	for line := range strings.Lines(page) {
-		section, fence := &sections[len(sections)-1], fenceLine.FindStringSubmatch(line)
+		section := &sections[len(sections)-1]
+		fence := fenceLine.FindStringSubmatch(line)
 		switch {
 		case open != nil && fence != nil:
-			section.Blocks, open = append(section.Blocks, *open), nil
+			section.Blocks = append(section.Blocks, *open)
+			open = nil
 		case open != nil:
 			open.Text += strings.TrimPrefix(line, indent)
 		case fence != nil:
-			open, indent = &Block{Language: fence[2]}, fence[1]
+			open = &Block{Language: fence[2]}
+			indent = fence[1]
 		case headingLine.MatchString(line):
 			sections = append(sections, Section{Heading: headingLine.FindStringSubmatch(line)[1]})
 		default:

@@ -53,14 +53,17 @@ func (c *Cluster) Prepare(dir string) error {
 		return err
 	}
 
-	c.Layout, c.Admins, c.Program = *layout, admins, cmp.Or(c.Program, *Binary)
+	c.Layout = *layout
+	c.Admins = admins
+	c.Program = cmp.Or(c.Program, *Binary)
 	if c.BitsPerSecond > 0 {
 		for _, peer := range c.Layout.Peers {
 			link, err := jepsen.NewLink(peer)
 			if err != nil {
 				return err
 			}
-			c.links, c.Layout.Proxies = append(c.links, link), append(c.Layout.Proxies, link.Addr())
+			c.links = append(c.links, link)
+			c.Layout.Proxies = append(c.Layout.Proxies, link.Addr())
 		}
 		jepsen.LimitBandwidth(c.links, c.BitsPerSecond)
 	}

@@ -100,7 +100,8 @@ func (c *Client) consume(ctx context.Context, waitSeconds int) (found bool) {
 	}
 
 	request := fmt.Appendf(nil, `{"QueueUrl":"%s","MaxNumberOfMessages":10,"WaitTimeSeconds":%d}`, c.queue, waitSeconds)
-	if retry(ctx, func() error { return c.call("ReceiveMessage", read, request) }); entries == nil || c.Keep {
+	retry(ctx, func() error { return c.call("ReceiveMessage", read, request) })
+	if entries == nil || c.Keep {
 		return entries != nil
 	}
 

@@ -60,7 +60,8 @@ var bodySeed = maphash.MakeSeed()
 // NewMessage returns a body of at least size bytes for an SDK client, which passes the outcome of its send through record. The body is
 // unique, so that a message that an earlier run has left in the queue cannot hide a loss.
 func (l *Ledger) NewMessage(size int) (body string, record func(error) error) {
-	id, body := l.newID(), rand.Text()
+	id := l.newID()
+	body = rand.Text()
 	body += string(padding(max(0, size-len(body))))
 	l.ids.Store(maphash.String(bodySeed, body), id)
 	return body, func(err error) error {
@@ -90,7 +91,8 @@ func (l *Ledger) newID() int {
 func (l *Ledger) recordSend(id int, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.messages[id].acknowledged, l.messages[id].rejected = err == nil, errors.Is(err, errRejected)
+	l.messages[id].acknowledged = err == nil
+	l.messages[id].rejected = errors.Is(err, errRejected)
 	if err == nil && l.measuring() {
 		l.sent++
 	}

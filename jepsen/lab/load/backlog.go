@@ -38,7 +38,8 @@ func inEachShard(ctx context.Context, c *cluster, megabytes int, work func(conte
 		return err
 	}
 
-	start, messages := time.Now(), megabytes*1_000_000/bodyBytes
+	start := time.Now()
+	messages := megabytes * 1_000_000 / bodyBytes
 	all, ctx := errgroup.WithContext(ctx)
 	for shard, q := range queues {
 		var numbers []int

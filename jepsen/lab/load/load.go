@@ -56,7 +56,9 @@ func loadDuring(ctx context.Context, c *cluster, args []string) error {
 	}
 
 	command := exec.Command(args[0], args[1:]...)
-	command.Stdin, command.Stdout, command.Stderr = os.Stdin, os.Stdout, os.Stderr
+	command.Stdin = os.Stdin
+	command.Stdout = os.Stdout
+	command.Stderr = os.Stderr
 	if err = command.Run(); err != nil {
 		err = fmt.Errorf("%s: %w", args[0], err)
 	}

@@ -44,7 +44,8 @@ func newCluster(endpoints []string, caFile string, shards int) (*cluster, error)
 	}
 
 	pem, err := os.ReadFile(caFile)
-	if c.roots = x509.NewCertPool(); err == nil && !c.roots.AppendCertsFromPEM(pem) {
+	c.roots = x509.NewCertPool()
+	if err == nil && !c.roots.AppendCertsFromPEM(pem) {
 		err = fmt.Errorf("%s has no certificate in PEM format", caFile)
 	}
 	return c, err

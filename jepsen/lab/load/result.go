@@ -43,7 +43,9 @@ func report(results []*result, maxErrors int, maxOutage time.Duration) (err erro
 	var outages []time.Duration
 
 	for shard, r := range results {
-		sent, lost, failed = sent+r.Sent(), lost+r.Audit().Stranded, failed+len(r.failures)
+		sent += r.Sent()
+		lost += r.Audit().Stranded
+		failed += len(r.failures)
 		for _, failure := range r.failures[:min(len(r.failures), failuresShown)] {
 			log.Printf("shard %d: %s", shard, failure)
 		}

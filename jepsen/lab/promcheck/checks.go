@@ -64,7 +64,8 @@ func readChecks(dir string, c cluster) (checks []check, err error) {
 
 	for _, panel := range dashboard.Panels {
 		for _, target := range panel.Targets {
-			source, query := "panel "+panel.Title, variables.Replace(target.Expr)
+			source := "panel " + panel.Title
+			query := variables.Replace(target.Expr)
 			for _, s := range selectors(target.Expr) {
 				if !strings.Contains(s.matchers, "$namespace") || !strings.Contains(s.matchers, "$job") {
 					return nil, fmt.Errorf("%s: %s mixes all clusters: select $namespace and $job", source, s.metric)

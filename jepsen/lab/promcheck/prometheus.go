@@ -17,7 +17,8 @@ func failing(prometheus string, checks []check) (failed []check, err error) {
 			problem = errors.New("no series")
 		}
 		if problem != nil {
-			failed, err = append(failed, c), errors.Join(err, fmt.Errorf("%s: %s: %w", c.source, c.query, problem))
+			failed = append(failed, c)
+			err = errors.Join(err, fmt.Errorf("%s: %s: %w", c.source, c.query, problem))
 		}
 	}
 	return failed, err

@@ -41,7 +41,8 @@ func main() {
 		log.Fatal(err)
 	}
 
-	p, record := parse(string(text)), filepath.Join(os.Getenv("LAB"), "runbook.done")
+	p := parse(string(text))
+	record := filepath.Join(os.Getenv("LAB"), "runbook.done")
 	if *check {
 		err = checkAllRan(p, record)
 	} else {
@@ -65,7 +66,9 @@ func run(p page, heading string, number int, prefix []string, record string) err
 
 	args := slices.Concat(prefix, []string{"bash", "-euo", "pipefail", "-c", script})
 	shell := exec.Command(args[0], args[1:]...)
-	shell.Stdin, shell.Stdout, shell.Stderr = os.Stdin, os.Stdout, os.Stderr
+	shell.Stdin = os.Stdin
+	shell.Stdout = os.Stdout
+	shell.Stderr = os.Stderr
 	if err := shell.Run(); err != nil {
 		return fmt.Errorf("%q failed (%w):\n%s", heading, err, script)
 	}
