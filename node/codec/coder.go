@@ -210,6 +210,7 @@ func (c *Coder) String(v *string) {
 		c.out = append(binary.AppendUvarint(c.out, uint64(len(*v))), *v...)
 		return
 	}
+
 	n := c.uvarint()
 	if n > uint64(len(c.in)) {
 		c.Fail(ErrShort)

@@ -15,6 +15,7 @@ func (c *Coder) OptInt(o *wire.OptInt) {
 		v = uint64(uint32(o.Value)<<1^uint32(o.Value>>31)) + 1
 	}
 	c.Uint(&v)
+
 	if !c.reading {
 		return
 	}
@@ -73,6 +74,7 @@ func (c *Coder) Error(e **wire.Error) {
 		c.String(&(*e).Text)
 		return
 	}
+
 	var name, text string
 	c.String(&name)
 	c.String(&text)

@@ -60,13 +60,16 @@ func (c *filterCache) granted(req *wire.PublishRequest) *filterSet {
 func (c *filterCache) grant(req *wire.PublishRequest, filters *filterSet, now time.Duration) {
 	p := publisherOf(req)
 	p.topic, p.identity = strings.Clone(p.topic), strings.Clone(p.identity) // a substring would retain the whole request
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.topics.Sweep(time.Time{}.Add(now))
 	c.grants.Sweep(time.Time{}.Add(now))
+
 	size, _ := c.grants.Get(p)
 	c.grants.Put(p, max(size, req.Size(), wire.DefaultTopicMessageSize), entryBytes+len(p.identity))
 	c.grants.Trim(maxGrantBytes, nil)
+
 	c.topics.Put(p.topic, filters, entryBytes+filters.bytes)
 	c.topics.Trim(maxFilterBytes, nil)
 }

@@ -48,6 +48,7 @@ func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wir
 	if err := b.checkNewFilter(ctx, req); err != nil {
 		return nil, err
 	}
+
 	resp, err := b.Next.Do(ctx, req)
 	switch got := resp.(type) {
 	case *wire.ReceiveMessageResponse:
@@ -80,22 +81,26 @@ func (b *Backend) publish(ctx context.Context, req *wire.PublishRequest) (resp w
 			b.cache.revoke(req)
 		}
 	}()
+
 	filters := b.cachedFilters(req)
 	if filters != nil && b.Hooks.Fires(hook.FilterMiss) {
 		filters = nil
 	}
+
 	arrived := b.now() - req.Waited // all rounds share the request's clock
 	for range maxRounds {
 		var filtered *wire.PublishRequest
 		if filtered, err = filters.apply(ctx, req); err != nil {
 			return nil, err
 		}
+
 		filtered.Waited = b.now() - arrived
 		resp, err = b.Next.Do(ctx, filtered)
 		current, isStale := resp.(*wire.FiltersResponse)
 		if !isStale {
 			return resp, err
 		}
+
 		if filters, err = b.adoptFilters(req, current); err != nil {
 			return nil, err
 		}
@@ -143,11 +148,13 @@ func (s *filterSet) apply(ctx context.Context, req *wire.PublishRequest) (*wire.
 	if s == nil || len(s.policies) == 0 {
 		return req, nil
 	}
+
 	memory, err := flow.ClientOf(ctx).AdmitFiltersAfter(ctx, req.Waited, req.Resource().Key(), s.inputBytes(req))
 	if err != nil {
 		return nil, err
 	}
 	defer memory.Release()
+
 	filtered := *req
 	filtered.Filters, filtered.Entries = s.digest, slices.Clone(req.Entries)
 	for i := range filtered.Entries {
@@ -159,6 +166,7 @@ func (s *filterSet) apply(ctx context.Context, req *wire.PublishRequest) (*wire.
 			}
 		}
 	}
+
 	if ctx.Err() != nil {
 		return nil, wire.ReasonFilteringCanceled.Err()
 	}

@@ -52,12 +52,14 @@ func (b *Backend) adoptFilters(req *wire.PublishRequest, current *wire.FiltersRe
 		}
 		rules = RulesIn(format)
 	}
+
 	filters := b.cache.filters(req.Name)
 	if filters == nil || filters.digest != current.Digest || filters.rules != rules {
 		if filters, err = parse(current, rules); err != nil {
 			return nil, err
 		}
 	}
+
 	b.cache.grant(req, filters, b.now())
 	return filters, nil
 }

@@ -24,6 +24,7 @@ func (b *Backend) checkNewFilter(ctx context.Context, req wire.Request) *wire.Er
 	if text == "" {
 		return nil
 	}
+
 	p, invalid := filter.Parse(text)
 	if invalid == nil {
 		if err := b.checkLegacyMember(req, p); err != nil || anyComplexity {
@@ -34,11 +35,13 @@ func (b *Backend) checkNewFilter(ctx context.Context, req wire.Request) *wire.Er
 	if invalid == nil {
 		return nil
 	}
+
 	stored, err := b.storedFilter(ctx, wire.TopicRef{Name: req.Resource().Name}, id, endpoint)
 	failed := err != nil && err.Code != wire.NotFound
 	if failed || filter.Equal(stored, text) || filter.Equal(filter.WithLegacyMember(stored), text) {
 		return err
 	}
+
 	rejection := wire.Invalid("Attributes", "%s: %v.", wire.AttrFilterPolicy, invalid)
 	if err != nil { // the caller may not be allowed to know
 		return cmp.Or(wire.CheckTopicExists(ctx, b.Next, req), rejection)
@@ -54,6 +57,7 @@ func (b *Backend) storedFilter(ctx context.Context, topic wire.TopicRef, id, end
 		if err != nil {
 			return "", err
 		}
+
 		page := resp.(*wire.Page)
 		for _, key := range page.Keys {
 			_, listed, arn := wire.ParseSubscriptionKey(key)
@@ -66,6 +70,7 @@ func (b *Backend) storedFilter(ctx context.Context, topic wire.TopicRef, id, end
 			return "", nil
 		}
 	}
+
 	resp, err := b.Next.Do(ctx, &wire.GetSubscriptionAttributesRequest{SubscriptionRef: wire.SubscriptionRef{TopicRef: topic, ID: id}})
 	if err != nil {
 		return "", err

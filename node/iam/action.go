@@ -119,6 +119,7 @@ func PrecheckedPermissions(req wire.Request) []Permission {
 	case *wire.ListDeadLetterSourceQueuesRequest:
 		return permissionsOf(req)
 	}
+
 	if len(furtherPermissions(req.Action())) > 0 {
 		return permissionsOf(req)
 	}

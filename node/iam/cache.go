@@ -38,6 +38,7 @@ func (c *Cache) policyAt(text string, now time.Time) *Policy {
 	if text == "" {
 		return &emptyPolicy
 	}
+
 	c.mu.Lock()
 	c.policies.Sweep(now)
 	p, known := c.policies.Get(text)
@@ -45,8 +46,10 @@ func (c *Cache) policyAt(text string, now time.Time) *Policy {
 	if known {
 		return p
 	}
+
 	text = strings.Clone(text) // a substring would retain the whole request or record
 	p = c.StoredPolicy(text)
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.policies.Put(text, p, cachedBytes(text, p))
@@ -82,6 +85,7 @@ func (c *Cache) Authorize(user *User, req wire.Request, policy string, now func(
 	if req.By().Access == nil || user.Admin {
 		return nil
 	}
+
 	caller := *req.By().Access
 	caller.Principal = cmp.Or(user.ARN, caller.Principal) // the identity policies and the principal must be the same user's
 	call := Request{Permission: PermissionOf(req), By: &caller, Time: now()}
@@ -89,6 +93,7 @@ func (c *Cache) Authorize(user *User, req wire.Request, policy string, now func(
 	if caller.Allowed {
 		own.Effect = Allow
 	}
+
 	if d := Decide(own, c.Evaluate(policy, &call)); !d.Allowed() {
 		return c.AccessDenied(caller.Principal, call.Permission, d)
 	}

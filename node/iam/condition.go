@@ -108,6 +108,7 @@ func newCondition(operatorName, keyName string, wants []string) (k condition, er
 	if !known {
 		return k, fmt.Errorf("the condition key %s is not supported: %s", keyName, keyAdvice(keyName))
 	}
+
 	if operatorName == "Null" { // no value can be right, so only the key's presence counts
 		present := slices.Equal(wants, []string{"false"})
 		if !present && !slices.Equal(wants, []string{"true"}) {
@@ -115,6 +116,7 @@ func newCondition(operatorName, keyName string, wants []string) (k condition, er
 		}
 		return condition{keyName: keyName, key: key.of, not: present, ifAbsent: !present}, nil
 	}
+
 	name, ifExists := strings.CutSuffix(operatorName, "IfExists")
 	name, forAll := strings.CutPrefix(name, "ForAllValues:")
 	name, forAny := strings.CutPrefix(name, "ForAnyValue:")
@@ -129,6 +131,7 @@ func newCondition(operatorName, keyName string, wants []string) (k condition, er
 	case len(wants) == 0:
 		return k, fmt.Errorf("the condition %s has no value for %s", operatorName, keyName)
 	}
+
 	// Every key has at most one value, so a set operator decides only the result for an absent key.
 	isPlainNegation := o.not && !forAny
 	k = condition{keyName: keyName, key: key.of, not: o.not, ifAbsent: ifExists || forAll || isPlainNegation}
@@ -148,6 +151,7 @@ func keyAdvice(keyName string) string {
 	startsWith := func(prefixes ...string) bool {
 		return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 	}
+
 	switch {
 	case startsWith("aws:sourcevpc", "aws:vpc"):
 		return "name the network with aws:SourceIp"

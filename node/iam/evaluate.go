@@ -163,10 +163,12 @@ func (p *principals) cover(c *Request, effect Effect) bool {
 	if c.By.SourceARN != "" {
 		return (p.everyone || p.topics) != p.not
 	}
+
 	caller := c.By.Principal
 	if caller == "" && effect == Allow && !wire.IsGrantable(c.Action) {
 		return false
 	}
+
 	takesAway := (effect == Deny) != p.not
 	byAccount := p.account && takesAway && caller != ""
 	listed := p.everyone || byAccount || slices.Contains(p.users, caller)

@@ -19,16 +19,19 @@ func (a Account) findForeign(d *wire.Policy, p *Policy, ofQueue bool) error {
 		if len(s.actions) == 0 {
 			continue
 		}
+
 		lists := restrictions(&d.Statement[i])
 		if isIdle {
 			lists = append(lists, d.Statement[i].Resource)
 		}
+
 		for _, list := range lists {
 			for _, word := range list {
 				local := a.localize(string(word))
 				if slices.ContainsFunc(list, func(w wire.PolicyWord) bool { return a.namesLocally(string(w), local) }) {
 					continue
 				}
+
 				why := "belongs to another account or region"
 				if plainRole(string(word)) != string(word) {
 					why = "names a role's path or session"
@@ -52,6 +55,7 @@ func restrictions(c *wire.PolicyStatement) [][]wire.PolicyWord {
 	if denies {
 		lists[0], principals = c.Resource, c.Principal
 	}
+
 	if principals != nil {
 		lists = append(lists, (*principals)["AWS"])
 	}
@@ -75,6 +79,7 @@ func (a Account) localize(word string) string {
 	if wire.IsAccount(word) {
 		return cmp.Or(a.ID, word)
 	}
+
 	part := strings.SplitN(plainRole(word), ":", 6)
 	if len(part) < 6 || part[0] != "arn" || !slices.Contains([]string{"sqs", "sns", "iam"}, part[2]) {
 		return word

@@ -37,6 +37,7 @@ func likeARN(pattern, arn string) bool {
 		}
 		last += colon + 1
 	}
+
 	rest, ok := matchARNPrefix(pattern, arn[:last-1])
 	return ok && like(rest, arn[last:])
 }

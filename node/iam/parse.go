@@ -51,6 +51,7 @@ func (a Account) parse(text string, ofQueue bool) (*Policy, error) {
 	if d.Statement == nil || isForbiddenEmptyList {
 		return nil, errors.New("the policy has no statement")
 	}
+
 	p := &Policy{Warning: d.Lint()}
 	for i := range d.Statement {
 		c := &d.Statement[i]
@@ -62,6 +63,7 @@ func (a Account) parse(text string, ofQueue bool) (*Policy, error) {
 		s.name = name
 		p.statements = append(p.statements, s)
 	}
+
 	p.Warning = cmp.Or(p.Warning, a.findForeign(d, p, ofQueue))
 	return p, nil
 }
@@ -74,6 +76,7 @@ func (a Account) statement(c *wire.PolicyStatement, ofQueue bool) (s statement, 
 	if err = s.setActions(c, ofQueue); err != nil {
 		return s, err
 	}
+
 	if ofQueue {
 		c.LocalizeGrant(a.Region)
 	}
@@ -87,6 +90,7 @@ func (a Account) statement(c *wire.PolicyStatement, ofQueue bool) (s statement, 
 			return s, err
 		}
 	}
+
 	err = a.setScope(&s, c, ofQueue)
 	// Only identity policies get this tolerance. A stored queue policy that earlier releases could not parse must not start to allow more.
 	if err != nil && !ofQueue && s.isForOtherServices(c) {
@@ -120,6 +124,7 @@ func (a Account) setScope(s *statement, c *wire.PolicyStatement, ofQueue bool) e
 	if err := a.setResources(s, c, ofQueue); err != nil {
 		return err
 	}
+
 	for _, operator := range slices.Sorted(maps.Keys(c.Condition)) {
 		for _, key := range slices.Sorted(maps.Keys(c.Condition[operator])) {
 			k, err := newCondition(operator, key, plain(c.Condition[operator][key]))
@@ -157,6 +162,7 @@ func (s *statement) setActions(c *wire.PolicyStatement, ofQueue bool) error {
 	if err != nil {
 		return err
 	}
+
 	var covered, unmatched []string
 	for _, p := range patterns {
 		service, _, found := strings.Cut(strings.ToLower(p), ":")
@@ -169,12 +175,14 @@ func (s *statement) setActions(c *wire.PolicyStatement, ofQueue bool) error {
 			unmatched = append(unmatched, p)
 		}
 	}
+
 	for _, p := range unmatched {
 		if err := checkRedundant(p, covered, ofQueue); err != nil {
 			return err
 		}
 		s.require(codec.FormatMixedPolicies, "the action "+p)
 	}
+
 	for _, name := range permissions {
 		if slices.Contains(covered, name) != not {
 			s.actions = append(s.actions, name)
@@ -232,6 +240,7 @@ func (a Account) setResources(s *statement, c *wire.PolicyStatement, ofQueue boo
 		q.not = true
 		return nil
 	}
+
 	patterns, not, err := either("Resource", c.Resource, c.NotResource)
 	q.not = not
 	for _, p := range patterns {
@@ -242,6 +251,7 @@ func (a Account) setResources(s *statement, c *wire.PolicyStatement, ofQueue boo
 			s.require(codec.FormatMixedPolicies, "the resource "+p)
 			continue
 		}
+
 		if p != "*" && !strings.HasPrefix(p, "arn:") {
 			return fmt.Errorf("the resource %s must be * or an ARN", p)
 		}
@@ -251,6 +261,7 @@ func (a Account) setResources(s *statement, c *wire.PolicyStatement, ofQueue boo
 			}
 			p += strings.Repeat(":*", missing) // "IAM identifiers": in identity-based policies all that is missing is *
 		}
+
 		for kind, service := range [...]string{wire.QueueKind: "sqs", wire.TopicKind: "sns"} {
 			if name, here := matchARNPrefix(p, "arn:aws:"+service+":"+a.Region+":"+a.ID); here {
 				q.names[kind] = append(q.names[kind], name)
@@ -269,6 +280,7 @@ func (a Account) principals(c *wire.PolicyStatement) (*principals, error) {
 	if len(*listed) == 0 {
 		return nil, errors.New("the list of principals is empty")
 	}
+
 	p.topics = slices.ContainsFunc(plain((*listed)["Service"]), func(service string) bool {
 		return service == TopicService || service == "sns."+a.Region+".amazonaws.com" // the form for opt-in regions
 	})

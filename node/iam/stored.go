@@ -23,10 +23,12 @@ func (a Account) StoredPolicy(text string) *Policy {
 	if parseErr == nil {
 		return p
 	}
+
 	header, statements, err := splitPolicy(text)
 	if err != nil || mayDeny(header) {
 		return denyAll(parseErr)
 	}
+
 	_, headerErr := a.QueuePolicy(string(header)) // an unknown version or element could change the meaning of every statement
 	p = &Policy{Warning: fmt.Errorf("an Allow statement that sqsd cannot evaluate grants nothing: %w", parseErr)}
 	for i, raw := range statements {
@@ -56,6 +58,7 @@ func splitPolicy(text string) (header jsontext.Value, statements wire.OneOrMore[
 		}
 		members["Statement"] = jsontext.Value("[]")
 	}
+
 	header, err = json.Marshal(members, json.Deterministic(true))
 	return header, statements, err
 }
@@ -74,6 +77,7 @@ func mayDeny(value jsontext.Value) bool {
 		if err != nil {
 			return false // the end: the value is valid JSON
 		}
+
 		word := strings.ToLower(strings.TrimSpace(token.String()))
 		parent, tokens := dec.StackIndex(dec.StackDepth())
 		isName := parent == '{' && tokens%2 == 1

@@ -95,6 +95,7 @@ func (a Account) Attach(u *User, name, text string) (err error) {
 	default:
 		p = &Policy{statements: []statement{{name: "1", effect: Allow, actions: actions, resources: resources{not: true}}}}
 	}
+
 	if p.Warning != nil && u.Warning == nil {
 		u.Warning = fmt.Errorf("policy %s: %w", name, p.Warning)
 	}

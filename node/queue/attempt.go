@@ -95,6 +95,7 @@ func (m *Machine) remember(q *queue, req wire.Request) {
 	if a.Number == 0 || q.isFIFO {
 		return
 	}
+
 	s := &m.recent
 	if s.newer.calls == nil || m.now-s.newer.began >= generationSpan || len(s.newer.ids) >= maxGenerationIDs {
 		s.older = s.newer
@@ -103,6 +104,7 @@ func (m *Machine) remember(q *queue, req wire.Request) {
 			displaced: map[uint64][]recentSend{},
 		}
 	}
+
 	previous, shared := s.newer.calls[a.Call]
 	if shared {
 		earlier := s.newer.displaced[a.Call]
@@ -110,6 +112,7 @@ func (m *Machine) remember(q *queue, req wire.Request) {
 	} else if m.now <= s.older.expiry() {
 		_, shared = s.older.calls[a.Call]
 	}
+
 	_, isBatch := req.(*wire.SendMessageBatchRequest)
 	request := sendRequest{a.Via, a.Number}
 	s.newer.calls[a.Call] = recentSend{request, request, uint32(len(s.newer.ids)), q.sendLimits(), isBatch, q.isTopic(), shared}
@@ -128,16 +131,19 @@ func (m *Machine) OriginalResponse(req wire.Request) (resp wire.Response, until 
 	if a.Number == 0 {
 		return nil, 0
 	}
+
 	shared := false
 	for _, g := range [...]*sendGeneration{&m.recent.newer, &m.recent.older} {
 		sent, ok := g.calls[a.Call]
 		if !ok {
 			continue
 		}
+
 		isRetry := !shared && !sent.shared && a.Follows(sent.latest.attempt(a.Call))
 		if sent.isReplayedBy(a) || isRetry {
 			return sent.response(req, g.ids[sent.first:]), g.expiry()
 		}
+
 		for _, sent := range g.displaced[a.Call] {
 			if sent.isReplayedBy(a) {
 				return sent.response(req, g.ids[sent.first:]), g.expiry()
@@ -166,6 +172,7 @@ func (s *recentSend) response(req wire.Request, ids []messageID) wire.Response {
 	if ok != s.isBatch || isPublish != s.isPublish {
 		return nil
 	}
+
 	if isPublish {
 		resp := &wire.PublishResponse{}
 		for _, id := range ids[:len(publish.Entries)] {
@@ -176,6 +183,7 @@ func (s *recentSend) response(req wire.Request, ids []messageID) wire.Response {
 	if !ok {
 		return &wire.SendMessageResponse{MessageID: ids[0].String()}
 	}
+
 	resp := &wire.SendMessageBatchResponse{}
 	for i := range batch.Entries {
 		e := &batch.Entries[i]
@@ -183,6 +191,7 @@ func (s *recentSend) response(req wire.Request, ids []messageID) wire.Response {
 		if err == nil {
 			err = s.check(&e.NewMessage)
 		}
+
 		if err != nil {
 			resp.Failed = append(resp.Failed, failed(e.ID, err))
 			continue

@@ -59,6 +59,7 @@ type savedSend struct {
 func (g *sendGeneration) code(c *codec.Coder, layout codec.Format) {
 	c.Time(&g.began)
 	codec.List(c, &g.ids, len(messageID{}), codec.Unbounded, func(c *codec.Coder, id *messageID) { c.Fixed(id[:]) })
+
 	var all []savedSend
 	for _, call := range slices.Sorted(maps.Keys(g.calls)) {
 		for _, sent := range g.displaced[call] {
@@ -66,6 +67,7 @@ func (g *sendGeneration) code(c *codec.Coder, layout codec.Format) {
 		}
 		all = append(all, savedSend{call, g.calls[call]})
 	}
+
 	codec.List(c, &all, 8, codec.Unbounded, func(c *codec.Coder, s *savedSend) { s.code(c, layout) })
 	if c.Reading() && len(all) > 0 && !g.index(all) {
 		c.Fail(codec.ErrNumber)
@@ -93,6 +95,7 @@ func (s *savedSend) code(c *codec.Coder, layout codec.Format) {
 		c.Uint32(&r.via)
 		c.Byte(&r.number)
 	}
+
 	c.Uint32(&s.first)
 	size, delay := uint32(s.maximumSize), uint32(s.maxDelay)
 	c.Uint32(&size)
@@ -102,6 +105,7 @@ func (s *savedSend) code(c *codec.Coder, layout codec.Format) {
 	if c.Reading() {
 		s.sendLimits = sendLimits{int32(size), int32(delay)}
 	}
+
 	c.Bool(&s.isBatch)
 	c.Bool(&s.isPublish)
 	c.Bool(&s.shared)

@@ -30,10 +30,12 @@ func parseSettings(attributes wire.Pairs) (s settings, err *wire.Error) {
 		}
 		return int32(v)
 	}
+
 	target, bad := parseRedrive(attributes)
 	if bad != nil {
 		return s, bad
 	}
+
 	s = settings{
 		redrive:     target,
 		delay:       number(wire.AttrDelaySeconds),
@@ -42,6 +44,7 @@ func parseSettings(attributes wire.Pairs) (s settings, err *wire.Error) {
 		maximumSize: int(number(wire.AttrMaximumMessageSize)),
 		retention:   wire.Time(number(wire.AttrMessageRetentionPeriod)) * second,
 	}
+
 	contentBased, _ := attributes.Get(wire.AttrContentBasedDedup)
 	scope, _ := attributes.Get(wire.AttrDedupScope)
 	s.contentBased, s.perGroup = contentBased == "true", scope == "messageGroup"
@@ -53,9 +56,11 @@ func (m *Machine) setQueueAttributes(q *queue, req *wire.SetQueueAttributesReque
 	if err := m.changeAttributes(q, req); err != nil {
 		return rejected(err)
 	}
+
 	if _, found := req.Attributes.Get(wire.AttrRetryNow); found {
 		m.retryNow(q)
 	}
+
 	m.setBehind(q, false)
 	if m.stopsClock {
 		m.stepLegacy(q)
@@ -76,11 +81,13 @@ func (m *Machine) changeAttributes(q *queue, req *wire.SetQueueAttributesRequest
 	if err != nil {
 		return err
 	}
+
 	q.attributes = attributes
 	m.changeSettings(q, settings)
 	q.bucket.refill(q.rate, m.now) // a paused queue has no timer for it
 	q.modified = m.now
 	m.saveCatalog(q)
+
 	if q.isFIFO {
 		q.delayTo = q.next
 	}
@@ -100,6 +107,7 @@ func (m *Machine) queueAttributes(q *queue) wire.Pairs {
 	if n := q.inFlight.inBackoff.len(); n > 0 {
 		all = append(all, wire.Pair{Name: wire.AttrMessagesInBackoff, Value: strconv.Itoa(n)})
 	}
+
 	slices.SortFunc(all, func(a, b wire.Pair) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }
@@ -129,6 +137,7 @@ func (m *Machine) setTags(q *queue, tags, attributes wire.Pairs) Result {
 	if err := e.parseExtensions(attributes); err != nil {
 		return rejected(err)
 	}
+
 	m.changeExtensions(q, e)
 	q.tags, q.attributes = tags, attributes
 	m.saveCatalog(q)

@@ -52,10 +52,12 @@ func (m *Machine) scheduledBackoff(q *queue, s *state) wire.Time {
 		return 0
 	}
 	m.probe(ProbeBackoff)
+
 	delay := b.Initial
 	for n := uint32(1); n < s.receives && delay < b.Max && b.Factor > 100; n++ {
 		delay = delay * time.Duration(b.Factor) / 100
 	}
+
 	ms := min(delay, b.Max).Milliseconds()
 	return wire.Time(ms - ms*int64(b.Jitter)*jitterShare(s)/(100*jitterShares))
 }

@@ -65,6 +65,7 @@ func (r *message) toBackup(queueName string, first wire.Time, receives uint32, n
 		Queue: queueName, ID: r.id.String(), Sent: r.sent, FirstSent: r.firstSent, FirstReceived: first, Receives: receives, Group: r.group,
 		DeduplicationID: r.dedup, Sender: r.sender, DeadLetterOf: r.source, Attributes: r.attributes, System: r.system, Body: r.body,
 	}
+
 	if _, _, encrypted := wire.ParseEncryptedHeader(r.body); encrypted {
 		a.Body, a.Sealed = "", []byte(r.body)
 	}
@@ -101,6 +102,7 @@ func (m *Machine) restore(q *queue, move *Transfer) {
 		r.due -= max(0, r.sent-m.now) // the source's queue time may have been days ahead
 	}
 	r.sent = min(r.sent, m.now)
+
 	if move.isScheduled() && m.format >= codec.FormatLongDelays {
 		if r.due > m.now {
 			m.addScheduled(q, &r)
@@ -113,12 +115,14 @@ func (m *Machine) restore(q *queue, move *Transfer) {
 	if m.isExpired(q, r.sent) {
 		return
 	}
+
 	var history *state // a message without one can be fresh
 	if isSorted := m.extendSorted(q, r.sent); !isSorted || move.receives > 0 {
 		// A backup does not say whether this queue has delivered a dead letter, and an extra delivery is better than none.
 		isDeadLetter := r.source != "" && move.receives > 0
 		history = &state{first: move.first, receives: move.receives, deliverFirst: isDeadLetter && m.format >= codec.FormatDeliveredDeadLetters}
 	}
+
 	ordinal := m.insert(q, &r, history)
 	if q.isFIFO && r.sent > m.now-dedupInterval {
 		before := m.priorSends(q, &r)
@@ -172,11 +176,13 @@ type InboxSummary struct {
 func (m *Machine) Summary() ShardSummary {
 	a := ShardSummary{Shard: m.config.Shard, Ingested: m.split.ingested, Shards: m.split.shards, Recovered: m.recovery.epoch > 0}
 	a.AwaitsImport = m.recovery.awaitsImport
+
 	queues, _ := m.storedCatalog()
 	a.Queues = slices.Grow(a.Queues, len(queues))
 	for _, s := range queues {
 		a.Queues = append(a.Queues, s.name)
 	}
+
 	for _, b := range m.inboxes {
 		if !Route(b.from).IsImport() {
 			a.From = append(a.From, InboxSummary{b.from, b.first, b.outcomes})
@@ -223,6 +229,7 @@ var ErrBarrierMismatch = errors.New("the shards are not at the same backup barri
 // but messages in transfer may be missing or duplicated.
 func NewBackup(all []*Machine, elsewhere ...ShardSummary) (a *Backup, err error) {
 	a = &Backup{returning: map[*queue][]transferKey{}}
+
 	others := slices.Clone(elsewhere)
 	for _, m := range all {
 		others = append(others, m.Summary())
@@ -235,8 +242,10 @@ func NewBackup(all []*Machine, elsewhere ...ShardSummary) (a *Backup, err error)
 			err = fmt.Errorf("%w: the cluster has %d shards, but only %d were read", ErrBarrierMismatch, o.Shards, len(others))
 		}
 	}
+
 	others = slices.DeleteFunc(others, func(o ShardSummary) bool { return o.Missing })
 	a.others = others
+
 	for _, m := range slices.SortedFunc(slices.Values(all), func(a, b *Machine) int { return cmp.Compare(b.config.Shard, a.config.Shard) }) {
 		start := len(a.moving)
 		for i := range others {
@@ -244,15 +253,18 @@ func NewBackup(all []*Machine, elsewhere ...ShardSummary) (a *Backup, err error)
 				err = errors.Join(err, a.addTransfers(m, &others[i], lane))
 			}
 		}
+
 		for _, b := range m.outboxes.boxes {
 			shard, lane := Route(b.to).Shard(), Route(b.to).lane()
 			if !b.isHolding() && !slices.ContainsFunc(others, func(a ShardSummary) bool { return a.Shard == shard }) {
 				a.addTransfers(m, &ShardSummary{Shard: shard, From: []InboxSummary{{m.config.Shard | lane, m.recovery.base() + b.first, nil}}}, lane)
 			}
 		}
+
 		// A forwarded transfer is in a different outbox than its successors.
 		slices.SortStableFunc(a.moving[start:], func(a, b transferKey) int { return cmp.Compare(a.serial, b.serial) })
 	}
+
 	for _, moves := range a.returning { // order: each slice is sorted independently
 		slices.SortFunc(moves, func(a, b transferKey) int { return cmp.Compare(a.ordinal, b.ordinal) })
 	}
@@ -270,12 +282,14 @@ func (a *Backup) addTransfers(m *Machine, other *ShardSummary, lane uint32) erro
 	} else {
 		in.first -= base
 	}
+
 	failing := map[uint64]bool{} // move tasks with a rejected transfer, whose later transfers will be withdrawn
 	a.addEntries(m, b, in, failing)
 	a.addEntries(m, m.outboxTo(b.to|holdingFlag), inbox{}, failing)
 	if m.err != nil {
 		return m.err
 	}
+
 	if in.next() < b.first || in.next() > b.next {
 		return fmt.Errorf("%w: shard %d started %d transfers to shard %d and settled %d, but the target received %d", ErrBarrierMismatch,
 			m.config.Shard, b.next, b.to, b.first, in.next())
@@ -289,6 +303,7 @@ func (a *Backup) addEntries(m *Machine, b outbox, in inbox, failing map[uint64]b
 		if !ok {
 			return
 		}
+
 		outcome := Outcome(0) // zero if the transfer has not arrived
 		if n >= in.first && n < in.next() {
 			outcome = in.outcomes[n-in.first]
@@ -296,11 +311,13 @@ func (a *Backup) addEntries(m *Machine, b outbox, in inbox, failing map[uint64]b
 		if o.Target == "" || n < in.first || outcome == Accepted {
 			continue
 		}
+
 		key := transferKey{m, b.to, n, o.ordinal, o.serial}
 		if o.Reason == Delivery {
 			a.addDelivery(key, &o, outcome)
 			continue
 		}
+
 		failing[o.task] = o.task != 0 && m.queues[o.origin] != nil && (outcome == Rejected || failing[o.task] || m.isWithdrawn(&o))
 		if a.has(o.Target) && outcome != Rejected && !failing[o.task] {
 			a.moving = append(a.moving, key)
@@ -327,6 +344,7 @@ func (a *Backup) Queue(m *Machine, name string, f func(*BackupMessage) (more boo
 		rescued.emitBefore(maxPosition, f)
 		return
 	}
+
 	returning, more := a.returning[q], true
 	emitReturning := func(end uint64) {
 		for ; more && len(returning) > 0 && returning[0].ordinal < end; returning = returning[1:] {
@@ -335,6 +353,7 @@ func (a *Backup) Queue(m *Machine, name string, f func(*BackupMessage) (more boo
 			}
 		}
 	}
+
 	m.eachMessage(q, 0, func(at *stored, r *message) bool {
 		emitReturning(at.ordinal)
 		if more = more && rescued.emitBefore(position{uint64(at.enqueued), at.ordinal}, f); !more {
@@ -344,6 +363,7 @@ func (a *Backup) Queue(m *Machine, name string, f func(*BackupMessage) (more boo
 		more = f(r.toBackup(name, s.first, s.receives, m.now))
 		return more
 	})
+
 	emitReturning(q.next)
 	if more {
 		rescued.emitBefore(maxPosition, f)
@@ -383,6 +403,7 @@ func (a *Backup) NextMoving(n int, f func(*BackupMessage)) {
 		if !ok {
 			return
 		}
+
 		got := o.record.toBackup(o.Target, o.first, o.receives, key.from.now)
 		got.From = o.Source
 		switch o.Reason {

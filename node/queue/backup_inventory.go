@@ -55,6 +55,7 @@ func (v *Inventory) List(fresh func(first, end uint64), other func(ordinal uint6
 			})
 		}
 	}
+
 	if v.scheduled {
 		scan(classDelayed, q.scheduled.messages, func(key, _ []byte) error {
 			if ordinal := lastNumber(key); wire.IsScheduled(ordinal) {
@@ -64,6 +65,7 @@ func (v *Inventory) List(fresh func(first, end uint64), other func(ordinal uint6
 		})
 		return
 	}
+
 	fresh(q.firstRun.first, q.firstRun.end)
 	fresh(q.lastRun.first, q.lastRun.end)
 	scan(classFresh, q.fresh.count, func(key, _ []byte) error {
@@ -72,6 +74,7 @@ func (v *Inventory) List(fresh func(first, end uint64), other func(ordinal uint6
 		fresh(r.first, r.end)
 		return nil
 	})
+
 	var s state
 	scan(classVisible, q.visible-q.freshCount, func(key, value []byte) error {
 		s = state{}
@@ -79,6 +82,7 @@ func (v *Inventory) List(fresh func(first, end uint64), other func(ordinal uint6
 		other(lastPosition(key).first, s.first, s.receives)
 		return err
 	})
+
 	hidden := func(key, value []byte) error {
 		if wire.IsScheduled(lastNumber(key)) {
 			return nil
@@ -90,6 +94,7 @@ func (v *Inventory) List(fresh func(first, end uint64), other func(ordinal uint6
 	}
 	scan(classInFlight, uint64(q.inFlight.len()), hidden)
 	scan(classDelayed, q.delayed.count-q.scheduled.messages, hidden)
+
 	for _, key := range v.returning {
 		o, _ := m.outboxEntry(key.to, key.number)
 		other(key.ordinal, o.first, o.receives)
@@ -127,6 +132,7 @@ func (v *Inventory) Read(first, end uint64, f func(*BackupMessage) (more bool)) 
 			}
 		}
 	}
+
 	lo, hi := numberKey(nil, q.keyspace, classMessage, first), numberKey(nil, q.keyspace, classMessage, end)
 	m.each(lo, hi, func(key, value []byte) (bool, error) {
 		var r message

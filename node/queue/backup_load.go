@@ -41,6 +41,7 @@ type onDemand struct {
 func OpenForBackup(store Store, config Config) (*Machine, error) {
 	m := newMachine(store, config)
 	m.loadShard()
+
 	referenced := map[ID]bool{}
 	m.eachShardKey(classTask, func(key, _ []byte) error {
 		referenced[ID(lastPosition(key).first)] = true
@@ -52,6 +53,7 @@ func OpenForBackup(store Store, config Config) (*Machine, error) {
 		referenced[o.origin] = true
 		return err
 	})
+
 	queues, topics := m.storedCatalog()
 	m.onDemand = &onDemand{queues: queues, topics: topics}
 	for _, s := range m.onDemand.queues {
@@ -59,6 +61,7 @@ func OpenForBackup(store Store, config Config) (*Machine, error) {
 			m.check(m.registerStored(s.id, s.catalog))
 		}
 	}
+
 	m.loadTasks()
 	m.loadQueues()
 	return m, m.err
@@ -77,12 +80,14 @@ func (m *Machine) storedCatalog() (queues, topics []storedQueue) {
 		all = append(all, storedQueue{name: c.name, id: ID(lastNumber(key)), catalog: record})
 		return err
 	})
+
 	m.eachShardKey(classCounts, func(key, value []byte) error {
 		if i, found := slices.BinarySearchFunc(all, ID(lastNumber(key)), func(s storedQueue, id ID) int { return cmp.Compare(s.id, id) }); found {
 			all[i].counts = string(value)
 		}
 		return nil
 	})
+
 	slices.SortFunc(all, func(a, b storedQueue) int { return strings.Compare(a.name, b.name) })
 	n := sort.Search(len(all), func(i int) bool { return wire.ResourceOf(all[i].name).Kind == wire.TopicKind })
 	return all[:n], all[n:]
@@ -95,6 +100,7 @@ func (m *Machine) queueToBackUp(name string) *queue {
 	if q, ok := m.names.Get(name); ok || d == nil {
 		return q
 	}
+
 	if d.loaded.name != name {
 		i, found := slices.BinarySearchFunc(d.queues, name, func(s storedQueue, name string) int { return strings.Compare(s.name, name) })
 		if !found {
@@ -125,10 +131,12 @@ func (m *Machine) loadStored(q *queue, stored *storedQueue) {
 		m.failInvariant("queue %s has no counters record", q.name)
 		return
 	}
+
 	m.check(m.coder.Read(stored.counts, countsRecord{q}))
 	if q.stored() == 0 && q.inFlight.expected == 0 && q.dedupRecords.count == 0 {
 		return
 	}
+
 	var err error
 	q.catalog, q.settings, err = m.decodeCatalog(stored.catalog)
 	m.check(err)

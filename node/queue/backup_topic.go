@@ -86,6 +86,7 @@ func (a *Backup) pendingDeliveries(f func(*BackupMessage)) {
 			r := o.deliveredTo(d.queue)
 			// Give each copy a distinct message ID.
 			r.id = newUUID(deriveToken(&[32]byte{}, 0, d.serial)^lastNumber(r.id[:8]), lastNumber(r.id[:]))
+
 			got := r.toBackup(d.queue, 0, 0, d.from.now)
 			got.From = wire.Topic(o.Source).Key()
 			f(got)

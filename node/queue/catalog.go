@@ -17,6 +17,7 @@ func (m *Machine) createQueue(req *wire.CreateQueueRequest) Result {
 		}
 		return created(q)
 	}
+
 	if m.place(req.QueueName) != Here {
 		return Result{Response: m.Redirect()}
 	}
@@ -27,14 +28,17 @@ func (m *Machine) createQueue(req *wire.CreateQueueRequest) Result {
 			"You must wait %d seconds after deleting a queue before you can create another with the same name.",
 			m.limits.DeletedQueueWindow/1000))
 	}
+
 	attributes := m.initialAttributes(req)
 	settings, err := parseSettings(attributes)
 	if err != nil {
 		return rejected(err)
 	}
+
 	if deleted {
 		m.probe(ProbeRecreated)
 	}
+
 	q := newQueue(ID(m.newNumber()), catalog{
 		name: req.QueueName, nonce: m.newNonce(req.QueueName), keyspace: m.newNumber(), attributes: attributes, tags: req.Tags,
 		created: m.now, modified: m.now, purged: never,
@@ -76,6 +80,7 @@ func (m *Machine) deleteQueue(q *queue, _ *wire.DeleteQueueRequest) Result {
 	m.past.add(&q.Statistics)
 	m.removeQueue(q)
 	m.pruneTombstones()
+
 	if m.splitHistory != nil {
 		m.splitHistory.deleted[q.name] = true
 	}
@@ -94,13 +99,17 @@ func (m *Machine) removeQueue(q *queue) {
 	if !m.isFrozen(q) {
 		m.freeze(q)
 	}
+
 	m.removeMessages(q)
 	m.removeTasks(q)
+
 	m.store.Delete(numberKey(m.key[:0], shardKeyspace, classQueue, uint64(q.id)))
 	m.store.Delete(numberKey(m.key[:0], shardKeyspace, classCounts, uint64(q.id)))
+
 	delete(m.queues, q.id)
 	m.directory(q.resource().Kind).Delete(q.resource().Name)
 	m.unindex(q)
+
 	q.deleted = true
 	m.report(q)
 }
@@ -120,9 +129,11 @@ func (m *Machine) purgeQueue(q *queue, _ *wire.PurgeQueueRequest) Result {
 		return rejected(wire.Errorf(wire.PurgeQueueInProgress,
 			"Only one PurgeQueue operation on %s is allowed every %d seconds.", q.name, m.limits.PurgeWindow/1000))
 	}
+
 	if q.inFlight.len() > 0 {
 		m.probe(ProbePurgedInFlight)
 	}
+
 	m.removeMessages(q)
 	q.purged = m.now
 	m.newKeyspace(q)
@@ -134,6 +145,7 @@ func (m *Machine) purgeQueue(q *queue, _ *wire.PurgeQueueRequest) Result {
 func (m *Machine) newKeyspace(q *queue) {
 	q.keyspace = m.newNumber()
 	m.saveCatalog(q)
+
 	q.counts = counts{next: q.next, turnCount: q.turnCount, bucket: q.bucket, scheduled: q.scheduled.emptied(), Statistics: q.Statistics}
 	q.fresh, q.turns, q.delayed = set[run, *run]{}, set[turn, *turn]{}, set[delayed, *delayed]{}
 	q.retries, q.ages, q.dedupRecords = set[turn, *turn]{}, set[age, *age]{}, set[dedupRecord, *dedupRecord]{}
@@ -178,6 +190,7 @@ func (m *Machine) pruneTombstones() {
 		if len(m.tombstones) == 0 || m.isBlocked(m.tombstones[0]) {
 			return
 		}
+
 		t := m.tombstones[0]
 		m.tombstones = m.tombstones[1:]
 		m.store.Delete(numberKey(m.key[:0], shardKeyspace, classTombstone, t.number))

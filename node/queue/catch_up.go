@@ -80,6 +80,7 @@ func (m *Machine) RefuseExcess(c *AcceptCommand, defaultLimit uint64, now wire.T
 		if !ok || v.Reason != Delivery {
 			continue
 		}
+
 		published := c.Timing.published(v, now)
 		if isOverdue(published, now) {
 			behind[q] = true
@@ -87,6 +88,7 @@ func (m *Machine) RefuseExcess(c *AcceptCommand, defaultLimit uint64, now wire.T
 		if v.IsRefused() || behind[q] || q.catchUp.isLate(published, now) {
 			continue
 		}
+
 		if limit, _ := wire.SizeLimit(q.sizeLimit(), defaultLimit); limit > 0 && q.bytes() >= limit+q.catchUp.bytes {
 			v.refusal = Full
 		}

@@ -25,6 +25,7 @@ func (m *Machine) markChanged(q *queue) {
 		q.changed = true
 		m.changes.queues = append(m.changes.queues, q)
 	}
+
 	if q.behind && !m.isOverdue(q) {
 		m.setBehind(q, false)
 	}
@@ -59,6 +60,7 @@ func (m *Machine) Changed(f func(ID)) {
 			q.reported = false
 		}
 	}
+
 	m.changes.reports = nil
 	for _, id := range ids {
 		f(id)
@@ -72,12 +74,14 @@ func (m *Machine) Changed(f func(ID)) {
 func (m *Machine) save() {
 	m.flushing = true
 	defer func() { m.flushing = false }()
+
 	c := &m.changes
 	for i, g := range c.groups {
 		m.saveGroup(g)
 		c.groups[i] = nil
 	}
 	m.evictGroups()
+
 	for i, q := range c.queues {
 		q.changed = false
 		if !q.deleted {
@@ -88,11 +92,13 @@ func (m *Machine) save() {
 		}
 		c.queues[i] = nil
 	}
+
 	if c.outboxes {
 		m.put(classKey(m.key[:0], shardKeyspace, classOutboxes), &m.outboxes)
 	}
 	if c.shard {
 		m.put(classKey(m.key[:0], shardKeyspace, classShard), &m.shard)
 	}
+
 	c.shard, c.outboxes, c.groups, c.queues = false, false, c.groups[:0], c.queues[:0]
 }

@@ -18,11 +18,13 @@ func (m *Machine) Check() error {
 	if m.err != nil {
 		return m.err
 	}
+
 	rebuilt, err := Open(m.store, m.config)
 	if err != nil {
 		return err
 	}
 	rebuilt.setStopsClock(m.stopsClock)
+
 	if err := cmp.Or(
 		sameValue("shard", m.shard, rebuilt.shard), sameElements("tombstones", m.tombstones, rebuilt.tombstones),
 		sameValue("len(queues)", len(m.queues), len(rebuilt.queues)),
@@ -35,6 +37,7 @@ func (m *Machine) Check() error {
 	if !slices.EqualFunc(m.busy, rebuilt.busy, func(a, b *queue) bool { return a.id == b.id }) {
 		return errors.New("the queues with an active move task differ between memory and the store, or are in another order")
 	}
+
 	moves, err := m.checkOutboxes()
 	contents := map[uint64]bool{m.split.arriving.keyspace: true}
 	m.scanAll(func(q *queue) bool {
@@ -44,11 +47,13 @@ func (m *Machine) Check() error {
 		}
 		return err == nil
 	})
+
 	for _, number := range m.keyspaces() {
 		if err == nil && !contents[number] {
 			err = fmt.Errorf("keyspace %d has messages but belongs to no queue", number)
 		}
 	}
+
 	if err == nil {
 		err = m.indexes.compare(&rebuilt.indexes)
 	}
@@ -80,6 +85,7 @@ func (m *Machine) checkOutboxes() (moves []outboxEntry, err error) {
 			moves = append(moves, o)
 		}
 	}
+
 	if n := m.count(classKey(nil, shardKeyspace, classOutboxEntry), classKey(nil, shardKeyspace, classOutboxEntry+1)); n != len(moves) {
 		return nil, fmt.Errorf("the store has %d transfers, want %d", n, len(moves))
 	}
@@ -104,6 +110,7 @@ func (m *Machine) checkQueue(q *queue, rebuilt *Machine, moves []outboxEntry) er
 			return fmt.Errorf("queue %s is frozen for a cutover but still has messages in transfer", q.name)
 		}
 	}
+
 	findMoves := func() error { return c.expectTransfers(moves) }
 	for _, run := range [...]func() error{c.checkCounts, findMoves, c.checkInFlight, c.checkSets, c.checkGroups, c.checkMessages} {
 		if err := errors.Join(run(), m.err, rebuilt.err); err != nil {
@@ -150,12 +157,14 @@ func (c *queueCheck) checkInFlight() error {
 	if got, want := c.inFlight.grouped, c.other.inFlight.grouped; got.total != want.total || !maps.Equal(got.byTenant, want.byTenant) {
 		return difference("inFlight.grouped", got, want)
 	}
+
 	for s := range c.inFlight.all {
 		got, want := *s, state{}
 		if o := c.other.inFlight.find(s.ordinal); o != nil {
 			want = *o
 		}
 		got.slot, want.slot = 0, 0
+
 		switch {
 		case got != want:
 			return difference(fmt.Sprintf("inFlight[%d]", s.ordinal), got, want)
@@ -164,10 +173,12 @@ func (c *queueCheck) checkInFlight() error {
 		case c.inFlight.find(s.ordinal) != s:
 			return fmt.Errorf("in-flight message %d is not indexed by its ordinal", s.ordinal)
 		}
+
 		if c.isFIFO {
 			c.block(s.group, s.ordinal)
 		}
 	}
+
 	c.located += c.inFlight.len()
 	c.keys += c.inFlight.len()
 	return nil
@@ -219,6 +230,7 @@ func checkSet[E comparable, P element[E]](c *queueCheck, s *set[E, P], check fun
 	if s.count == 0 && s.cached() == 0 {
 		return nil // checkMessages finds stray keys
 	}
+
 	n := 0
 	lo, hi := s.prefix(c.keyspace), maxPosition.append(s.prefix(c.keyspace))
 	c.each(lo, hi, func(key, value []byte) (bool, error) {
@@ -233,6 +245,7 @@ func checkSet[E comparable, P element[E]](c *queueCheck, s *set[E, P], check fun
 		}
 		return true, err
 	})
+
 	c.keys += n
 	hidesElements := s.cached() < n && !s.more
 	lacksFirst := n > 0 && s.cached() == 0
@@ -256,6 +269,7 @@ func (c *queueCheck) checkMessages() error {
 		return true
 	})
 	n += c.checkScheduled()
+
 	if n != c.located || n != c.stored() {
 		return fmt.Errorf("the store has %d messages, the indexes have %d and the counters say %d", n, c.located, c.stored())
 	}
@@ -275,6 +289,7 @@ func (c *queueCheck) checkScheduled() int {
 		found.add(at.ordinal, r.size())
 		return true
 	})
+
 	if found != c.scheduled {
 		c.failInvariant("the scheduled messages add up to %+v, but the counters say %+v", found, c.scheduled)
 	}
@@ -286,6 +301,7 @@ func (c *queueCheck) find(at *stored) bool {
 	for len(c.runs) > 0 && c.runs[0].end <= at.ordinal {
 		c.runs = c.runs[1:]
 	}
+
 	if inNextRun := len(c.runs) > 0 && c.runs[0].has(at.ordinal); inNextRun || c.lastRun.has(at.ordinal) {
 		return true
 	}

@@ -61,9 +61,11 @@ func (c *queueCheck) checkGroups() (err error) {
 		return true, errors.Join(bad, g.add(&s))
 	})
 	err = errors.Join(err, c.endGroup(g))
+
 	for _, name := range slices.Sorted(maps.Keys(c.waits)) { // the order affects the group cache
 		err = errors.Join(err, c.endGroup(c.beginGroup(name)))
 	}
+
 	return cmp.Or(err, sameValue("groupSums", groupSums{c.visible, c.ready, c.readyGroups()}, c.sums))
 }
 
@@ -74,6 +76,7 @@ func (c *queueCheck) beginGroup(name string) *groupCheck {
 	if name == "" {
 		g.cached = &c.ungrouped
 	}
+
 	slices.Sort(g.blockers)
 	delete(c.waits, name)
 	return g
@@ -103,6 +106,7 @@ func (c *queueCheck) endGroup(g *groupCheck) error {
 	c.keys += int(g.visible.count)
 	c.sums.visible += g.visible.count
 	c.sums.ready += g.receivable()
+
 	stored := c.rebuilt.group(c.other, g.id)
 	if err := g.compare(stored); err != nil {
 		return fmt.Errorf("stored group %q: %w", g.id, err)
@@ -112,9 +116,11 @@ func (c *queueCheck) endGroup(g *groupCheck) error {
 			return fmt.Errorf("cached group %q: %w", g.id, err)
 		}
 	}
+
 	if wait, held := c.remainingWait(stored.turn.number), c.heldAgainst(g.id); wait > waitFor(held) {
 		return fmt.Errorf("group %q waits %d turns for %d held messages", g.id, wait, held)
 	}
+
 	if g.id == "" {
 		return nil
 	}
@@ -122,12 +128,14 @@ func (c *queueCheck) endGroup(g *groupCheck) error {
 		return fmt.Errorf("group %q counts as an uncached singleton, but has %d visible messages, %d blockers and %d in transfer (cached: %t)",
 			g.id, g.visible.count, len(g.blockers), g.inTransfer, g.cached != nil)
 	}
+
 	c.keys++ // the group's record
 	t := stored.turn
 	lacksTurn := stored.saved && g.receivable() > 0 && (!c.get(elementKey(nil, c.keyspace, &t), &t) || t.group != g.id)
 	if !stored.saved || lacksTurn {
 		return fmt.Errorf("group %q has no record or no turn", g.id)
 	}
+
 	if g.receivable() > 0 {
 		c.sums.turns++
 	}

@@ -215,6 +215,7 @@ func MinFormat(req wire.Request) byte {
 	case *RequireFormatCommand:
 		return byte(req.Format)
 	}
+
 	if _, ok := req.(*RememberCommand); ok && req.Resource().Kind == wire.TopicKind {
 		return byte(codec.FormatExtendedBackups)
 	}
@@ -278,6 +279,7 @@ func AppendCommand(dst []byte, req wire.Request) []byte {
 	if c == nil {
 		panic(fmt.Sprintf("queue: no encoding for a %T", req))
 	}
+
 	if a := req.By().Attempt; a.Number != 0 {
 		dst = appendAttempt(dst, a)
 	}
@@ -289,6 +291,7 @@ func DecodeCommand(data []byte) (wire.Request, error) {
 	if len(data) == 0 {
 		return nil, codec.ErrShort
 	}
+
 	var attempt wire.Attempt
 	if data[0] == attemptCode {
 		var err error
@@ -296,10 +299,12 @@ func DecodeCommand(data []byte) (wire.Request, error) {
 			return nil, err
 		}
 	}
+
 	c := commandsByCode[data[0]]
 	if c == nil {
 		return nil, fmt.Errorf("unknown command code %d", data[0])
 	}
+
 	req, read := c.make(), codec.Read
 	if c.effect == growing {
 		read = codec.Borrow

@@ -32,6 +32,7 @@ func CheckRedriveTarget(policy wire.RedrivePolicy, sourceARN string, target wire
 	reject := func(why string) *wire.Error {
 		return wire.BadValue(wire.AttrRedrivePolicy, policy.String(), why)
 	}
+
 	region, account, source, _ := wire.ParseARN(sourceARN)
 	targetRegion, targetAccount, name, _ := wire.ParseARN(policy.TargetARN)
 	switch {
@@ -45,6 +46,7 @@ func CheckRedriveTarget(policy wire.RedrivePolicy, sourceARN string, target wire
 	case target == nil:
 		return reject("The dead-letter queue does not exist.")
 	}
+
 	text, _ := target.Get(wire.AttrRedriveAllowPolicy)
 	allow, err := wire.ParseRedriveAllowPolicy(text)
 	if err != nil {
@@ -72,6 +74,7 @@ func (m *Machine) moveToDeadLetters(q *queue, g *group, s *state) bool {
 	if !q.isExhausted(s) {
 		return false
 	}
+
 	to := q.redrive
 	target, _ := m.names.Get(to.target)
 	local := m.isLocal(to.target)
@@ -84,11 +87,13 @@ func (m *Machine) moveToDeadLetters(q *queue, g *group, s *state) bool {
 		m.probe(ProbeDeadLetterDenied)
 		return false
 	}
+
 	r := m.readMessage(q, s.ordinal)
 	if !local {
 		m.startTransfer(q, g, s, outboxEntry{deliverFirst: true, Transfer: Transfer{Target: to.target, Reason: DeadLetter, record: r}})
 		return true
 	}
+
 	m.emit(q, s.ordinal, Event{Kind: DeadLettered, Target: to.target})
 	q.DeadLettered++
 	m.erase(q, s, r.size())
@@ -128,6 +133,7 @@ func (m *Machine) addDeadLetter(q *queue, r *message, first wire.Time, receives 
 		}
 		return
 	}
+
 	m.probe(ProbeDeadLetter)
 	// The receive count may already exceed this queue's maximum. In a cycle of redrive policies, waiting polls would then move the message
 	// continuously, and never get it.

@@ -68,6 +68,7 @@ func (m *Machine) addDedupRecord(q *queue, at wire.Time, class byte, group, id s
 	if m.format >= codec.FormatIncrementalDedupSweep && m.hasOldDedupRecord(q) {
 		m.removeDedupRecord(q, *q.dedupRecords.at(0))
 	}
+
 	q.recorded++
 	e := dedupRecord{at, q.recorded, class, group, id}
 	q.dedupRecords.add(m, q.keyspace, &e)

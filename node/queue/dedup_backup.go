@@ -80,6 +80,7 @@ func (m *Machine) eachSendBlock(q *queue, f func(*SendBlock) (more bool)) {
 	if m.err != nil || q.dedupRecords.count == 0 {
 		return
 	}
+
 	var e dedupRecord
 	b := &SendBlock{m: m, q: q, sum: q.newFingerprint()}
 	flush := func() (more bool) {
@@ -87,12 +88,14 @@ func (m *Machine) eachSendBlock(q *queue, f func(*SendBlock) (more bool)) {
 		b.records, b.sum = b.records[:0], q.newFingerprint()
 		return more
 	}
+
 	lo, hi := q.dedupRecords.first().append(e.prefix(nil, q.keyspace)), maxPosition.append(e.prefix(nil, q.keyspace))
 	m.each(lo, hi, func(key, value []byte) (bool, error) {
 		e.parseKey(key)
 		if err := m.coder.Read(string(value), &e); err != nil || e.class != classSend || e.at+dedupInterval <= m.now {
 			return true, err
 		}
+
 		b.records = append(b.records, e)
 		b.sum.Write(key[prefixLen:])
 		b.sum.Write(value)
@@ -165,6 +168,7 @@ func (m *Machine) rememberSends(q *queue, cmd *RememberCommand) Result {
 		if q.isTopic() {
 			q.next = max(q.next, s.ordinal+1)
 		}
+
 		if s.at = min(s.at, m.now); !q.isFIFO || s.at+dedupInterval <= m.now {
 			continue
 		}

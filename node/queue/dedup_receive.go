@@ -45,6 +45,7 @@ func (m *Machine) classifyRetry(q *queue, a *attempt, mayReject bool) retryKind 
 	if a == nil || m.err != nil || m.now >= a.at+dedupInterval {
 		return newReceive
 	}
+
 	found := sameReceive
 	for _, o := range a.ordinals {
 		s := q.inFlight.find(o)
@@ -91,6 +92,7 @@ func (m *Machine) rememberAttempt(q *queue, id string, before *attempt, taken []
 		m.probe(ProbeAttemptReused)
 		m.removeDedupRecord(q, dedupRecord{before.at, before.number, classAttempt, "", id})
 	}
+
 	m.addDedupRecord(q, m.now, classAttempt, "", id, func(number uint64) codec.Record {
 		a := &attempt{number: number, at: m.now}
 		for _, s := range taken {

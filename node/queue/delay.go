@@ -90,6 +90,7 @@ func (m *Machine) reapplyDelay(q *queue) {
 	if q.delay == 0 || q.oldest.first >= to {
 		return
 	}
+
 	from, within := to-min(to, uint64(m.stepSize())), m.enqueuedAfter(q, q.oldest.first, to, m.now-wire.Time(q.delay)*second)
 	m.eachStored(q, max(from, within), to, func(at stored) bool {
 		if s := m.visibleState(q, &at); s != nil && s.token == 0 {
@@ -100,6 +101,7 @@ func (m *Machine) reapplyDelay(q *queue) {
 		}
 		return true
 	})
+
 	if s, ok := m.storedFrom(q, within); ok && s.ordinal < from {
 		q.delayTo = from
 	}

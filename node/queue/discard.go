@@ -13,6 +13,7 @@ func (m *Machine) discard(q *queue, req *wire.DiscardRequest) Result {
 		if r.id.String() != ref.ID {
 			continue
 		}
+
 		m.emit(q, ref.Position, Event{Kind: Deleted})
 		q.Deleted++
 		if wire.IsScheduled(ref.Position) {
@@ -36,6 +37,7 @@ func (m *Machine) discardMessage(q *queue, at *stored, size uint64) {
 		g = m.detach(q, s)
 		g.unblock(at.ordinal)
 	}
+
 	m.erase(q, s, size)
 	m.updateGroup(q, g)
 	m.shortenWaits(q, s)

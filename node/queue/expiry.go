@@ -123,6 +123,7 @@ func (m *Machine) expire(q *queue, left *expiryBudget) (n int) {
 	if !m.isExpired(q, limit) {
 		return 0
 	}
+
 	for ; q.ages.count > 0 && q.ages.at(0).sent <= limit && !left.isSpent(); n++ {
 		m.probe(ProbeExpiredMoved)
 		first := *q.ages.at(0)
@@ -130,11 +131,13 @@ func (m *Machine) expire(q *queue, left *expiryBudget) (n int) {
 		if m.err != nil {
 			return n
 		}
+
 		left.spend(r.group, len(r.body))
 		m.updateGroup(q, m.removeExpired(q, &stored{first.ordinal, r.header}, r.source != ""))
 		q.ages.remove(m, q.keyspace, &first)
 		m.deleteRecord(q, first.ordinal, r.size())
 	}
+
 	return n + m.expireOldest(q, limit, left)
 }
 
@@ -142,11 +145,13 @@ func (m *Machine) expire(q *queue, left *expiryBudget) (n int) {
 func (m *Machine) expireOldest(q *queue, limit wire.Time, left *expiryBudget) (n int) {
 	old := expiryScan{Machine: m, queue: q}
 	var fresh run // the current run, which counts as one transition
+
 	for q.entered() > 0 && wire.Time(q.oldest.second) <= limit && !left.isSpent() {
 		at := old.first()
 		if m.err != nil {
 			return n
 		}
+
 		isLive := q.orderTime(at.ordinal, &at.header) > limit
 		if !fresh.has(at.ordinal) || isLive {
 			q.setOldest(at.ordinal, &at.header)
@@ -154,6 +159,7 @@ func (m *Machine) expireOldest(q *queue, limit wire.Time, left *expiryBudget) (n
 		if isLive {
 			break
 		}
+
 		left.spend(at.group, at.bodyBytes)
 		switch {
 		case !q.isNextFresh(at.ordinal):
@@ -164,11 +170,13 @@ func (m *Machine) expireOldest(q *queue, limit wire.Time, left *expiryBudget) (n
 			n++
 			fresh = q.firstRun
 		}
+
 		m.noteExpired(q, at.ordinal)
 		q.Expired++
 		m.takeFresh(q, 1)
 		old.remove(&q.ungrouped)
 	}
+
 	old.end()
 	return n
 }
@@ -195,6 +203,7 @@ func (b *expiryScan) first() *oldMessage {
 	if len(b.page) > 0 {
 		return &b.page[0]
 	}
+
 	from, bytes := b.queue.oldest.first, 0
 	if n := len(b.removed); n > 0 {
 		from = b.removed[n-1] + 1
@@ -206,6 +215,7 @@ func (b *expiryScan) first() *oldMessage {
 		bytes += len(r.body)
 		return len(b.page) < b.size && bytes < maxStepBytes
 	})
+
 	if len(b.page) == 0 {
 		b.failInvariant("queue %s counts %d messages, but has none from ordinal %d", b.queue.name, b.queue.entered(), from)
 		return nil
@@ -230,6 +240,7 @@ func (b *expiryScan) end() {
 	for _, g := range b.groups {
 		b.placeGroup(b.queue, g)
 	}
+
 	if n := len(b.removed); n > b.config.PageKeys/2 {
 		b.probe(ProbeExpiredBulk)
 		for _, ordinal := range b.removed {
@@ -239,6 +250,7 @@ func (b *expiryScan) end() {
 			numberKey(nil, b.queue.keyspace, classMessage, b.removed[n-1]+1))
 		return
 	}
+
 	for _, ordinal := range b.removed {
 		b.store.Delete(numberKey(b.key[:0], b.queue.keyspace, classMessage, ordinal))
 	}
@@ -276,6 +288,7 @@ func (m *Machine) removeExpired(q *queue, at *stored, isDeadLetter bool) *group 
 	} else if isDeadLetter && at.group != "" {
 		m.probe(ProbeExpiredLetter)
 	}
+
 	if s := q.inFlight.find(at.ordinal); s != nil {
 		m.probe(ProbeExpiredInFlight)
 		m.unhide(q, s)
@@ -284,12 +297,14 @@ func (m *Machine) removeExpired(q *queue, at *stored, isDeadLetter bool) *group 
 		g.unblock(at.ordinal)
 		return g
 	}
+
 	s := &state{ordinal: at.ordinal, group: at.group}
 	if m.isDelayed(q, at) {
 		m.probe(ProbeExpiredDelayed)
 		q.delayed.remove(m, q.keyspace, q.asDelayed(&at.header, s))
 		return m.group(q, at.group)
 	}
+
 	if at.group == "" || q.retries.count > 0 { // a redelivery is in another group
 		if s = m.visibleState(q, at); s == nil {
 			m.failInvariant("message %d of queue %s has expired, but is in no index", at.ordinal, q.name)

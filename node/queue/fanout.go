@@ -75,6 +75,7 @@ func (m *Machine) loadRecord(o *outboxEntry, to uint32, number uint64) bool {
 	if o.recordAhead == 0 {
 		return true
 	}
+
 	var holder outboxEntry
 	if !m.get(outboxEntryKey(m.key[:0], to, number+uint64(o.recordAhead)), &holder) || holder.record.id != o.record.id {
 		*o = *fillerTransfer()
@@ -141,14 +142,17 @@ func (m *Machine) acceptDelivery(q *queue, v *Transfer, timing Timing, key idKey
 	if why := m.refusalOf(q, v); why != NoCause {
 		return m.refuse(why)
 	}
+
 	r := v.deliveredTo(q.name)
 	size := wire.MessageSize(&wire.NewMessage{MessageBody: r.body, MessageAttributes: r.attributes})
 	r.id, r.header = m.newMessageID(key), header{group: strings.Clone(r.group), sent: m.now, due: m.now}
 	if !q.isFIFO {
 		r.due += wire.Time(q.delay) * second
 	}
+
 	q.Sent++
 	q.SentBytes += uint64(size)
+
 	ordinal := q.next
 	m.insert(q, &r, nil)
 	m.countLate(q, timing.published(v, m.now), uint64(size))
@@ -164,6 +168,7 @@ func (m *Machine) settleDelivery(o *outboxEntry, to uint32, number uint64, outco
 	if outcome != Forwarded {
 		m.countCopy(t, &o.Transfer, outcome.Cause())
 	}
+
 	switch {
 	case outcome == Accepted:
 		m.countFanOut(t, FanOut{Delivered: 1})

@@ -83,9 +83,11 @@ func (m *Machine) pickFresh(q *queue, ordinal uint64) (ok bool) {
 			q.fresh.remove(m, q.keyspace, &r)
 		}
 	}
+
 	if !r.has(ordinal) {
 		return false
 	}
+
 	m.probe(ProbeFreshPicked)
 	m.addRun(q, run{r.first, ordinal})
 	m.addRun(q, run{ordinal + 1, r.end})

@@ -49,6 +49,7 @@ func (all *gaps) add(ordinal, oldest uint64) {
 		}
 		*all = slices.Insert(*all, i, gap{run: blockOf(ordinal)})
 	}
+
 	g := &(*all)[i]
 	if g.absent |= 1 << (ordinal % gapBlock); g.absent == allAbsent {
 		all.addRun(g.run)
@@ -63,6 +64,7 @@ func (all *gaps) addRun(r run) {
 	if r.first = blockOf(r.first + gapBlock - 1).first; r.first == r.end {
 		return
 	}
+
 	s := *all
 	i, _ := s.search(r.first)
 	if i > 0 && s[i-1].end == r.first && s[i-1].absent == allAbsent {
@@ -76,6 +78,7 @@ func (all *gaps) addRun(r run) {
 		}
 		r = run{min(r.first, s[j].first), max(r.end, s[j].end)}
 	}
+
 	if j > i || len(s) < maxGaps {
 		*all = slices.Replace(s, i, j, gap{r, allAbsent})
 	}

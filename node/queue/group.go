@@ -48,11 +48,13 @@ const (
 func (g *group) Code(c *codec.Coder) {
 	count, first := g.visible.count, g.visible.first().first
 	hasTransfers := c.Extension(codec.FormatTaskGroupTransfers, g.inTransfer > 0)
+
 	c.Uint(&count)
 	if count > 0 {
 		c.Uint(&first)
 		c.Uint(&g.turn.number)
 	}
+
 	codec.List(c, &g.blockers, 1, maxBlockers, (*codec.Coder).Uint)
 	if hasTransfers {
 		c.Uint(&g.inTransfer)
@@ -60,6 +62,7 @@ func (g *group) Code(c *codec.Coder) {
 			c.Fail(codec.ErrNumber)
 		}
 	}
+
 	if c.Reading() {
 		g.visible.load(count, state{ordinal: first, group: g.id})
 	}
@@ -94,6 +97,7 @@ func (m *Machine) cacheGroup(g *group) {
 	} else {
 		g.turn = turn{}
 	}
+
 	g.placed = g.turn
 	m.groups.Put(groupKey{g.keyspace, g.id}, g, 1)
 }
@@ -156,8 +160,10 @@ func (m *Machine) countGroup(q *queue, g *group) {
 	if g == &q.ungrouped && q.freshCount > 0 {
 		open, first = open+q.freshCount, min(first, q.nextFresh())
 	}
+
 	q.ready += open - g.ready
 	g.ready = open
+
 	switch {
 	case open == 0:
 		g.turn = turn{}
@@ -166,6 +172,7 @@ func (m *Machine) countGroup(q *queue, g *group) {
 	default:
 		g.turn.ordinal = first
 	}
+
 	if q.isFIFO && g.isOpen() {
 		q.rewindTask(first)
 	}
@@ -186,6 +193,7 @@ func (m *Machine) placeGroup(q *queue, g *group) {
 	if g == &q.ungrouped {
 		return
 	}
+
 	if g.turn != g.placed {
 		if g.placed != (turn{}) {
 			q.lineOf(&g.placed).remove(m, q.keyspace, &g.placed)
@@ -195,6 +203,7 @@ func (m *Machine) placeGroup(q *queue, g *group) {
 		}
 		g.placed = g.turn
 	}
+
 	if g.keyspace == m.split.keyspace {
 		m.noteChange(g.key(m.key[:0]))
 	}
@@ -213,6 +222,7 @@ func (m *Machine) saveGroup(g *group) {
 	if g.isStale() {
 		return // a range deletion has already removed the record
 	}
+
 	key := g.key(m.key[:0])
 	if g.visible.count > 0 || len(g.blockers) > 0 || g.inTransfer > 0 {
 		m.put(key, g)

@@ -67,6 +67,7 @@ func (h handle) hasToken(token uint64) bool {
 func (h handle) String() string {
 	var buf [sizedHandleBytes]byte
 	b := append(buf[:0], plainHandle)
+
 	for _, n := range [...]uint64{h.nonce, h.ordinal, h.token} {
 		b = binary.BigEndian.AppendUint64(b, n)
 	}
@@ -74,6 +75,7 @@ func (h handle) String() string {
 		b[0] = sizedHandle
 		b = binary.BigEndian.AppendUint32(b, h.size)
 	}
+
 	b = binary.BigEndian.AppendUint32(b, crc32.Checksum(b, handleTable))
 	return handleText.EncodeToString(b)
 }
@@ -116,6 +118,7 @@ func (m *Machine) newNonce(queueName string) uint64 {
 	} else {
 		n = m.random.Uint64()
 	}
+
 	if m.format >= codec.FormatNamedHandles {
 		n = n<<32 | uint64(nameSum(queueName))
 	}
@@ -143,6 +146,7 @@ func (m *Machine) resolve(q *queue, text string) (*state, handleState, *wire.Err
 	if !ok || isTooNew {
 		return nil, foreign, wire.InvalidReceiptHandle(text)
 	}
+
 	if h.nonce != q.nonce {
 		m.probe(ProbeForeignHandle)
 		if m.format >= codec.FormatNamedHandles && isNonceOf(h.nonce, q.name) { // the issuing queue was deleted
@@ -150,6 +154,7 @@ func (m *Machine) resolve(q *queue, text string) (*state, handleState, *wire.Err
 		}
 		return nil, foreign, wire.Errorf(wire.ReceiptHandleIsInvalid, "The receipt handle is not valid for this queue.")
 	}
+
 	s := m.receivedState(q, h.ordinal)
 	switch {
 	case s != nil && (h.isCurrentFor(s) || m.replay.matchesToken(q, s, h.token)):

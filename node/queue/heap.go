@@ -40,6 +40,7 @@ func (h *heap[E]) remove(e E) {
 	var none E
 	h.items[last] = none
 	h.items = h.items[:last]
+
 	if i < last {
 		h.settle(i)
 	}

@@ -60,6 +60,7 @@ func (f *inFlightSet) first() (s *state) {
 	if f.held.len() == 0 {
 		return s
 	}
+
 	isBackoffFirst := s != nil && (f.isRetriedNow(s) || !endsBefore(f.held.min(), s))
 	if !isBackoffFirst {
 		s = f.held.min()
@@ -118,11 +119,13 @@ func (m *Machine) hide(q *queue, s *state) {
 			m.shortenWaits(q, s)
 		}
 	}
+
 	if s.until <= m.now {
 		s.round = 0
 		m.makeVisible(q, s)
 		return
 	}
+
 	s.group = strings.TrimPrefix(s.group, retryPrefix) // the record stays valid in every format
 	q.addInFlight(s)
 	m.put(numberKey(m.key[:0], q.keyspace, classInFlight, s.ordinal), withGroup{s})

@@ -30,6 +30,7 @@ func (m *Machine) accept(cmd *AcceptCommand) Result {
 	if len(cmd.Transfers) == 0 {
 		return Result{Response: &AcceptResponse{Barrier: m.barrier, First: cmd.First}}
 	}
+
 	box := m.inbox(cmd.From)
 	switch {
 	case cmd.First > box.next() && (m.recovery.epoch > 0 || epochOf(cmd.First) > epochOf(box.first)): // see recovery.go
@@ -42,12 +43,14 @@ func (m *Machine) accept(cmd *AcceptCommand) Result {
 		box.outcomes = append([]Outcome(nil), box.outcomes[cmd.First-box.first:]...)
 		box.first = cmd.First
 	}
+
 	isResend := cmd.First < box.next()
 	for i := range cmd.Transfers {
 		if cmd.First+uint64(i) < box.next() {
 			m.probe(ProbeDuplicateAccept)
 			continue
 		}
+
 		if isResend && cmd.Transfers[i].Reason == Redrive && m.format >= codec.FormatTaskGroupTransfers {
 			break
 		}
@@ -58,6 +61,7 @@ func (m *Machine) accept(cmd *AcceptCommand) Result {
 		if place == Frozen {
 			break // the source retries after the cutover
 		}
+
 		outcome := Forwarded
 		switch {
 		case place == Here, cmd.Transfers[i].Target == "":
@@ -68,6 +72,7 @@ func (m *Machine) accept(cmd *AcceptCommand) Result {
 		}
 		box.outcomes = append(box.outcomes, outcome)
 	}
+
 	m.put(shardKey(m.key[:0], classInbox, box.from), box)
 	return Result{Response: &AcceptResponse{Barrier: m.barrier, First: box.first, Outcomes: slices.Clone(box.outcomes)}}
 }
@@ -109,6 +114,7 @@ func (m *Machine) acceptTransfer(move *Transfer, timing Timing, key idKey) Outco
 	if q == nil {
 		m.probe(ProbeMoveRejected)
 	}
+
 	switch r := move.record; {
 	case move.Reason == Delivery:
 		return m.acceptDelivery(q, move, timing, key)

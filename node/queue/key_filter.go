@@ -99,6 +99,7 @@ func (m *Machine) maintainFilters(q *queue) {
 	if q.isFIFO {
 		keys += q.inFlight.len()
 	}
+
 	if m.needsFilter(id, keys) && (!q.isFIFO || !m.outboxes.hasMoves()) {
 		if f := m.newFilter(id, keys); q.isFIFO {
 			for s := range q.inFlight.all {
@@ -139,9 +140,11 @@ func buildFilter[E any, P element[E]](m *Machine, id filterID, keyOf func(*E) []
 	if f == nil || f.next == maxPosition || f.misses < missesPerPage {
 		return
 	}
+
 	var e E
 	from, left := f.next, min(f.misses/missesPerPage, maxFilterPages)*m.config.PageKeys
 	f.next, f.misses = maxPosition, 0
+
 	for _, s := range sets {
 		if s.count == 0 || left < 0 {
 			continue
@@ -149,6 +152,7 @@ func buildFilter[E any, P element[E]](m *Machine, id filterID, keyOf func(*E) []
 		if from.before(s.first()) {
 			from = s.first()
 		}
+
 		unseen := s.count // at most; the earlier turns of a waiting tenant leave tombstones after the last element
 		m.each(from.append(s.prefix(id.keyspace)), maxPosition.append(s.prefix(id.keyspace)), func(key, value []byte) (bool, error) {
 			if left--; left < 0 {

@@ -57,6 +57,7 @@ func (m *Machine) KeyScanStep(s *KeyScan) Read {
 		queues = append(queues, m.toScan(s, q, run{q.oldest.first, q.next}, uint64(q.entered())))
 		return len(queues) < keyScanSeeks
 	})
+
 	return func(r disk.Reader) (err error) {
 		budget := keyScanBytes
 		for i := 0; i < len(queues) && budget > 0; i++ {
@@ -75,6 +76,7 @@ func (m *Machine) toScan(s *KeyScan, q *queue, ordinals run, messages uint64) sc
 	if q.name == s.queue && wire.IsScheduled(s.from) == wire.IsScheduled(next.first) {
 		next.first = max(next.first, s.from)
 	}
+
 	if messages > 0 {
 		next.messages = q.messagesFrom(next.first)
 	}
@@ -101,6 +103,7 @@ func (s *KeyScan) scanQueue(r disk.Reader, q *scannedQueue, budget int) (left in
 		from := s.from
 		s.from = end // unless there is another message
 		budget -= keyScanBytes / keyScanSeeks
+
 		var invalid error
 		err = q.messages.scan(r, from, func(ordinal uint64, record []byte) bool {
 			var found message
@@ -123,6 +126,7 @@ func (s *KeyScan) note(use KeyUse) {
 			break
 		}
 	}
+
 	if use.Key != "" {
 		s.Found = append(s.Found, use)
 	}

@@ -177,6 +177,7 @@ func layoutAccept(c *codec.Coder, r *AcceptCommand) {
 	const minBytes = 24              // minimum encoded size of a transfer
 	const timingFollows = importFlag // no target has this bit
 	c.Uint32(&r.From)
+
 	to := r.To
 	if r.Timing != (Timing{}) {
 		to |= timingFollows
@@ -188,6 +189,7 @@ func layoutAccept(c *codec.Coder, r *AcceptCommand) {
 	if to&timingFollows != 0 {
 		r.Timing.code(c)
 	}
+
 	c.Uint(&r.Barrier)
 	c.Uint(&r.First)
 	codec.List(c, &r.Transfers, minBytes, maxImported, func(c *codec.Coder, v *Transfer) { v.code(c) })
@@ -208,6 +210,7 @@ func layoutIngest(c *codec.Coder, r *IngestCommand) {
 		c.String(a)
 		c.String(b)
 	}
+
 	c.Uint(&r.Barrier)
 	c.Uint(&r.Number)
 	c.Time(&r.Since)
@@ -215,6 +218,7 @@ func layoutIngest(c *codec.Coder, r *IngestCommand) {
 	c.String(&r.Until)
 	codec.Strings(c, &r.Changed, math.MaxInt)
 	codec.List(c, &r.Keys, 2, math.MaxInt, func(c *codec.Coder, k *StoredKey) { pair(c, &k.Key, &k.Value) })
+
 	c.Bool(&r.Last)
 	if r.Last {
 		pair(c, &r.Catalog, &r.Counts)
@@ -233,6 +237,7 @@ func layoutStartTask(c *codec.Coder, r *wire.StartMessageMoveTaskRequest) {
 	c.String(&r.SourceARN)
 	c.String(&r.Source)
 	c.String(&r.DestinationARN)
+
 	const listFollows = "*" // no queue has this name
 	destination := r.Destination
 	if len(r.Permitted) > 0 {
@@ -244,6 +249,7 @@ func layoutStartTask(c *codec.Coder, r *wire.StartMessageMoveTaskRequest) {
 	} else if c.Reading() {
 		r.Destination = destination
 	}
+
 	c.OptInt(&r.MaxNumberOfMessagesPerSecond)
 	codec.List(c, &r.Positions, 1, wire.MaxMovePositions, (*codec.Coder).Uint)
 }

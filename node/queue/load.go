@@ -18,6 +18,7 @@ func (m *Machine) loadQueues() {
 			m.loadQueue(q)
 			return m.err == nil
 		}
+
 		m.loadFrozen(q, m.split.since, m.loadQueue)
 		if m.err == nil {
 			m.freeze(q)
@@ -41,15 +42,18 @@ func (m *Machine) loadShard() {
 	m.get(classKey(m.key[:0], shardKeyspace, classNamespace), &m.namespace)
 	m.get(classKey(m.key[:0], shardKeyspace, classRecovery), &m.recovery)
 	m.get(classKey(m.key[:0], shardKeyspace, classReprieve), &m.reprieve)
+
 	var users Users
 	m.get(classKey(m.key[:0], shardKeyspace, classUsers), &users)
 	m.setUsers(users)
+
 	m.eachShardKey(classInbox, func(key, value []byte) error {
 		b := inbox{from: uint32(lastNumber(key))} // the key ends with a 4-byte route
 		err := m.coder.Read(string(value), &b)
 		m.inboxes = append(m.inboxes, b)
 		return err
 	})
+
 	m.eachShardKey(classTombstone, func(key, value []byte) error {
 		t := tombstone{number: lastNumber(key)}
 		err := m.coder.Read(string(value), &t)
@@ -72,6 +76,7 @@ func (m *Machine) decodeCatalog(record string) (c catalog, s settings, err error
 	if err = m.coder.Read(record, &c); err != nil {
 		return c, s, err
 	}
+
 	if wire.ResourceOf(c.name).Kind == wire.TopicKind {
 		return c, topicSettings(c.attributes), nil
 	}
@@ -89,6 +94,7 @@ func (m *Machine) loadTasks() {
 		if q == nil {
 			return fmt.Errorf("a move task belongs to queue %d, which does not exist", p.first)
 		}
+
 		t := &task{number: p.second}
 		m.appendTask(q, t)
 		err := m.coder.Read(string(value), t)
@@ -112,6 +118,7 @@ func (m *Machine) loadQueue(q *queue) {
 		m.failInvariant("%s has no counters record", q.resource())
 		return
 	}
+
 	if q.isTopic() {
 		m.loadSubscriptions(q)
 	}
@@ -119,6 +126,7 @@ func (m *Machine) loadQueue(q *queue) {
 	if m.err != nil {
 		return
 	}
+
 	if q.activeTask() != nil {
 		m.markBusy(q)
 	}
@@ -136,12 +144,14 @@ func (m *Machine) loadMessages(q *queue) {
 	q.delayed.fill(m, q.keyspace, 1)
 	q.ages.fill(m, q.keyspace, 1)
 	q.dedupRecords.fill(m, q.keyspace, 1)
+
 	if q.inFlight.expected > 0 {
 		m.loadInFlight(q)
 	}
 	if found := uint64(q.inFlight.len()); found != q.inFlight.expected {
 		m.failInvariant("queue %s counts %d messages in flight, but the store has %d", q.name, q.inFlight.expected, found)
 	}
+
 	q.ungrouped.counted = q.ungrouped.visible.count + q.freshCount
 	q.ungrouped.ready = q.ungrouped.counted
 }

@@ -172,10 +172,13 @@ func (m *Machine) Begin(s Stamp) {
 	if m.err != nil {
 		return
 	}
+
 	m.seed, m.command, m.format = s.key(), 0, codec.Format(s.Format)
 	m.random.Seed(m.seed)
 	m.setStopsClock(m.format < codec.FormatDueSteps)
 	m.changes.shard = true
+
+	// The stamp's settings take effect before any timer fires.
 	m.barrier = max(m.barrier, s.Barrier)
 	if !s.Namespace.IsZero() {
 		m.setNamespace(s.Namespace)
@@ -183,6 +186,7 @@ func (m *Machine) Begin(s Stamp) {
 	if s.Reprieve != nil {
 		m.setReprieve(*s.Reprieve)
 	}
+
 	changesInFlightLimit := s.Limits.MaxInFlight != m.limits.MaxInFlight
 	m.limits = s.Limits
 	if changesInFlightLimit {
@@ -191,6 +195,7 @@ func (m *Machine) Begin(s Stamp) {
 			return true
 		})
 	}
+
 	m.advance(s.Time)
 }
 
@@ -200,6 +205,7 @@ func (m *Machine) Apply(cmd wire.Request, want bool) Result {
 	if m.err != nil {
 		return stopped()
 	}
+
 	if m.replay == nil { // Replay.Note numbers the commands of a replay, which adds and skips some
 		m.command++
 	}
@@ -208,6 +214,7 @@ func (m *Machine) Apply(cmd wire.Request, want bool) Result {
 	if m.err != nil {
 		return stopped()
 	}
+
 	result.Transferred = m.departure
 	return result
 }
@@ -221,6 +228,7 @@ func (m *Machine) run(req wire.Request) Result {
 	case c.shard != nil:
 		return c.shard(m, req)
 	}
+
 	if m.place(req.Resource().Key()) != Here {
 		return Result{Response: m.Redirect()}
 	}
@@ -230,6 +238,7 @@ func (m *Machine) run(req wire.Request) Result {
 	} else if !ok {
 		return rejected(c.missing())
 	}
+
 	result := c.queue(m, q, req)
 	if c.effect != reading {
 		m.touch(q)
@@ -266,6 +275,7 @@ func (m *Machine) get(key []byte, r codec.Record) bool {
 	if errors.Is(err, disk.ErrNotFound) {
 		return false
 	}
+
 	if err == nil {
 		err = m.coder.Read(string(value), r)
 	}

@@ -42,6 +42,7 @@ func (p *outboxes) Code(c *codec.Coder) {
 	if layout != p.layout() {
 		c.Fail(codec.ErrNumber)
 	}
+
 	c.Uint(&p.transfers)
 	codec.List(c, &p.boxes, 3, math.MaxInt, func(c *codec.Coder, b *outbox) {
 		c.Uint32(&b.to)
@@ -106,9 +107,11 @@ func (o *outboxEntry) Code(c *codec.Coder) {
 // transfer is settled. From format 2, the move task that sent it may still send the group's next message.
 func (m *Machine) startTransfer(q *queue, g *group, s *state, o outboxEntry) {
 	m.probe(ProbeTransferStarted)
+
 	o.serial, o.origin, o.ordinal = m.outboxes.transfers, q.id, s.ordinal
 	o.Source, o.first, o.receives = q.name, s.first, s.receives
 	o.isNew = s.token == 0 && !q.isFIFO && m.format >= codec.FormatReturnAsNew
+
 	m.erase(q, s, o.record.size())
 	switch {
 	case !q.isFIFO:
@@ -117,6 +120,7 @@ func (m *Machine) startTransfer(q *queue, g *group, s *state, o outboxEntry) {
 	default:
 		g.block(s.ordinal)
 	}
+
 	to := m.originalRoute(&o.Transfer, m.shardFor(o.Target))
 	m.replay.noteMove(m, &o.Transfer, to)
 	m.addTransfer(&o, to)
@@ -174,6 +178,7 @@ func (m *Machine) NextTransfers(to uint32, maxBytes int) *AcceptCommand {
 	if m.err != nil || box.first == box.next {
 		return nil
 	}
+
 	cmd := &AcceptCommand{From: m.config.Shard, To: to, Barrier: m.barrier, First: m.recovery.base() + box.first}
 	if box.hasDeliveries() {
 		cmd.From |= deliveryLane
@@ -181,6 +186,7 @@ func (m *Machine) NextTransfers(to uint32, maxBytes int) *AcceptCommand {
 	} else {
 		m.addMoves(cmd, box, maxBytes)
 	}
+
 	if m.err != nil {
 		return nil
 	}
@@ -195,6 +201,7 @@ func (m *Machine) addMoves(cmd *AcceptCommand, box outbox, maxBytes int) {
 		if isFull := len(cmd.Transfers) > 0 && size > maxBytes; isFull || len(cmd.Transfers) == maxTransfers {
 			return false, nil
 		}
+
 		var o outboxEntry
 		err := m.coder.Read(string(value), &o)
 		if m.isWithdrawn(&o) {
@@ -223,17 +230,20 @@ func (m *Machine) settle(cmd *SettleCommand) Result {
 	if len(cmd.Outcomes) == 0 || epochOf(cmd.First) < m.recovery.epoch {
 		return done()
 	}
+
 	box, first := m.outbox(cmd.To), cmd.First-m.recovery.base()
 	if first > box.first || first+uint64(len(cmd.Outcomes)) > box.next {
 		m.failInvariant("cannot settle transfers to shard %d from number %d with %d outcomes: the outbox holds [%d, %d)", cmd.To, first,
 			len(cmd.Outcomes), box.first, box.next)
 		return stopped()
 	}
+
 	for i, outcome := range cmd.Outcomes {
 		if first+uint64(i) < box.first {
 			m.probe(ProbeDuplicateSettle)
 			continue
 		}
+
 		o, ok := m.oldestEntry(cmd.To)
 		if !ok {
 			return stopped()
@@ -242,11 +252,13 @@ func (m *Machine) settle(cmd *SettleCommand) Result {
 		if m.replay != nil && outcome == Forwarded && o.Target == "" { // a filler has no next shard
 			continue
 		}
+
 		if box.hasDeliveries() {
 			m.settleDelivery(&o, cmd.To, box.first-1, outcome)
 			box = m.outbox(cmd.To)
 			continue
 		}
+
 		if outcome == Forwarded {
 			outcome = m.forward(&o, cmd.To, keyOfTransfer(i))
 			box = m.outbox(cmd.To)
@@ -254,6 +266,7 @@ func (m *Machine) settle(cmd *SettleCommand) Result {
 				continue
 			}
 		}
+
 		if q := m.queues[o.origin]; q != nil {
 			m.settleTransfer(q, &o, outcome)
 			m.settleTask(q, &o, outcome)
@@ -262,6 +275,7 @@ func (m *Machine) settle(cmd *SettleCommand) Result {
 			m.probe(ProbeReturnDeleted)
 		}
 	}
+
 	m.releaseHeld()
 	m.resumeTasks()
 	return done()
@@ -292,6 +306,7 @@ func (m *Machine) settleTransfer(q *queue, o *outboxEntry, outcome Outcome) {
 	if !purged && q.isFIFO && !g.unblock(o.ordinal) {
 		g.inTransfer--
 	}
+
 	switch {
 	case outcome == Accepted && o.Reason == Redrive:
 		q.Moved++
@@ -307,6 +322,7 @@ func (m *Machine) settleTransfer(q *queue, o *outboxEntry, outcome Outcome) {
 		m.probe(ProbeReturned)
 		m.returnTransfer(q, o)
 	}
+
 	if !purged {
 		m.updateGroup(q, g)
 	}
@@ -326,6 +342,7 @@ func (m *Machine) returnTransfer(q *queue, o *outboxEntry) {
 	if q.entered() == 0 || o.ordinal < q.oldest.first {
 		q.setOldest(o.ordinal, &r.header)
 	}
+
 	s := &state{ordinal: o.ordinal, group: r.group, first: o.first, receives: o.receives, deliverFirst: o.deliverFirst}
 	switch {
 	case o.isNew: // a token would make it a redelivery, which later messages can overtake
@@ -334,6 +351,7 @@ func (m *Machine) returnTransfer(q *queue, o *outboxEntry) {
 	default:
 		s.token = m.newToken(o.ordinal)
 	}
+
 	m.writeMessage(q, o.ordinal, r)
 	m.indexAge(q, r, s)
 	m.makeVisible(q, s)

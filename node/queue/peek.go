@@ -30,6 +30,7 @@ func (m *Machine) visit(q *queue, from uint64, f func(wire.PeekedMessage) (more 
 	m.eachMessage(q, max(from, q.oldest.first), func(at *stored, r *message) bool {
 		s, now := m.locate(q, at)
 		seen := wire.PeekedMessage{Position: at.ordinal, State: now, Message: r.describe(origin, s)}
+
 		neverReceived := s.receives == 0 && s.token == 0
 		if now != wire.InFlight && (q.isFIFO || neverReceived) {
 			seen.Message.ReceiptHandle = ""
@@ -52,9 +53,11 @@ func (m *Machine) locate(q *queue, at *stored) (*state, wire.MessageState) {
 	if s := m.visibleState(q, at); s != nil {
 		return s, wire.Visible
 	}
+
 	if !q.isFIFO && at.due <= m.now && !m.isDelayed(q, at) {
 		return &state{ordinal: at.ordinal}, wire.Visible // a fresh message has no stored state
 	}
+
 	w := m.delayedState(q, at)
 	w.until = q.endOfDelay(w)
 	return &w.state, wire.Delayed

@@ -79,6 +79,7 @@ func (p *Prefetch) takeRound() (reads []Read) {
 			plan()
 		}
 	}
+
 	if reads, p.reads = p.reads, nil; len(reads) > maxRound {
 		reads, p.reads = reads[:maxRound], reads[maxRound:]
 	}
@@ -98,10 +99,12 @@ func (p *Prefetch) command(cmd wire.Request) {
 	if wire.IsSend(cmd) {
 		return
 	}
+
 	q, ok := p.m.names.Get(cmd.Resource().Key())
 	if !ok {
 		return
 	}
+
 	switch c := cmd.(type) {
 	case *wire.DeleteMessageRequest:
 		p.handle(q, c.ReceiptHandle, false)
@@ -140,6 +143,7 @@ func (p *Prefetch) handle(q *queue, text string, returns bool) {
 	if !mayHaveEnded && !returns {
 		return
 	}
+
 	h, ok := parseHandle(text)
 	if !ok {
 		return
@@ -168,6 +172,7 @@ func (p *Prefetch) group(q *queue, id string, ordinal uint64, n int) {
 	default:
 		first = g.visible.bound
 	}
+
 	lo, hi := elementKey(nil, q.keyspace, &first), maxPosition.append(first.prefix(nil, q.keyspace))
 	p.reads = append(p.reads, q.attributed(cacheRange(lo, hi, readLimit{n + groupPage + 1, math.MaxInt})))
 	p.indexed = append(p.indexed, q)

@@ -86,6 +86,7 @@ func (m *Machine) PrefetchChunk(after string, maxBytes int, now wire.Time) []Rea
 	if q == nil {
 		return reads
 	}
+
 	prefix, end := classKey(nil, q.keyspace, 0)[:8], classKey(nil, q.keyspace+1, 0)
 	return append(reads, q.attributed(func(r disk.Reader) (changeErr error) {
 		limit := readLimit{maxChunkKeys + 1, maxBytes}

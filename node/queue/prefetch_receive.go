@@ -27,6 +27,7 @@ func (p *Prefetch) receives(commands []wire.Request) {
 			demands[q] = demand{d.receives + 1, d.messages + int(req.MaxNumberOfMessages.Or(1))}
 		}
 	}
+
 	for _, q := range queues {
 		p.longDelays(q, demands[q].messages, demands[q].receives*maxStep)
 		p.receive(q, demands[q])
@@ -39,6 +40,7 @@ func (p *Prefetch) receive(q *queue, d demand) {
 		p.nextGroups(q, &q.turns, d)
 		p.nextGroups(q, &q.retries, d)
 	}
+
 	if q.redrive.target == "" {
 		return
 	}
@@ -75,6 +77,7 @@ func (p *Prefetch) nextGroups(q *queue, line *set[turn, *turn], d demand) {
 		left -= q.inFirstTurn(each)
 		return left > 0
 	})
+
 	for _, t := range reached {
 		if !p.m.singletons.has(q.keyspace, t.ordinal) {
 			belowAverage := max(0, held/len(reached)-q.heldAgainst(t.group))
@@ -101,6 +104,7 @@ func (p *Prefetch) waitingDeadLetters(q *queue, d demand) {
 	if q.isFIFO {
 		line = &q.turns
 	}
+
 	takesEach, movesEach := d.perGroup(q, line), moves.perGroup(q, line)
 	left := moves.messages
 	var longer []turn // the groups that may have more
@@ -118,6 +122,7 @@ func (p *Prefetch) waitingDeadLetters(q *queue, d demand) {
 		}
 		return d.messages > 0 && moves.messages > 0
 	})
+
 	if hasWaits {
 		p.turnsByWait(q, longer, movesEach, d.receives*maxMovesPerReceive)
 	} else if d.messages > 0 {
@@ -159,6 +164,7 @@ func (p *Prefetch) exhausted(q *queue, t *turn, skip, limit int) (n int) {
 	if p.m.singletons.has(q.keyspace, t.ordinal) {
 		return 0
 	}
+
 	g := p.m.group(q, t.group)
 	g.visible.fill(p.m, q.keyspace, 1)
 	g.visible.ascend(p.m, q.keyspace, func(s *state) bool {

@@ -12,15 +12,18 @@ func (p *Prefetch) taskSteps(q *queue) {
 	if t == nil || t.due() > p.now {
 		return
 	}
+
 	count, interval := t.rateLimit()
 	_, mean, _ := p.m.MessageSizes(q.id)
 	steps := int((p.now-t.due())/interval) + 1
 	moves := min(steps*min(count, maxStepBytes/max(1, mean)+1), p.budget+count) + 1 // a step ends at the message after its last
+
 	from := max(t.from, q.oldest.first)
 	if len(t.positions) == 0 {
 		p.taskPage(q, t, from, moves, 0, min(steps, p.budget/maxStepScan+1)*maxStepScan)
 		return
 	}
+
 	for i, _ := slices.BinarySearch(t.positions, from); i < len(t.positions) && moves > 0; i++ {
 		p.message(q, t.positions[i])
 		if q.inFlight.find(t.positions[i]) == nil {

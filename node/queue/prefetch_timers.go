@@ -14,6 +14,7 @@ func (p *Prefetch) timers() {
 	due := m.timers.prefix(m.timers.len(), func(q *queue) bool { return q.due <= p.now })
 	left, step := p.budget, p.stepSize()
 	forDelays := left + step // with the step of a queue that falls behind
+
 	for _, q := range due {
 		p.taskSteps(q)
 		if !q.behind {
@@ -23,6 +24,7 @@ func (p *Prefetch) timers() {
 			forDelays -= p.longDelays(q, forDelays, forDelays)
 		}
 	}
+
 	if len(m.behind) > 0 && m.nextStep() <= p.now {
 		q := m.nextBehind(p.now)
 		p.dueExpiry(q, step)
@@ -39,6 +41,7 @@ func (p *Prefetch) longDelays(q *queue, limit, budget int) (cost int) {
 	if q.scheduled.messages == 0 || q.nextEndOfDelay() > p.now {
 		return 0
 	}
+
 	covered, n := p.delays[q], 0
 	var costs []*int // of the scheduled messages
 	estimate := enterCost(q.scheduled.bytes / q.scheduled.messages)
@@ -55,10 +58,12 @@ func (p *Prefetch) longDelays(q *queue, limit, budget int) (cost int) {
 		n++
 		return true
 	})
+
 	if p.delays == nil {
 		p.delays = map[*queue]int{}
 	}
 	p.delays[q] = n
+
 	p.then = append(p.then, func() {
 		actual := cost
 		for _, c := range costs {
@@ -103,6 +108,7 @@ func (p *Prefetch) expiry(q *queue, sentBy wire.Time, limit int) {
 		left--
 		return true
 	})
+
 	removed, grouped, steps := 0, 0, max(1, limit/p.stepSize())
 	var latest instant
 	p.walk(q, q.oldest.first, (steps+1)*maxStepBytes, func(s *stored, size int) bool {
@@ -124,6 +130,7 @@ func (p *Prefetch) walk(q *queue, from uint64, maxBytes int, reaches func(s *sto
 	if q.entered() == 0 || q.recency.has(from, p.now) {
 		return
 	}
+
 	var reached []stored
 	messages, page := q.messagesFrom(from), p.m.config.PageKeys
 	p.reads = append(p.reads, q.attributed(func(r disk.Reader) error {
@@ -137,6 +144,7 @@ func (p *Prefetch) walk(q *queue, from uint64, maxBytes int, reaches func(s *sto
 			return read < len(reached)+excess && bytes < maxBytes
 		})
 	}))
+
 	p.then = append(p.then, func() {
 		for _, s := range reached {
 			if s.group != "" && p.now >= q.indexCachedUntil {
@@ -155,6 +163,7 @@ func (p *Prefetch) reappliedDelay(q *queue, to uint64, delay wire.Time) {
 	if !q.isFIFO || delay == 0 || first >= to || q.recency.has(first, p.now) {
 		return
 	}
+
 	messages, within := q.messagesFrom(first), to
 	p.reads = append(p.reads, q.attributed(func(r disk.Reader) (err error) {
 		within = searchFrom(first, to, func(ordinal uint64) bool {
@@ -167,6 +176,7 @@ func (p *Prefetch) reappliedDelay(q *queue, to uint64, delay wire.Time) {
 		})
 		return err
 	}))
+
 	p.then = append(p.then, func() {
 		isInStep := func(s *stored, _ int) bool { return s.ordinal < to }
 		p.walk(q, max(within, to-min(to, maxStep)), math.MaxInt, isInStep, func(reached []stored) {

@@ -21,9 +21,11 @@ func (m *Machine) publish(t *queue, req *wire.PublishRequest) Result {
 	if t.filterDigest(m.format) != req.Filters {
 		return Result{Response: t.filters(m.format)}
 	}
+
 	m.remember(t, req)
 	version, _ := t.attributes.Get(wire.AttrSignatureVersion)
 	resp, shards := &wire.PublishResponse{}, []uint32{}
+
 	for i := range req.Entries {
 		e := &req.Entries[i]
 		r := message{
@@ -31,12 +33,14 @@ func (m *Machine) publish(t *queue, req *wire.PublishRequest) Result {
 			attributes: e.MessageAttributes, system: e.MessageSystemAttributes, body: e.MessageBody,
 		}
 		n, isNew := wire.Notification{TopicARN: cmp.Or(req.TopicARN, m.topicARN(t)), Published: m.now}, true
+
 		if t.isFIFO {
 			n.SequenceNumber, isNew = m.publishOnce(t, &r, e, keyOfEntry(i))
 		} else {
 			r.id, n.SignatureVersion = m.newMessageID(keyOfEntry(i)), cmp.Or(version, "1")
 			m.rememberID(req.Attempt, r.id)
 		}
+
 		m.emitAcknowledged(t, &r)
 		n.MessageID = r.id.String()
 		if isNew {
@@ -44,6 +48,7 @@ func (m *Machine) publish(t *queue, req *wire.PublishRequest) Result {
 		}
 		resp.Messages = append(resp.Messages, wire.SendMessageResponse{MessageID: n.MessageID, SequenceNumber: n.SequenceNumber})
 	}
+
 	result := Result{Response: resp}
 	for _, shard := range shards {
 		result.Deliveries = append(result.Deliveries, m.endOf(shard|deliveryLane))
@@ -93,6 +98,7 @@ func (m *Machine) publishOnce(t *queue, r *message, e *wire.PublishEntry, key id
 		r.id = first.id
 		return sequenceNumber(first.ordinal), false
 	}
+
 	r.id = m.newMessageID(key)
 	ordinal := t.next
 	t.next++
@@ -107,12 +113,14 @@ func (m *Machine) recipients(t *queue, e *wire.PublishEntry, id messageID) []*su
 		v := Transfer{Source: t.resource().Name, Target: t.subscriptions[i].queue, record: message{id: id}}
 		m.countCopyAt(t, i, &v, why)
 	}
+
 	for i, s := range t.subscriptions {
 		excluded := false
 		if s.filter.Policy != "" {
 			_, excluded = slices.BinarySearch(e.Excluded, filters)
 			filters++
 		}
+
 		switch {
 		case excluded:
 			counters.Filtered++
@@ -124,6 +132,7 @@ func (m *Machine) recipients(t *queue, e *wire.PublishEntry, id messageID) []*su
 			recipients = append(recipients, s)
 		}
 	}
+
 	m.countFanOut(t, counters)
 	return recipients
 }
@@ -132,6 +141,7 @@ func (m *Machine) recipients(t *queue, e *wire.PublishEntry, id messageID) []*su
 func (m *Machine) fanOut(t *queue, recipients []*subscription, r *message, n wire.Notification, shards []uint32) []uint32 {
 	m.onOriginalRoutes(t, recipients, r)
 	slices.SortStableFunc(recipients, func(a, b *subscription) int { return cmp.Compare(a.shard, b.shard) })
+
 	last := -1 // index of the last recipient on the current shard
 	for i, s := range recipients {
 		if i > last {
@@ -144,6 +154,7 @@ func (m *Machine) fanOut(t *queue, recipients []*subscription, r *message, n wir
 				shards = append(shards, via)
 			}
 		}
+
 		o := outboxEntry{serial: m.outboxes.transfers, Transfer: Transfer{
 			Source: t.resource().Name, Target: s.queue, Reason: Delivery, record: message{id: r.id},
 			delivery: delivery{deadLetterQueue: s.deadLetterQueue, recordAhead: uint32(last - i)},
@@ -155,6 +166,7 @@ func (m *Machine) fanOut(t *queue, recipients []*subscription, r *message, n wir
 		if !s.raw {
 			o.notification = n.Encode()
 		}
+
 		m.outboxes.transfers++
 		m.addTransfer(&o, s.shard|deliveryLane)
 	}
@@ -212,6 +224,7 @@ func (m *Machine) FullOutbox(topic string, limit uint64) (shard uint32, found bo
 	if !ok {
 		return 0, false
 	}
+
 	for b := range m.Backlogs() {
 		mayPass := func(name string) bool {
 			return name != "" && b.Shard >= m.entryShard(name) && m.config.mayHold(b.Shard, name)

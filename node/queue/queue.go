@@ -95,6 +95,7 @@ func (r *catalog) Code(c *codec.Coder) {
 	c.Time(&r.created)
 	c.Time(&r.modified)
 	c.Time(&r.purged)
+
 	if layout != r.layout() {
 		c.Fail(codec.ErrNumber)
 	}
@@ -220,6 +221,7 @@ func (q countsRecord) Code(c *codec.Coder) {
 	if !slices.Contains(countsLayouts, format) {
 		c.Fail(codec.ErrNumber)
 	}
+
 	for _, n := range [...]*uint64{
 		&q.next, &q.oldest.first, &q.oldest.second, &q.visible, &q.ready, &q.turnCount, &q.purgedTransfers,
 		&q.freshCount, &q.firstRun.first, &q.firstRun.end, &q.lastRun.first, &q.lastRun.end,
@@ -237,10 +239,12 @@ func (q countsRecord) Code(c *codec.Coder) {
 	codeSet(c, &q.delayed)
 	codeSet(c, &q.ages)
 	codeSet(c, &q.dedupRecords)
+
 	if q.isTopic() {
 		c.Uint(&q.subscribed)
 		q.fanOut.code(c)
 	}
+
 	if format >= codec.FormatBoundedSteps {
 		c.Uint(&q.delayTo)
 	}
@@ -272,6 +276,7 @@ func (q countsRecord) Code(c *codec.Coder) {
 	if format >= codec.FormatLongDelays {
 		q.scheduled.code(c)
 	}
+
 	if format > max(q.layout(), codec.FormatBoundedSteps) { // no release writes a newer layout than it needs
 		c.Fail(codec.ErrNumber)
 	}
@@ -289,6 +294,7 @@ func codeSet[E any, P element[E]](c *codec.Coder, s *set[E, P]) {
 		c.Uint(&first.first)
 		c.Uint(&first.second)
 	}
+
 	switch {
 	case c.Reading() && count == 0:
 		s.load(0, *new(E))

@@ -18,6 +18,7 @@ func (m *Machine) Read(req wire.Request) Result {
 		}
 		return rejected(wire.NoSuchQueue())
 	}
+
 	if !IsRead(req) {
 		return unsupported(req)
 	}
@@ -51,6 +52,7 @@ func (m *Machine) listSources(req *wire.ListDeadLetterSourceQueuesRequest) Resul
 	} else {
 		m.indexes.sources.Ascend(p.start(), p.add)
 	}
+
 	names, next := p.keys, strings.TrimPrefix(p.next, p.prefix)
 	for i, key := range names {
 		names[i] = key[len(p.prefix):]

@@ -69,14 +69,17 @@ func (a *readAhead) read(m *Machine, q *queue, ordinal uint64) (record []byte, e
 		q.lastRead.first = ordinal
 	}
 	q.lastRead.end = ordinal + 1
+
 	if record := a.take(q.keyspace, ordinal); record != nil {
 		return record, nil
 	}
+
 	key := numberKey(nil, q.keyspace, classMessage, ordinal)
 	ahead := min(q.expectedReads(ordinal), aheadMessages, uint64(m.config.PageKeys))
 	if ahead == 0 {
 		return m.store.Get(key)
 	}
+
 	s := a.slot(q.keyspace)
 	*s = aheadBuffer{keyspace: q.keyspace, first: ordinal + 1}
 	next, size := ordinal, 0
@@ -94,6 +97,7 @@ func (a *readAhead) read(m *Machine, q *queue, ordinal uint64) (record []byte, e
 		size += len(value)
 		return size < aheadBytes
 	})
+
 	if err == nil && record == nil {
 		return m.store.Get(key)
 	}

@@ -12,6 +12,7 @@ import (
 func (m *Machine) receiveMessage(q *queue, req *wire.ReceiveMessageRequest) Result {
 	until := m.now + wire.Time(req.VisibilityTimeout.Or(q.visibility))*second
 	m.stepForReceive(q, req)
+
 	var before *attempt
 	if q.isFIFO {
 		before = m.priorAttempt(q, req.ReceiveRequestAttemptID)
@@ -24,11 +25,13 @@ func (m *Machine) receiveMessage(q *queue, req *wire.ReceiveMessageRequest) Resu
 				"The receiveRequestAttemptId is not valid anymore since the receive call is not retryable."))
 		}
 	}
+
 	q.bucket.refill(q.rate, m.now)
 	limit := min(int(req.MaxNumberOfMessages.Or(1)), q.capacity(m.limits.MaxInFlight))
 	if limit <= 0 || q.ready == 0 {
 		return m.receiveNothing(q, req)
 	}
+
 	taken := m.take(q, limit, until)
 	if q.isFIFO && req.ReceiveRequestAttemptID != "" && len(taken) > 0 && m.err == nil {
 		m.rememberAttempt(q, req.ReceiveRequestAttemptID, before, taken)
@@ -38,6 +41,7 @@ func (m *Machine) receiveMessage(q *queue, req *wire.ReceiveMessageRequest) Resu
 			m.hide(q, s)
 		}
 	}
+
 	q.bucket.spend(q.rate, len(taken))
 	q.Received += uint64(len(taken))
 	q.throttledPoll = false
@@ -57,6 +61,7 @@ func (m *Machine) holdsAtOnce(q *queue, until wire.Time) bool {
 func (m *Machine) take(q *queue, limit int, until wire.Time) (taken []*state) {
 	moves := 0
 	hasBudget := func() bool { return len(taken) < limit && moves < maxMovesPerReceive && m.err == nil }
+
 	for q.ready > 0 && hasBudget() {
 		g, begin := m.nextGroup(q), len(taken)
 		for more := true; more; more = q.isFIFO && g.receivable() > 0 && hasBudget() {
@@ -68,6 +73,7 @@ func (m *Machine) take(q *queue, limit int, until wire.Time) (taken []*state) {
 				moves++
 				continue
 			}
+
 			token := m.newToken(s.ordinal)
 			m.replay.noteReceive(m, s, token)
 			s.recordReceive(m.now, token)
@@ -78,6 +84,7 @@ func (m *Machine) take(q *queue, limit int, until wire.Time) (taken []*state) {
 				m.hide(q, s)
 			}
 		}
+
 		if q.isFIFO {
 			for _, s := range taken[begin:] {
 				g.block(s.ordinal)
@@ -85,6 +92,7 @@ func (m *Machine) take(q *queue, limit int, until wire.Time) (taken []*state) {
 		}
 		m.updateGroup(q, g)
 	}
+
 	q.latestMoves = moves
 	if moves == maxMovesPerReceive && q.ready > 0 {
 		m.probe(ProbeMovesEndReceive)
@@ -100,6 +108,7 @@ func (m *Machine) takeFirst(q *queue, g *group) *state {
 		m.takeFresh(q, 1)
 		return s
 	}
+
 	if isFresh {
 		m.probe(ProbeOvertakes)
 	}
@@ -107,6 +116,7 @@ func (m *Machine) takeFirst(q *queue, g *group) *state {
 	if m.err != nil {
 		return nil
 	}
+
 	s := *g.visible.at(0)
 	g.visible.remove(m, q.keyspace, &s)
 	return &s
@@ -145,11 +155,13 @@ func (m *Machine) receiveNothing(q *queue, req *wire.ReceiveMessageRequest) Resu
 // receiveResult returns the messages, if a caller is waiting for them.
 func (m *Machine) receiveResult(q *queue, taken []*state) Result {
 	m.emitReceived(q, taken)
+
 	resp := &wire.ReceiveMessageResponse{}
 	result := Result{Response: resp}
 	if !m.want || len(taken) == 0 {
 		return result
 	}
+
 	resp.Messages = make([]wire.Message, len(taken))
 	origin := m.originOf(q)
 	for i, s := range taken {
@@ -194,6 +206,7 @@ func (r *message) systemAttributes(o origin, s *state) wire.Pairs {
 			pairs = append(pairs, wire.Pair{Name: name, Value: value})
 		}
 	}
+
 	for i := range r.system {
 		add(r.system[i].Name, r.system[i].StringValue)
 	}
@@ -209,6 +222,7 @@ func (r *message) systemAttributes(o origin, s *state) wire.Pairs {
 	if r.dedup != "" {
 		add("SequenceNumber", sequenceNumber(s.ordinal))
 	}
+
 	hasRestarted := r.firstSent != 0 || r.sent < o.restarted
 	if hasRestarted && !wire.IsScheduled(s.ordinal) && o.format >= codec.FormatRetentionStart {
 		add(wire.AttrRetentionStart, strconv.FormatInt(int64(max(r.sent, o.restarted)), 10))

@@ -63,10 +63,12 @@ func (m *Machine) ReadCost(id ID, now wire.Time) int {
 	if q == nil || q.stored() == 0 {
 		return 0
 	}
+
 	hasDue := q.nextTimeout() <= now
 	if q.isCurrent(now) && !hasDue {
 		return 0
 	}
+
 	_, mean, _ := m.MessageSizes(id)
 	if q.readyGroups() == 0 && !hasDue { // consecutive messages share their reads, unless they were sent far apart
 		return max(mean, scatteredReadCost/8)

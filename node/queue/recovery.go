@@ -66,11 +66,13 @@ func layoutRecover(c *codec.Coder, r *RecoverCommand) {
 func (m *Machine) recover(cmd *RecoverCommand) Result {
 	m.recovery = recovery{max(cmd.Epoch, m.recovery.epoch+1), cmd.Empty || m.recovery.awaitsImport}
 	m.saveRecovery()
+
 	for _, name := range cmd.Moved {
 		if q, exists := m.names.Get(name); exists {
 			m.removeQueue(q)
 		}
 	}
+
 	m.split.migration = m.recovery.base() // a copy in progress starts again
 	m.saveSplit()
 	return done()
@@ -112,11 +114,13 @@ func (m *Machine) resetImport(*ResetImportCommand) Result {
 	case m.split.ingested > 0 || m.split.keyspace != 0:
 		return rejected(wire.Errorf(wire.InvalidParameterValue, "The shard takes part in a split, and may have the last copy of a queue."))
 	}
+
 	first, _ := slices.BinarySearchFunc(m.inboxes, uint32(ImportRoute(0)), compareInbox)
 	for _, box := range m.inboxes[first:] {
 		m.store.Delete(shardKey(m.key[:0], classInbox, box.from))
 	}
 	m.inboxes = append([]inbox(nil), m.inboxes[:first]...) // an empty list must be nil, to equal its loaded form
+
 	var restored []*queue
 	collect := func(_ string, q *queue) bool {
 		restored = append(restored, q)
@@ -126,6 +130,7 @@ func (m *Machine) resetImport(*ResetImportCommand) Result {
 	if len(restored) < maxReset {
 		m.topics.Ascend("", collect)
 	}
+
 	deleted := &wire.Page{}
 	for _, q := range restored {
 		deleted.Keys = append(deleted.Keys, q.name)
@@ -171,6 +176,7 @@ func (m *Machine) SkipsImported(cmd *AcceptCommand) bool {
 	if !cmd.Source().IsImport() {
 		return false
 	}
+
 	box := m.inboxFrom(cmd.From)
 	lacksQueue := func(t Transfer) bool { return t.Target != "" && m.place(t.Target) == Here && m.targetQueue(&t) == nil }
 	if cmd.First > box.next() {

@@ -99,6 +99,7 @@ func (m *Machine) refusalOf(q *queue, v *Transfer) Cause {
 	if m.format < codec.FormatRefusals {
 		size = wire.MessageSize(&content)
 	}
+
 	switch {
 	case q == nil:
 		return NoQueue

@@ -86,10 +86,12 @@ type repair struct {
 func Repair(store Store, config Config, commit func()) ([]Corruption, error) {
 	r, corrupt := beginRepair(store, config)
 	r.commit = commit
+
 	for _, q := range corrupt {
 		r.rebuild(q)
 	}
 	r.adoptOrphans()
+
 	r.changes.shard, r.changes.outboxes = true, len(r.outboxes.boxes) > 0 || r.outboxes.transfers > 0
 	r.Flush()
 	return r.losses, r.err
@@ -119,6 +121,7 @@ func beginRepair(store Store, config Config) (r *repair, corrupt []*queue) {
 	r.loadShardKeyspace()
 	r.repairNumbers()
 	r.repairTasks()
+
 	r.scanAll(func(q *queue) bool {
 		if r.verifyQueue(q) != nil {
 			corrupt = append(corrupt, q)
@@ -160,6 +163,7 @@ func (r *repair) repairOutboxes() {
 			b.first, b.next = n, n
 		}
 		b.first, b.next = min(b.first, n), max(b.next, n+1)
+
 		err := r.coder.Read(string(value), &o)
 		r.transfers = append(r.transfers, o)
 		r.outboxes.transfers = max(r.outboxes.transfers, o.serial+1)
@@ -168,6 +172,7 @@ func (r *repair) repairOutboxes() {
 		}
 		return err
 	})
+
 	missing := 0
 	for _, b := range r.outboxes.boxes {
 		for n := b.first; n < b.next; n++ {
@@ -184,6 +189,7 @@ func (r *repair) repairOutboxes() {
 	if missing > 0 {
 		r.losses = append(r.losses, Corruption{Lost: missing})
 	}
+
 	if isLost {
 		r.repairDetours()
 	}
@@ -206,6 +212,7 @@ func (r *repair) dropStale() {
 			if isComplete && r.has(numberKey(nil, shardKeyspace, classQueue, id)) {
 				return nil
 			}
+
 			stale = append(stale, bytes.Clone(key))
 			if class == classCounts {
 				r.losses = append(r.losses, Corruption{Queue: fmt.Sprintf("#%d", id), Lost: Unknown})
@@ -213,6 +220,7 @@ func (r *repair) dropStale() {
 			return nil
 		})
 	}
+
 	for _, key := range stale {
 		r.store.Delete(key)
 	}
@@ -230,6 +238,7 @@ func (r *repair) repairNumbers() {
 		}
 		return true
 	})
+
 	for _, o := range r.transfers {
 		r.numbers = max(r.numbers, o.task, uint64(o.origin))
 	}
@@ -248,6 +257,7 @@ func (r *repair) repairTasks() {
 					pending++
 				}
 			}
+
 			if pending == t.pending && (!t.waits || r.outboxes.pending() > 0) { // it may wait for those of other tasks
 				continue
 			}
@@ -256,6 +266,7 @@ func (r *repair) repairTasks() {
 				r.endSettled(q, t)
 			}
 		}
+
 		r.saveTasks(q)
 		return true
 	})
@@ -269,6 +280,7 @@ func (r *repair) verifyQueue(q *queue) error {
 	clone := newQueue(q.id, q.catalog, q.settings)
 	clone.tasks = q.tasks
 	scratch.register(clone)
+
 	scratch.loadQueue(clone)
 	r.outboxes.transfers = max(r.outboxes.transfers, clone.purgedTransfers) // or later transfers would count as purged
 	if scratch.err != nil {

@@ -35,6 +35,7 @@ func (r *Replay) Apply(m *Machine, cmd wire.Request) {
 	if result := m.Apply(cmd, r.Observer != nil); r.Observer != nil {
 		r.Observer(result)
 	}
+
 	if r.SetAside == nil {
 		return
 	}
@@ -113,6 +114,7 @@ func (s *watchedStore) setAsideRange(lo, hi []byte) {
 	if q == nil { // the keys are a copy: of a queue that was rebuilt, or that another shard still serves
 		return
 	}
+
 	s.machine.each(lo, hi, func(key, value []byte) (more bool, err error) {
 		if r := new(message); IsMessage(key) {
 			if err = codec.Read(value, r); err == nil {

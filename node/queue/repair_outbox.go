@@ -27,12 +27,14 @@ type numbering struct {
 func (r *Replay) NoteOutboxes(checkpoint Store, gaps func() int) {
 	m, before := newMachine(checkpoint, Config{}), gaps() // Repair reports the errors
 	r.numbering.saved = map[uint32]uint64{}
+
 	if m.get(classKey(nil, shardKeyspace, classOutboxes), &m.outboxes) {
 		for _, b := range m.outboxes.boxes {
 			r.numbering.saved[b.to] = b.next
 		}
 		return
 	}
+
 	r.numbering.isLost = gaps() > before
 	m.eachShardKey(classOutboxEntry, func(key, _ []byte) error {
 		r.numbering.saved[binary.BigEndian.Uint32(key[prefixLen:])] = lastNumber(key) + 1
@@ -86,6 +88,7 @@ func (r *Replay) wasSent(m *Machine, to uint32, v fingerprint) bool {
 			n.sent[to][original] = true
 		}
 	}
+
 	withdrawn := v
 	withdrawn.target = ""
 	return n.sent[to][v] || n.sent[to][withdrawn]
@@ -151,6 +154,7 @@ func (r *Replay) AlignPending(m *Machine, shards []*Machine) {
 		if !current || b.len()+m.held(b.to) == 0 {
 			return
 		}
+
 		r.alignOutbox(m, b.to, first, first+uint64(len(in.outcomes)))
 		for i, outcome := range in.outcomes {
 			var o outboxEntry
@@ -160,6 +164,7 @@ func (r *Replay) AlignPending(m *Machine, shards []*Machine) {
 				target.changes.shard = true
 			}
 		}
+
 		m.changes.shard = true // it has the checksum of the writes
 		target.Flush()
 	})
@@ -175,6 +180,7 @@ func (r *Replay) EachUnproven(m *Machine, shards []*Machine, f func(Stray)) {
 			if n < r.numbering.saved[b.to] && epochOf(in.first) == m.recovery.epoch {
 				continue
 			}
+
 			o, _ := m.outboxEntry(b.to, n)
 			if base+n >= in.first {
 				outcome := in.outcomes[base+n-in.first]
@@ -183,6 +189,7 @@ func (r *Replay) EachUnproven(m *Machine, shards []*Machine, f func(Stray)) {
 					continue // the backup has it
 				}
 			}
+
 			if s, ok := m.strayTransfer(b.to, n); ok && !r.originalsOf(m, b.to)[base+n].matches(&o.Transfer) {
 				f(s)
 			}
@@ -196,12 +203,15 @@ func (r *Replay) alignOutbox(m *Machine, to uint32, first, end uint64) {
 	m.renumber(m.outbox(to), first)
 	originals := r.originalsOf(m, to)
 	first = max(m.outboxTo(to).first, r.numbering.saved[to])
+
 	var aligned, surplus []*outboxEntry
 	unread, previous := first, fillerTransfer()
+
 	for n := first; n < end; n++ {
 		original, isKnown := originals[m.recovery.base()+n]
 		takesOldest := !isKnown && !r.numbering.isLost
 		fits := func(o *outboxEntry) bool { return original.matches(&o.Transfer) || takesOldest }
+
 		i := slices.IndexFunc(surplus, fits)
 		for ; i < 0 && (unread < m.outboxTo(to).next || m.releaseUpTo(to, fits)); unread++ {
 			entry, _ := m.outboxEntry(to, unread)
@@ -216,6 +226,7 @@ func (r *Replay) alignOutbox(m *Machine, to uint32, first, end uint64) {
 				i = len(surplus) - 1
 			}
 		}
+
 		if i < 0 {
 			aligned = append(aligned, fillerTransfer())
 		} else {
@@ -223,12 +234,14 @@ func (r *Replay) alignOutbox(m *Machine, to uint32, first, end uint64) {
 			surplus = slices.Delete(surplus, i, i+1)
 		}
 	}
+
 	b, all := m.outbox(to), slices.Concat(aligned, surplus)
 	shareRecords(all)
 	for i, o := range all { // a filler implies that all entries were read, so none is overwritten
 		m.put(outboxEntryKey(nil, to, first+uint64(i)), o)
 		b.next, m.changes.outboxes = max(b.next, first+uint64(i)+1), true
 	}
+
 	if b.detour.entries > 0 && (len(surplus) > 0 || unread < end) { // its entries may have moved back
 		b.extendDetour(b.detour.lowest)
 	}
@@ -260,6 +273,7 @@ func (m *Machine) releaseUpTo(to uint32, fits func(*outboxEntry) bool) (found bo
 		o, ok := m.outboxEntry(held.to, end)
 		found = ok && fits(&o)
 	}
+
 	for n := held.first; found && n < end; n++ {
 		o, _ := m.outboxEntry(held.to, n)
 		m.removeOldest(held.to)

@@ -14,26 +14,31 @@ func (r *repair) rebuild(q *queue) {
 	if expected == Unknown {
 		old.purgedTransfers = r.transfersBefore(q)
 	}
+
 	q.counts = counts{next: old.next, turnCount: old.turnCount, fanOut: old.fanOut, bucket: old.bucket, Statistics: old.Statistics}
 	r.newKeyspace(q)
 	q.purgedTransfers, q.copies = old.purgedTransfers, nil
 	q.scheduled = old.scheduled.emptied()
+
 	r.restoreDedupRecords(old, q)
 	for _, s := range r.storedSubscriptions(old.keyspace) {
 		r.put(subscriptionKey(nil, q.keyspace, s.id), s)
 		q.subscribed++
 	}
+
 	r.loadInFlight(old)
 	known := r.findStates(old)
 	r.eachPaged(numberKey(nil, old.keyspace, classMessage, 0), classKey(nil, old.keyspace, classMessage+1), func(key, value string) {
 		var m message
 		r.check(r.coder.Read(value, &m))
 		ordinal := lastNumber([]byte(key))
+
 		if wire.IsScheduled(ordinal) {
 			r.storeScheduled(q, ordinal, &m)
 			r.maybeCommit(q)
 			return
 		}
+
 		if q.stored() == 0 {
 			q.setOldest(ordinal, &m.header)
 		}
@@ -44,6 +49,7 @@ func (r *repair) rebuild(q *queue) {
 		}
 		r.maybeCommit(q)
 	})
+
 	for _, o := range r.transfers {
 		if o.origin == q.id && o.serial >= q.purgedTransfers {
 			q.next = max(q.next, o.ordinal+1)
@@ -56,11 +62,13 @@ func (r *repair) rebuild(q *queue) {
 			}
 		}
 	}
+
 	r.removeMessages(old)
 	if r.split.keyspace == old.keyspace && r.split.name == q.name { // a recovered queue does not inherit the migration
 		r.split.keyspace = q.keyspace
 		r.saveSplit()
 	}
+
 	r.markChanged(q)
 	r.note(q, old, expected, q.stored())
 	if expected == Unknown || q.sendsByScope != old.sendsByScope || q.scheduled.messages != old.scheduled.messages {
@@ -88,6 +96,7 @@ func (r *repair) transfersBefore(q *queue) (n uint64) {
 func (r *repair) findStates(old *queue) func(at *stored) *state {
 	visible := r.hasKeys(classKey(nil, old.keyspace, classVisible), classKey(nil, old.keyspace, classVisible+1))
 	delayed := r.hasKeys(classKey(nil, old.keyspace, classDelayed), classKey(nil, old.keyspace, classDelayed+1))
+
 	return func(at *stored) *state {
 		if s := old.inFlight.find(at.ordinal); s != nil {
 			return s
@@ -124,6 +133,7 @@ func (r *repair) eachPaged(lo, hi []byte, f func(key, value string)) {
 			size += len(value)
 			return len(page) < r.config.PageKeys && size < aheadBytes, nil
 		})
+
 		lo = nil
 		for _, e := range page {
 			f(e.key, e.value)
@@ -156,6 +166,7 @@ func (r *repair) restoreDedupRecord(q *queue, key, value string) {
 		r.check(r.coder.Read(value, &a))
 		e.at, e.number, what = a.at, a.number, &a
 	}
+
 	q.recorded = max(q.recorded, e.number)
 	q.dedupRecords.add(r.Machine, q.keyspace, &e)
 	r.put(e.valueKey(nil, q.keyspace), what)
@@ -177,16 +188,19 @@ func (r *repair) adoptOrphans() {
 		taken[q.keyspace] = true
 		return true
 	})
+
 	for _, number := range r.keyspaces() {
 		if taken[number] {
 			continue
 		}
+
 		old := &queue{catalog: catalog{keyspace: number}, counts: counts{next: math.MaxUint64}}
 		first, ok := r.storedFrom(old, 0)
 		if !ok {
 			r.removeMessages(old)
 			continue
 		}
+
 		m := r.readMessage(old, first.ordinal)
 		q := r.createRecovered(number, m.dedup != "")
 		q.keyspace = number
@@ -202,6 +216,7 @@ func (r *repair) createRecovered(number uint64, isFIFO bool) *queue {
 	if isFIFO {
 		attributes, suffix = attributes.With(wire.AttrFIFOQueue, "true"), ".fifo"
 	}
+
 	for i := 1; ; i++ {
 		name := fmt.Sprintf("recovered-%d-%d%s", number, i, suffix)
 		if _, taken := r.names.Get(name); !taken && r.isHome(name) {

@@ -55,9 +55,11 @@ func (r *Replay) Note(m *Machine, at Stamp, cmd wire.Request) {
 		at.Format = byte(m.format)
 		r.carried.beginEntry(at)
 	}
+
 	e := &r.entries[len(r.entries)-1]
 	e.commands++
 	m.command = e.commands
+
 	switch cmd := cmd.(type) {
 	case *wire.DeleteMessageRequest:
 		r.noteDelete(m, cmd.Resource().Name, cmd.ReceiptHandle)
@@ -75,6 +77,7 @@ func (r *Replay) noteDelete(m *Machine, queueName, text string) {
 	if !ok || !isHandle || q.nonce != h.nonce || !m.exists(q, h.ordinal) {
 		return
 	}
+
 	at, _ := m.storedAt(q, h.ordinal)
 	s, _ := m.locate(q, &at)
 	if _, is, _ := m.resolve(q, text); is != current && !h.isCurrentFor(s) {
@@ -93,11 +96,13 @@ func (r *Replay) ApplyDoubtful(m *Machine, apply func()) {
 	if r.shifted == nil {
 		r.shifted = map[uint64]uint64{}
 	}
+
 	before := map[uint64]uint64{}
 	m.names.Scan(func(_ string, q *queue) bool {
 		before[q.nonce] = q.next
 		return true
 	})
+
 	apply()
 	m.names.Scan(func(_ string, q *queue) bool {
 		if next := before[q.nonce]; q.next != next && !r.isShifted(q, next) {
@@ -149,6 +154,7 @@ func (r *Replay) matchesToken(q *queue, s *state, token uint64) bool {
 	if r == nil || r.mayBeRenumbered(q, s.ordinal) {
 		return false
 	}
+
 	first, _ := slices.BinarySearchFunc(r.entries, s.last, func(e replayedEntry, t wire.Time) int { return cmp.Compare(e.time, t) })
 	for _, e := range r.entries[first:] {
 		if e.time != s.last {
@@ -157,11 +163,13 @@ func (r *Replay) matchesToken(q *queue, s *state, token uint64) bool {
 		if e.derives {
 			continue
 		}
+
 		drawn := e.drawn()
 		at, latest := slices.Index(drawn, token), slices.Index(drawn, s.token)
 		if at < 0 || latest < 0 {
 			continue
 		}
+
 		for t, ok := r.earlier[s.token]; ok; t, ok = r.earlier[t] {
 			if i := slices.Index(drawn, t); i >= 0 && distance(i, at) < distance(latest, at) {
 				return false
@@ -190,6 +198,7 @@ func (r *Replay) effective() (all []handle) {
 	if len(r.deletes) == 0 {
 		return nil
 	}
+
 	given := map[uint64]bool{}
 	for _, d := range r.deletes {
 		given[d.token], given[d.latest] = false, false
@@ -199,6 +208,7 @@ func (r *Replay) effective() (all []handle) {
 			given[token] = true
 		}
 	}
+
 	for _, e := range r.entries {
 		for _, token := range e.drawn() {
 			note(token)
@@ -213,6 +223,7 @@ func (r *Replay) effective() (all []handle) {
 			}
 		}
 	}
+
 	for _, d := range r.deletes {
 		if d.latest == 0 || given[d.token] || given[d.latest] {
 			all = append(all, d.handle)
@@ -229,6 +240,7 @@ func (r *Replay) ApplyMissedDeletes(store Store) (found bool, err error) {
 	if err != nil {
 		return false, err
 	}
+
 	r.Watch(m)
 	corrupt := map[uint64]*queue{} // by nonce
 	for _, d := range r.Corrupt {
@@ -236,6 +248,7 @@ func (r *Replay) ApplyMissedDeletes(store Store) (found bool, err error) {
 			corrupt[q.nonce] = q
 		}
 	}
+
 	for _, h := range r.effective() {
 		q := corrupt[h.nonce]
 		if q != nil && !r.mayBeRenumbered(q, h.ordinal) && m.exists(q, h.ordinal) && m.readMessage(q, h.ordinal).source == "" {

@@ -45,10 +45,12 @@ func (m *Machine) alignIngest(cmd *IngestCommand) {
 	if h := m.splitHistory; h == nil || !h.isLost || cmd.Number <= s.ingested || cmd.Number < a.number {
 		return
 	}
+
 	if cmd.Number > a.number {
 		m.dropArrival()
 		*a = arrival{cmd.Number, m.newNumber(), cmd.After}
 	}
+
 	switch {
 	case cmd.IsFinal() && m.splitHistory.deleted[cmd.QueueName()] && epochOf(cmd.Number) == 0: // only a recovered parent sends a queue twice
 		m.dropArrival()
@@ -79,6 +81,7 @@ func ReconcileSplits(shards []*Machine, replays []*Replay, parentOf func(shard u
 				}
 			}
 		}
+
 		if used := max(m.split.ingested, m.split.arriving.number); used > 0 {
 			parent := shards[parentOf(m.config.Shard)]
 			if parent.split.keyspace != 0 { // the copy in progress starts again, because the repair may have changed its keys
@@ -87,6 +90,7 @@ func ReconcileSplits(shards []*Machine, replays []*Replay, parentOf func(shard u
 			parent.skipMigrations(used)
 		}
 	}
+
 	for _, m := range shards {
 		m.Flush()
 		if m.err != nil {

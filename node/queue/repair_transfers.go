@@ -48,12 +48,14 @@ func (m *Machine) renumber(b *outbox, first uint64) {
 	if first <= b.first {
 		return
 	}
+
 	for n := b.next; n > b.first; n-- {
 		var o outboxEntry
 		m.get(outboxEntryKey(nil, b.to, n-1), &o)
 		m.unwatched().Delete(outboxEntryKey(nil, b.to, n-1))
 		m.put(outboxEntryKey(nil, b.to, n-1+first-b.first), &o)
 	}
+
 	b.first, b.next = first, b.next+first-b.first
 	m.changes.outboxes = true
 }
@@ -72,10 +74,12 @@ func ReconcileTransfers(shards []Store) error {
 			return m.err
 		}
 	}
+
 	for from, store := range shards {
 		sender := newMachine(store, Config{})
 		sender.get(classKey(nil, shardKeyspace, classOutboxes), &sender.outboxes)
 		sender.get(classKey(nil, shardKeyspace, classRecovery), &sender.recovery)
+
 		for to, store := range shards {
 			receiver := newMachine(store, Config{})
 			for _, lane := range lanes {
@@ -85,6 +89,7 @@ func ReconcileTransfers(shards []Store) error {
 				if !current { // the receiver accepts any gap to a later epoch
 					continue
 				}
+
 				out := sender.outboxTo(uint32(to) | lane)
 				if next < out.first {
 					in.first, in.outcomes = sender.recovery.base()+out.first, nil
@@ -94,10 +99,12 @@ func ReconcileTransfers(shards []Store) error {
 					sender.skipTo(sender.outbox(out.to), next)
 				}
 			}
+
 			if receiver.err != nil {
 				return receiver.err
 			}
 		}
+
 		if sender.err != nil {
 			return sender.err
 		}

@@ -39,6 +39,7 @@ func (r *Reprieve) Code(c *codec.Coder) {
 	if c.Reading() {
 		r.Unconfirmed = layout >= codec.FormatUnconfirmedTime
 	}
+
 	c.Time(&r.HeldAt)
 	c.Time(&r.RestartedAt)
 	c.Time(&r.Lead)

@@ -53,10 +53,12 @@ func (m *Machine) reroute(cmd *RerouteCommand) Result {
 	if cmd.Settled <= p.settled {
 		return done()
 	}
+
 	for i := range p.boxes {
 		p.boxes[i].extendDetour(p.settled)
 	}
 	p.settled, m.changes.outboxes = cmd.Settled, true
+
 	m.topics.Scan(func(_ string, t *queue) bool {
 		for _, s := range t.subscriptions {
 			s.shard = m.entryShard(s.queue)
@@ -135,16 +137,19 @@ func (m *Machine) releaseHeld() {
 			routes = append(routes, b.to&^holdingFlag)
 		}
 	}
+
 	n, size := 0, 0
 	for _, to := range routes {
 		for sharesRecord := false; m.held(to) > 0; { // entries that share a record must stay adjacent
 			if !sharesRecord && (n >= maxRelease || size >= maxStepBytes) && m.outboxTo(to).len() > 0 {
 				break
 			}
+
 			o, ok := m.oldestEntry(to | holdingFlag)
 			if _, isBehind := m.findDetour(o.Target, to); !ok || isBehind {
 				break
 			}
+
 			m.removeOldest(to | holdingFlag)
 			m.passOn(&o, to)
 			n, size, sharesRecord = n+1, size+o.Size(), o.recordAhead > 0

@@ -75,6 +75,7 @@ func (r *Rescue) AddCopy(from Source, other *Machine) {
 	if other.split.ingested > from.Shard.split.ingested { // a migrated queue keeps the times of its former shard
 		from.Since = 0
 	}
+
 	other.scanAll(func(q *queue) bool {
 		if from.wants(q.name, q.created) {
 			r.copyDefinition(from, q)
@@ -84,11 +85,13 @@ func (r *Rescue) AddCopy(from Source, other *Machine) {
 		}
 		return true
 	})
+
 	other.eachStrayTransfer(func(s Stray) {
 		if from.wants(s.queue, s.record.enqueued) || from.Lost("") {
 			r.add(from, s)
 		}
 	})
+
 	from.Shard.check(other.err)
 }
 
@@ -97,6 +100,7 @@ func (r *Rescue) addStored(from Source, other *Machine, q *queue) {
 		if !from.wants(q.name, at.enqueued) {
 			return true
 		}
+
 		r.define(from.Shard, q.catalog)
 		ordinal := at.ordinal
 		load := func() *BackupMessage {
@@ -114,6 +118,7 @@ func (r *Rescue) copyDefinition(from Source, q *queue) {
 	if _, known := holder(r.shards, q.name); known != nil && !from.Lost(q.name) {
 		return
 	}
+
 	m, t := r.define(from.Shard, q.catalog)
 	for _, s := range q.subscriptions {
 		if !slices.ContainsFunc(t.subscriptions, func(other *subscription) bool { return other.queue == s.queue }) {
@@ -128,10 +133,12 @@ func (r *Rescue) define(m *Machine, c catalog) (*Machine, *queue) {
 	if m, q := holder(r.shards, c.name); q != nil {
 		return m, q
 	}
+
 	c.keyspace, c.purged = m.newNumber(), never
 	c.attributes = m.withPauseEnd(c.attributes) // the source may be older than m, and have a pause that has ended since
 	c, settings, err := m.decodeCatalog(string(codec.Append(nil, &c)))
 	m.check(err)
+
 	q := newQueue(ID(m.newNumber()), c, settings)
 	m.register(q)
 	m.saveCatalog(q)
@@ -156,6 +163,7 @@ func (r *Rescue) AddEntry(from Source, at Stamp, commands []wire.Request) {
 	m, wants := from.Shard, func(key string) bool { return from.wants(key, at.Time) }
 	r.carried.beginEntry(at)
 	r.carried.wants, m.random, m.format = wants, r.carried.random, max(m.format, codec.Format(at.Format))
+
 	for i, cmd := range commands {
 		if c, ok := cmd.(*IngestCommand); ok && c.IsFinal() && wants(c.QueueName()) {
 			var arrived catalog
@@ -165,6 +173,7 @@ func (r *Rescue) AddEntry(from Source, at Stamp, commands []wire.Request) {
 		} else if wants(cmd.Resource().Key()) {
 			r.redefine(m, cmd, at.Time >= m.now)
 		}
+
 		for _, s := range r.carried.extract(m, i+1, cmd) {
 			r.add(from, s)
 		}
@@ -213,12 +222,14 @@ func (r *Rescue) Finish() (counts map[int]int, recreated []string) {
 			delete(r.messages, standIn)
 		}
 	}
+
 	counts = map[int]int{}
 	for _, name := range slices.Sorted(maps.Keys(r.messages)) {
 		if _, q := holder(r.shards, name); q == nil {
 			recreated = append(recreated, name)
 		}
 		m, q := r.define(r.shards[0], catalog{name: name, attributes: Definition(r.shards, name).Attributes})
+
 		if m.rescued == nil {
 			m.rescued = map[string][]rescued{}
 		}
@@ -227,6 +238,7 @@ func (r *Rescue) Finish() (counts map[int]int, recreated []string) {
 			counts[s.source]++
 		}
 	}
+
 	for _, m := range r.shards {
 		m.changes.shard = true
 		m.Flush()
@@ -241,17 +253,20 @@ func (m *Machine) lacking(q *queue, candidates []rescued) (all []rescued) {
 		known[r.digest()] = position{uint64(at.enqueued), at.ordinal}
 		return true
 	})
+
 	for _, c := range candidates {
 		at, isKnown := known[c.key]
 		if !isKnown {
 			known[c.key], all = c.at, append(all, c)
 			continue
 		}
+
 		// Within a millisecond, only the log shows which messages precede this one.
 		for i := len(all) - 1; i >= 0 && all[i].at == (position{at.first, noOrdinal}); i-- {
 			all[i].at.second = at.second - 1
 		}
 	}
+
 	slices.SortStableFunc(all, func(a, b rescued) int {
 		return cmp.Or(cmp.Compare(a.at.first, b.at.first), cmp.Compare(a.at.second, b.at.second))
 	})

@@ -86,6 +86,7 @@ func (m *Machine) enter(q *queue, ordinal uint64) (cost int) {
 	if m.err != nil {
 		return 0
 	}
+
 	m.emit(q, ordinal, Event{Kind: LongDelayEnded})
 	m.removeScheduled(q, ordinal, &r)
 	r.endLongDelay(m.now)

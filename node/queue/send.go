@@ -22,7 +22,9 @@ func (m *Machine) sendMessageBatch(q *queue, req *wire.SendMessageBatchRequest) 
 	if err := m.validateBatch(q, req.Entries); err != nil {
 		return rejected(wire.RejectBatch(err))
 	}
+
 	m.remember(q, req)
+
 	resp := &wire.SendMessageBatchResponse{}
 	for i := range req.Entries {
 		e := &req.Entries[i]
@@ -105,6 +107,7 @@ func (m *Machine) send(q *queue, by *wire.Caller, o *wire.NewMessage, key idKey)
 	}
 	q.Sent++
 	q.SentBytes += uint64(wire.MessageSize(o))
+
 	if q.isFIFO {
 		resp.SequenceNumber = sequenceNumber(m.sendOnce(q, r, o, key))
 	} else {
@@ -117,6 +120,7 @@ func (m *Machine) send(q *queue, by *wire.Caller, o *wire.NewMessage, key idKey)
 			m.insert(q, r, nil)
 		}
 	}
+
 	if m.want {
 		resp.MessageID = r.id.String()
 	}
@@ -135,6 +139,7 @@ func (m *Machine) sendOnce(q *queue, r *message, o *wire.NewMessage, key idKey) 
 		r.id = first.id
 		return first.ordinal
 	}
+
 	r.id = m.newMessageID(key)
 	ordinal = m.insert(q, r, nil)
 	m.rememberSend(q, r, ordinal, &before)
@@ -154,6 +159,7 @@ func (m *Machine) insert(q *queue, r *message, s *state) (ordinal uint64) {
 	if q.entered() == 0 {
 		q.setOldest(ordinal, &r.header)
 	}
+
 	m.emitStored(q, ordinal, r)
 	m.storeMessage(q, ordinal, r, s)
 	return ordinal
@@ -164,15 +170,18 @@ func (m *Machine) insert(q *queue, r *message, s *state) (ordinal uint64) {
 func (m *Machine) storeMessage(q *queue, ordinal uint64, r *message, s *state) {
 	m.writeMessage(q, ordinal, r)
 	q.recency.add(ordinal, len(m.value), m.now)
+
 	if s == nil && !q.isFIFO && r.group == "" && r.due <= m.now && !q.isOutOfOrder(ordinal, &r.header) {
 		m.addFresh(q, ordinal)
 		return
 	}
+
 	if s == nil {
 		s = &state{}
 	}
 	s.ordinal, s.group = ordinal, r.group
 	m.indexAge(q, r, s)
+
 	mustQueue := q.isFIFO && q.behind && q.delayed.count > 0 // do not overtake delayed messages that await a step
 	if w := q.asDelayed(&r.header, s); s.token == 0 && (q.endOfDelay(w) > m.now || mustQueue) {
 		q.delayed.add(m, q.keyspace, w)
@@ -196,11 +205,13 @@ func (m *Machine) Deliverable(req wire.Request) (id ID, n int) {
 	if mayBeBlocked := ok && q.isFIFO && q.inFlight.len() > 0; !ok || mayBeBlocked {
 		return 0, 0
 	}
+
 	count := func(o *wire.NewMessage) {
 		if o.DelaySeconds.Or(q.delay) == 0 && q.validate(o) == nil {
 			n++
 		}
 	}
+
 	switch req := req.(type) {
 	case *wire.SendMessageRequest:
 		count(&req.NewMessage)

@@ -65,11 +65,13 @@ func (s *set[E, P]) add(m *Machine, keyspace uint64, e *E) {
 	if s.more && !P(e).position().before(P(&s.bound).position()) {
 		return
 	}
+
 	if len(s.head) == cap(s.head) && s.start > 0 {
 		s.head = s.head[:copy(s.head, s.head[s.start:])]
 		s.start = 0
 	}
 	s.head = slices.Insert(s.head, s.search(P(e).position()), *e)
+
 	if s.cached() > s.pageSize(m) {
 		last := len(s.head) - 1
 		s.bound, s.more = s.head[last], true
@@ -84,6 +86,7 @@ func (s *set[E, P]) remove(m *Machine, keyspace uint64, e *E) {
 		*s = set[E, P]{head: s.head[:0], page: s.page}
 		return
 	}
+
 	at := P(e).position()
 	if s.cached() > 0 && P(s.at(0)).position() == at {
 		if s.start++; s.start == len(s.head) {
@@ -92,6 +95,7 @@ func (s *set[E, P]) remove(m *Machine, keyspace uint64, e *E) {
 	} else if i := s.search(at); i < len(s.head) && P(&s.head[i]).position() == at {
 		s.head = slices.Delete(s.head, i, i+1)
 	}
+
 	switch {
 	case s.isAllCached():
 		s.more = false
@@ -122,6 +126,7 @@ func (s *set[E, P]) ascend(m *Machine, keyspace uint64, f func(*E) (more bool)) 
 			return
 		}
 	}
+
 	if !s.more {
 		return
 	}
@@ -147,11 +152,13 @@ func (s *set[E, P]) readPage(m *Machine, keyspace uint64) {
 	if m.err != nil {
 		return
 	}
+
 	s.head, s.start, s.more = slices.Delete(s.head, 0, s.start), 0, false
 	if only := s.bound; s.count == 1 && m.get(elementKey(m.key[:0], keyspace, P(&only)), P(&only)) {
 		s.head = append(s.head, only)
 		return
 	}
+
 	lo, hi := elementKey(nil, keyspace, P(&s.bound)), maxPosition.append(P(&s.bound).prefix(nil, keyspace))
 	m.each(lo, hi, func(key, value []byte) (bool, error) {
 		var e E
@@ -164,6 +171,7 @@ func (s *set[E, P]) readPage(m *Machine, keyspace uint64) {
 		s.head = append(s.head, e)
 		return !s.isAllCached(), err
 	})
+
 	if s.cached() == 0 {
 		m.failInvariant("a set counts %d elements, but has none from position %v", s.count, P(&s.bound).position())
 		s.head = append(s.head, s.bound) // the machine has stopped, but callers still expect an element

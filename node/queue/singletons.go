@@ -31,6 +31,7 @@ func (s *singletons) remove(keyspace, ordinal uint64) {
 	if !s.has(keyspace, ordinal) {
 		return
 	}
+
 	bitmap := s.bitmaps[keyspace]
 	if bitmap[ordinal/64] &^= 1 << (ordinal % 64); bitmap[ordinal/64] == 0 {
 		delete(bitmap, ordinal/64)
@@ -66,6 +67,7 @@ func (m *Machine) groupAt(q *queue, t turn) *group {
 	if !m.singletons.has(q.keyspace, t.ordinal) {
 		return m.group(q, t.group)
 	}
+
 	g := m.newGroup(q, t.group)
 	g.visible.count, g.visible.head = 1, []state{{ordinal: t.ordinal, group: t.group}}
 	g.turn, g.saved = t, true

@@ -93,9 +93,11 @@ func (all *segments) add(ordinal, bytes uint64, bounded bool) {
 	} else if messages, _ := all.total(); i >= 0 && ((*all)[i].messages > messages/(maxSegments/2) || !(*all)[i].suits(bytes)) {
 		i = -1
 	}
+
 	if i < 0 {
 		i = all.insert(ordinal)
 	}
+
 	s := &(*all)[i]
 	if bounded || s.largest != 0 { // the entries of a recovery are in format 4, even in a newer shard
 		s.largest = max(s.bound(), bytes, 1)
@@ -119,12 +121,14 @@ func (all *segments) mergeIfFull() {
 	if len(s) < maxSegments {
 		return
 	}
+
 	at := 0
 	for i := range len(s) - 1 {
 		if s[i].messages+s[i+1].messages < s[at].messages+s[at+1].messages {
 			at = i
 		}
 	}
+
 	a, b := &s[at], &s[at+1]
 	if a.largest != 0 || b.largest != 0 {
 		a.largest = max(a.bound(), b.bound())
@@ -169,10 +173,12 @@ func (m *Machine) countBytes(q *queue, ordinal uint64, r *message) {
 	if q.catchUp.bytes > 0 {
 		q.catchUp.bytes = min(q.catchUp.bytes, q.bytes())
 	}
+
 	bounded := max(m.format, m.config.RepairFormat) >= codec.FormatLargestMessage
 	if bounded && !q.sizes.hasBounds() {
 		q.countUncounted()
 	}
+
 	if wire.IsScheduled(ordinal) {
 		q.scheduled.add(ordinal, r.size())
 	} else if bounded || m.format >= codec.FormatQueueSizes {
@@ -270,6 +276,7 @@ func (m *Machine) MessageSizes(id ID) (count, mean, largest int) {
 	if q == nil || q.stored() == 0 {
 		return 0, 0, 0
 	}
+
 	count = q.stored()
 	if entered := q.entered(); entered > 0 { // receives take these first, however many are scheduled
 		mean = int(q.enteredBytes() / uint64(entered))

@@ -65,6 +65,7 @@ func (m *Machine) announceShards(cmd *SplitCommand) Result {
 	if cmd.Migrate {
 		m.split.migrateBelow = max(m.split.migrateBelow, cmd.Shards)
 	}
+
 	if m.split != before {
 		m.saveSplit()
 	}
@@ -120,6 +121,7 @@ func (m *Machine) Place(req wire.Request) Place {
 		}
 		return Here
 	}
+
 	c := commandOf(req)
 	_, creates := req.(*wire.CreateQueueRequest)
 	if needsQueue := c != nil && (c.queue != nil || creates); !needsQueue {

@@ -193,11 +193,13 @@ func (m *Machine) NextChunk(after string, maxBytes int) (cmd *IngestCommand, to 
 	if s.keyspace == 0 || m.err != nil {
 		return nil, 0
 	}
+
 	cmd, to = &IngestCommand{Barrier: m.barrier, Number: s.migration, After: after, Until: after, Last: true}, m.config.next(s.name)
 	q := m.migrating()
 	if q == nil {
 		return cmd, to
 	}
+
 	cmd.Since = s.since
 	m.addKeys(cmd, q, maxBytes)
 	if cmd.Last && !cmd.IsPrecopy() {
@@ -206,6 +208,7 @@ func (m *Machine) NextChunk(after string, maxBytes int) (cmd *IngestCommand, to 
 			cmd.Tasks = append(cmd.Tasks, StoredTask{string(m.coder.Append(nil, t)), string(m.coder.Append(nil, &t.taskProgress))})
 		}
 	}
+
 	if m.err != nil {
 		return nil, 0
 	}
@@ -222,11 +225,13 @@ func (m *Machine) addKeys(cmd *IngestCommand, q *queue, maxBytes int) {
 	if m.bound.migration != m.split.migration {
 		m.bound = copyBound{m.split.migration, q.next}
 	}
+
 	lo, hi := classKey(nil, q.keyspace, 0), classKey(nil, q.keyspace+1, 0)
 	prefix := lo[:8:8]
 	if cmd.After != "" {
 		lo = append(append(prefix, cmd.After...), 0)
 	}
+
 	known, n, size := map[string]bool{}, 0, 0
 	add := func(key, value []byte) (bool, error) {
 		at, exists := string(key[8:]), true
@@ -236,11 +241,13 @@ func (m *Machine) addKeys(cmd *IngestCommand, q *queue, maxBytes int) {
 			value, exists = m.valueOf(append(prefix, k.Key...))
 			k.Value = string(value)
 		}
+
 		n, size = n+1, size+len(k.Key)+len(k.Value)
 		if n > 1 && (size > maxBytes || n > maxChunkKeys) {
 			cmd.Last = false
 			return false, nil
 		}
+
 		cmd.Until = at
 		if known[k.Key] {
 			return true, nil
@@ -254,6 +261,7 @@ func (m *Machine) addKeys(cmd *IngestCommand, q *queue, maxBytes int) {
 		}
 		return true, nil
 	}
+
 	skipFrom := numberKey(nil, q.keyspace, classMessage, m.bound.ordinal)
 	skipTo := numberKey(nil, q.keyspace, classMessage, wire.FirstScheduledPosition)
 	if bytes.Compare(lo, skipFrom) < 0 {
@@ -291,12 +299,14 @@ func (m *Machine) cutover(cmd *CutoverCommand) Result {
 	if m.split.keyspace == 0 || cmd.Number != m.split.migration {
 		return done()
 	}
+
 	if q := m.migrating(); q != nil {
 		m.probe(ProbeMigrated)
 		m.removeQueue(q)
 	} else {
 		m.probe(ProbeMigrationAbandoned)
 	}
+
 	m.split.name, m.split.keyspace = "", 0
 	m.saveSplit()
 	return done()
@@ -319,6 +329,7 @@ func (m *Machine) forward(o *outboxEntry, from uint32, key idKey) Outcome {
 		}
 		to = m.config.next(o.Target)
 	}
+
 	m.passOn(o, to)
 	return Forwarded
 }

@@ -148,6 +148,7 @@ func (m *Machine) dropArrival() {
 // freeze.
 func (m *Machine) storeChunk(cmd *IngestCommand) {
 	s := &m.split
+
 	prefix := binary.BigEndian.AppendUint64(nil, s.arriving.keyspace)
 	for _, key := range cmd.Changed {
 		m.store.Store.Delete(append(prefix[:8:8], key...)) // the key may not exist, so avoid SingleDelete
@@ -156,6 +157,7 @@ func (m *Machine) storeChunk(cmd *IngestCommand) {
 		m.store.Set(append(prefix[:8:8], k.Key...), []byte(k.Value))
 	}
 	s.arriving.after = cmd.Until
+
 	if !cmd.Last || m.now < cmd.Since {
 		return
 	}
@@ -166,6 +168,7 @@ func (m *Machine) storeChunk(cmd *IngestCommand) {
 		m.probe(ProbeArrived)
 		m.installQueue(cmd, s.arriving.keyspace)
 	}
+
 	s.ingested, s.arriving = cmd.Number, arrival{}
 	m.drainedBelow = 0 // the queue may belong to a shard that was added during the migration
 }
@@ -176,6 +179,7 @@ func (m *Machine) installQueue(cmd *IngestCommand, keyspace uint64) {
 	var c catalog
 	m.check(m.coder.Read(cmd.Catalog, &c))
 	c.keyspace = keyspace
+
 	settings, bad := parseSettings(c.attributes)
 	if bad != nil {
 		m.check(bad)
@@ -184,10 +188,12 @@ func (m *Machine) installQueue(cmd *IngestCommand, keyspace uint64) {
 		m.failInvariant("migrating queue %s already exists on this shard", c.name)
 		return
 	}
+
 	q := newQueue(ID(m.newNumber()), c, settings)
 	m.register(q)
 	m.saveCatalog(q)
 	m.store.Set(numberKey(m.key[:0], shardKeyspace, classCounts, uint64(q.id)), []byte(cmd.Counts))
+
 	for _, records := range cmd.Tasks {
 		t := &task{number: m.newNumber(), changed: true}
 		m.check(m.coder.Read(records.Task, t))
@@ -195,15 +201,18 @@ func (m *Machine) installQueue(cmd *IngestCommand, keyspace uint64) {
 		m.put(taskKey(m.key[:0], classTask, q.id, t.number), t)
 		m.appendTask(q, t)
 	}
+
 	m.loadFrozen(q, cmd.Since, m.loadIngested)
 	if m.err != nil {
 		return
 	}
+
 	if m.format < codec.FormatLargestMessage { // releases up to 0.5.0 logged the records of a parent that had upgraded first
 		q.sizes.dropBounds()
 		q.catchUp = catchUp{}
 	}
 	q.purgedTransfers = 0 // the parent's serial numbers are meaningless on this shard
+
 	q.changed = true
 	m.changes.queues = append(m.changes.queues, q)
 	m.advance(m.now) // fire the timers that became due during the freeze

@@ -71,11 +71,13 @@ func (s *state) Code(c *codec.Coder) {
 	if format != s.layout() {
 		c.Fail(codec.ErrNumber)
 	}
+
 	known := s.hasHistory()
 	c.Bool(&known)
 	if !known {
 		return
 	}
+
 	c.Time(&s.sent)
 	c.Time(&s.first)
 	c.Time(&s.last)
@@ -139,6 +141,7 @@ func (m *Machine) receivedState(q *queue, ordinal uint64) *state {
 	if s != nil || q.isFIFO || q.readyGroups() == 0 {
 		return s
 	}
+
 	if s = m.stateIn(q, ownGroup(ordinal), ordinal); s != nil {
 		return s
 	}

@@ -108,6 +108,7 @@ func (m *Machine) Statuses(after string, f func(Status) (more bool)) {
 		if name == after {
 			return true
 		}
+
 		s := q.status()
 		s.Next, s.MaximumSize, s.AtQuota = q.next, q.maximumSize, s.InFlight >= m.limits.MaxInFlight
 		if q.isFIFO {
@@ -123,6 +124,7 @@ func (m *Machine) Total() (sum Status, queues int) {
 	for _, q := range m.changes.queues { // not flushed yet
 		m.retally(q)
 	}
+
 	t := &m.indexes.sum
 	sum = Status{
 		Visible: int(t.visible), InFlight: int(t.inFlight), InBackoff: int(t.inBackoff), Delayed: int(t.delayed), Bytes: t.bytes,
@@ -140,12 +142,14 @@ func (q *queue) status() Status {
 		PauseEnd: q.pauseEnd, Backoff: q.backoff, Rate: q.rate, MaxInFlight: q.maxHeld, Throttled: q.isThrottled(),
 		ThrottledPoll: q.throttledPoll, GroupsBlocked: q.visible > 0 && q.ready == 0, EmptyReceives: q.emptyReceives, Statistics: q.Statistics,
 	}
+
 	s.WaitingTenantHolds = q.waitingTenantHolds()
 	s.Settings = q.settingStatuses()
 	s.SizeLimit = q.sizeLimit()
 	s.BackoffTag, _ = q.tags.Get(wire.RetryBackoffTag)
 	s.RateTag, _ = q.tags.Get(wire.DeliveryRateTag)
 	s.MaxInFlightTag, _ = q.tags.Get(wire.MaxInFlightTag)
+
 	if i := slices.IndexFunc(q.tags, func(tag wire.Pair) bool { return wire.IsUnknownTag(tag.Name) }); i >= 0 {
 		s.UnknownTag = q.tags[i].Name
 	}
@@ -159,6 +163,7 @@ func (m *Machine) Oldest(queueName string) wire.Time {
 	if !ok || q.entered() == 0 {
 		return 0
 	}
+
 	first, ok := m.storedFrom(q, q.oldest.first)
 	if !ok {
 		return 0

@@ -42,13 +42,16 @@ func (m *Machine) advance(target wire.Time) {
 		m.advanceLegacy(target)
 		return
 	}
+
 	target = max(m.now, target)
 	isStepDue, left := m.nextStep() <= target, max(1, m.limits.DueBatch)
+
 	for m.err == nil && m.timers.len() > 0 && m.timers.min().due <= target {
 		q := m.timers.min()
 		m.now = max(m.now, q.due)
 		m.endPause(q)
 		q.bucket.refill(q.rate, m.now)
+
 		if !q.behind {
 			left -= m.step(q, left)
 		}
@@ -59,6 +62,7 @@ func (m *Machine) advance(target wire.Time) {
 		}
 		m.touch(q)
 	}
+
 	m.now = target
 	if isStepDue {
 		m.stepBehind()
@@ -76,8 +80,10 @@ func (m *Machine) step(q *queue, limit int) (cost int) {
 		m.reapplyDelay(q)
 		cost += m.stepSize()
 	}
+
 	budget := m.expiryBudget(limit)
 	m.expire(q, &budget)
+
 	m.setBehind(q, m.isOverdue(q))
 	if q.behind {
 		m.probe(ProbeStepEnded)
@@ -130,10 +136,12 @@ func (m *Machine) attributesDue(q *queue) wire.Time {
 	if q.delayTo != 0 {
 		return 0
 	}
+
 	since := never
 	if q.isFIFO {
 		since = q.nextEndOfDelay()
 	}
+
 	if at := q.firstExpiry(&m.reprieve); at <= m.now && at == m.reprieve.expiry(q, wire.Time(q.oldest.second)) && m.err == nil {
 		s := m.mustBeStored(q, q.oldest.first) // q.oldest is only a lower bound, so tighten it
 		q.setOldest(s.ordinal, &s.header)
@@ -146,6 +154,7 @@ func (m *Machine) setBehind(q *queue, behind bool) {
 	if behind == q.behind {
 		return
 	}
+
 	i, _ := slices.BinarySearchFunc(m.behind, q, func(a, b *queue) int { return cmp.Compare(a.id, b.id) })
 	q.behind = behind
 	if behind {
@@ -161,10 +170,12 @@ func (m *Machine) schedule(q *queue) {
 	if m.stopsClock {
 		due = min(due, q.nextLegacyTimer())
 	}
+
 	if due != q.due {
 		q.due = due
 		m.timers.fix(q)
 	}
+
 	if due = q.nextSweep(); due != q.sweepDue {
 		q.sweepDue = due
 		m.sweeps.fix(q)

@@ -41,11 +41,13 @@ func (m *Machine) advanceLegacy(target wire.Time) {
 			m.now = max(m.now, target)
 			return
 		}
+
 		q := m.timers.min()
 		if q.due > m.now && transitions >= max(1, m.limits.DueBatch) {
 			m.probe(ProbeTimeStopped)
 			return
 		}
+
 		m.now = max(m.now, q.due)
 		transitions += m.endPause(q) + m.endTimeouts(q, math.MaxInt) + m.stepLegacy(q) + m.runTask(q) + m.sweepLegacy(q, target)
 		m.touch(q)
@@ -57,13 +59,16 @@ func (m *Machine) stepLegacy(q *queue) (n int) {
 	if !q.isFIFO {
 		n = m.endDelays(q, math.MaxInt)
 	}
+
 	if q.behind {
 		return n
 	}
+
 	n += m.endDelays(q, m.stepSize())
 	if q.delayTo != 0 {
 		m.reapplyDelay(q)
 	}
+
 	budget := m.expiryBudget(math.MaxInt)
 	n += m.expire(q, &budget)
 	m.setBehind(q, m.isOverdue(q))
@@ -75,6 +80,7 @@ func (m *Machine) stepFurthestBehind(due wire.Time) {
 	if len(m.behind) == 0 || m.now < due {
 		return
 	}
+
 	q := slices.MinFunc(m.behind, func(a, b *queue) int { return cmp.Compare(m.attributesDue(a), m.attributesDue(b)) })
 	m.setBehind(q, false)
 	m.stepLegacy(q)
@@ -87,6 +93,7 @@ func (m *Machine) sweepLegacy(q *queue, target wire.Time) (n int) {
 	if q.nextSweep() > m.now {
 		return 0
 	}
+
 	q.swept = m.now
 	limit := min(maxStep, max(1, m.limits.DueBatch))
 	if n = m.sweepDedupRecords(q, limit); n == limit && m.format >= codec.FormatIncrementalDedupSweep {

@@ -60,6 +60,7 @@ func (s keyStore) Get(key []byte) ([]byte, error) {
 	if f != nil && f.excludes(key) {
 		return nil, disk.ErrNotFound
 	}
+
 	value, err := s.Store.Get(key)
 	if f != nil && errors.Is(err, disk.ErrNotFound) {
 		f.misses++
@@ -90,6 +91,7 @@ func (s keyStore) withQueueName(key []byte, err error) error {
 		}
 		return name == ""
 	})
+
 	if name == "" {
 		return err
 	}

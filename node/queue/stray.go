@@ -148,6 +148,7 @@ func (x *extractor) add(s Stray, retryKey ...any) {
 	if x.wants != nil && !x.wants(s.queue) {
 		return
 	}
+
 	if len(retryKey) > 0 {
 		key := digestOf(s.queue, retryKey, s.record.body)
 		if first, ok := x.seen[key]; ok && max(x.now-first, first-x.now) < dedupInterval {
@@ -158,6 +159,7 @@ func (x *extractor) add(s Stray, retryKey ...any) {
 		}
 		x.seen[key] = x.now
 	}
+
 	x.found = append(x.found, s)
 }
 
@@ -179,6 +181,7 @@ func (x *extractor) send(m *Machine, name string, by *wire.Caller, o *wire.NewMe
 		x.add(newStray(name, noOrdinal, r), r.group, r.dedup)
 		return
 	}
+
 	delay := o.DelaySeconds.Or(0)
 	if q, ok := m.names.Get(name); ok {
 		delay = o.DelaySeconds.Or(q.delay)
@@ -193,17 +196,20 @@ func (x *extractor) publish(m *Machine, req *wire.PublishRequest, e *wire.Publis
 	if !ok {
 		return
 	}
+
 	r, isJudged, filters := x.newMessage(&e.NewMessage, t.isFIFO, key), t.filterDigest(x.format) == req.Filters, uint32(0)
 	n := wire.Notification{TopicARN: cmp.Or(req.TopicARN, m.topicARN(t)), Published: x.now, MessageID: r.id.String()}
 	if version, _ := t.attributes.Get(wire.AttrSignatureVersion); !t.isFIFO {
 		n.SignatureVersion = cmp.Or(version, "1")
 	}
+
 	for _, s := range t.subscriptions {
 		if s.filter.Policy != "" {
 			if filters++; !isJudged || slices.Contains(e.Excluded, filters-1) {
 				continue
 			}
 		}
+
 		v := Transfer{Source: req.Name, record: *r}
 		n.SubscriptionID = s.id
 		if !s.raw {
@@ -219,11 +225,13 @@ func (x *extractor) accept(v *Transfer, number uint64, key idKey) {
 	if v.Target == "" || v.IsRefused() {
 		return
 	}
+
 	r, retryKey := v.deliveredTo(v.Target), []any{v.record.id, number}
 	if v.isScheduled() && r.due <= x.now {
 		r.endLongDelay(r.due)
 	}
 	r.enqueued = x.now
+
 	switch v.Reason {
 	case Delivery:
 		r.id, r.sent, retryKey = x.newID(key), x.now, retryKey[:1] // the same key as in publish
@@ -235,5 +243,6 @@ func (x *extractor) accept(v *Transfer, number uint64, key idKey) {
 			r.sent, r.firstSent = x.now, cmp.Or(r.firstSent, r.sent)
 		}
 	}
+
 	x.add(newStray(v.Target, noOrdinal, &r), retryKey...)
 }

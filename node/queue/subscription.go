@@ -44,6 +44,7 @@ func (s *subscription) Code(c *codec.Coder) {
 	if c.Reading() {
 		s.filterIsRecent = version == withRecentFilter
 	}
+
 	c.String(&s.id)
 	c.String(&s.endpoint)
 	layoutSubscriptionChange(c, &s.SubscriptionChange)
@@ -59,6 +60,7 @@ func (m *Machine) derive(s *subscription) {
 	_, _, s.deadLetterQueue, _ = wire.ParseARN(wire.DeadLetterARN(s.Attributes))
 	s.shard = m.entryShard(s.queue)
 	_, s.raw = s.Attributes.Get(wire.AttrRawDelivery)
+
 	policy, _ := s.Attributes.Get(wire.AttrFilterPolicy)
 	scope, onBody := s.Attributes.Get(wire.AttrFilterPolicyScope)
 	s.filter, s.filterDigest = (wire.Filter{Policy: policy, OnBody: onBody}), 0
@@ -66,6 +68,7 @@ func (m *Machine) derive(s *subscription) {
 		sum := sha256.Sum256([]byte(s.id + scope + policy))
 		s.filterDigest = binary.BigEndian.Uint64(sum[:])
 	}
+
 	s.filterChange = ""
 	if policy != "" && !s.filterIsRecent {
 		s.filterChange = filter.Change(policy, onBody)
@@ -117,10 +120,12 @@ func (m *Machine) subscribe(t *queue, req *wire.SubscribeRequest) Result {
 		s.filterIsRecent = m.format >= codec.FormatSelectedFilterRules
 	}
 	m.derive(s)
+
 	var old *subscription
 	if i := slices.IndexFunc(t.subscriptions, func(other *subscription) bool { return other.queue == s.queue }); i >= 0 {
 		old = t.subscriptions[i]
 	}
+
 	switch _, taken := t.findSubscription(s.id); {
 	case taken && (old == nil || old.id != s.id):
 		return rejected(wire.Invalid("SubscriptionArn", "The ID %s belongs to the subscription of another queue.", s.id))
@@ -155,6 +160,7 @@ func (m *Machine) putSubscription(t *queue, old, s *subscription) *wire.Error {
 			filters, bytes = filters+1, bytes+len(each.filter.Policy)
 		}
 	}
+
 	switch limit := subscriptionLimit(t.isFIFO, &t.settings); {
 	case old == nil && len(t.subscriptions) >= limit:
 		return wire.Errorf(wire.SubscriptionLimitExceeded, "This topic can have at most %d subscriptions.", limit)
@@ -165,10 +171,12 @@ func (m *Machine) putSubscription(t *queue, old, s *subscription) *wire.Error {
 	if err := wire.CheckSubscription(t.resource().Name, s.endpoint, s.SubscriptionChange); err != nil {
 		return err
 	}
+
 	counted, hasCounts := Copies{}, len(t.copies) > 0
 	if old != nil {
 		counted = m.removeSubscription(t, old.id)
 	}
+
 	i, _ := t.findSubscription(s.id)
 	if hasCounts {
 		t.copies = slices.Insert(t.copies, i, counted)
@@ -213,12 +221,14 @@ func (m *Machine) setSubscriptionAttributes(t *queue, req *wire.SetSubscriptionA
 	if !found {
 		return rejected(wire.NoSuchSubscription())
 	}
+
 	s := *t.subscriptions[i]
 	s.Attributes = wire.SetAttributes(s.Attributes, req.Attributes...)
 	if _, changesFilter := req.Attributes.Get(wire.AttrFilterPolicy); changesFilter {
 		s.NestedFilter = req.NestedFilter
 		s.filterIsRecent = m.format >= codec.FormatSelectedFilterRules
 	}
+
 	m.derive(&s)
 	if err := m.putSubscription(t, t.subscriptions[i], &s); err != nil {
 		return rejected(err)

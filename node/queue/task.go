@@ -134,6 +134,7 @@ func (p *taskProgress) Code(c *codec.Coder) {
 	c.Bool(&p.waits)
 	c.Uint(&p.moved)
 	c.Uint(&p.pending)
+
 	if hasCursor {
 		c.Uint(&p.from)
 		if p.from == 0 {
@@ -141,6 +142,7 @@ func (p *taskProgress) Code(c *codec.Coder) {
 		}
 		c.Uint(&p.inFlight)
 	}
+
 	if c.Reading() && (p.status == 0 || int(p.status) >= len(taskStatusNames) || int(p.failure) >= len(taskFailureNames)) {
 		c.Fail(codec.ErrNumber)
 		p.status, p.failure = taskFailed, noFailure
@@ -232,6 +234,7 @@ func (m *Machine) startMoveTask(q *queue, req *wire.StartMessageMoveTaskRequest)
 		return rejected(wire.BadValue("SourceArn", req.SourceARN, "There is already a task running. Only one active task is "+
 			"allowed for a source queue arn at a given time."))
 	}
+
 	t := &task{
 		id: m.newMessageID(keyOfEntry(0)), sourceARN: req.SourceARN, destination: req.DestinationARN,
 		rate: req.MaxNumberOfMessagesPerSecond, started: m.now, end: q.next,
@@ -243,8 +246,10 @@ func (m *Machine) startMoveTask(q *queue, req *wire.StartMessageMoveTaskRequest)
 	case m.format >= codec.FormatTaskAwaitsInFlight:
 		t.toMove += uint64(q.inFlight.len())
 	}
+
 	_, interval := t.rateLimit()
 	t.status, t.step = taskRunning, m.now+interval
+
 	m.addTask(q, t)
 	return Result{Response: &wire.StartMessageMoveTaskResponse{TaskHandle: t.handle()}}
 }
@@ -263,6 +268,7 @@ func (m *Machine) cancelMoveTask(q *queue, req *wire.CancelMessageMoveTaskReques
 			return rejected(wire.Errorf(wire.UnsupportedOperation, "The task is not running; its status is %s.",
 				taskStatusNames[t.status]))
 		}
+
 		if t.pending > 0 {
 			m.probe(ProbeCancelling)
 		}
@@ -299,6 +305,7 @@ func (t *task) result() wire.MoveTaskResult {
 	if t.status == taskFailed {
 		failure = t.failure
 	}
+
 	result := wire.MoveTaskResult{
 		Status: taskStatusNames[t.status], SourceARN: t.sourceARN, DestinationARN: t.destination,
 		MaxNumberOfMessagesPerSecond: t.rate, ApproximateNumberOfMessagesMoved: int64(t.moved),

@@ -24,8 +24,10 @@ func (m *Machine) runTask(q *queue) (n int) {
 	if t == nil || t.due() > m.now {
 		return 0
 	}
+
 	count, interval := t.rateLimit()
 	t.step, t.changed = m.now+interval, true
+
 	from, scanned, size, more, isCut := t.end, 0, 0, false, false
 	visit := func(s stored) bool {
 		canBeMoved := m.canBeMoved(q, &s)
@@ -43,12 +45,14 @@ func (m *Machine) runTask(q *queue) (n int) {
 		}
 		return !more
 	}
+
 	if q.ready > 0 || t.pending > 0 {
 		m.eachOfTask(q, t, max(t.from, q.oldest.first), visit)
 	}
 	if m.format >= codec.FormatTaskCursor {
 		t.from = from
 	}
+
 	switch {
 	case more || m.err != nil:
 	case t.pending > 0:
@@ -59,6 +63,7 @@ func (m *Machine) runTask(q *queue) (n int) {
 	default:
 		m.endTask(q, t, taskCompleted)
 	}
+
 	if isCut && m.format >= codec.FormatTaskScanCost { // a late entry runs many steps, which would make the next one later still
 		return n + maxStepScan
 	}
@@ -106,6 +111,7 @@ func (m *Machine) eachOfTask(q *queue, t *task, from uint64, f func(stored) (mor
 		m.eachStored(q, from, t.end, f)
 		return
 	}
+
 	i, _ := slices.BinarySearch(t.positions, from)
 	for ; i < len(t.positions) && t.positions[i] < t.end && m.err == nil; i++ {
 		if found := m.readStored(q, t.positions[i], t.positions[i]+1, 1); len(found) > 0 && !f(found[0]) {
@@ -133,6 +139,7 @@ func (m *Machine) moveForTask(q *queue, t *task, at *stored) (size int) {
 	}
 	target, _ := m.names.Get(to)
 	local, move := m.isLocal(to), Transfer{Source: q.name, Target: to, Reason: Redrive, record: r}
+
 	switch {
 	case to == "":
 		m.failTask(q, t, failedNoSource)
@@ -151,6 +158,7 @@ func (m *Machine) moveForTask(q *queue, t *task, at *stored) (size int) {
 		t.waits = true
 		return 0
 	}
+
 	g := m.group(q, at.group)
 	s := &state{ordinal: at.ordinal}
 	if !m.pickFresh(q, at.ordinal) {
@@ -160,6 +168,7 @@ func (m *Machine) moveForTask(q *queue, t *task, at *stored) (size int) {
 		}
 		g = m.detach(q, s)
 	}
+
 	if local {
 		m.emit(q, s.ordinal, Event{Kind: Redriven, Target: to})
 		q.Moved++
@@ -173,6 +182,7 @@ func (m *Machine) moveForTask(q *queue, t *task, at *stored) (size int) {
 		m.startTransfer(q, g, s, outboxEntry{deliverFirst: s.deliverFirst, task: t.number, Transfer: move})
 		t.pending++
 	}
+
 	m.updateGroup(q, g)
 	return len(r.body)
 }
@@ -215,11 +225,13 @@ func (m *Machine) settleTask(q *queue, o *outboxEntry, outcome Outcome) {
 		if o.task == 0 || t.number != o.task {
 			continue
 		}
+
 		t.pending--
 		t.changed = true
 		if t.status == taskCancelling && outcome != Accepted {
 			m.probe(ProbeRejectedCancelled)
 		}
+
 		failsWhileCancelling := t.status == taskCancelling && m.format >= codec.FormatTaskGroupTransfers
 		switch {
 		case outcome == Accepted:

@@ -59,6 +59,7 @@ func (s *Stamp) Code(c *codec.Coder) {
 	c.Time(&s.Time)
 	c.Fixed(s.Seed[:])
 	c.Uint(&s.Barrier)
+
 	implicit := s.Limits == implicitLimits
 	c.Bool(&implicit)
 	if implicit {

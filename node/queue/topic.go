@@ -92,6 +92,7 @@ func (m *Machine) setTopicAttribute(t *queue, a wire.Pair) Result {
 	if limit := subscriptionLimit(t.isFIFO, &s); len(t.subscriptions) > limit {
 		return rejected(wire.Invalid(a.Name, "With this value a topic can have at most %d subscriptions.", limit))
 	}
+
 	t.attributes, t.settings, t.modified = attributes, s, m.now
 	m.saveCatalog(t)
 	return done()

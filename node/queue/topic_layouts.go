@@ -124,6 +124,7 @@ func codeFilterFlags(c *codec.Coder, onBody, selectRules *bool) {
 	if *selectRules {
 		flags |= rulesBit
 	}
+
 	c.Byte(&flags)
 	if flags > bodyBit|rulesBit {
 		c.Fail(codec.ErrNumber)

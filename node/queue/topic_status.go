@@ -87,6 +87,7 @@ func (m *Machine) TopicStatuses(after string, limit int) (all []TopicStatus) {
 func (t *queue) topicStatus() TopicStatus {
 	status := TopicStatus{Name: t.resource().Name, FanOut: t.fanOut, MaximumSize: t.maximumSize}
 	status.Policy, _ = t.attributes.Get(wire.AttrPolicy)
+
 	for _, s := range t.subscriptions {
 		status.Subscriptions = append(status.Subscriptions, SubscriptionStatus{
 			ID: s.id, Queue: s.queue, DeadLetterQueue: s.deadLetterQueue, Raw: s.raw,

@@ -107,9 +107,11 @@ func (m *Machine) nextGroup(q *queue) *group {
 	hasNew := g.ready > 0 || q.turns.count > 0
 	isRetry := q.retries.count > 0 && !(hasNew && q.newGoesFirst())
 	q.newIsNext = isRetry && hasNew
+
 	if q.readyGroups() > 0 {
 		q.turnCount++
 	}
+
 	if isRetry {
 		g = m.leaveLine(q, &q.retries)
 	} else if q.turns.count > 0 && (g.ready == 0 || q.turns.first().before(g.turn.position())) {

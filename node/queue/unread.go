@@ -35,6 +35,7 @@ func ReadMessages(all []Unread) (reads []Read) {
 	slices.SortStableFunc(all, func(a, b Unread) int {
 		return cmp.Or(cmp.Compare(a.keyspace, b.keyspace), cmp.Compare(a.state.ordinal, b.state.ordinal))
 	})
+
 	for len(all) > 0 {
 		n := 1
 		for n < min(len(all), maxRun) && all[n].follows(&all[n-1]) {
@@ -57,6 +58,7 @@ func (run unreadRun) read(r disk.Reader) error {
 	if err != nil {
 		return err
 	}
+
 	var coder codec.Coder
 	for i, u := range run {
 		var record message
@@ -75,6 +77,7 @@ func (run unreadRun) records(r disk.Reader) (records [][]byte, err error) {
 		record, err := r.Get(lo)
 		return [][]byte{record}, err
 	}
+
 	err = r.Scan(lo, numberKey(nil, keyspace, classMessage, first+uint64(len(run))), func(_, value []byte) bool {
 		records = append(records, slices.Clone(value))
 		return true
@@ -90,12 +93,14 @@ func (m *Machine) Complete(res Result) Result {
 	if len(res.Unread) == 0 {
 		return res
 	}
+
 	unread := slices.Clone(res.Unread)
 	response := &wire.ReceiveMessageResponse{Messages: slices.Clone(unread[0].response.Messages)}
 	for i := range unread {
 		unread[i].response = response
 	}
 	res.Response, res.Unread = response, nil
+
 	for _, read := range ReadMessages(unread) {
 		m.check(read(m.store.Store))
 	}

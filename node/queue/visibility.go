@@ -45,6 +45,7 @@ func (m *Machine) delete(q *queue, text string, reject rejecter) *wire.Error {
 	if w == stale {
 		m.emitStaleDelete(q, text)
 	}
+
 	switch {
 	case w == current:
 		m.emit(q, s.ordinal, Event{Kind: Deleted})
@@ -100,6 +101,7 @@ func (m *Machine) setVisibility(q *queue, text string, seconds int32, mode wire.
 	case mode == "" && q.changesAreRetries:
 		mode = wire.VisibilityRetry
 	}
+
 	until := m.now + wire.Time(seconds)*second
 	if until-s.last > wire.MaxVisibilityTimeout*second {
 		return wire.BadValue("VisibilityTimeout", strconv.Itoa(int(seconds)),
@@ -109,6 +111,7 @@ func (m *Machine) setVisibility(q *queue, text string, seconds int32, mode wire.
 		m.undoReceive(q, s, until-m.now+m.scheduledBackoff(q, s), true)
 		return nil
 	}
+
 	var backoff wire.Time
 	if mode != wire.VisibilityExact {
 		backoff = m.backoffAfter(q, s)
@@ -117,6 +120,7 @@ func (m *Machine) setVisibility(q *queue, text string, seconds int32, mode wire.
 	if mode == wire.VisibilityRetry {
 		until = m.now
 	}
+
 	if mode == wire.VisibilityExtend && visibleAt < s.visibleAt() {
 		visibleAt = s.visibleAt()
 	} else {
@@ -125,6 +129,7 @@ func (m *Machine) setVisibility(q *queue, text string, seconds int32, mode wire.
 	if mode == wire.VisibilityExtend && !s.isInBackoff() {
 		until = max(until, s.until)
 	}
+
 	m.setDeadline(q, s, until, visibleAt-until)
 	if q.inFlight.len() > m.limits.MaxInFlight {
 		m.probe(ProbeInFlightExceeded)
@@ -140,6 +145,7 @@ func (m *Machine) setDeadline(q *queue, s *state, until, backoff wire.Time) {
 		}
 		m.probe(ProbeHiddenAgain)
 	}
+
 	g := m.detach(q, s)
 	m.setTimeout(s, until, backoff)
 	if s.changed = s.attempt != 0 && m.format >= codec.FormatStrictReceiveRetries; !s.changed {
@@ -183,14 +189,17 @@ func (m *Machine) undoReceive(q *queue, s *state, backoff wire.Time, byConsumer 
 	if s == nil || s.receives == 0 {
 		return
 	}
+
 	m.probe(ProbeReleased)
 	m.emit(q, s.ordinal, Event{Kind: Released, Backoff: backoff, ByConsumer: byConsumer})
 	g := m.detach(q, s)
+
 	if s.receives--; s.receives == 0 {
 		s.first = 0
 	}
 	s.token = m.newToken(s.ordinal) // makes a duplicate of the release stale
 	s.attempt, s.changed = 0, false
+
 	if backoff > 0 {
 		m.setTimeout(s, m.now, backoff)
 	} else {
@@ -206,6 +215,7 @@ func (m *Machine) latestReceive(q *queue, text string) *state {
 	if w != stale || !q.isFIFO {
 		return s
 	}
+
 	h, _ := parseHandle(text)
 	at, _ := m.storedFrom(q, h.ordinal)
 	if s = m.visibleState(q, &at); s == nil || !h.isCurrentFor(s) {

@@ -60,6 +60,7 @@ func (m *Meter) Run(ctx context.Context) {
 	var quotas []Quota
 	var reports history
 	var wantedUntil time.Duration
+
 	for ctx.Err() == nil {
 		if users := m.source.Users(); users.Version != version {
 			version, quotas = users.Version, read(users.Document)
@@ -67,6 +68,7 @@ func (m *Meter) Run(ctx context.Context) {
 		if m.wanted.Swap(false) {
 			wantedUntil = m.rt.Elapsed() + linger
 		}
+
 		if isNeeded := m.rt.Elapsed() < wantedUntil || len(quotas) > 0 || m.latest.Load().mayReject(); !isNeeded {
 			// The measurement would go stale, and must not reject the request that ends the idle period.
 			reports = nil
@@ -74,6 +76,7 @@ func (m *Meter) Run(ctx context.Context) {
 			m.wake.Wait(ctx, ctx)
 			continue
 		}
+
 		began := m.rt.Elapsed()
 		fresh, _ := m.source.Reports(ctx, reports.digests())
 		reports = reports.with(fresh, began)
@@ -81,6 +84,7 @@ func (m *Meter) Run(ctx context.Context) {
 		usage.trackLowSpace(m.latest.Load())
 		usage.trackReplays(m.latest.Load(), reports, began)
 		m.install(usage, began)
+
 		if task.Sleep(ctx, m.rt, max(minPause, time.Duration(len(usage.sizes))*pausePerQueue)) == nil {
 			task.PauseUnless(ctx, m.rt, idlePause, m.wake)
 		}
@@ -143,6 +147,7 @@ func (m *Meter) AdmitSend(to wire.Resource, bytes uint64) *wire.Error {
 	if m == nil {
 		return nil
 	}
+
 	u := m.latest.Load()
 	for t := range u.covering(to.Name) {
 		if t.MaxBytes == 0 {
@@ -166,12 +171,14 @@ func (m *Meter) AdmitCreation(r wire.Resource) *wire.Error {
 	if m == nil {
 		return nil
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	u := m.latest.Load()
 	if u.has(r.Key()) { // it has been deleted since
 		return nil
 	}
+
 	for t := range u.covering(r.Name) {
 		m.want()
 		created := m.created[t.Prefix]
@@ -180,6 +187,7 @@ func (m *Meter) AdmitCreation(r wire.Resource) *wire.Error {
 			return wire.ReasonQueueQuota.Err(t.Pattern(), t.MaxQueues)
 		}
 	}
+
 	for t := range u.covering(r.Name) {
 		if m.created[t.Prefix] == nil {
 			m.created[t.Prefix] = map[string]time.Duration{}

@@ -46,6 +46,7 @@ func (r *Report) OmitKnown(known []uint64) {
 		line = binary.LittleEndian.AppendUint64(line, e.Limit)
 		_, _ = hash.Write(line) // cannot fail
 	}
+
 	if r.Digest = hash.Sum64(); slices.Contains(known, r.Digest) {
 		r.Catalog = nil
 	}
@@ -80,6 +81,7 @@ func (h history) with(reports []Report, now time.Duration) (next history) {
 			next = append(next, received{r, now})
 		}
 	}
+
 	for _, old := range h {
 		isReplaced := slices.ContainsFunc(next, func(r received) bool { return r.Shard == old.Shard })
 		if !isReplaced && now-old.at < keepFor {
@@ -87,6 +89,7 @@ func (h history) with(reports []Report, now time.Duration) (next history) {
 			next = append(next, old)
 		}
 	}
+
 	slices.SortFunc(next, func(a, b received) int { return cmp.Compare(a.Shard, b.Shard) })
 	return next
 }

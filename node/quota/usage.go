@@ -61,6 +61,7 @@ func newUsage(quotas []Quota, reports history) *Usage {
 	}
 	slices.Sort(u.lengths)
 	u.lengths = slices.Compact(u.lengths)
+
 	u.indexSizes(reports)
 	u.sum()
 	return u
@@ -71,6 +72,7 @@ func (u *Usage) indexSizes(reports history) {
 	for _, r := range reports {
 		entries += len(r.Catalog)
 	}
+
 	u.sizes = make(map[string]Size, entries)
 	for _, r := range reports {
 		u.hasLowShard = u.hasLowShard || r.LowNode != 0

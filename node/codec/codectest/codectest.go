@@ -61,6 +61,7 @@ func (e Example) checkGolden(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	want, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -79,6 +80,7 @@ func (e Example) checkOtherFormats(t *testing.T) {
 		if !errors.Is(err, codec.ErrNewerFormat) || !strings.Contains(err.Error(), want) {
 			t.Errorf("format %d: got error %v, want %q", data[0], err, want)
 		}
+
 		data[0] = 0
 		if _, err := e.Decode(data, newest); err == nil || errors.Is(err, codec.ErrNewerFormat) {
 			t.Errorf("format 0: got error %v", err)
@@ -91,6 +93,7 @@ func Fuzz(f *testing.F, examples []Example) {
 	for _, e := range examples {
 		f.Add(e.Data)
 	}
+
 	f.Fuzz(func(t *testing.T, data []byte) {
 		for _, e := range examples {
 			if e.Decode == nil {
