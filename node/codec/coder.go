@@ -38,7 +38,8 @@ type Coder struct {
 func (c *Coder) Append(dst []byte, r Record) []byte {
 	*c = Coder{out: dst}
 	r.Code(c)
-	dst, c.out = c.out, nil
+	dst = c.out
+	c.out = nil
 	return dst
 }
 

@@ -123,7 +123,9 @@ func parse(resp *wire.FiltersResponse, rules filter.Rules) (*filterSet, *wire.Er
 		if err != nil {
 			return nil, wire.ReasonUnsupportedFilter.Err(err)
 		}
-		s.policies, s.onBody, s.bytes = append(s.policies, p), append(s.onBody, f.OnBody), s.bytes+len(f.Policy)+p.Overhead()
+		s.policies = append(s.policies, p)
+		s.onBody = append(s.onBody, f.OnBody)
+		s.bytes += len(f.Policy) + p.Overhead()
 	}
 	s.paths = filter.PathsOf(s.policies...)
 	return s, nil
@@ -156,7 +158,8 @@ func (s *filterSet) apply(ctx context.Context, req *wire.PublishRequest) (*wire.
 	defer memory.Release()
 
 	filtered := *req
-	filtered.Filters, filtered.Entries = s.digest, slices.Clone(req.Entries)
+	filtered.Filters = s.digest
+	filtered.Entries = slices.Clone(req.Entries)
 	for i := range filtered.Entries {
 		e := &filtered.Entries[i]
 		inputs := wire.FilterInputs{Entry: e, Paths: s.paths}

@@ -15,10 +15,12 @@ func (b *Backend) checkNewFilter(ctx context.Context, req wire.Request) *wire.Er
 	var anyComplexity bool
 	switch req := req.(type) {
 	case *wire.SubscribeRequest:
-		endpoint, anyComplexity = req.Endpoint, req.AnyComplexity || req.ID != "" // only an import sets the ID
+		endpoint = req.Endpoint
+		anyComplexity = req.AnyComplexity || req.ID != "" // only an import sets the ID
 		text, _ = req.Attributes.Get(wire.AttrFilterPolicy)
 	case *wire.SetSubscriptionAttributesRequest:
-		id, anyComplexity = req.ID, req.AnyComplexity
+		id = req.ID
+		anyComplexity = req.AnyComplexity
 		text, _ = req.Attributes.Get(wire.AttrFilterPolicy)
 	}
 	if text == "" {

@@ -51,9 +51,11 @@ func (s *statement) coversAnything() bool {
 // restrictions returns the lists of a statement in which a value that never matches allows more than its author intended.
 func restrictions(c *wire.PolicyStatement) [][]wire.PolicyWord {
 	denies := c.Effect == "Deny"
-	lists, principals := [][]wire.PolicyWord{c.NotResource}, c.NotPrincipal
+	lists := [][]wire.PolicyWord{c.NotResource}
+	principals := c.NotPrincipal
 	if denies {
-		lists[0], principals = c.Resource, c.Principal
+		lists[0] = c.Resource
+		principals = c.Principal
 	}
 
 	if principals != nil {

@@ -8,7 +8,7 @@ import "strings"
 // not, because what follows it fits as early as it can.
 func like(pattern, text string) bool {
 	p, t := 0, 0
-	star, taken := -1, 0 // place of the latest *, and the end of what it stands for
+	star, taken := -1, 0 // index of the latest * in pattern, and the end of the text that it matches
 	for t < len(text) {
 		switch {
 		case p < len(pattern) && pattern[p] == '*':

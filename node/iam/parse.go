@@ -273,7 +273,8 @@ func (a Account) setResources(s *statement, c *wire.PolicyStatement, ofQueue boo
 
 // principals are those that a statement is about. Other accounts, sessions and services other than SNS are nobody here.
 func (a Account) principals(c *wire.PolicyStatement) (*principals, error) {
-	p, listed := &principals{not: c.NotPrincipal != nil}, c.Principal
+	p := &principals{not: c.NotPrincipal != nil}
+	listed := c.Principal
 	if p.not {
 		listed = c.NotPrincipal
 	}

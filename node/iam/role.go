@@ -18,7 +18,8 @@ func Like(pattern, text string) bool { return like(pattern, text) }
 // NamesRole reports whether a policy refers to a role, as a principal or in a condition, other than by a pattern that covers all users too.
 // It reads every string of the text, so that it also covers a policy that is only partly valid.
 func (a Account) NamesRole(policy, role string) bool {
-	roleARN, anyUser := strings.ToLower(a.RoleARN(role)), a.UserARN("\x00")
+	roleARN := strings.ToLower(a.RoleARN(role))
+	anyUser := a.UserARN("\x00")
 	for dec := jsontext.NewDecoder(strings.NewReader(policy), jsontext.AllowDuplicateNames(true)); ; {
 		token, err := dec.ReadToken()
 		if err != nil {

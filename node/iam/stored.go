@@ -71,7 +71,8 @@ func isAllow(statement jsontext.Value) bool {
 // mayDeny reports whether a value has, at any depth and in any case, a member named Deny or an Effect other than Allow. It finds a Deny
 // below a misspelled element, such as "Statements".
 func mayDeny(value jsontext.Value) bool {
-	dec, isEffect := jsontext.NewDecoder(strings.NewReader(string(value))), false
+	dec := jsontext.NewDecoder(strings.NewReader(string(value)))
+	isEffect := false
 	for {
 		token, err := dec.ReadToken()
 		if err != nil {

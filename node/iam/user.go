@@ -162,7 +162,8 @@ func (u User) Intersect(other User) User {
 
 // AccessDenied returns the AccessDenied error for a decision, in the wording of AWS ("Troubleshooting access denied error messages").
 func (a Account) AccessDenied(caller string, n Permission, d Decision) *wire.Error {
-	action, arn := n.QualifiedAction(), a.ARN(n.Resource())
+	action := n.QualifiedAction()
+	arn := a.ARN(n.Resource())
 	why := "because no identity-based policy allows the " + action + " action"
 	switch {
 	case d.Effect == Deny && d.Kind == IdentityBased:
@@ -170,7 +171,8 @@ func (a Account) AccessDenied(caller string, n Permission, d Decision) *wire.Err
 	case d.Effect == Deny:
 		why = "with an explicit deny in a resource-based policy"
 	case caller == "":
-		caller, why = "anonymous", "because no resource-based policy allows the "+action+" action"
+		caller = "anonymous"
+		why = "because no resource-based policy allows the " + action + " action"
 	}
 	return wire.Errorf(wire.AccessDenied, "User: %s is not authorized to perform: %s on resource: %s %s", caller, action, arn, why)
 }

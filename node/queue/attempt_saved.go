@@ -76,7 +76,8 @@ func (g *sendGeneration) code(c *codec.Coder, layout codec.Format) {
 
 // index fills the maps of a decoded generation, and reports whether its sends are valid.
 func (g *sendGeneration) index(all []savedSend) bool {
-	g.calls, g.displaced = make(map[uint64]recentSend, len(all)), map[uint64][]recentSend{}
+	g.calls = make(map[uint64]recentSend, len(all))
+	g.displaced = map[uint64][]recentSend{}
 	for i, s := range all {
 		if isOutOfOrder := i > 0 && s.call < all[i-1].call; isOutOfOrder || int(s.first) > len(g.ids) {
 			return false
@@ -97,7 +98,8 @@ func (s *savedSend) code(c *codec.Coder, layout codec.Format) {
 	}
 
 	c.Uint32(&s.first)
-	size, delay := uint32(s.maximumSize), uint32(s.maxDelay)
+	size := uint32(s.maximumSize)
+	delay := uint32(s.maxDelay)
 	c.Uint32(&size)
 	if layout >= codec.FormatLongDelays {
 		c.Uint32(&delay)

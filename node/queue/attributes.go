@@ -47,7 +47,8 @@ func parseSettings(attributes wire.Pairs) (s settings, err *wire.Error) {
 
 	contentBased, _ := attributes.Get(wire.AttrContentBasedDedup)
 	scope, _ := attributes.Get(wire.AttrDedupScope)
-	s.contentBased, s.perGroup = contentBased == "true", scope == "messageGroup"
+	s.contentBased = contentBased == "true"
+	s.perGroup = scope == "messageGroup"
 	return s, cmp.Or(err, s.parseExtensions(attributes))
 }
 
@@ -139,7 +140,8 @@ func (m *Machine) setTags(q *queue, tags, attributes wire.Pairs) Result {
 	}
 
 	m.changeExtensions(q, e)
-	q.tags, q.attributes = tags, attributes
+	q.tags = tags
+	q.attributes = attributes
 	m.saveCatalog(q)
 	return done()
 }

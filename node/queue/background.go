@@ -67,7 +67,8 @@ type messageRange struct {
 
 // messagesFrom returns a range for a bounded scan that starts at or after an ordinal. It has either scheduled messages or others.
 func (q *queue) messagesFrom(ordinal uint64) messageRange {
-	known, end := *q.gapsAt(ordinal), q.next
+	known := *q.gapsAt(ordinal)
+	end := q.next
 	if wire.IsScheduled(ordinal) {
 		end = q.scheduled.next()
 	}

@@ -13,9 +13,12 @@ import (
 // setTimeout sets the end of a detached message's visibility timeout, and the backoff that follows. Older formats add the two up.
 func (m *Machine) setTimeout(s *state, until, backoff wire.Time) {
 	if m.format < codec.FormatDeliveryLimits {
-		until, backoff = until+backoff, 0
+		until += backoff
+		backoff = 0
 	}
-	s.until, s.backoff, s.round = until, backoff, 0
+	s.until = until
+	s.backoff = backoff
+	s.round = 0
 }
 
 // fail turns the rest of a message's visibility timeout, if there is any, into backoff.

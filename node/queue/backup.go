@@ -67,7 +67,8 @@ func (r *message) toBackup(queueName string, first wire.Time, receives uint32, n
 	}
 
 	if _, _, encrypted := wire.ParseEncryptedHeader(r.body); encrypted {
-		a.Body, a.Sealed = "", []byte(r.body)
+		a.Body = ""
+		a.Sealed = []byte(r.body)
 	}
 	if r.dedup != "" && !wire.IsFIFO(queueName) { // redriven from a FIFO queue: see sendAsNew
 		a.Group, a.DeduplicationID = "", ""
@@ -255,7 +256,8 @@ func NewBackup(all []*Machine, elsewhere ...ShardSummary) (a *Backup, err error)
 		}
 
 		for _, b := range m.outboxes.boxes {
-			shard, lane := Route(b.to).Shard(), Route(b.to).lane()
+			shard := Route(b.to).Shard()
+			lane := Route(b.to).lane()
 			if !b.isHolding() && !slices.ContainsFunc(others, func(a ShardSummary) bool { return a.Shard == shard }) {
 				a.addTransfers(m, &ShardSummary{Shard: shard, From: []InboxSummary{{m.config.Shard | lane, m.recovery.base() + b.first, nil}}}, lane)
 			}
@@ -274,7 +276,8 @@ func NewBackup(all []*Machine, elsewhere ...ShardSummary) (a *Backup, err error)
 // addTransfers assigns each message on one route to the queue in which it will end up. It skips messages that the
 // target shard has already accepted.
 func (a *Backup) addTransfers(m *Machine, other *ShardSummary, lane uint32) error {
-	b, in := m.outboxTo(other.Shard|lane), other.inboxFrom(m.config.Shard|lane)
+	b := m.outboxTo(other.Shard | lane)
+	in := other.inboxFrom(m.config.Shard | lane)
 	base := m.recovery.base()
 	lostByTarget := other.Recovered && in.next() < base+b.first
 	if in.first < base || lostByTarget {
@@ -338,14 +341,16 @@ func (m *Machine) outboxEntry(to uint32, number uint64) (o outboxEntry, ok bool)
 
 // Queue calls f with every message of a queue, in send order, until f returns false.
 func (a *Backup) Queue(m *Machine, name string, f func(*BackupMessage) (more bool)) {
-	q, rescued := m.queueToBackUp(name), rescuedMessages{name, m.rescued[name]}
+	q := m.queueToBackUp(name)
+	rescued := rescuedMessages{name, m.rescued[name]}
 	hasMessages := q != nil && (q.stored() != 0 || len(a.returning[q]) > 0)
 	if !hasMessages || a.hasMigrated(m, q) {
 		rescued.emitBefore(maxPosition, f)
 		return
 	}
 
-	returning, more := a.returning[q], true
+	returning := a.returning[q]
+	more := true
 	emitReturning := func(end uint64) {
 		for ; more && len(returning) > 0 && returning[0].ordinal < end; returning = returning[1:] {
 			if o, ok := m.outboxEntry(returning[0].to, returning[0].number); ok {
@@ -356,7 +361,8 @@ func (a *Backup) Queue(m *Machine, name string, f func(*BackupMessage) (more boo
 
 	m.eachMessage(q, 0, func(at *stored, r *message) bool {
 		emitReturning(at.ordinal)
-		if more = more && rescued.emitBefore(position{uint64(at.enqueued), at.ordinal}, f); !more {
+		more = more && rescued.emitBefore(position{uint64(at.enqueued), at.ordinal}, f)
+		if !more {
 			return false
 		}
 		s, _ := m.locate(q, at)
@@ -410,7 +416,9 @@ func (a *Backup) NextMoving(n int, f func(*BackupMessage)) {
 		case DeadLetter:
 			got.DeadLetterOf = o.Source
 		case Redrive:
-			got.Receives, got.FirstReceived, got.DeadLetterOf = 0, 0, ""
+			got.Receives = 0
+			got.FirstReceived = 0
+			got.DeadLetterOf = ""
 		}
 		f(got)
 	}

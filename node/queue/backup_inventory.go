@@ -47,7 +47,8 @@ func (v *Inventory) Len() int {
 
 // List reports each message once, in no particular order: fresh ones as ranges [first, end), and others with their receive history.
 func (v *Inventory) List(fresh func(first, end uint64), other func(ordinal uint64, firstReceived wire.Time, receives uint32)) {
-	m, q := v.m, v.q
+	m := v.m
+	q := v.q
 	scan := func(class byte, count uint64, f func(key, value []byte) error) {
 		if count > 0 {
 			m.each(classKey(nil, q.keyspace, class), classKey(nil, q.keyspace, class+1), func(key, value []byte) (bool, error) {
@@ -122,7 +123,9 @@ func (q *queue) newFingerprint() hash.Hash {
 // Read calls f with the messages in [first, end) until it returns false. Successive ranges must ascend. The messages have only what never
 // changes: they lack their receive history, and keep Due after the delay.
 func (v *Inventory) Read(first, end uint64, f func(*BackupMessage) (more bool)) {
-	m, q, more := v.m, v.q, true
+	m := v.m
+	q := v.q
+	more := true
 	emit := func(r *message) { more = more && m.err == nil && f(r.toBackup(q.name, 0, 0, r.enqueued)) }
 	emitReturning := func(before uint64) {
 		for ; len(v.returning) > 0 && v.returning[0].ordinal < before; v.returning = v.returning[1:] {

@@ -147,9 +147,17 @@ func (m *Machine) newKeyspace(q *queue) {
 	m.saveCatalog(q)
 
 	q.counts = counts{next: q.next, turnCount: q.turnCount, bucket: q.bucket, scheduled: q.scheduled.emptied(), Statistics: q.Statistics}
-	q.fresh, q.turns, q.delayed = set[run, *run]{}, set[turn, *turn]{}, set[delayed, *delayed]{}
-	q.retries, q.ages, q.dedupRecords = set[turn, *turn]{}, set[age, *age]{}, set[dedupRecord, *dedupRecord]{}
-	q.ungrouped, q.inFlight, q.sizes, q.gaps, q.scheduledGaps = group{}, newInFlightSet(), nil, nil, nil
+	q.fresh = set[run, *run]{}
+	q.turns = set[turn, *turn]{}
+	q.delayed = set[delayed, *delayed]{}
+	q.retries = set[turn, *turn]{}
+	q.ages = set[age, *age]{}
+	q.dedupRecords = set[dedupRecord, *dedupRecord]{}
+	q.ungrouped = group{}
+	q.inFlight = newInFlightSet()
+	q.sizes = nil
+	q.gaps = nil
+	q.scheduledGaps = nil
 }
 
 // AllowName lifts the waiting period after the deletion of a queue, so that its name can be used again at once.

@@ -100,5 +100,8 @@ func (m *Machine) save() {
 		m.put(classKey(m.key[:0], shardKeyspace, classShard), &m.shard)
 	}
 
-	c.shard, c.outboxes, c.groups, c.queues = false, false, c.groups[:0], c.queues[:0]
+	c.shard = false
+	c.outboxes = false
+	c.groups = c.groups[:0]
+	c.queues = c.queues[:0]
 }

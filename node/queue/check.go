@@ -237,7 +237,8 @@ func checkSet[E comparable, P element[E]](c *queueCheck, s *set[E, P], check fun
 		var e E
 		P(&e).parseKey(key)
 		err := c.coder.Read(string(value), P(&e))
-		if n++; err == nil && n <= s.cached() && e != *s.at(n - 1) {
+		n++
+		if err == nil && n <= s.cached() && e != *s.at(n - 1) {
 			err = difference(fmt.Sprintf("set of %T[%d]", e, n-1), *s.at(n - 1), e)
 		}
 		if err == nil {

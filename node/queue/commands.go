@@ -305,7 +305,8 @@ func DecodeCommand(data []byte) (wire.Request, error) {
 		return nil, fmt.Errorf("unknown command code %d", data[0])
 	}
 
-	req, read := c.make(), codec.Read
+	req := c.make()
+	read := codec.Read
 	if c.effect == growing {
 		read = codec.Borrow
 	}

@@ -50,11 +50,14 @@ func (n *Copies) add(v *Transfer, why Cause, now wire.Time) {
 		n.DeadLettered++
 	default:
 		if !isDeadLetter {
-			n.RefusedAt, n.Refusal = now, why
+			n.RefusedAt = now
+			n.Refusal = why
 		}
 		if v.deadLetterQueue == "" {
 			n.Dropped++
-			n.DroppedAt, n.DropCause, n.DroppedAsDeadLetter = now, why, isDeadLetter
+			n.DroppedAt = now
+			n.DropCause = why
+			n.DroppedAsDeadLetter = isDeadLetter
 		}
 	}
 }

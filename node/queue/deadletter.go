@@ -118,12 +118,14 @@ func (m *Machine) allows(q *queue, source string) bool {
 // clock may be ahead. In a FIFO queue the retention period restarts and the message ID becomes the deduplication ID, so the message is
 // never a duplicate.
 func (m *Machine) addDeadLetter(q *queue, r *message, first wire.Time, receives uint32) {
-	r.sent, r.due = min(r.sent, m.now), m.now
+	r.sent = min(r.sent, m.now)
+	r.due = m.now
 	if q.isFIFO {
 		if r.sent < m.now && r.firstSent == 0 && m.format >= codec.FormatOriginalSentTime {
 			r.firstSent = r.sent
 		}
-		r.sent, r.dedup = m.now, r.id.String()
+		r.sent = m.now
+		r.dedup = r.id.String()
 	} else if m.isExpired(q, r.sent) {
 		m.probe(ProbeDeadLetterExpired)
 		m.noteExpired(q, 0)

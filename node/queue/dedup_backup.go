@@ -85,7 +85,8 @@ func (m *Machine) eachSendBlock(q *queue, f func(*SendBlock) (more bool)) {
 	b := &SendBlock{m: m, q: q, sum: q.newFingerprint()}
 	flush := func() (more bool) {
 		more = len(b.records) == 0 || f(b)
-		b.records, b.sum = b.records[:0], q.newFingerprint()
+		b.records = b.records[:0]
+		b.sum = q.newFingerprint()
 		return more
 	}
 
@@ -169,7 +170,8 @@ func (m *Machine) rememberSends(q *queue, cmd *RememberCommand) Result {
 			q.next = max(q.next, s.ordinal+1)
 		}
 
-		if s.at = min(s.at, m.now); !q.isFIFO || s.at+dedupInterval <= m.now {
+		s.at = min(s.at, m.now)
+		if !q.isFIFO || s.at+dedupInterval <= m.now {
 			continue
 		}
 		if old := m.priorSend(q, s.group, s.dedup); old.number == 0 || old.at+dedupInterval <= m.now {

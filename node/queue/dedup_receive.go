@@ -24,7 +24,8 @@ func (a *attempt) Code(c *codec.Coder) {
 
 // priorAttempt returns the stored receive with the given attempt ID, even if it is no longer retryable, or nil.
 func (m *Machine) priorAttempt(q *queue, id string) *attempt {
-	a, e := &attempt{}, dedupRecord{class: classAttempt, id: id}
+	a := &attempt{}
+	e := dedupRecord{class: classAttempt, id: id}
 	if id == "" || !m.get(e.valueKey(nil, q.keyspace), a) {
 		return nil
 	}

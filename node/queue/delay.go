@@ -91,7 +91,8 @@ func (m *Machine) reapplyDelay(q *queue) {
 		return
 	}
 
-	from, within := to-min(to, uint64(m.stepSize())), m.enqueuedAfter(q, q.oldest.first, to, m.now-wire.Time(q.delay)*second)
+	from := to - min(to, uint64(m.stepSize()))
+	within := m.enqueuedAfter(q, q.oldest.first, to, m.now-wire.Time(q.delay)*second)
 	m.eachStored(q, max(from, within), to, func(at stored) bool {
 		if s := m.visibleState(q, &at); s != nil && s.token == 0 {
 			m.probe(ProbeDelayIncreased)

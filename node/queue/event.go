@@ -56,7 +56,8 @@ func (m *Machine) emit(q *queue, ordinal uint64, e Event) {
 	if e.At == 0 {
 		e.At = m.now
 	}
-	e.Queue, e.Position = q.name, ordinal
+	e.Queue = q.name
+	e.Position = ordinal
 	m.config.OnEvent(e)
 }
 

@@ -56,7 +56,10 @@ func (a *age) position() position { return position{uint64(a.sent), a.ordinal} }
 
 func (a *age) prefix(dst []byte, keyspace uint64) []byte { return classKey(dst, keyspace, classAge) }
 
-func (a *age) parseKey(key []byte) { p := lastPosition(key); *a = age{wire.Time(p.first), p.second} }
+func (a *age) parseKey(key []byte) {
+	p := lastPosition(key)
+	*a = age{wire.Time(p.first), p.second}
+}
 
 // Code implements codec.Record.
 func (a *age) Code(c *codec.Coder) { c.Format(1) }
@@ -204,7 +207,8 @@ func (b *expiryScan) first() *oldMessage {
 		return &b.page[0]
 	}
 
-	from, bytes := b.queue.oldest.first, 0
+	from := b.queue.oldest.first
+	bytes := 0
 	if n := len(b.removed); n > 0 {
 		from = b.removed[n-1] + 1
 	}
@@ -262,11 +266,15 @@ func (m *Machine) noteExpired(q *queue, ordinal uint64) {
 	m.countExpired(q)
 }
 
-func (m *Machine) countExpired(q *queue) { m.expired, m.expiredIn = m.expired+1, q.name }
+func (m *Machine) countExpired(q *queue) {
+	m.expired++
+	m.expiredIn = q.name
+}
 
 // TakeExpired returns how many messages have expired since the previous call, and the queue of the last.
 func (m *Machine) TakeExpired() (n uint64, queueName string) {
-	n, m.expired = m.expired, 0
+	n = m.expired
+	m.expired = 0
 	return n, m.expiredIn
 }
 
@@ -306,7 +314,8 @@ func (m *Machine) removeExpired(q *queue, at *stored, isDeadLetter bool) *group 
 	}
 
 	if at.group == "" || q.retries.count > 0 { // a redelivery is in another group
-		if s = m.visibleState(q, at); s == nil {
+		s = m.visibleState(q, at)
+		if s == nil {
 			m.failInvariant("message %d of queue %s has expired, but is in no index", at.ordinal, q.name)
 			return &q.ungrouped
 		}

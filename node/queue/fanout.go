@@ -81,7 +81,8 @@ func (m *Machine) loadRecord(o *outboxEntry, to uint32, number uint64) bool {
 		*o = *fillerTransfer()
 		return false
 	}
-	o.record, o.recordAhead = holder.record, 0
+	o.record = holder.record
+	o.recordAhead = 0
 	return true
 }
 
@@ -145,7 +146,8 @@ func (m *Machine) acceptDelivery(q *queue, v *Transfer, timing Timing, key idKey
 
 	r := v.deliveredTo(q.name)
 	size := wire.MessageSize(&wire.NewMessage{MessageBody: r.body, MessageAttributes: r.attributes})
-	r.id, r.header = m.newMessageID(key), header{group: strings.Clone(r.group), sent: m.now, due: m.now}
+	r.id = m.newMessageID(key)
+	r.header = header{group: strings.Clone(r.group), sent: m.now, due: m.now}
 	if !q.isFIFO {
 		r.due += wire.Time(q.delay) * second
 	}
@@ -183,7 +185,8 @@ func (m *Machine) settleDelivery(o *outboxEntry, to uint32, number uint64, outco
 		if m.format >= codec.FormatRefusals {
 			o.record.source = o.Target // where a redrive moves it
 		}
-		o.Target, o.deadLetterQueue = o.deadLetterQueue, ""
+		o.Target = o.deadLetterQueue
+		o.deadLetterQueue = ""
 		m.addTransfer(o, m.originalRoute(&o.Transfer, m.entryShard(o.Target)|deliveryLane))
 	}
 }

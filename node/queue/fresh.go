@@ -27,7 +27,10 @@ func (r *run) position() position { return position{r.end, r.first} }
 
 func (r *run) prefix(dst []byte, keyspace uint64) []byte { return classKey(dst, keyspace, classFresh) }
 
-func (r *run) parseKey(key []byte) { p := lastPosition(key); *r = run{p.second, p.first} }
+func (r *run) parseKey(key []byte) {
+	p := lastPosition(key)
+	*r = run{p.second, p.first}
+}
 
 // Code implements codec.Record.
 func (r *run) Code(c *codec.Coder) { c.Format(1) }
@@ -70,9 +73,11 @@ func (m *Machine) pickFresh(q *queue, ordinal uint64) (ok bool) {
 		m.takeFresh(q, 1)
 		return true
 	case q.firstRun.has(ordinal):
-		r, q.firstRun = q.firstRun, run{}
+		r = q.firstRun
+		q.firstRun = run{}
 	case q.lastRun.has(ordinal):
-		r, q.lastRun = q.lastRun, run{}
+		r = q.lastRun
+		q.lastRun = run{}
 	case q.fresh.count > 0:
 		lo, hi := elementKey(nil, q.keyspace, &run{end: ordinal + 1}), maxPosition.append(r.prefix(nil, q.keyspace))
 		m.each(lo, hi, func(key, _ []byte) (bool, error) {
@@ -111,7 +116,8 @@ func (m *Machine) beginRun(q *queue) {
 		q.firstRun = *q.fresh.at(0)
 		q.fresh.remove(m, q.keyspace, &q.firstRun)
 	default:
-		q.firstRun, q.lastRun = q.lastRun, run{}
+		q.firstRun = q.lastRun
+		q.lastRun = run{}
 	}
 }
 
@@ -127,7 +133,8 @@ func (m *Machine) enqueuedAfter(q *queue, from, to uint64, limit wire.Time) uint
 func searchFrom(from, to uint64, isAfter func(ordinal uint64) bool) uint64 {
 	step := uint64(1)
 	for from+step < to && !isAfter(from+step) {
-		from, step = from+step, 2*step
+		from += step
+		step *= 2
 	}
 	span := int(min(to-from, step))
 	return from + uint64(sort.Search(span, func(i int) bool { return isAfter(from + uint64(i)) }))

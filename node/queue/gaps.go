@@ -44,24 +44,29 @@ func (all *gaps) add(ordinal, oldest uint64) {
 	i, found := all.search(ordinal)
 	if !found {
 		obsolete, _ := all.search(min(oldest, ordinal))
-		if *all, i = slices.Delete(*all, 0, obsolete), i-obsolete; len(*all) >= maxGaps {
+		*all = slices.Delete(*all, 0, obsolete)
+		i -= obsolete
+		if len(*all) >= maxGaps {
 			return
 		}
 		*all = slices.Insert(*all, i, gap{run: blockOf(ordinal)})
 	}
 
 	g := &(*all)[i]
-	if g.absent |= 1 << (ordinal % gapBlock); g.absent == allAbsent {
+	g.absent |= 1 << (ordinal % gapBlock)
+	if g.absent == allAbsent {
 		all.addRun(g.run)
 	}
 }
 
 // addRun records the whole blocks of a run without messages, and merges them with their neighbors.
 func (all *gaps) addRun(r run) {
-	if r.end = blockOf(r.end).first; r.first >= r.end { // clients choose ordinals, which could overflow below
+	r.end = blockOf(r.end).first
+	if r.first >= r.end { // clients choose ordinals, which could overflow below
 		return
 	}
-	if r.first = blockOf(r.first + gapBlock - 1).first; r.first == r.end {
+	r.first = blockOf(r.first + gapBlock - 1).first
+	if r.first == r.end {
 		return
 	}
 
@@ -87,7 +92,8 @@ func (all *gaps) addRun(r run) {
 // remove records that an ordinal has a message. A rejected transfer returns under its old ordinal, and so can split a gap.
 func (all *gaps) remove(ordinal uint64) {
 	if i, found := all.search(ordinal); found {
-		old, block := (*all)[i], blockOf(ordinal)
+		old := (*all)[i]
+		block := blockOf(ordinal)
 		(*all)[i] = gap{block, old.absent &^ (1 << (ordinal % gapBlock))}
 		all.addRun(run{old.first, block.first})
 		all.addRun(run{block.end, old.end})
@@ -118,7 +124,8 @@ func (q *queue) gapsAt(ordinal uint64) *gaps {
 
 // eachRecord calls f with the message records in [from, to), until f returns false or an error. f must not modify the queue.
 func (m *Machine) eachRecord(q *queue, from, to uint64, f func(ordinal uint64, record []byte) (more bool, err error)) {
-	known, more := q.gapsAt(from), true
+	known := q.gapsAt(from)
+	more := true
 	for r := known.firstBetween(from, to); more && r.first < r.end; r = known.firstBetween(r.end, to) {
 		lo, hi := numberKey(nil, q.keyspace, classMessage, r.first), numberKey(nil, q.keyspace, classMessage, r.end)
 		m.each(lo, hi, func(key, value []byte) (_ bool, err error) {
@@ -128,7 +135,8 @@ func (m *Machine) eachRecord(q *queue, from, to uint64, f func(ordinal uint64, r
 			more, err = f(ordinal, value)
 			return more, err
 		})
-		if more = more && m.err == nil; more {
+		more = more && m.err == nil
+		if more {
 			known.addRun(run{from, r.end})
 		}
 	}

@@ -46,7 +46,8 @@ const (
 
 // Code implements codec.Record. It omits derived fields.
 func (g *group) Code(c *codec.Coder) {
-	count, first := g.visible.count, g.visible.first().first
+	count := g.visible.count
+	first := g.visible.first().first
 	hasTransfers := c.Extension(codec.FormatTaskGroupTransfers, g.inTransfer > 0)
 
 	c.Uint(&count)
@@ -90,7 +91,8 @@ func (m *Machine) newGroup(q *queue, name string) *group {
 
 // cacheGroup sets the derived fields of a group that was just loaded, and adds it to the cache.
 func (m *Machine) cacheGroup(g *group) {
-	g.counted, g.ready = g.visible.count, g.receivable()
+	g.counted = g.visible.count
+	g.ready = g.receivable()
 	if g.ready > 0 {
 		g.turn = turn{g.turn.number, g.visible.first().first, g.id}
 		m.singletons.remove(g.keyspace, g.turn.ordinal)
@@ -156,9 +158,11 @@ func (m *Machine) updateGroup(q *queue, g *group) {
 // countGroup is the in-memory half of updateGroup. Several calls may share one placeGroup, provided that no turn is taken in between.
 func (m *Machine) countGroup(q *queue, g *group) {
 	q.countVisible(g)
-	open, first := g.receivable(), g.visible.first().first
+	open := g.receivable()
+	first := g.visible.first().first
 	if g == &q.ungrouped && q.freshCount > 0 {
-		open, first = open+q.freshCount, min(first, q.nextFresh())
+		open += q.freshCount
+		first = min(first, q.nextFresh())
 	}
 
 	q.ready += open - g.ready

@@ -35,7 +35,8 @@ func (h *heap[E]) push(e E) {
 }
 
 func (h *heap[E]) remove(e E) {
-	i, last := *h.slot(e), len(h.items)-1
+	i := *h.slot(e)
+	last := len(h.items) - 1
 	h.swap(i, last)
 	var none E
 	h.items[last] = none

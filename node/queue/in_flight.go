@@ -114,7 +114,9 @@ func (q *queue) addInFlight(s *state) {
 // hide indexes a detached message according to its deadlines: as held, as in backoff, or as visible if both have passed.
 func (m *Machine) hide(q *queue, s *state) {
 	if s.until <= m.now || s.isInBackoff() { // the latter in a repair, which starts the rounds again
-		s.until, s.backoff, s.round = s.visibleAt(), 0, q.inFlight.endedRounds+1
+		s.until = s.visibleAt()
+		s.backoff = 0
+		s.round = q.inFlight.endedRounds + 1
 		if s.token != 0 {
 			m.shortenWaits(q, s)
 		}

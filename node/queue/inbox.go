@@ -34,7 +34,8 @@ func (m *Machine) accept(cmd *AcceptCommand) Result {
 	box := m.inbox(cmd.From)
 	switch {
 	case cmd.First > box.next() && (m.recovery.epoch > 0 || epochOf(cmd.First) > epochOf(box.first)): // see recovery.go
-		box.first, box.outcomes = cmd.First, nil
+		box.first = cmd.First
+		box.outcomes = nil
 	case cmd.First > box.next():
 		m.failInvariant("gap in transfers from shard %d: got number %d, want at most %d", cmd.From, cmd.First, box.next())
 		return stopped()

@@ -83,13 +83,19 @@ type tally struct {
 }
 
 func (t *tally) add(o *tally) {
-	t.visible, t.inFlight, t.delayed, t.bytes = t.visible+o.visible, t.inFlight+o.inFlight, t.delayed+o.delayed, t.bytes+o.bytes
+	t.visible += o.visible
+	t.inFlight += o.inFlight
+	t.delayed += o.delayed
+	t.bytes += o.bytes
 	t.inBackoff += o.inBackoff
 	t.Statistics.add(&o.Statistics)
 }
 
 func (t *tally) subtract(o *tally) {
-	t.visible, t.inFlight, t.delayed, t.bytes = t.visible-o.visible, t.inFlight-o.inFlight, t.delayed-o.delayed, t.bytes-o.bytes
+	t.visible -= o.visible
+	t.inFlight -= o.inFlight
+	t.delayed -= o.delayed
+	t.bytes -= o.bytes
 	t.inBackoff -= o.inBackoff
 	t.Statistics.subtract(&o.Statistics)
 }

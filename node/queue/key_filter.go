@@ -95,7 +95,8 @@ func (m *Machine) maintainFilters(q *queue) {
 		return // the sets may not list all keys
 	}
 	// A stored group has a turn, unless it is a FIFO group with a message in flight or in transfer.
-	id, keys := filterID{q.keyspace, classGroup}, int(q.readyGroups())
+	id := filterID{q.keyspace, classGroup}
+	keys := int(q.readyGroups())
 	if q.isFIFO {
 		keys += q.inFlight.len()
 	}
@@ -109,7 +110,8 @@ func (m *Machine) maintainFilters(q *queue) {
 	}
 	buildFilter(m, id, func(t *turn) []byte { return groupRecordKey(m.key[:0], q.keyspace, t.group) }, &q.turns, &q.retries)
 
-	id, keys = filterID{q.keyspace, classSend}, int(q.dedupRecords.count)
+	id = filterID{q.keyspace, classSend}
+	keys = int(q.dedupRecords.count)
 	if m.needsFilter(id, keys) {
 		m.newFilter(id, keys)
 	}
@@ -142,8 +144,10 @@ func buildFilter[E any, P element[E]](m *Machine, id filterID, keyOf func(*E) []
 	}
 
 	var e E
-	from, left := f.next, min(f.misses/missesPerPage, maxFilterPages)*m.config.PageKeys
-	f.next, f.misses = maxPosition, 0
+	from := f.next
+	left := min(f.misses/missesPerPage, maxFilterPages) * m.config.PageKeys
+	f.next = maxPosition
+	f.misses = 0
 
 	for _, s := range sets {
 		if s.count == 0 || left < 0 {
@@ -155,7 +159,8 @@ func buildFilter[E any, P element[E]](m *Machine, id filterID, keyOf func(*E) []
 
 		unseen := s.count // at most; the earlier turns of a waiting tenant leave tombstones after the last element
 		m.each(from.append(s.prefix(id.keyspace)), maxPosition.append(s.prefix(id.keyspace)), func(key, value []byte) (bool, error) {
-			if left--; left < 0 {
+			left--
+			if left < 0 {
 				f.next = lastPosition(key)
 				return false, nil
 			}

@@ -99,7 +99,8 @@ func (m *Machine) sampleStride(ordinals run, messages uint64) uint64 {
 // scanQueue reads messages until the queue or the budget ends, and returns the rest of the budget.
 func (s *KeyScan) scanQueue(r disk.Reader, q *scannedQueue, budget int) (left int, err error) {
 	end := q.messages.end
-	for s.queue, s.from = q.name, q.first; s.from < end && budget > 0 && err == nil; {
+	s.queue, s.from = q.name, q.first
+	for s.from < end && budget > 0 && err == nil {
 		from := s.from
 		s.from = end // unless there is another message
 		budget -= keyScanBytes / keyScanSeeks

@@ -167,7 +167,8 @@ func layoutListSources(c *codec.Coder, r *wire.ListDeadLetterSourceQueuesRequest
 	c.String(&key)
 	if c.Reading() {
 		resource := wire.ResourceOf(key)
-		r.Name, r.Subscribers = resource.Name, resource.Kind == wire.TopicKind
+		r.Name = resource.Name
+		r.Subscribers = resource.Kind == wire.TopicKind
 	}
 	c.OptInt(&r.MaxResults)
 	c.String(&r.After)

@@ -173,7 +173,9 @@ func (m *Machine) Begin(s Stamp) {
 		return
 	}
 
-	m.seed, m.command, m.format = s.key(), 0, codec.Format(s.Format)
+	m.seed = s.key()
+	m.command = 0
+	m.format = codec.Format(s.Format)
 	m.random.Seed(m.seed)
 	m.setStopsClock(m.format < codec.FormatDueSteps)
 	m.changes.shard = true
@@ -209,7 +211,8 @@ func (m *Machine) Apply(cmd wire.Request, want bool) Result {
 	if m.replay == nil { // Replay.Note numbers the commands of a replay, which adds and skips some
 		m.command++
 	}
-	m.want, m.departure = want, OutboxPosition{}
+	m.want = want
+	m.departure = OutboxPosition{}
 	result := m.run(cmd)
 	if m.err != nil {
 		return stopped()

@@ -108,8 +108,12 @@ func (o *outboxEntry) Code(c *codec.Coder) {
 func (m *Machine) startTransfer(q *queue, g *group, s *state, o outboxEntry) {
 	m.probe(ProbeTransferStarted)
 
-	o.serial, o.origin, o.ordinal = m.outboxes.transfers, q.id, s.ordinal
-	o.Source, o.first, o.receives = q.name, s.first, s.receives
+	o.serial = m.outboxes.transfers
+	o.origin = q.id
+	o.ordinal = s.ordinal
+	o.Source = q.name
+	o.first = s.first
+	o.receives = s.receives
 	o.isNew = s.token == 0 && !q.isFIFO && m.format >= codec.FormatReturnAsNew
 
 	m.erase(q, s, o.record.size())
@@ -231,7 +235,8 @@ func (m *Machine) settle(cmd *SettleCommand) Result {
 		return done()
 	}
 
-	box, first := m.outbox(cmd.To), cmd.First-m.recovery.base()
+	box := m.outbox(cmd.To)
+	first := cmd.First - m.recovery.base()
 	if first > box.first || first+uint64(len(cmd.Outcomes)) > box.next {
 		m.failInvariant("cannot settle transfers to shard %d from number %d with %d outcomes: the outbox holds [%d, %d)", cmd.To, first,
 			len(cmd.Outcomes), box.first, box.next)
@@ -301,7 +306,8 @@ func (m *Machine) removeOldest(to uint32) {
 // settleTransfer unblocks the message's group and returns a rejected message to its source queue, unless the queue was purged or the
 // message expired in the meantime.
 func (m *Machine) settleTransfer(q *queue, o *outboxEntry, outcome Outcome) {
-	g, r := m.group(q, o.record.group), &o.record
+	g := m.group(q, o.record.group)
+	r := &o.record
 	purged := o.serial < q.purgedTransfers
 	if !purged && q.isFIFO && !g.unblock(o.ordinal) {
 		g.inTransfer--

@@ -54,7 +54,8 @@ func (m *Machine) endPause(q *queue) int {
 		return 0
 	}
 	m.probe(ProbePauseEnded)
-	q.attributes, q.pauseEnd = q.attributes.Without(wire.AttrPaused), 0
+	q.attributes = q.attributes.Without(wire.AttrPaused)
+	q.pauseEnd = 0
 	m.saveCatalog(q)
 	return 1
 }

@@ -10,9 +10,12 @@ const maxPeekBytes = 1 << 20
 
 // peek returns a page of messages in any state, without receiving them.
 func (m *Machine) peek(q *queue, req *wire.PeekRequest) Result {
-	resp, limit, size := &wire.PeekResponse{}, int(req.MaxResults.Or(10)), 0
+	resp := &wire.PeekResponse{}
+	limit := int(req.MaxResults.Or(10))
+	size := 0
 	m.visit(q, req.After+1, func(s wire.PeekedMessage) bool {
-		if resp.More = len(resp.Messages) == limit || size >= maxPeekBytes; resp.More {
+		resp.More = len(resp.Messages) == limit || size >= maxPeekBytes
+		if resp.More {
 			return false
 		}
 		resp.Messages = append(resp.Messages, s)
@@ -36,7 +39,8 @@ func (m *Machine) visit(q *queue, from uint64, f func(wire.PeekedMessage) (more 
 			seen.Message.ReceiptHandle = ""
 		}
 		if now != wire.Visible {
-			seen.Until, seen.InBackoff = s.visibleAt(), s.isInBackoff()
+			seen.Until = s.visibleAt()
+			seen.InBackoff = s.isInBackoff()
 		}
 		return f(seen)
 	})

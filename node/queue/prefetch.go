@@ -80,7 +80,9 @@ func (p *Prefetch) takeRound() (reads []Read) {
 		}
 	}
 
-	if reads, p.reads = p.reads, nil; len(reads) > maxRound {
+	reads = p.reads
+	p.reads = nil
+	if len(reads) > maxRound {
 		reads, p.reads = reads[:maxRound], reads[maxRound:]
 	}
 	return reads

@@ -23,7 +23,8 @@ func (m *Machine) PrefetchPeek(req *wire.PeekRequest, now wire.Time) (reads []Re
 }
 
 func (q *queue) peekRead(req *wire.PeekRequest, from uint64) Read {
-	messages, limit := q.messagesFrom(from), readLimit{int(req.MaxResults.Or(10)) + 1, 2 * maxPeekBytes}
+	messages := q.messagesFrom(from)
+	limit := readLimit{int(req.MaxResults.Or(10)) + 1, 2 * maxPeekBytes}
 	return q.attributed(func(r disk.Reader) (stateErr error) {
 		err := messages.scan(r, from, func(ordinal uint64, record []byte) bool {
 			if group := peekHeader(record).group; group != "" {
@@ -51,7 +52,8 @@ func (m *Machine) coldFrom(queueName string, ordinal uint64, now wire.Time) (_ *
 	if !ok || q.entered() == 0 || wire.IsScheduled(ordinal) {
 		return nil, 0
 	}
-	if from = max(ordinal, q.oldest.first); q.recency.has(from, now) {
+	from = max(ordinal, q.oldest.first)
+	if q.recency.has(from, now) {
 		return nil, 0
 	}
 	return q, from
@@ -82,12 +84,14 @@ func (m *Machine) prefetchMoves(now wire.Time) (reads []Read) {
 
 // PrefetchChunk precedes [Machine.NextChunk], [Machine.PendingMigrations] and [Machine.CanFreeze].
 func (m *Machine) PrefetchChunk(after string, maxBytes int, now wire.Time) []Read {
-	q, reads := m.migrating(), m.prefetchMoves(now)
+	q := m.migrating()
+	reads := m.prefetchMoves(now)
 	if q == nil {
 		return reads
 	}
 
-	prefix, end := classKey(nil, q.keyspace, 0)[:8], classKey(nil, q.keyspace+1, 0)
+	prefix := classKey(nil, q.keyspace, 0)[:8]
+	end := classKey(nil, q.keyspace+1, 0)
 	return append(reads, q.attributed(func(r disk.Reader) (changeErr error) {
 		limit := readLimit{maxChunkKeys + 1, maxBytes}
 		err := r.Scan(slices.Concat(prefix, []byte(after), []byte{0}), end, func(key, value []byte) bool {

@@ -69,11 +69,13 @@ func (q *queue) inFirstTurn(n int) int {
 
 // nextGroups adds the groups that the receives may reach in a line. Waits even out what tenants hold, so one below the average gets more.
 func (p *Prefetch) nextGroups(q *queue, line *set[turn, *turn], d demand) {
-	left, each := d.messages, d.perGroup(q, line)
+	left := d.messages
+	each := d.perGroup(q, line)
 	var reached []turn
 	held := 0
 	line.ascend(p.m, q.keyspace, func(t *turn) bool {
-		reached, held = append(reached, *t), held+q.heldAgainst(t.group)
+		reached = append(reached, *t)
+		held += q.heldAgainst(t.group)
 		left -= q.inFirstTurn(each)
 		return left > 0
 	})
@@ -100,12 +102,14 @@ func (p *Prefetch) dueDeadLetters(q *queue, d demand) {
 
 // waitingDeadLetters adds the visible messages that the receives will move before they have found enough others.
 func (p *Prefetch) waitingDeadLetters(q *queue, d demand) {
-	line, moves := &q.retries, demand{d.receives, d.receives * maxMovesPerReceive}
+	line := &q.retries
+	moves := demand{d.receives, d.receives * maxMovesPerReceive}
 	if q.isFIFO {
 		line = &q.turns
 	}
 
-	takesEach, movesEach := d.perGroup(q, line), moves.perGroup(q, line)
+	takesEach := d.perGroup(q, line)
+	movesEach := moves.perGroup(q, line)
 	left := moves.messages
 	var longer []turn // the groups that may have more
 	hasWaits := false
@@ -141,7 +145,8 @@ func (p *Prefetch) turnsByWait(q *queue, groups []turn, added, left int) {
 		for n < len(groups) && q.nextWait(groups[n]) == q.nextWait(groups[0]) {
 			n++
 		}
-		left, groups = p.laterTurns(q, groups[:n], added, left-n*added), groups[n:]
+		left = p.laterTurns(q, groups[:n], added, left-n*added)
+		groups = groups[n:]
 	}
 }
 

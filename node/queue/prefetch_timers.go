@@ -12,7 +12,8 @@ import (
 func (p *Prefetch) timers() {
 	m := p.m
 	due := m.timers.prefix(m.timers.len(), func(q *queue) bool { return q.due <= p.now })
-	left, step := p.budget, p.stepSize()
+	left := p.budget
+	step := p.stepSize()
 	forDelays := left + step // with the step of a queue that falls behind
 
 	for _, q := range due {
@@ -42,7 +43,8 @@ func (p *Prefetch) longDelays(q *queue, limit, budget int) (cost int) {
 		return 0
 	}
 
-	covered, n := p.delays[q], 0
+	covered := p.delays[q]
+	n := 0
 	var costs []*int // of the scheduled messages
 	estimate := enterCost(q.scheduled.bytes / q.scheduled.messages)
 	q.delayed.ascend(p.m, q.keyspace, func(w *delayed) bool {
@@ -51,7 +53,8 @@ func (p *Prefetch) longDelays(q *queue, limit, budget int) (cost int) {
 		case n-covered >= limit || cost >= budget || w.from > p.now:
 			return false
 		case wire.IsScheduled(w.ordinal):
-			costs, cost = append(costs, p.scheduled(q, w.ordinal)), cost+estimate
+			costs = append(costs, p.scheduled(q, w.ordinal))
+			cost += estimate
 		default:
 			cost++
 		}
@@ -78,7 +81,8 @@ func (p *Prefetch) longDelays(q *queue, limit, budget int) (cost int) {
 
 // scheduled adds the record of a scheduled message. The result is its cost, once the round has completed.
 func (p *Prefetch) scheduled(q *queue, ordinal uint64) *int {
-	key, cost := numberKey(nil, q.keyspace, classMessage, ordinal), new(int)
+	key := numberKey(nil, q.keyspace, classMessage, ordinal)
+	cost := new(int)
 	p.reads = append(p.reads, q.attributed(func(r disk.Reader) error {
 		record, err := getIfExists(r, key)
 		*cost = enterCost(uint64(len(record)))
@@ -109,7 +113,9 @@ func (p *Prefetch) expiry(q *queue, sentBy wire.Time, limit int) {
 		return true
 	})
 
-	removed, grouped, steps := 0, 0, max(1, limit/p.stepSize())
+	removed := 0
+	grouped := 0
+	steps := max(1, limit/p.stepSize())
 	var latest instant
 	p.walk(q, q.oldest.first, (steps+1)*maxStepBytes, func(s *stored, size int) bool {
 		hasBudget := removed < limit && grouped < steps*maxStepGrouped
@@ -132,14 +138,16 @@ func (p *Prefetch) walk(q *queue, from uint64, maxBytes int, reaches func(s *sto
 	}
 
 	var reached []stored
-	messages, page := q.messagesFrom(from), p.m.config.PageKeys
+	messages := q.messagesFrom(from)
+	page := p.m.config.PageKeys
 	p.reads = append(p.reads, q.attributed(func(r disk.Reader) error {
 		read, bytes := 0, 0
 		return messages.scan(r, from, func(ordinal uint64, record []byte) bool {
 			if s := (stored{ordinal, peekHeader(record)}); reaches(&s, len(record)) {
 				reached = append(reached, s)
 			}
-			read, bytes = read+1, bytes+len(record)
+			read++
+			bytes += len(record)
 			excess := min(3*len(reached)+2, page) // a step reads pages that grow fourfold
 			return read < len(reached)+excess && bytes < maxBytes
 		})
@@ -159,12 +167,14 @@ func (p *Prefetch) walk(q *queue, from uint64, maxBytes int, reaches func(s *sto
 
 // reappliedDelay adds what reapplyDelay reads in its step for the messages before an ordinal.
 func (p *Prefetch) reappliedDelay(q *queue, to uint64, delay wire.Time) {
-	first, since := q.oldest.first, p.now-delay
+	first := q.oldest.first
+	since := p.now - delay
 	if !q.isFIFO || delay == 0 || first >= to || q.recency.has(first, p.now) {
 		return
 	}
 
-	messages, within := q.messagesFrom(first), to
+	messages := q.messagesFrom(first)
+	within := to
 	p.reads = append(p.reads, q.attributed(func(r disk.Reader) (err error) {
 		within = searchFrom(first, to, func(ordinal uint64) bool {
 			isAfter := true

@@ -24,7 +24,8 @@ func (m *Machine) publish(t *queue, req *wire.PublishRequest) Result {
 
 	m.remember(t, req)
 	version, _ := t.attributes.Get(wire.AttrSignatureVersion)
-	resp, shards := &wire.PublishResponse{}, []uint32{}
+	resp := &wire.PublishResponse{}
+	shards := []uint32{}
 
 	for i := range req.Entries {
 		e := &req.Entries[i]
@@ -32,12 +33,14 @@ func (m *Machine) publish(t *queue, req *wire.PublishRequest) Result {
 			header:     header{group: strings.Clone(e.MessageGroupID), enqueued: m.now, sent: m.now, due: m.now},
 			attributes: e.MessageAttributes, system: e.MessageSystemAttributes, body: e.MessageBody,
 		}
-		n, isNew := wire.Notification{TopicARN: cmp.Or(req.TopicARN, m.topicARN(t)), Published: m.now}, true
+		n := wire.Notification{TopicARN: cmp.Or(req.TopicARN, m.topicARN(t)), Published: m.now}
+		isNew := true
 
 		if t.isFIFO {
 			n.SequenceNumber, isNew = m.publishOnce(t, &r, e, keyOfEntry(i))
 		} else {
-			r.id, n.SignatureVersion = m.newMessageID(keyOfEntry(i)), cmp.Or(version, "1")
+			r.id = m.newMessageID(keyOfEntry(i))
+			n.SignatureVersion = cmp.Or(version, "1")
 			m.rememberID(req.Attempt, r.id)
 		}
 
@@ -108,7 +111,9 @@ func (m *Machine) publishOnce(t *queue, r *message, e *wire.PublishEntry, key id
 
 // recipients returns the subscriptions that get a message, and counts the others.
 func (m *Machine) recipients(t *queue, e *wire.PublishEntry, id messageID) []*subscription {
-	counters, recipients, filters := FanOut{Published: 1}, make([]*subscription, 0, len(t.subscriptions)), uint32(0)
+	counters := FanOut{Published: 1}
+	recipients := make([]*subscription, 0, len(t.subscriptions))
+	filters := uint32(0)
 	skip := func(i int, why Cause) {
 		v := Transfer{Source: t.resource().Name, Target: t.subscriptions[i].queue, record: message{id: id}}
 		m.countCopyAt(t, i, &v, why)
@@ -194,7 +199,8 @@ func (m *Machine) Copies(publish *wire.PublishRequest, size int) (copies, bytes 
 	if t, ok := m.topics.Get(publish.Name); ok {
 		for i := range publish.Entries {
 			n := max(0, len(t.subscriptions)-len(publish.Entries[i].Excluded))
-			copies, bytes = copies+n, bytes+n*(size/len(publish.Entries)+deliveryBytes)
+			copies += n
+			bytes += n * (size/len(publish.Entries) + deliveryBytes)
 		}
 	}
 	return copies, bytes

@@ -288,7 +288,8 @@ func (q countsRecord) hasFormat5Fields() bool {
 
 // codeSet codes the size of a set and the position of its first element.
 func codeSet[E any, P element[E]](c *codec.Coder, s *set[E, P]) {
-	count, first := s.count, s.first()
+	count := s.count
+	first := s.first()
 	c.Uint(&count)
 	if count > 0 {
 		c.Uint(&first.first)

@@ -43,7 +43,8 @@ func (b *bucket) refill(r wire.Rate, now wire.Time) {
 		return
 	}
 	elapsed := min(int64(now-b.at), divideUp(b.debt, int64(r.Count)))
-	b.debt, b.at = max(0, b.debt-elapsed*int64(r.Count)), now
+	b.debt = max(0, b.debt-elapsed*int64(r.Count))
+	b.at = now
 }
 
 func (b *bucket) spend(r wire.Rate, messages int) {

@@ -53,7 +53,8 @@ func (m *Machine) listSources(req *wire.ListDeadLetterSourceQueuesRequest) Resul
 		m.indexes.sources.Ascend(p.start(), p.add)
 	}
 
-	names, next := p.keys, strings.TrimPrefix(p.next, p.prefix)
+	names := p.keys
+	next := strings.TrimPrefix(p.next, p.prefix)
 	for i, key := range names {
 		names[i] = key[len(p.prefix):]
 	}

@@ -82,7 +82,8 @@ func (a *readAhead) read(m *Machine, q *queue, ordinal uint64) (record []byte, e
 
 	s := a.slot(q.keyspace)
 	*s = aheadBuffer{keyspace: q.keyspace, first: ordinal + 1}
-	next, size := ordinal, 0
+	next := ordinal
+	size := 0
 	err = m.store.Scan(key, numberKey(nil, q.keyspace, classMessage, ordinal+1+ahead), func(k, value []byte) bool {
 		if lastNumber(k) != next {
 			return false // stop at a gap left by a deleted message

@@ -63,7 +63,8 @@ func (m *Machine) take(q *queue, limit int, until wire.Time) (taken []*state) {
 	hasBudget := func() bool { return len(taken) < limit && moves < maxMovesPerReceive && m.err == nil }
 
 	for q.ready > 0 && hasBudget() {
-		g, begin := m.nextGroup(q), len(taken)
+		g := m.nextGroup(q)
+		begin := len(taken)
 		for more := true; more; more = q.isFIFO && g.receivable() > 0 && hasBudget() {
 			s := m.takeFirst(q, g)
 			if s == nil {
@@ -128,8 +129,11 @@ func (s *state) recordReceive(now wire.Time, token uint64) {
 		s.first = now
 	}
 	s.receives++
-	s.last, s.token = now, token
-	s.attempt, s.changed, s.deliverFirst = 0, false, false
+	s.last = now
+	s.token = token
+	s.attempt = 0
+	s.changed = false
+	s.deliverFirst = false
 }
 
 // receiveNothing returns the result of a receive that finds no message: an empty response, or OverLimit for a short poll of a standard

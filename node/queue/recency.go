@@ -27,7 +27,8 @@ type period struct {
 // add notes a record that was appended to the sequence.
 func (r *recency) add(number uint64, bytes int, now wire.Time) {
 	if c := r.current; c.bytes == 0 || c.bytes >= periodBytes || now >= c.began+periodTime {
-		r.previous, r.current = c, period{first: number, began: now}
+		r.previous = c
+		r.current = period{first: number, began: now}
 	}
 	r.current.bytes += max(1, bytes)
 }

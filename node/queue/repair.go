@@ -92,7 +92,8 @@ func Repair(store Store, config Config, commit func()) ([]Corruption, error) {
 	}
 	r.adoptOrphans()
 
-	r.changes.shard, r.changes.outboxes = true, len(r.outboxes.boxes) > 0 || r.outboxes.transfers > 0
+	r.changes.shard = true
+	r.changes.outboxes = len(r.outboxes.boxes) > 0 || r.outboxes.transfers > 0
 	r.Flush()
 	return r.losses, r.err
 }
@@ -158,7 +159,8 @@ func (r *repair) repairOutboxes() {
 	isLost := !r.get(classKey(nil, shardKeyspace, classOutboxes), &r.outboxes)
 	r.eachShardKey(classOutboxEntry, func(key, value []byte) error {
 		var o outboxEntry
-		b, n := r.outbox(binary.BigEndian.Uint32(key[prefixLen:])), lastNumber(key)
+		b := r.outbox(binary.BigEndian.Uint32(key[prefixLen:]))
+		n := lastNumber(key)
 		if b.first == b.next {
 			b.first, b.next = n, n
 		}
@@ -176,7 +178,8 @@ func (r *repair) repairOutboxes() {
 	missing := 0
 	for _, b := range r.outboxes.boxes {
 		for n := b.first; n < b.next; n++ {
-			key, o := outboxEntryKey(nil, b.to, n), outboxEntry{}
+			key := outboxEntryKey(nil, b.to, n)
+			o := outboxEntry{}
 			if exists := r.get(key, &o); !exists || !r.loadRecord(&o, b.to, n) {
 				if exists {
 					r.store.Delete(key)
@@ -204,7 +207,8 @@ func (r *repair) dropStale() {
 	var stale [][]byte
 	for _, class := range classesIn(queueMetadata) {
 		r.eachShardKey(class, func(key, _ []byte) error {
-			id, task := lastNumber(key[:prefixLen+8]), lastNumber(key)
+			id := lastNumber(key[:prefixLen+8])
+			task := lastNumber(key)
 			isComplete := true
 			if class == classTask || class == classProgress {
 				isComplete = r.has(taskKey(nil, classTask, ID(id), task)) && r.has(taskKey(nil, classProgress, ID(id), task))
@@ -261,7 +265,9 @@ func (r *repair) repairTasks() {
 			if pending == t.pending && (!t.waits || r.outboxes.pending() > 0) { // it may wait for those of other tasks
 				continue
 			}
-			t.pending, t.waits, t.changed = pending, false, true
+			t.pending = pending
+			t.waits = false
+			t.changed = true
 			if pending == 0 {
 				r.endSettled(q, t)
 			}
@@ -276,7 +282,9 @@ func (r *repair) repairTasks() {
 // machine permanently.
 func (r *repair) verifyQueue(q *queue) error {
 	scratch := newMachine(r.store, r.config)
-	scratch.shard, scratch.outboxes, scratch.split = r.shard, r.outboxes, r.split
+	scratch.shard = r.shard
+	scratch.outboxes = r.outboxes
+	scratch.split = r.split
 	clone := newQueue(q.id, q.catalog, q.settings)
 	clone.tasks = q.tasks
 	scratch.register(clone)

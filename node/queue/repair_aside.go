@@ -40,7 +40,8 @@ func (r *Replay) Apply(m *Machine, cmd wire.Request) {
 		return
 	}
 	for _, s := range r.carried.extract(m, m.command, cmd) {
-		if r.written[s.record.body]--; r.written[s.record.body] < 0 {
+		r.written[s.record.body]--
+		if r.written[s.record.body] < 0 {
 			r.SetAside(s)
 		}
 	}
@@ -98,7 +99,8 @@ func (s *watchedStore) DeleteRange(lo, hi []byte) {
 
 // setAsideKey returns a copy of the key, because reading may overwrite the machine's key buffer.
 func (s *watchedStore) setAsideKey(key []byte) []byte {
-	switch key = bytes.Clone(key); key[prefixLen-1] {
+	key = bytes.Clone(key)
+	switch key[prefixLen-1] {
 	case classMessage:
 		s.setAsideRange(key, append(key, 0))
 	case classOutboxEntry:

@@ -25,7 +25,8 @@ type numbering struct {
 
 // NoteOutboxes must precede the [Repair] of a checkpoint, which may release held transfers. gaps counts its unreadable key ranges so far.
 func (r *Replay) NoteOutboxes(checkpoint Store, gaps func() int) {
-	m, before := newMachine(checkpoint, Config{}), gaps() // Repair reports the errors
+	m := newMachine(checkpoint, Config{}) // Repair reports the errors
+	before := gaps()
 	r.numbering.saved = map[uint32]uint64{}
 
 	if m.get(classKey(nil, shardKeyspace, classOutboxes), &m.outboxes) {
@@ -101,7 +102,8 @@ func (m *Machine) hasLostRoutes() bool { return m.replay != nil && m.replay.numb
 // run may have used a later shard. The log settles the transfer only there, so it would arrive a second time through the earlier one.
 func (m *Machine) originalRoute(v *Transfer, to uint32) uint32 {
 	if m.hasLostRoutes() && m.config.NextShard != nil {
-		lane, transfer := Route(to).lane(), v.fingerprint()
+		lane := Route(to).lane()
+		transfer := v.fingerprint()
 		for shard := TargetShard(to); shard < holdingFlag; shard = m.config.NextShard(v.Target, shard) {
 			if m.replay.wasSent(m, shard|lane, transfer) {
 				return shard | lane
@@ -205,7 +207,8 @@ func (r *Replay) alignOutbox(m *Machine, to uint32, first, end uint64) {
 	first = max(m.outboxTo(to).first, r.numbering.saved[to])
 
 	var aligned, surplus []*outboxEntry
-	unread, previous := first, fillerTransfer()
+	unread := first
+	previous := fillerTransfer()
 
 	for n := first; n < end; n++ {
 		original, isKnown := originals[m.recovery.base()+n]
@@ -235,11 +238,13 @@ func (r *Replay) alignOutbox(m *Machine, to uint32, first, end uint64) {
 		}
 	}
 
-	b, all := m.outbox(to), slices.Concat(aligned, surplus)
+	b := m.outbox(to)
+	all := slices.Concat(aligned, surplus)
 	shareRecords(all)
 	for i, o := range all { // a filler implies that all entries were read, so none is overwritten
 		m.put(outboxEntryKey(nil, to, first+uint64(i)), o)
-		b.next, m.changes.outboxes = max(b.next, first+uint64(i)+1), true
+		b.next = max(b.next, first+uint64(i)+1)
+		m.changes.outboxes = true
 	}
 
 	if b.detour.entries > 0 && (len(surplus) > 0 || unread < end) { // its entries may have moved back
@@ -247,17 +252,26 @@ func (r *Replay) alignOutbox(m *Machine, to uint32, first, end uint64) {
 	}
 }
 
-// canShareRecord reports whether two complete entries are copies of one message. The record of a dead letter also names its queue.
+// canShareRecord reports whether two complete entries are copies of one message.
 func (o *outboxEntry) canShareRecord(other *outboxEntry) bool {
 	a, b := &o.record, &other.record
-	return o.Reason == Delivery && o.Source == other.Source && a.id == b.id && a.source == "" && b.source == "" && a.body == b.body
+	switch {
+	case o.Reason != Delivery || o.Source != other.Source: // only copies from one topic share records
+		return false
+	case a.id != b.id: // they are copies of different messages
+		return false
+	case a.source != "" || b.source != "": // the record of a dead letter also names its queue
+		return false
+	}
+	return a.body == b.body
 }
 
 // shareRecords leaves a record only in the last of adjacent copies.
 func shareRecords(all []*outboxEntry) {
 	for i, holder := len(all)-2, len(all)-1; i >= 0; i-- {
 		if o := all[i]; o.canShareRecord(all[holder]) {
-			o.record, o.recordAhead = message{id: o.record.id}, uint32(holder-i)
+			o.record = message{id: o.record.id}
+			o.recordAhead = uint32(holder - i)
 		} else {
 			holder = i
 		}

@@ -17,7 +17,8 @@ func (r *repair) rebuild(q *queue) {
 
 	q.counts = counts{next: old.next, turnCount: old.turnCount, fanOut: old.fanOut, bucket: old.bucket, Statistics: old.Statistics}
 	r.newKeyspace(q)
-	q.purgedTransfers, q.copies = old.purgedTransfers, nil
+	q.purgedTransfers = old.purgedTransfers
+	q.copies = nil
 	q.scheduled = old.scheduled.emptied()
 
 	r.restoreDedupRecords(old, q)
@@ -158,13 +159,19 @@ func (r *repair) restoreDedupRecord(q *queue, key, value string) {
 		var s acceptedSend
 		r.check(r.coder.Read(value, &s))
 		end := 2 + int(key[1])
-		e.at, e.number, e.group, e.id, what = s.at, s.number, key[2:end], key[end:], &s
+		e.at = s.at
+		e.number = s.number
+		e.group = key[2:end]
+		e.id = key[end:]
+		what = &s
 		q.sendsByScope[scopeOf(e.group)]++
 		q.next = max(q.next, s.ordinal+1)
 	} else {
 		var a attempt
 		r.check(r.coder.Read(value, &a))
-		e.at, e.number, what = a.at, a.number, &a
+		e.at = a.at
+		e.number = a.number
+		what = &a
 	}
 
 	q.recorded = max(q.recorded, e.number)
@@ -174,7 +181,8 @@ func (r *repair) restoreDedupRecord(q *queue, key, value string) {
 
 // maybeCommit commits the batch every Config.PageKeys records, to bound memory use.
 func (r *repair) maybeCommit(q *queue) {
-	if r.puts++; r.puts%r.config.PageKeys == 0 {
+	r.puts++
+	if r.puts%r.config.PageKeys == 0 {
 		r.markChanged(q)
 		r.save()
 		r.commit()
@@ -214,7 +222,8 @@ func (r *repair) createRecovered(number uint64, isFIFO bool) *queue {
 	attributes := wire.Pairs{{Name: wire.AttrMessageRetentionPeriod, Value: fmt.Sprint(wire.MaxRetentionSeconds)}}
 	suffix := ""
 	if isFIFO {
-		attributes, suffix = attributes.With(wire.AttrFIFOQueue, "true"), ".fifo"
+		attributes = attributes.With(wire.AttrFIFOQueue, "true")
+		suffix = ".fifo"
 	}
 
 	for i := 1; ; i++ {

@@ -41,7 +41,8 @@ func (m *Machine) skipMigrations(number uint64) {
 // ones that it ignored, so it stores each chunk that advances the copy. [Repair] has put the messages of the chunks before the checkpoint
 // into a recovered queue.
 func (m *Machine) alignIngest(cmd *IngestCommand) {
-	s, a := &m.split, &m.split.arriving
+	s := &m.split
+	a := &m.split.arriving
 	if h := m.splitHistory; h == nil || !h.isLost || cmd.Number <= s.ingested || cmd.Number < a.number {
 		return
 	}

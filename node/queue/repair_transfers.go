@@ -14,14 +14,16 @@ func (m *Machine) AlignTransfers(cmd wire.Request) {
 		m.alignIngest(cmd)
 	case *AcceptCommand:
 		if in := m.inbox(cmd.From); cmd.First > in.next() {
-			in.first, in.outcomes = cmd.First, nil
+			in.first = cmd.First
+			in.outcomes = nil
 		}
 	case *SettleCommand:
 		first, current := m.outboxNumber(cmd.First)
 		if !current {
 			return
 		}
-		out, end := m.outbox(cmd.To), first+uint64(len(cmd.Outcomes))
+		out := m.outbox(cmd.To)
+		end := first + uint64(len(cmd.Outcomes))
 		if m.replay != nil {
 			m.replay.alignOutbox(m, cmd.To, first, end)
 			return
@@ -92,7 +94,8 @@ func ReconcileTransfers(shards []Store) error {
 
 				out := sender.outboxTo(uint32(to) | lane)
 				if next < out.first {
-					in.first, in.outcomes = sender.recovery.base()+out.first, nil
+					in.first = sender.recovery.base() + out.first
+					in.outcomes = nil
 					receiver.put(shardKey(nil, classInbox, in.from), in)
 				}
 				if next > out.next {

@@ -60,7 +60,8 @@ func (r *Reprieve) expiry(q *queue, sent wire.Time) wire.Time {
 // restart writes a restarted retention period into a message for another shard, which may have no such reprieve.
 func (r *Reprieve) restart(h *header) {
 	if h.sent < r.RestartedAt && !h.hasLongDelay() {
-		h.sent, h.firstSent = r.RestartedAt, cmp.Or(h.firstSent, h.sent)
+		h.firstSent = cmp.Or(h.firstSent, h.sent)
+		h.sent = r.RestartedAt
 	}
 }
 

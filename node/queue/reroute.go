@@ -57,7 +57,8 @@ func (m *Machine) reroute(cmd *RerouteCommand) Result {
 	for i := range p.boxes {
 		p.boxes[i].extendDetour(p.settled)
 	}
-	p.settled, m.changes.outboxes = cmd.Settled, true
+	p.settled = cmd.Settled
+	m.changes.outboxes = true
 
 	m.topics.Scan(func(_ string, t *queue) bool {
 		for _, s := range t.subscriptions {
@@ -84,7 +85,8 @@ func (m *Machine) entryShard(queueName string) uint32 {
 // findDetour returns the first shard through which earlier transfers to a queue may still reach the outbox for a route.
 func (m *Machine) findDetour(queueName string, to uint32) (shard uint32, found bool) {
 	for shard = m.config.firstShard(queueName); shard < TargetShard(to) && m.config.NextShard != nil; {
-		next, via := m.config.NextShard(queueName, shard), shard|Route(to).lane()
+		next := m.config.NextShard(queueName, shard)
+		via := shard | Route(to).lane()
 		for _, route := range [...]uint32{via, via | holdingFlag} {
 			if d := m.outboxTo(route).detour; d.entries > 0 && d.lowest <= next && next < m.outboxes.settled {
 				return shard, true
@@ -152,7 +154,9 @@ func (m *Machine) releaseHeld() {
 
 			m.removeOldest(to | holdingFlag)
 			m.passOn(&o, to)
-			n, size, sharesRecord = n+1, size+o.Size(), o.recordAhead > 0
+			n++
+			size += o.Size()
+			sharesRecord = o.recordAhead > 0
 		}
 	}
 }

@@ -134,7 +134,8 @@ func (r *Rescue) define(m *Machine, c catalog) (*Machine, *queue) {
 		return m, q
 	}
 
-	c.keyspace, c.purged = m.newNumber(), never
+	c.keyspace = m.newNumber()
+	c.purged = never
 	c.attributes = m.withPauseEnd(c.attributes) // the source may be older than m, and have a pause that has ended since
 	c, settings, err := m.decodeCatalog(string(codec.Append(nil, &c)))
 	m.check(err)
@@ -160,9 +161,12 @@ func (r *Rescue) AddArrival(from Source) {
 // AddEntry adds the messages and definitions in a log entry. It ignores the commands that receive, move or remove messages: without the
 // preceding entries, their positions would select the wrong ones.
 func (r *Rescue) AddEntry(from Source, at Stamp, commands []wire.Request) {
-	m, wants := from.Shard, func(key string) bool { return from.wants(key, at.Time) }
+	m := from.Shard
+	wants := func(key string) bool { return from.wants(key, at.Time) }
 	r.carried.beginEntry(at)
-	r.carried.wants, m.random, m.format = wants, r.carried.random, max(m.format, codec.Format(at.Format))
+	r.carried.wants = wants
+	m.random = r.carried.random
+	m.format = max(m.format, codec.Format(at.Format))
 
 	for i, cmd := range commands {
 		if c, ok := cmd.(*IngestCommand); ok && c.IsFinal() && wants(c.QueueName()) {
@@ -257,7 +261,8 @@ func (m *Machine) lacking(q *queue, candidates []rescued) (all []rescued) {
 	for _, c := range candidates {
 		at, isKnown := known[c.key]
 		if !isKnown {
-			known[c.key], all = c.at, append(all, c)
+			known[c.key] = c.at
+			all = append(all, c)
 			continue
 		}
 

@@ -37,11 +37,14 @@ func (s *scheduledCounts) ordinals() run {
 
 func (s *scheduledCounts) add(ordinal, size uint64) {
 	s.assigned = max(s.assigned, ordinal+1-wire.FirstScheduledPosition)
-	s.messages, s.bytes, s.largest = s.messages+1, s.bytes+size, max(s.largest, size)
+	s.messages++
+	s.bytes += size
+	s.largest = max(s.largest, size)
 }
 
 func (s *scheduledCounts) remove(size uint64) {
-	s.messages, s.bytes = s.messages-1, s.bytes-size
+	s.messages--
+	s.bytes -= size
 	s.largest = min(s.largest, s.bytes)
 }
 
@@ -58,7 +61,9 @@ func (h *header) hasLongDelay() bool {
 
 // endLongDelay starts the retention period.
 func (h *header) endLongDelay(at wire.Time) {
-	h.firstSent, h.sent, h.due = cmp.Or(h.firstSent, h.sent), at, at
+	h.firstSent = cmp.Or(h.firstSent, h.sent)
+	h.sent = at
+	h.due = at
 }
 
 // addScheduled stores a new message that waits until r.due.

@@ -179,7 +179,8 @@ func (m *Machine) storeMessage(q *queue, ordinal uint64, r *message, s *state) {
 	if s == nil {
 		s = &state{}
 	}
-	s.ordinal, s.group = ordinal, r.group
+	s.ordinal = ordinal
+	s.group = r.group
 	m.indexAge(q, r, s)
 
 	mustQueue := q.isFIFO && q.behind && q.delayed.count > 0 // do not overtake delayed messages that await a step

@@ -74,7 +74,8 @@ func (s *set[E, P]) add(m *Machine, keyspace uint64, e *E) {
 
 	if s.cached() > s.pageSize(m) {
 		last := len(s.head) - 1
-		s.bound, s.more = s.head[last], true
+		s.bound = s.head[last]
+		s.more = true
 		s.head = s.head[:last]
 	}
 }
@@ -82,15 +83,18 @@ func (s *set[E, P]) add(m *Machine, keyspace uint64, e *E) {
 // remove deletes an element, which must be in the set. Only the key fields of e are used.
 func (s *set[E, P]) remove(m *Machine, keyspace uint64, e *E) {
 	m.store.Delete(elementKey(m.key[:0], keyspace, P(e)))
-	if s.count--; s.count == 0 {
+	s.count--
+	if s.count == 0 {
 		*s = set[E, P]{head: s.head[:0], page: s.page}
 		return
 	}
 
 	at := P(e).position()
 	if s.cached() > 0 && P(s.at(0)).position() == at {
-		if s.start++; s.start == len(s.head) {
-			s.head, s.start = s.head[:0], 0
+		s.start++
+		if s.start == len(s.head) {
+			s.head = s.head[:0]
+			s.start = 0
 		}
 	} else if i := s.search(at); i < len(s.head) && P(&s.head[i]).position() == at {
 		s.head = slices.Delete(s.head, i, i+1)
@@ -153,7 +157,9 @@ func (s *set[E, P]) readPage(m *Machine, keyspace uint64) {
 		return
 	}
 
-	s.head, s.start, s.more = slices.Delete(s.head, 0, s.start), 0, false
+	s.head = slices.Delete(s.head, 0, s.start)
+	s.start = 0
+	s.more = false
 	if only := s.bound; s.count == 1 && m.get(elementKey(m.key[:0], keyspace, P(&only)), P(&only)) {
 		s.head = append(s.head, only)
 		return
@@ -164,7 +170,8 @@ func (s *set[E, P]) readPage(m *Machine, keyspace uint64) {
 		var e E
 		P(&e).parseKey(key)
 		if s.cached() == s.pageSize(m) {
-			s.bound, s.more = e, true
+			s.bound = e
+			s.more = true
 			return false, nil
 		}
 		err := m.coder.Read(string(value), P(&e))

@@ -33,7 +33,8 @@ func (s *singletons) remove(keyspace, ordinal uint64) {
 	}
 
 	bitmap := s.bitmaps[keyspace]
-	if bitmap[ordinal/64] &^= 1 << (ordinal % 64); bitmap[ordinal/64] == 0 {
+	bitmap[ordinal/64] &^= 1 << (ordinal % 64)
+	if bitmap[ordinal/64] == 0 {
 		delete(bitmap, ordinal/64)
 		s.words--
 	}
@@ -69,8 +70,10 @@ func (m *Machine) groupAt(q *queue, t turn) *group {
 	}
 
 	g := m.newGroup(q, t.group)
-	g.visible.count, g.visible.head = 1, []state{{ordinal: t.ordinal, group: t.group}}
-	g.turn, g.saved = t, true
+	g.visible.count = 1
+	g.visible.head = []state{{ordinal: t.ordinal, group: t.group}}
+	g.turn = t
+	g.saved = true
 	m.cacheGroup(g)
 	return g
 }

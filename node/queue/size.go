@@ -56,7 +56,8 @@ func (all segments) dropBounds() {
 
 func (all segments) total() (messages, bytes uint64) {
 	for _, s := range all {
-		messages, bytes = messages+s.messages, bytes+s.bytes
+		messages += s.messages
+		bytes += s.bytes
 	}
 	return messages, bytes
 }
@@ -87,7 +88,8 @@ func (all segments) find(ordinal uint64) int {
 func (all *segments) add(ordinal, bytes uint64, bounded bool) {
 	i := len(*all) - 1
 	if i >= 0 && ordinal < (*all)[i].end {
-		if i = all.find(ordinal); i < 0 && !bounded {
+		i = all.find(ordinal)
+		if i < 0 && !bounded {
 			return
 		}
 	} else if messages, _ := all.total(); i >= 0 && ((*all)[i].messages > messages/(maxSegments/2) || !(*all)[i].suits(bytes)) {
@@ -102,7 +104,9 @@ func (all *segments) add(ordinal, bytes uint64, bounded bool) {
 	if bounded || s.largest != 0 { // the entries of a recovery are in format 4, even in a newer shard
 		s.largest = max(s.bound(), bytes, 1)
 	}
-	s.end, s.messages, s.bytes = max(s.end, ordinal+1), s.messages+1, s.bytes+bytes
+	s.end = max(s.end, ordinal+1)
+	s.messages++
+	s.bytes += bytes
 }
 
 // insert provides a segment for an ordinal that has none, and returns its index.
@@ -133,7 +137,9 @@ func (all *segments) mergeIfFull() {
 	if a.largest != 0 || b.largest != 0 {
 		a.largest = max(a.bound(), b.bound())
 	}
-	a.end, a.messages, a.bytes = b.end, a.messages+b.messages, a.bytes+b.bytes
+	a.end = b.end
+	a.messages += b.messages
+	a.bytes += b.bytes
 	*all = slices.Delete(s, at+1, at+2)
 }
 

@@ -21,7 +21,8 @@ func (*CopyCommand) Resource() wire.Resource { return wire.Resource{} }
 
 // QueuesToMigrate returns how many queues still have to migrate.
 func (m *Machine) QueuesToMigrate() (n int) {
-	if n = m.indexes.toMigrate.Len(); n == 0 && m.namesHeldUntil() == never { // no such queue can be created any more
+	n = m.indexes.toMigrate.Len()
+	if n == 0 && m.namesHeldUntil() == never { // no such queue can be created any more
 		m.drainedBelow = m.split.migrateBelow
 	}
 	return n
@@ -92,7 +93,9 @@ func (m *Machine) beginCopy(cmd *CopyCommand) Result {
 	s := &m.split
 	if exists && s.keyspace == 0 && s.migrateBelow > 0 && m.config.next(q.name) < s.migrateBelow {
 		s.migration++
-		s.name, s.keyspace, s.since = q.name, q.keyspace, never
+		s.name = q.name
+		s.keyspace = q.keyspace
+		s.since = never
 		m.saveSplit()
 	}
 	return done()
@@ -194,7 +197,8 @@ func (m *Machine) NextChunk(after string, maxBytes int) (cmd *IngestCommand, to 
 		return nil, 0
 	}
 
-	cmd, to = &IngestCommand{Barrier: m.barrier, Number: s.migration, After: after, Until: after, Last: true}, m.config.next(s.name)
+	cmd = &IngestCommand{Barrier: m.barrier, Number: s.migration, After: after, Until: after, Last: true}
+	to = m.config.next(s.name)
 	q := m.migrating()
 	if q == nil {
 		return cmd, to
@@ -203,7 +207,8 @@ func (m *Machine) NextChunk(after string, maxBytes int) (cmd *IngestCommand, to 
 	cmd.Since = s.since
 	m.addKeys(cmd, q, maxBytes)
 	if cmd.Last && !cmd.IsPrecopy() {
-		cmd.Catalog, cmd.Counts = m.raw(classQueue, q.id), m.raw(classCounts, q.id)
+		cmd.Catalog = m.raw(classQueue, q.id)
+		cmd.Counts = m.raw(classCounts, q.id)
 		for _, t := range q.tasks {
 			cmd.Tasks = append(cmd.Tasks, StoredTask{string(m.coder.Append(nil, t)), string(m.coder.Append(nil, &t.taskProgress))})
 		}
@@ -232,17 +237,22 @@ func (m *Machine) addKeys(cmd *IngestCommand, q *queue, maxBytes int) {
 		lo = append(append(prefix, cmd.After...), 0)
 	}
 
-	known, n, size := map[string]bool{}, 0, 0
+	known := map[string]bool{}
+	n := 0
+	size := 0
 	add := func(key, value []byte) (bool, error) {
-		at, exists := string(key[8:]), true
-		k, isChange := StoredKey{at, string(value)}, at[0] == classChange
+		at := string(key[8:])
+		exists := true
+		k := StoredKey{at, string(value)}
+		isChange := at[0] == classChange
 		if isChange {
 			k.Key = string(value)
 			value, exists = m.valueOf(append(prefix, k.Key...))
 			k.Value = string(value)
 		}
 
-		n, size = n+1, size+len(k.Key)+len(k.Value)
+		n++
+		size += len(k.Key) + len(k.Value)
 		if n > 1 && (size > maxBytes || n > maxChunkKeys) {
 			cmd.Last = false
 			return false, nil
@@ -307,7 +317,8 @@ func (m *Machine) cutover(cmd *CutoverCommand) Result {
 		m.probe(ProbeMigrationAbandoned)
 	}
 
-	m.split.name, m.split.keyspace = "", 0
+	m.split.name = ""
+	m.split.keyspace = 0
 	m.saveSplit()
 	return done()
 }

@@ -169,7 +169,8 @@ func (m *Machine) storeChunk(cmd *IngestCommand) {
 		m.installQueue(cmd, s.arriving.keyspace)
 	}
 
-	s.ingested, s.arriving = cmd.Number, arrival{}
+	s.ingested = cmd.Number
+	s.arriving = arrival{}
 	m.drainedBelow = 0 // the queue may belong to a shard that was added during the migration
 }
 

@@ -66,7 +66,9 @@ func (s *state) Code(c *codec.Coder) {
 		c.Time(&s.backoff)
 		c.Uint(&s.round)
 	} else if c.Reading() {
-		s.changed, s.backoff, s.round = format >= codec.FormatStrictReceiveRetries, 0, 0
+		s.changed = format >= codec.FormatStrictReceiveRetries
+		s.backoff = 0
+		s.round = 0
 	}
 	if format != s.layout() {
 		c.Fail(codec.ErrNumber)
@@ -142,7 +144,8 @@ func (m *Machine) receivedState(q *queue, ordinal uint64) *state {
 		return s
 	}
 
-	if s = m.stateIn(q, ownGroup(ordinal), ordinal); s != nil {
+	s = m.stateIn(q, ownGroup(ordinal), ordinal)
+	if s != nil {
 		return s
 	}
 	if at, ok := m.storedAt(q, ordinal); ok && at.group != "" {

@@ -110,7 +110,9 @@ func (m *Machine) Statuses(after string, f func(Status) (more bool)) {
 		}
 
 		s := q.status()
-		s.Next, s.MaximumSize, s.AtQuota = q.next, q.maximumSize, s.InFlight >= m.limits.MaxInFlight
+		s.Next = q.next
+		s.MaximumSize = q.maximumSize
+		s.AtQuota = s.InFlight >= m.limits.MaxInFlight
 		if q.isFIFO {
 			s.ReadyGroups = int(q.readyGroups())
 		}

@@ -44,7 +44,8 @@ func (m *Machine) advance(target wire.Time) {
 	}
 
 	target = max(m.now, target)
-	isStepDue, left := m.nextStep() <= target, max(1, m.limits.DueBatch)
+	isStepDue := m.nextStep() <= target
+	left := max(1, m.limits.DueBatch)
 
 	for m.err == nil && m.timers.len() > 0 && m.timers.min().due <= target {
 		q := m.timers.min()
@@ -176,7 +177,8 @@ func (m *Machine) schedule(q *queue) {
 		m.timers.fix(q)
 	}
 
-	if due = q.nextSweep(); due != q.sweepDue {
+	due = q.nextSweep()
+	if due != q.sweepDue {
 		q.sweepDue = due
 		m.sweeps.fix(q)
 	}

@@ -96,7 +96,8 @@ func (m *Machine) sweepLegacy(q *queue, target wire.Time) (n int) {
 
 	q.swept = m.now
 	limit := min(maxStep, max(1, m.limits.DueBatch))
-	if n = m.sweepDedupRecords(q, limit); n == limit && m.format >= codec.FormatIncrementalDedupSweep {
+	n = m.sweepDedupRecords(q, limit)
+	if n == limit && m.format >= codec.FormatIncrementalDedupSweep {
 		q.swept = max(m.now, target) + stepInterval
 	}
 	return n

@@ -105,7 +105,10 @@ type extractor struct {
 }
 
 func (x *extractor) beginEntry(at Stamp) {
-	x.now, x.format, x.seed, x.random = at.Time, codec.Format(at.Format), at.key(), rand.NewChaCha8(at.key())
+	x.now = at.Time
+	x.format = codec.Format(at.Format)
+	x.seed = at.key()
+	x.random = rand.NewChaCha8(at.key())
 }
 
 func (x *extractor) newID(key idKey) messageID {
@@ -114,7 +117,8 @@ func (x *extractor) newID(key idKey) messageID {
 
 // extract returns the messages in the next command of the entry, whose number counts from 1. m supplies delays and subscriptions.
 func (x *extractor) extract(m *Machine, number int, cmd wire.Request) []Stray {
-	x.command, x.found = number, nil
+	x.command = number
+	x.found = nil
 	switch c := cmd.(type) {
 	case *wire.SendMessageRequest:
 		x.send(m, c.Name, &c.Caller, &c.NewMessage, keyOfEntry(0))
@@ -197,7 +201,9 @@ func (x *extractor) publish(m *Machine, req *wire.PublishRequest, e *wire.Publis
 		return
 	}
 
-	r, isJudged, filters := x.newMessage(&e.NewMessage, t.isFIFO, key), t.filterDigest(x.format) == req.Filters, uint32(0)
+	r := x.newMessage(&e.NewMessage, t.isFIFO, key)
+	isJudged := t.filterDigest(x.format) == req.Filters
+	filters := uint32(0)
 	n := wire.Notification{TopicARN: cmp.Or(req.TopicARN, m.topicARN(t)), Published: x.now, MessageID: r.id.String()}
 	if version, _ := t.attributes.Get(wire.AttrSignatureVersion); !t.isFIFO {
 		n.SignatureVersion = cmp.Or(version, "1")
@@ -205,7 +211,9 @@ func (x *extractor) publish(m *Machine, req *wire.PublishRequest, e *wire.Publis
 
 	for _, s := range t.subscriptions {
 		if s.filter.Policy != "" {
-			if filters++; !isJudged || slices.Contains(e.Excluded, filters-1) {
+			index := filters
+			filters++
+			if !isJudged || slices.Contains(e.Excluded, index) {
 				continue
 			}
 		}
@@ -226,7 +234,8 @@ func (x *extractor) accept(v *Transfer, number uint64, key idKey) {
 		return
 	}
 
-	r, retryKey := v.deliveredTo(v.Target), []any{v.record.id, number}
+	r := v.deliveredTo(v.Target)
+	retryKey := []any{v.record.id, number}
 	if v.isScheduled() && r.due <= x.now {
 		r.endLongDelay(r.due)
 	}
@@ -234,13 +243,19 @@ func (x *extractor) accept(v *Transfer, number uint64, key idKey) {
 
 	switch v.Reason {
 	case Delivery:
-		r.id, r.sent, retryKey = x.newID(key), x.now, retryKey[:1] // the same key as in publish
+		r.id = x.newID(key)
+		r.sent = x.now
+		retryKey = retryKey[:1] // the same key as in publish
 	case Redrive:
-		r.id, r.sent, r.firstSent, r.source = x.newID(key), x.now, 0, ""
+		r.id = x.newID(key)
+		r.sent = x.now
+		r.firstSent = 0
+		r.source = ""
 	case DeadLetter:
 		r.source = v.Source
 		if wire.IsFIFO(v.Target) {
-			r.sent, r.firstSent = x.now, cmp.Or(r.firstSent, r.sent)
+			r.firstSent = cmp.Or(r.firstSent, r.sent)
+			r.sent = x.now
 		}
 	}
 

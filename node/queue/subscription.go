@@ -63,7 +63,8 @@ func (m *Machine) derive(s *subscription) {
 
 	policy, _ := s.Attributes.Get(wire.AttrFilterPolicy)
 	scope, onBody := s.Attributes.Get(wire.AttrFilterPolicyScope)
-	s.filter, s.filterDigest = (wire.Filter{Policy: policy, OnBody: onBody}), 0
+	s.filter = wire.Filter{Policy: policy, OnBody: onBody}
+	s.filterDigest = 0
 	if policy != "" {
 		sum := sha256.Sum256([]byte(s.id + scope + policy))
 		s.filterDigest = binary.BigEndian.Uint64(sum[:])
@@ -88,7 +89,8 @@ func (m *Machine) storedSubscriptions(keyspace uint64) (all []*subscription) {
 }
 
 func (m *Machine) loadSubscriptions(t *queue) {
-	if t.subscriptions = m.storedSubscriptions(t.keyspace); uint64(len(t.subscriptions)) != t.subscribed {
+	t.subscriptions = m.storedSubscriptions(t.keyspace)
+	if uint64(len(t.subscriptions)) != t.subscribed {
 		m.failInvariant("%s counts %d subscriptions, but the store has %d", t.resource(), t.subscribed, len(t.subscriptions))
 	}
 	for _, s := range t.subscriptions {
@@ -157,7 +159,8 @@ func (m *Machine) putSubscription(t *queue, old, s *subscription) *wire.Error {
 	filters, bytes := 0, 0
 	for _, each := range append(slices.Clip(t.subscriptions), s) {
 		if each != old && each.filter.Policy != "" {
-			filters, bytes = filters+1, bytes+len(each.filter.Policy)
+			filters++
+			bytes += len(each.filter.Policy)
 		}
 	}
 
@@ -172,7 +175,8 @@ func (m *Machine) putSubscription(t *queue, old, s *subscription) *wire.Error {
 		return err
 	}
 
-	counted, hasCounts := Copies{}, len(t.copies) > 0
+	counted := Copies{}
+	hasCounts := len(t.copies) > 0
 	if old != nil {
 		counted = m.removeSubscription(t, old.id)
 	}

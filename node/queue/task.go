@@ -145,7 +145,8 @@ func (p *taskProgress) Code(c *codec.Coder) {
 
 	if c.Reading() && (p.status == 0 || int(p.status) >= len(taskStatusNames) || int(p.failure) >= len(taskFailureNames)) {
 		c.Fail(codec.ErrNumber)
-		p.status, p.failure = taskFailed, noFailure
+		p.status = taskFailed
+		p.failure = noFailure
 	}
 }
 
@@ -159,7 +160,8 @@ func (q *queue) activeTask() *task {
 
 // addTask adds a task to its queue, and deletes the oldest if there are too many.
 func (m *Machine) addTask(q *queue, t *task) {
-	t.number, t.changed = m.newNumber(), true
+	t.number = m.newNumber()
+	t.changed = true
 	m.appendTask(q, t)
 	if len(q.tasks) > maxTasks {
 		m.removeTask(q, q.tasks[0])
@@ -180,7 +182,10 @@ func (m *Machine) saveTasks(q *queue) {
 }
 
 func (m *Machine) endTask(q *queue, t *task, s taskStatus) {
-	t.status, t.positions, t.permitted, t.changed = s, nil, nil, true
+	t.status = s
+	t.positions = nil
+	t.permitted = nil
+	t.changed = true
 	m.put(taskKey(m.key[:0], classTask, q.id, t.number), t)
 	m.markIdle(q)
 }
@@ -248,7 +253,8 @@ func (m *Machine) startMoveTask(q *queue, req *wire.StartMessageMoveTaskRequest)
 	}
 
 	_, interval := t.rateLimit()
-	t.status, t.step = taskRunning, m.now+interval
+	t.status = taskRunning
+	t.step = m.now + interval
 
 	m.addTask(q, t)
 	return Result{Response: &wire.StartMessageMoveTaskResponse{TaskHandle: t.handle()}}
@@ -272,7 +278,8 @@ func (m *Machine) cancelMoveTask(q *queue, req *wire.CancelMessageMoveTaskReques
 		if t.pending > 0 {
 			m.probe(ProbeCancelling)
 		}
-		t.status, t.changed = taskCancelling, true
+		t.status = taskCancelling
+		t.changed = true
 		m.endSettled(q, t)
 		return Result{Response: &wire.CancelMessageMoveTaskResponse{ApproximateNumberOfMessagesMoved: int64(t.moved)}}
 	}

@@ -26,9 +26,16 @@ func (m *Machine) runTask(q *queue) (n int) {
 	}
 
 	count, interval := t.rateLimit()
-	t.step, t.changed = m.now+interval, true
+	t.step = m.now + interval
+	t.changed = true
 
-	from, scanned, size, more, isCut := t.end, 0, 0, false, false
+	from := t.end // where the next step resumes
+	var (
+		scanned int  // messages examined
+		size    int  // body bytes moved
+		more    bool // the step has stopped early, at the ordinal from
+		isCut   bool // it has stopped because of maxStepScan
+	)
 	visit := func(s stored) bool {
 		canBeMoved := m.canBeMoved(q, &s)
 		scanned++
@@ -73,7 +80,8 @@ func (m *Machine) runTask(q *queue) (n int) {
 // postponeTask delays a step that is due. It must not run before overdue timeouts and delays have ended, or it would skip their messages.
 func (m *Machine) postponeTask(q *queue, until wire.Time) {
 	if t := q.activeTask(); t != nil && t.due() <= m.now {
-		t.step, t.changed = until, true
+		t.step = until
+		t.changed = true
 	}
 }
 
@@ -93,14 +101,17 @@ func (q *queue) hasInFlight(t *task) bool {
 // resumeTask continues a task that waits for messages in flight, if their number has changed.
 func (m *Machine) resumeTask(q *queue) {
 	if t := q.activeTask(); t != nil && t.inFlight != 0 && t.inFlight != uint64(q.inFlight.len()) {
-		t.inFlight, t.step, t.changed = 0, max(t.step, m.now+1), true
+		t.inFlight = 0
+		t.step = max(t.step, m.now+1)
+		t.changed = true
 	}
 }
 
 // rewindTask moves the active task's cursor back to a message that has just become movable.
 func (q *queue) rewindTask(ordinal uint64) {
 	if t := q.activeTask(); t != nil && ordinal < t.from {
-		t.from, t.changed = ordinal, true
+		t.from = ordinal
+		t.changed = true
 	}
 }
 
@@ -138,7 +149,8 @@ func (m *Machine) moveForTask(q *queue, t *task, at *stored) (size int) {
 		_, _, to, _ = wire.ParseARN(t.destination)
 	}
 	target, _ := m.names.Get(to)
-	local, move := m.isLocal(to), Transfer{Source: q.name, Target: to, Reason: Redrive, record: r}
+	local := m.isLocal(to)
+	move := Transfer{Source: q.name, Target: to, Reason: Redrive, record: r}
 
 	switch {
 	case to == "":
@@ -162,7 +174,8 @@ func (m *Machine) moveForTask(q *queue, t *task, at *stored) (size int) {
 	g := m.group(q, at.group)
 	s := &state{ordinal: at.ordinal}
 	if !m.pickFresh(q, at.ordinal) {
-		if s = m.visibleState(q, at); s == nil {
+		s = m.visibleState(q, at)
+		if s == nil {
 			m.failInvariant("message %d of queue %s was selected by a move task, but is not visible", at.ordinal, q.name)
 			return 0
 		}
@@ -188,7 +201,8 @@ func (m *Machine) moveForTask(q *queue, t *task, at *stored) (size int) {
 }
 
 func (m *Machine) failTask(q *queue, t *task, why taskFailure) {
-	t.failure, t.changed = why, true
+	t.failure = why
+	t.changed = true
 	m.endSettled(q, t)
 }
 
@@ -209,7 +223,11 @@ func (m *Machine) endSettled(q *queue, t *task) {
 // sendAsNew sends the content of a message as a new message. In a FIFO queue the new message ID is also the deduplication ID, so it is
 // never a duplicate.
 func (m *Machine) sendAsNew(q *queue, r *message, id messageID) {
-	r.id, r.sent, r.firstSent, r.due, r.source = id, m.now, 0, m.now, ""
+	r.id = id
+	r.sent = m.now
+	r.firstSent = 0
+	r.due = m.now
+	r.source = ""
 	if q.isFIFO {
 		r.dedup = r.id.String()
 	} else if r.dedup != "" && m.format >= codec.FormatRefusals { // a standard subscriber may have a FIFO dead-letter queue
@@ -247,7 +265,9 @@ func (m *Machine) settleTask(q *queue, o *outboxEntry, outcome Outcome) {
 func (m *Machine) resumeTasks() {
 	for _, q := range m.busy {
 		if t := q.activeTask(); t.waits {
-			t.waits, t.step, t.changed = false, max(t.step, m.now+1), true
+			t.waits = false
+			t.step = max(t.step, m.now+1)
+			t.changed = true
 			m.touch(q)
 		}
 	}

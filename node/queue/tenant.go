@@ -127,7 +127,8 @@ func (q *queue) waitingTenantHolds() (most int) {
 	}
 
 	examine := func(t *turn) {
-		held, remaining := q.heldAgainst(t.group), q.remainingWait(t.number)
+		held := q.heldAgainst(t.group)
+		remaining := q.remainingWait(t.number)
 		if remaining > 0 && waitFor(held) >= remaining+noticeableWait+q.readyGroups() {
 			most = max(most, held)
 		}

@@ -93,7 +93,9 @@ func (m *Machine) setTopicAttribute(t *queue, a wire.Pair) Result {
 		return rejected(wire.Invalid(a.Name, "With this value a topic can have at most %d subscriptions.", limit))
 	}
 
-	t.attributes, t.settings, t.modified = attributes, s, m.now
+	t.attributes = attributes
+	t.settings = s
+	t.modified = m.now
 	m.saveCatalog(t)
 	return done()
 }

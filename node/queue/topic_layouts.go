@@ -130,6 +130,7 @@ func codeFilterFlags(c *codec.Coder, onBody, selectRules *bool) {
 		c.Fail(codec.ErrNumber)
 	}
 	if c.Reading() {
-		*onBody, *selectRules = flags&bodyBit != 0, flags&rulesBit != 0
+		*onBody = flags&bodyBit != 0
+		*selectRules = flags&rulesBit != 0
 	}
 }

@@ -70,7 +70,10 @@ func (t *turn) prefix(dst []byte, keyspace uint64) []byte {
 	return classKey(dst, keyspace, classTurn)
 }
 
-func (t *turn) parseKey(key []byte) { p := lastPosition(key); t.number, t.ordinal = p.first, p.second }
+func (t *turn) parseKey(key []byte) {
+	p := lastPosition(key)
+	t.number, t.ordinal = p.first, p.second
+}
 
 // Code implements codec.Record.
 func (t *turn) Code(c *codec.Coder) {
@@ -124,7 +127,8 @@ func (m *Machine) nextGroup(q *queue) *group {
 // newGoesFirst chooses between the lines when both have a group: the shorter wait wins, and otherwise they alternate. They also alternate
 // for an ungrouped redelivery, which has no wait and would always win.
 func (q *queue) newGoesFirst() bool {
-	retry, number := q.retries.at(0), q.turns.first().first
+	retry := q.retries.at(0)
+	number := q.turns.first().first
 	if q.ungrouped.ready > 0 {
 		number = min(number, q.ungrouped.turn.number)
 	}

@@ -41,7 +41,8 @@ func ReadMessages(all []Unread) (reads []Read) {
 		for n < min(len(all), maxRun) && all[n].follows(&all[n-1]) {
 			n++
 		}
-		reads, all = append(reads, attributed(all[0].queue, unreadRun(all[:n]).read)), all[n:]
+		reads = append(reads, attributed(all[0].queue, unreadRun(all[:n]).read))
+		all = all[n:]
 	}
 	return reads
 }
@@ -71,7 +72,8 @@ func (run unreadRun) read(r disk.Reader) error {
 }
 
 func (run unreadRun) records(r disk.Reader) (records [][]byte, err error) {
-	keyspace, first := run[0].keyspace, run[0].state.ordinal
+	keyspace := run[0].keyspace
+	first := run[0].state.ordinal
 	lo := numberKey(nil, keyspace, classMessage, first)
 	if len(run) == 1 { // unlike a scan, a lookup skips most files
 		record, err := r.Get(lo)
@@ -99,7 +101,8 @@ func (m *Machine) Complete(res Result) Result {
 	for i := range unread {
 		unread[i].response = response
 	}
-	res.Response, res.Unread = response, nil
+	res.Response = response
+	res.Unread = nil
 
 	for _, read := range ReadMessages(unread) {
 		m.check(read(m.store.Store))

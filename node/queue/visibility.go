@@ -148,7 +148,8 @@ func (m *Machine) setDeadline(q *queue, s *state, until, backoff wire.Time) {
 
 	g := m.detach(q, s)
 	m.setTimeout(s, until, backoff)
-	if s.changed = s.attempt != 0 && m.format >= codec.FormatStrictReceiveRetries; !s.changed {
+	s.changed = s.attempt != 0 && m.format >= codec.FormatStrictReceiveRetries
+	if !s.changed {
 		s.attempt = 0
 	}
 	m.hide(q, s)
@@ -194,11 +195,13 @@ func (m *Machine) undoReceive(q *queue, s *state, backoff wire.Time, byConsumer 
 	m.emit(q, s.ordinal, Event{Kind: Released, Backoff: backoff, ByConsumer: byConsumer})
 	g := m.detach(q, s)
 
-	if s.receives--; s.receives == 0 {
+	s.receives--
+	if s.receives == 0 {
 		s.first = 0
 	}
 	s.token = m.newToken(s.ordinal) // makes a duplicate of the release stale
-	s.attempt, s.changed = 0, false
+	s.attempt = 0
+	s.changed = false
 
 	if backoff > 0 {
 		m.setTimeout(s, m.now, backoff)
@@ -218,7 +221,8 @@ func (m *Machine) latestReceive(q *queue, text string) *state {
 
 	h, _ := parseHandle(text)
 	at, _ := m.storedFrom(q, h.ordinal)
-	if s = m.visibleState(q, &at); s == nil || !h.isCurrentFor(s) {
+	s = m.visibleState(q, &at)
+	if s == nil || !h.isCurrentFor(s) {
 		return nil
 	}
 	return s

@@ -63,7 +63,8 @@ func (m *Meter) Run(ctx context.Context) {
 
 	for ctx.Err() == nil {
 		if users := m.source.Users(); users.Version != version {
-			version, quotas = users.Version, read(users.Document)
+			version = users.Version
+			quotas = read(users.Document)
 		}
 		if m.wanted.Swap(false) {
 			wantedUntil = m.rt.Elapsed() + linger

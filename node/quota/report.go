@@ -39,7 +39,8 @@ type Entry struct {
 
 // OmitKnown sets the digest, and removes the catalog if the recipient has one with that digest.
 func (r *Report) OmitKnown(known []uint64) {
-	hash, line := fnv.New64a(), []byte(nil)
+	hash := fnv.New64a()
+	line := []byte(nil)
 	for _, e := range r.Catalog {
 		line = append(append(line[:0], e.Key...), 0)
 		line = append(append(line, e.DeadLetterQueue...), 0)
@@ -47,7 +48,8 @@ func (r *Report) OmitKnown(known []uint64) {
 		_, _ = hash.Write(line) // cannot fail
 	}
 
-	if r.Digest = hash.Sum64(); slices.Contains(known, r.Digest) {
+	r.Digest = hash.Sum64()
+	if slices.Contains(known, r.Digest) {
 		r.Catalog = nil
 	}
 }

@@ -57,7 +57,8 @@ func newUsage(quotas []Quota, reports history) *Usage {
 	u := &Usage{totals: make([]Total, len(quotas)), byPrefix: map[string]*Total{}}
 	for i, q := range quotas {
 		u.totals[i].Quota = q
-		u.byPrefix[q.Prefix], u.lengths = &u.totals[i], append(u.lengths, len(q.Prefix))
+		u.byPrefix[q.Prefix] = &u.totals[i]
+		u.lengths = append(u.lengths, len(q.Prefix))
 	}
 	slices.Sort(u.lengths)
 	u.lengths = slices.Compact(u.lengths)

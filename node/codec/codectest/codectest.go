@@ -55,7 +55,8 @@ func Check(t *testing.T, examples []Example) {
 }
 
 func (e Example) checkGolden(t *testing.T) {
-	path, got := filepath.Join("testdata", "golden", e.Name+".hex"), hex.EncodeToString(e.Data)
+	path := filepath.Join("testdata", "golden", e.Name+".hex")
+	got := hex.EncodeToString(e.Data)
 	if *rewrite {
 		if err := os.WriteFile(path, []byte(got+"\n"), 0o644); err != nil {
 			t.Fatal(err)
