@@ -97,7 +97,7 @@ const (
 	FormatDedupImport = Format4
 	// FormatDiscard adds the deletion of messages by position.
 	FormatDiscard = Format4
-	// FormatTopics adds topics, subscriptions and deliveries.
+	// FormatTopics adds topics, subscriptions and the transfer of their copies.
 	FormatTopics = Format4
 
 	// FormatResponseCredit makes a leader reserve memory for forwarded responses. The forwarding node returns that credit with a frame.

@@ -6,7 +6,7 @@ import (
 	"sqsd/wire"
 )
 
-// permissions are the actions that policies can speak of: those of the API, without batches.
+// permissions are the actions that policies can name: those of the API, without the batch actions.
 var permissions = wire.PermissionNames()
 
 // sns prefixes the actions on topics, because some have the names of actions on queues.

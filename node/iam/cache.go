@@ -100,12 +100,12 @@ func (c *Cache) Authorize(user *User, req wire.Request, policy string, now func(
 	return nil
 }
 
-// AllowsDelivery reports whether a queue's policy lets a topic deliver to it.
+// AllowsDelivery reports whether a queue's policy accepts copies from a topic.
 func (c *Cache) AllowsDelivery(topic, queue, policy string, now time.Time) bool {
 	return c.DecideDelivery(topic, queue, policy, now).Effect == Allow
 }
 
-// DecideDelivery evaluates a queue's policy for a delivery from a topic.
+// DecideDelivery evaluates a queue's policy for a copy from a topic.
 func (c *Cache) DecideDelivery(topic, queue, policy string, now time.Time) Finding {
 	by := &wire.Access{Secure: true, SourceARN: wire.TopicARN(c.Region, c.ID, topic)}
 	return c.Evaluate(policy, &Request{Permission{Action: "SendMessage", Name: queue}, by, now})

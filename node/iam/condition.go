@@ -14,9 +14,9 @@ import (
 type condition struct {
 	keyName  string
 	key      func(Request) (v value, present bool)
-	tests    []test // by value; one must succeed, or with not none
+	tests    []test // one per value; one must match, or none if not is set
 	not      bool
-	ifAbsent bool // whether it holds for a call that does not have the key
+	ifAbsent bool // the result for a request that lacks the key
 }
 
 type test func(value) bool
@@ -32,7 +32,7 @@ func (k *condition) holds(c *Request, effect Effect) bool {
 	return slices.ContainsFunc(k.tests, func(t test) bool { return t(v) }) != k.not
 }
 
-// value is that of a key, in the field for its kind.
+// value is the value of a condition key in a request. The key's kind selects the field.
 type value struct {
 	text    string
 	flag    bool
@@ -56,7 +56,7 @@ type key struct {
 	of   func(Request) (v value, present bool)
 }
 
-// keys are those that are known, in small letters: their case does not matter. Only a topic's delivery has a source
+// keys has the supported condition keys in lower case, because they are case-insensitive. Only a copy from a topic has a source
 // account and ARN, and only a Subscribe has an endpoint and a protocol.
 var keys = map[string]key{
 	"aws:currenttime": {date, now},
@@ -92,7 +92,7 @@ func userName(c Request) (value, bool) {
 	return value{text: name}, isUser
 }
 
-// caller is something of the ARN of the caller. One who has not signed has none.
+// caller returns a key whose value is a part of the caller's ARN. The key is absent for an anonymous request.
 func caller(part func(arn string) string) func(Request) (value, bool) {
 	return func(c Request) (value, bool) {
 		if c.By.Principal == "" {
@@ -102,7 +102,7 @@ func caller(part func(arn string) string) func(Request) (value, bool) {
 	}
 }
 
-// newCondition reads a condition. What it does not know it refuses.
+// newCondition parses a condition. It rejects unsupported keys and operators.
 func newCondition(operatorName, keyName string, wants []string) (k condition, err error) {
 	key, known := keys[strings.ToLower(keyName)]
 	if !known {

@@ -12,7 +12,7 @@ import (
 // Request is the context in which policies are evaluated.
 type Request struct {
 	Permission
-	By   *wire.Access // who calls, and how the request came
+	By   *wire.Access // the caller and its connection
 	Time time.Time
 }
 
@@ -49,8 +49,8 @@ const (
 // Allowed reports whether the request may be executed.
 func (d Decision) Allowed() bool { return d.Effect == Allow }
 
-// Decide puts together what the policies of the caller and that of the queue say ("Policy evaluation for requests within a
-// single account"): a deny of either wins, and else an allow of either is enough.
+// Decide combines the results of the identity-based and the resource-based policies ("Policy evaluation for requests within a
+// single account"): a deny in either wins, and otherwise an allow in either is sufficient.
 func Decide(identity, resource Finding) Decision {
 	if resource.Effect > identity.Effect {
 		return Decision{resource, ResourceBased}
@@ -109,7 +109,7 @@ func (p *Policy) Evaluate(c *Request) (found Finding) {
 type statement struct {
 	name       string
 	effect     Effect
-	principals *principals // nil in an identity-based policy: it is about whoever has it
+	principals *principals // nil in an identity-based policy, which applies to the user who has it
 	actions    []string
 	resources  resources
 	conditions []condition
@@ -144,20 +144,20 @@ func (q *resources) cover(r wire.Resource) bool {
 	return slices.ContainsFunc(q.names[r.Kind], func(pattern string) bool { return like(pattern, r.Name) }) != q.not
 }
 
-// principals are those whom Principal lists, or whom NotPrincipal leaves out.
+// principals are the callers that Principal lists, or that NotPrincipal excludes.
 type principals struct {
 	not      bool
-	everyone bool     // also those who have not signed
-	account  bool     // that of the queues and their users
+	everyone bool     // includes anonymous callers
+	account  bool     // the account that owns the queues and users
 	topics   bool     // the service sns.amazonaws.com
 	users    []string // ARNs
 }
 
-// cover says whether a statement is about a caller. The account stands for all its users where that takes rights away from
-// them. Where it would give them rights, it only leaves the decision to their own policies ("AWS JSON policy elements:
+// cover reports whether a statement applies to a caller. An account principal matches all the account's users where that restricts
+// them. Where it would grant them access, it only delegates the decision to their identity policies ("AWS JSON policy elements:
 // Principal", AWS account principals; "AWS JSON policy elements: NotPrincipal").
 //
-// Those who have not signed belong to no account. Some actions, such as DeleteQueue, can be allowed only to users of the queue's
+// Anonymous callers belong to no account. Some actions, such as DeleteQueue, can be allowed only to users of the queue's
 // own account ("Amazon SQS API reference", AddPermission).
 func (p *principals) cover(c *Request, effect Effect) bool {
 	if c.By.SourceARN != "" {

@@ -2,10 +2,10 @@ package iam
 
 import "strings"
 
-// like says whether a text is as a pattern says, in which * stands for any characters and ? for any one.
+// like reports whether a text matches a glob pattern, in which * matches any sequence of bytes and ? matches one.
 //
-// The shortest text is tried for each * first. Where the rest does not fit, the latest * takes one byte more; an earlier one need
-// not, because what follows it fits as early as it can.
+// Each * first matches nothing. On a mismatch, the latest * takes one more byte. No earlier * needs to backtrack, because the part
+// of the pattern after it has already matched at the earliest possible position.
 func like(pattern, text string) bool {
 	p, t := 0, 0
 	star, taken := -1, 0 // index of the latest * in pattern, and the end of the text that it matches
@@ -42,8 +42,8 @@ func likeARN(pattern, arn string) bool {
 	return ok && like(rest, arn[last:])
 }
 
-// matchARNPrefix compares the first parts of an ARN with a pattern, and returns what the pattern says of the next one. A * at the end of
-// the pattern stands for all parts that follow ("IAM JSON policy elements: Resource").
+// matchARNPrefix matches the first parts of an ARN against a pattern, and returns the rest of the pattern. A * at the end of
+// the pattern matches all parts that follow ("IAM JSON policy elements: Resource").
 func matchARNPrefix(pattern, parts string) (rest string, ok bool) {
 	for more := true; more; {
 		var part, p string

@@ -48,7 +48,7 @@ func texts(same func(want, text string) bool) func(string) (test, error) {
 	}
 }
 
-// checkVariables refuses policy variables ("IAM policy elements: Variables"), which would otherwise be taken for text.
+// checkVariables rejects policy variables ("IAM policy elements: Variables"), which would otherwise be compared as literal text.
 func checkVariables(want string) error {
 	if strings.Contains(want, "${") {
 		return fmt.Errorf("%s: policy variables are not supported: write the value itself", want)

@@ -30,13 +30,13 @@ func (a Account) ARN(r wire.Resource) string {
 	return wire.QueueARN(a.Region, a.ID, r.Name)
 }
 
-// TopicService is the principal that delivers the messages of topics.
+// TopicService is the principal that sends the copies of a topic's messages to queues.
 const TopicService = "sns.amazonaws.com"
 
-// QueuePolicy reads a resource-based policy. A statement of it that names no resource is about the queue that has it.
+// QueuePolicy parses a resource-based policy. A statement without a resource applies to the queue that has the policy.
 func (a Account) QueuePolicy(text string) (*Policy, error) { return a.parse(text, true) }
 
-// UserPolicy reads an identity-based policy.
+// UserPolicy parses an identity-based policy.
 func (a Account) UserPolicy(text string) (*Policy, error) { return a.parse(text, false) }
 
 func (a Account) parse(text string, ofQueue bool) (*Policy, error) {
@@ -140,7 +140,7 @@ func (a Account) setScope(s *statement, c *wire.PolicyStatement, ofQueue bool) e
 	return nil
 }
 
-// plain are the words as texts.
+// plain converts policy words to strings.
 func plain(words []wire.PolicyWord) (texts []string) {
 	for _, w := range words {
 		texts = append(texts, string(w))
@@ -148,7 +148,7 @@ func plain(words []wire.PolicyWord) (texts []string) {
 	return texts
 }
 
-// either returns the one of two lists that is given, and whether that is the second one.
+// either returns whichever of an element and its Not form is present, and whether that is the Not form.
 func either(name string, listed, left []wire.PolicyWord) (words []string, not bool, err error) {
 	if (len(listed) == 0) == (len(left) == 0) {
 		return nil, false, fmt.Errorf("exactly one of %s and Not%s is required", name, name)
@@ -259,7 +259,7 @@ func (a Account) setResources(s *statement, c *wire.PolicyStatement, ofQueue boo
 			if ofQueue {
 				return fmt.Errorf("the resource %s must have all six parts of an ARN", p)
 			}
-			p += strings.Repeat(":*", missing) // "IAM identifiers": in identity-based policies all that is missing is *
+			p += strings.Repeat(":*", missing) // "IAM identifiers": in identity-based policies, missing parts default to *
 		}
 
 		for kind, service := range [...]string{wire.QueueKind: "sqs", wire.TopicKind: "sns"} {
@@ -271,7 +271,7 @@ func (a Account) setResources(s *statement, c *wire.PolicyStatement, ofQueue boo
 	return err
 }
 
-// principals are those that a statement is about. Other accounts, sessions and services other than SNS are nobody here.
+// principals parses Principal or NotPrincipal. Other accounts, sessions and services other than SNS match no caller.
 func (a Account) principals(c *wire.PolicyStatement) (*principals, error) {
 	p := &principals{not: c.NotPrincipal != nil}
 	listed := c.Principal

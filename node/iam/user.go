@@ -32,7 +32,7 @@ var builtInPolicies = map[string][]string{
 type User struct {
 	ARN      string
 	Admin    bool
-	Warning  error // that of the first of its policies that has one
+	Warning  error // the first warning of any of its policies
 	policies []*Policy
 	limits   []User // see Intersect
 }

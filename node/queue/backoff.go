@@ -48,7 +48,8 @@ func (m *Machine) backoffAfter(q *queue, s *state) wire.Time {
 	return m.scheduledBackoff(q, s)
 }
 
-// scheduledBackoff returns the wait that the queue's schedule has for a message's receive count.
+// scheduledBackoff returns the exponential backoff for a message's receive count. For example, an initial wait of 1 s with a factor of 2
+// and a maximum of 5 s gives 1, 2, 4, 5, 5 s. Jitter shortens each by up to its percentage.
 func (m *Machine) scheduledBackoff(q *queue, s *state) wire.Time {
 	b := q.backoff
 	if b.Initial == 0 {

@@ -49,14 +49,14 @@ func (m *Machine) BackupTopics(f func(*BackupTopic)) {
 	}
 }
 
-// pendingDelivery is a delivery that a backup lists as a message of a queue.
+// pendingDelivery is a copy in transfer that a backup lists as a message of a queue.
 type pendingDelivery struct {
 	transferKey
 	queue  string
 	source string // the subscribed queue, if the message is its dead letter
 }
 
-// addDelivery assigns a delivery that has not arrived to its queue or, if that will not accept it, to its dead-letter queue.
+// addDelivery assigns a copy that has not arrived to its queue or, if that will not accept it, to its dead-letter queue.
 func (a *Backup) addDelivery(key transferKey, o *outboxEntry, outcome Outcome) {
 	target, source := o.Target, o.record.source
 	if outcome.IsRejected() || !a.mayExist(key.from, target) {
@@ -76,7 +76,7 @@ func (a *Backup) mayExist(m *Machine, queueName string) bool {
 	return queueName != "" && slices.ContainsFunc(a.missing, mayHold)
 }
 
-// pendingDeliveries calls f with the deliveries in publishing order. It must sort them, because a forwarded delivery is in a different
+// pendingDeliveries calls f with the copies in publishing order. It must sort them, because a forwarded copy is in a different
 // outbox than its successors.
 func (a *Backup) pendingDeliveries(f func(*BackupMessage)) {
 	slices.SortStableFunc(a.deliveries, func(a, b pendingDelivery) int { return cmp.Compare(a.serial, b.serial) })

@@ -25,9 +25,14 @@ func (t *Timing) code(c *codec.Coder) {
 	}
 }
 
-// NextOffset returns the offset for the next batch, given when the target applied this one and when the source had the response. It
-// changes the offset only as far as the round trip disproves it, so a delay is never mistaken for an offset. If the source's clock was set
-// back meanwhile, the round trip proves nothing: the target's clock may have been corrected too, before or after it applied the batch.
+// NextOffset returns the offset for the next batch, given when the target applied this one and when the source had the response.
+//
+// The round trip proves that the true offset is in [applied-responded, applied-Sent]. NextOffset clamps the current offset to that range,
+// so a delay is never mistaken for an offset. For example, with Sent = 1000, applied = 1530 and responded = 1050, the range is [480, 530]:
+// an offset of 0 becomes 480, and one of 500 stays.
+//
+// If the source's clock was set back meanwhile, the round trip proves nothing: the target's clock may have been corrected too, before or
+// after it applied the batch.
 func (t Timing) NextOffset(applied, responded wire.Time) wire.Time {
 	if responded < t.Sent {
 		return t.Offset
@@ -71,7 +76,7 @@ func (m *Machine) countLate(q *queue, published wire.Time, size uint64) {
 	}
 }
 
-// RefuseExcess follows [AcceptCommand.Judge], and also denies the deliveries that exceed their queue's size limit at the given time.
+// RefuseExcess follows [AcceptCommand.Judge], and also denies the copies that exceed their queue's size limit at the given time.
 func (m *Machine) RefuseExcess(c *AcceptCommand, defaultLimit uint64, now wire.Time) {
 	behind := map[*queue]bool{} // catchUp.until does not cover the overdue copies of this command yet
 	for i := range c.Transfers {

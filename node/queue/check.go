@@ -188,6 +188,7 @@ func (c *queueCheck) checkInFlight() error {
 func (c *queueCheck) checkSets() error {
 	c.runs = []run{c.firstRun}
 	c.located += int(c.freshCount + c.delayed.count)
+
 	return errors.Join(
 		checkSet(c, &c.fresh, func(r *run) error {
 			c.runs = append(c.runs, *r)

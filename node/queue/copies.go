@@ -62,7 +62,7 @@ func (n *Copies) add(v *Transfer, why Cause, now wire.Time) {
 	}
 }
 
-// countCopy records that a queue has accepted or refused a delivery. The topic is nil if it has been deleted.
+// countCopy records that a queue has accepted or refused a copy. The topic is nil if it has been deleted.
 func (m *Machine) countCopy(t *queue, v *Transfer, why Cause) {
 	if t == nil {
 		return

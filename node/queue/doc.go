@@ -78,9 +78,11 @@
 //
 // # Topics
 //
-// A topic is stored like a queue without messages, and has subscriptions instead. A Publish appends one delivery per matching subscription
-// to the outboxes, from where it reaches the queue as a transfer (fanout.go). In this package "delivery" always means such a copy; a
-// consumer "receives" a message.
+// A topic is stored like a queue without messages, and has subscriptions instead. A Publish appends one copy of its message per matching
+// subscription to the outboxes, from where it reaches the queue as a transfer (fanout.go).
+//
+// In comments, a topic's message on its way to a queue is a "copy", and "delivery" always means handing a message to a consumer. Some
+// identifiers use that word for copies, such as [Delivery], [FanOut.Delivered] and deliveryLane.
 //
 // # Shard splits, backups and repair
 //
@@ -123,7 +125,7 @@
 //	retries         attempt.go, attempt_saved.go, dedup.go, dedup_send.go, dedup_receive.go, dedup_backup.go
 //	moves           deadletter.go, task.go, task_step.go, transfer.go, route.go, reroute.go, outbox.go, inbox.go
 //	topics          topic.go, subscription.go, publish.go, topic_status.go, topic_layouts.go, backup_topic.go
-//	deliveries      fanout.go, refusal.go, copies.go
+//	copies          fanout.go, refusal.go, copies.go
 //	shard splits    split.go, split_source.go, split_target.go
 //	administration  statistics.go, peek.go, discard.go, backup.go, backup_load.go, barrier.go, users.go, nodes.go, namespace.go
 //	increments      backup_inventory.go

@@ -18,8 +18,9 @@ type sortedImport struct {
 	lastSent wire.Time // the send time of the last
 }
 
-// extendSorted adds the queue's next message to q.sorted, if all messages before it are there too and none was sent later. A message in
-// transfer counts, because it may return.
+// extendSorted adds the queue's next message to q.sorted if that keeps the range in send order, and reports whether it did. Either the
+// message directly follows the range and was sent no earlier than its last message, or the queue is empty. A queue does not count as empty
+// while the shard has moves in transfer, because one of them may return to it.
 func (m *Machine) extendSorted(q *queue, sent wire.Time) (ok bool) {
 	follows := q.sorted.end == q.next && q.sorted.lastSent <= sent
 	isDrained := q.entered() == 0 && !m.outboxes.hasMoves()

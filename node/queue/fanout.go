@@ -8,17 +8,17 @@ import (
 	"sqsd/wire"
 )
 
-// A delivery is a transfer from a topic to a subscribed queue (transfer.go), so it arrives exactly once and in order.
+// A copy goes from a topic to a subscribed queue as a transfer (transfer.go), so it arrives exactly once and in order.
 //
-// Every delivery goes to its queue's entry shard (reroute.go), even if that is the topic's own. A shortcut would let a message overtake
-// earlier ones during a split. A delivery names everything that it needs, so it outlives its topic and its subscription.
+// Every copy goes to its queue's entry shard (reroute.go), even if that is the topic's own. A shortcut would let a message overtake
+// earlier ones during a split. A copy names everything that it needs, so it outlives its topic and its subscription.
 
-// delivery is the part of a [Transfer] that only a delivery has.
+// delivery is the part of a [Transfer] that only a copy has.
 type delivery struct {
-	deadLetterQueue string // empty if the subscription has none, or if the delivery is already addressed to it
-	notification    string // see wire.Notification; empty for a raw delivery
+	deadLetterQueue string // empty if the subscription has none, or if the copy is already addressed to it
+	notification    string // see wire.Notification; empty if the subscription has RawMessageDelivery
 	// recordAhead lets an outbox store a message once for all recipients. If it is nonzero, the entry that many positions ahead holds the
-	// record. Entries are settled in order, so the holder is deleted last.
+	// record. Entries are settled in order, so the holder is deleted last. For example, three adjacent copies have 2, 1 and 0.
 	recordAhead uint32
 	refusal     Cause // the decision of the target shard's leader: NoCause, Denied or Full
 }
@@ -30,7 +30,7 @@ func (d *delivery) code(c *codec.Coder) {
 	d.refusal.code(c, Full)
 }
 
-// Backlog is the pending deliveries to one shard, numbered in [First, Next).
+// Backlog is the pending copies to one shard, numbered in [First, Next).
 type Backlog struct {
 	Shard       uint32
 	First, Next uint64
@@ -39,7 +39,7 @@ type Backlog struct {
 // End returns the position that covers the whole backlog.
 func (b Backlog) End() OutboxPosition { return OutboxPosition{b.Shard | deliveryLane, b.Next} }
 
-// Backlogs yields the outboxes that hold deliveries, by shard.
+// Backlogs yields the outboxes that hold copies, by shard.
 func (m *Machine) Backlogs() iter.Seq[Backlog] {
 	return func(yield func(Backlog) bool) {
 		for _, b := range m.outboxes.boxes {
@@ -106,7 +106,7 @@ func (c *AcceptCommand) Bytes() (bytes int) {
 	return bytes
 }
 
-// Judge authorizes each delivery on the target shard's leader. The decision depends on that node's settings, so the
+// Judge authorizes each copy on the target shard's leader. The decision depends on that node's settings, so the
 // command carries it to the replicas.
 func (c *AcceptCommand) Judge(allows func(topic, queue string) bool) {
 	for i := range c.Transfers {
@@ -119,10 +119,10 @@ func (c *AcceptCommand) Judge(allows func(topic, queue string) bool) {
 	}
 }
 
-// IsRefused reports whether a transfer is a delivery that the target shard's leader has denied.
+// IsRefused reports whether a transfer is a copy that the target shard's leader has denied.
 func (v *Transfer) IsRefused() bool { return v.refusal != NoCause }
 
-// Drops reports whether a transfer is a delivery that is lost if it is rejected.
+// Drops reports whether a transfer is a copy that is lost if it is rejected.
 func (v *Transfer) Drops() bool { return v.Reason == Delivery && v.deadLetterQueue == "" }
 
 // deliveredTo returns the message that a queue gets.
@@ -137,7 +137,7 @@ func (v *Transfer) deliveredTo(queueName string) message {
 	return r
 }
 
-// acceptDelivery stores a delivery as a new message. A FIFO queue does not deduplicate it again: after an outage, messages that were
+// acceptDelivery stores a copy as a new message. A FIFO queue does not deduplicate it again: after an outage, messages that were
 // published far apart arrive together.
 func (m *Machine) acceptDelivery(q *queue, v *Transfer, timing Timing, key idKey) Outcome {
 	if why := m.refusalOf(q, v); why != NoCause {
@@ -163,7 +163,7 @@ func (m *Machine) acceptDelivery(q *queue, v *Transfer, timing Timing, key idKey
 	return Accepted
 }
 
-// settleDelivery handles the outcome of a delivery that was removed from its outbox. The delivery is complete, dropped, forwarded to the
+// settleDelivery handles the outcome of a copy that was removed from its outbox. The copy is complete, dropped, forwarded to the
 // queue's next shard, or redirected to the dead-letter queue.
 func (m *Machine) settleDelivery(o *outboxEntry, to uint32, number uint64, outcome Outcome) {
 	t, _ := m.topics.Get(o.Source)

@@ -12,6 +12,7 @@ import (
 
 // freshCounts tracks the fresh messages. In ordinal order, they are firstRun, the runs in queue.fresh, and lastRun.
 type freshCounts struct {
+	// freshCount is the number of fresh messages. Invariant: it is the total length of all runs.
 	freshCount uint64
 	// firstRun is the run that receives consume. Invariant: it is empty only if freshCount == 0.
 	firstRun run

@@ -59,7 +59,7 @@ func (all *gaps) add(ordinal, oldest uint64) {
 	}
 }
 
-// addRun records the whole blocks of a run without messages, and merges them with their neighbors.
+// addRun records that a run has no messages, and merges it with adjacent gaps. It ignores the partial blocks at either end.
 func (all *gaps) addRun(r run) {
 	r.end = blockOf(r.end).first
 	if r.first >= r.end { // clients choose ordinals, which could overflow below

@@ -7,26 +7,40 @@ import (
 	"sqsd/wire"
 )
 
-// group is a message group. A group is ready while it has a receivable message, and ready groups take turns (turn.go).
+// group is a message group. A group is ready while it has a receivable message, and ready groups take turns (turn.go). Code that changes
+// a group must call updateGroup, which restores the invariants of turn, placed, counted and ready.
+//
+// For example, a FIFO group with the visible messages 7 and 8 is blocked while message 5 is in flight: blockers is [5], counted is 2,
+// ready is 0, and the group has no turn. Deleting message 5 empties blockers, so ready becomes 2 and the group joins the end of the line.
 type group struct {
-	id      string             // message group ID; empty for queue.ungrouped
-	visible set[state, *state] // the visible messages, excluding fresh ones
-	// blockers holds the sorted ordinals of the FIFO messages that are in flight or in transfer. Each blocks all later messages of the group.
-	// Invariant: len(blockers) <= maxBlockers.
+	// id is the message group ID, or an internal one for redeliveries (turn.go). It is empty only for queue.ungrouped.
+	id string
+	// visible has the group's visible messages by ordinal, excluding fresh ones.
+	visible set[state, *state]
+	// blockers holds the sorted ordinals of the FIFO messages that are in flight or in transfer, except those that inTransfer counts. Each
+	// blocks all later messages of the group. It is empty in a standard queue. Invariant: len(blockers) <= maxBlockers.
 	blockers []uint64
 	// inTransfer counts the FIFO messages that the active move task has in transfer. While it is nonzero, the task may move further messages
-	// of the group, but receives get none.
+	// of the group, but receives get none. It is 0 in a standard queue.
 	inTransfer uint64
-	turn       turn // zero if the group is not ready
-	placed     turn // the turn as stored in its line; zero for queue.ungrouped
+	// turn is the group's position in its line. Invariant: it is zero if and only if ready is 0.
+	turn turn
+	// placed is the turn as stored in queue.turns or queue.retries. Invariant: it equals turn. The exception is queue.ungrouped, which is in
+	// neither set, so that placed stays zero.
+	placed turn
 
-	// counted and ready are the group's contributions to queue.visible and queue.ready.
+	// counted and ready are the group's contributions to queue.visible and queue.ready. Invariant: they equal visible.count and
+	// receivable(). For queue.ungrouped, both also include the fresh messages.
 	counted, ready uint64
 
+	// queue is the group's queue, and keyspace is that queue's keyspace when the group was loaded. A purge or a deletion makes the group
+	// stale, and a stale group must not be saved. Neither field is set for queue.ungrouped, which is saved with the queue's counters.
 	queue    *queue
-	keyspace uint64 // the queue's keyspace when the group was loaded; a purge makes it stale
-	saved    bool   // whether the store has a record of the group
-	changed  bool   // whether the group is in changes.groups
+	keyspace uint64
+	// saved is true if the store has a record of the group. After Flush, only a group with visible, blockers or inTransfer messages has one.
+	saved bool
+	// changed is true while the group is in changes.groups, so that Flush saves it.
+	changed bool
 }
 
 // groupKey identifies a group in memory.

@@ -12,8 +12,8 @@ import (
 type inFlightSet struct {
 	byOrdinal map[uint64]*state // nil until the first receive
 	held      heap[*state]      // the messages whose visibility timeout runs
-	inBackoff heap[*state]
-	grouped   holdings
+	inBackoff heap[*state]      // the messages whose retry backoff runs, by round and then by its end
+	grouped   holdings          // the held messages of a standard queue, counted by tenant
 	// endedRounds counts the requests to retry now. A message that enters backoff joins the next round, and is due at once when that ends.
 	endedRounds uint64
 	expected    uint64 // the count from the counters record, which loading verifies

@@ -50,77 +50,113 @@ const defaultPageKeys = 128
 //
 // The log is applied in rounds. A round covers one or more entries, each with one call of Begin and one call of Apply per command, and
 // ends with Flush. Only then may the store's batch be committed. Read may be called between any two commands.
+//
+// A field is one of three kinds. Replicated state is stored, and equal on all replicas that have applied the same entries. Derived state
+// is rebuilt from it by [Open]. Local state may differ between replicas, so the replicated state must never depend on it. The invariants
+// here and in [queue], [group] and [state] hold between commands; [Machine.Check] verifies most of them.
 type Machine struct {
-	store   keyStore
-	config  Config
-	err     error
-	random  *rand.ChaCha8
-	format  codec.Format // the format of the current entry
-	seed    [32]byte     // the random seed of the current entry
-	command int          // the 1-based index of the current command in its entry
+	// store holds the replicated state. Writes to store.Store bypass the checksum, the key filters and a migration's change log.
+	store  keyStore
+	config Config
+	// err is the first storage error or invariant violation. It is never cleared, and once it is set no other invariant need hold.
+	err error
 
+	// Begin sets these for the current entry.
+	random  *rand.ChaCha8 // restarted from seed; only formats before 6 draw from it
+	format  codec.Format  // selects the rules by which the entry is applied; 0 until the first entry after Open
+	seed    [32]byte      // the leader's random seed, from which IDs, nonces and tokens are derived
+	command int           // the 1-based index of the current command in its entry; 0 while Begin fires timers
+
+	// shard is replicated: the clock, the limits and the shard's counters.
 	shard
+	// queues has every queue and topic of the shard, including a frozen queue. Invariant: each is also in exactly one of names and topics.
 	queues map[ID]*queue
-	names  btree.Map[string, *queue]
-	topics btree.Map[string, *queue] // see topic.go
-	timers heap[*queue]              // all queues and topics that are not frozen, ordered by queue.due
-	sweeps heap[*queue]              // the same, ordered by queue.sweepDue
+	names  btree.Map[string, *queue] // the queues, by name
+	topics btree.Map[string, *queue] // the topics, by name; see topic.go
+	// timers and sweeps are derived. Invariant: each has exactly the queues and topics that are not frozen.
+	timers heap[*queue] // ordered by queue.due, then by ID
+	sweeps heap[*queue] // ordered by queue.sweepDue, then by ID
 
-	indexes  indexes
-	onDemand *onDemand            // nil unless the machine was opened for a backup
-	rescued  map[string][]rescued // by queue; nil except in an export
+	// indexes is derived, and serves listings and totals.
+	indexes indexes
+	// onDemand is nil unless the machine was opened for a backup. Such a machine has only some of its queues in memory.
+	onDemand *onDemand
+	// rescued has the messages that a [Rescue] adds to an export, by queue name. It is nil in all other uses.
+	rescued map[string][]rescued
 
+	// namespace and reprieve are replicated. Each is zero until a stamp sets it.
 	namespace Namespace
 	reprieve  Reprieve
 
-	tombstones   []tombstone // in order of deletion
+	// tombstones is replicated, and lists deleted queues in order of deletion. Expired tombstones stay until pruneTombstones reaches them.
+	tombstones []tombstone
+	// deletedNames has the latest tombstone of each name, unless AllowName has lifted it. Invariant: each value is in tombstones.
 	deletedNames map[string]tombstone
 
-	outboxes     outboxes
-	inboxes      []inbox  // sorted by source
-	busy         []*queue // queues with an active move task, by ID
-	behind       []*queue // queues that wait for a step, by ID; see step.go
-	stopsClock   bool     // see step_legacy.go
-	users        uint64   // version of the user database
-	split        split    // see split.go
-	recovery     recovery
-	bound        copyBound
-	drainedBelow uint32 // split.migrateBelow when the shard last held no queue or name of a later shard
+	// outboxes and inboxes are replicated, and hold the two ends of transfers (transfer.go). Both are sorted by route.
+	outboxes outboxes
+	inboxes  []inbox
+	// busy is derived. Invariant: it has exactly the queues that have an active move task and are not frozen, sorted by ID.
+	busy []*queue
+	// behind is derived. Invariant: it has exactly the queues in which queue.behind is set, sorted by ID. See step.go.
+	behind []*queue
+	// stopsClock is true if the latest entry predates codec.FormatDueSteps. Timers then follow the rules of step_legacy.go.
+	stopsClock bool
+	// users is the version of the stored user database, or 0. It never decreases.
+	users uint64
+	// split and recovery are replicated. Each is zero until the shard takes part in a split (split.go) or is recovered (recovery.go).
+	split    split
+	recovery recovery
+	// bound is local. It lets the key scan of the current migration skip the messages that the change log covers.
+	bound copyBound
+	// drainedBelow is local: split.migrateBelow when the shard last held no queue or name of a later shard. While the two are equal,
+	// namesHeldUntil need not search the tombstones.
+	drainedBelow uint32
 
-	groups        cache.Map[groupKey, *group]
-	changes       changes
-	flushing      bool
+	// groups is a local cache of message groups. Invariant: a group with unsaved changes is in it, unless the group is stale. Groups are
+	// therefore evicted only after they have been saved.
+	groups cache.Map[groupKey, *group]
+	// changes lists what the next Flush must write, and what the next Changed must report.
+	changes changes
+	// flushing is true while save runs. Replicas flush at different log positions, so the checksum excludes those writes.
+	flushing bool
+
+	// These are local caches. They save reads or predict their cost, and affect no result.
 	readAhead     readAhead
 	filters       keyFilters
 	singletons    singletons
-	outboxRecency map[uint32]recency
+	outboxRecency map[uint32]recency // by route
 
-	emptyReceives uint64 // empty receives served by this replica; not replicated
-	expired       uint64 // see TakeExpired; not replicated
-	expiredIn     string
-	recent        recentSends
-	replay        *Replay       // nil except during a repair
-	splitHistory  *splitHistory // likewise, but also set on an intact shard
+	// These are local records of what this replica has seen.
+	emptyReceives uint64      // the empty receives that it has served since Open
+	expired       uint64      // the messages that have expired since the last TakeExpired
+	expiredIn     string      // the queue of the latest expired message
+	recent        recentSends // the sends whose retries it can recognize; see attempt.go
 
-	// want is true if a client waits for the current command's result. departure covers the dead letters that the command
-	// has sent to another shard.
-	want      bool
+	// replay is nil unless a repair or an export replays the log on this machine.
+	replay *Replay
+	// splitHistory is nil until [Replay.Begin], which a repair also calls on intact shards.
+	splitHistory *splitHistory
+
+	// want is true if a client on this replica waits for the current command's result. The replicated state must not depend on it.
+	want bool
+	// departure covers the dead letters that the current command has sent to another shard. It is zero if there are none.
 	departure OutboxPosition
 
-	// coder, key and value are scratch buffers.
+	// coder, key and value are scratch buffers. Any call that reads or writes the store may overwrite them.
 	coder      codec.Coder
 	key, value []byte
 }
 
-// shard is the part of the state that belongs to no queue.
+// shard is the part of the replicated state that belongs to no queue.
 type shard struct {
-	now       wire.Time
-	limits    Limits
-	numbers   uint64     // the latest result of newNumber
-	deletions uint64     // the number of the next tombstone
-	barrier   uint64     // number of the latest barrier, see barrier.go
-	past      Statistics // accumulated statistics of deleted queues
-	checksum  uint64     // see checksum.go
+	now       wire.Time  // the machine's clock; it never decreases from one entry to the next
+	limits    Limits     // those of the latest entry's stamp
+	numbers   uint64     // the latest result of newNumber; no queue ID, keyspace or task number exceeds it
+	deletions uint64     // the number of the next tombstone; all existing ones have lower numbers
+	barrier   uint64     // the highest backup barrier in any entry so far; see barrier.go
+	past      Statistics // the sum of the statistics of all deleted queues
+	checksum  uint64     // a running checksum of the writes, or 0 before format 4; see checksum.go
 }
 
 // Code implements codec.Record.

@@ -156,7 +156,7 @@ func (m *Machine) outbox(to uint32) *outbox {
 	return &m.outboxes.boxes[i]
 }
 
-// Transfers counts the unsettled transfers to all shards, including deliveries.
+// Transfers counts the unsettled transfers to all shards, including copies from topics.
 func (m *Machine) Transfers() (n int) {
 	for _, b := range m.outboxes.boxes {
 		n += int(b.next - b.first)
@@ -369,7 +369,7 @@ type OutboxPosition struct {
 	Next uint64
 }
 
-// hasMoves reports whether a message of any queue is in transfer. Deliveries do not count.
+// hasMoves reports whether a message of any queue is in transfer. Copies from topics do not count.
 func (p *outboxes) hasMoves() bool {
 	return slices.ContainsFunc(p.boxes, func(b outbox) bool { return !b.hasDeliveries() && b.len() > 0 })
 }

@@ -22,12 +22,12 @@ import (
 type Prefetch struct {
 	m       *Machine
 	now     wire.Time // the entry's time
-	budget  int       // its Limits.DueBatch
-	reads   []Read    // of the next round
-	then    []func()  // they plan the round after that
+	budget  int       // the entry's Limits.DueBatch
+	reads   []Read    // the reads of the next round
+	then    []func()  // deferred plans, which run once all of reads have completed
 	indexed []*queue  // the queues whose groups the current round reads
 
-	delays map[*queue]int // how many of a queue's first delays the plan covers
+	delays map[*queue]int // by queue, how many of the first elements of queue.delayed the plan covers
 }
 
 // Prefetch is [Machine.PrefetchEntry] for an entry with the limits of the previous one.
@@ -54,7 +54,8 @@ func (m *Machine) PrefetchEntry(s Stamp, commands []wire.Request) (*Prefetch, []
 	return p, p.takeRound()
 }
 
-// assumeCachedFor spaces the prefetches of groups that turn out to be cached, because they double the cost of reading them.
+// assumeCachedFor is how long prefetches skip a queue's groups after a round has found them cached. Prefetching a cached group only
+// doubles the cost of reading it.
 const assumeCachedFor = second / 20
 
 // Next returns the round after one that has completed, or nil if the entry is ready. waited says whether that round met a cold record.
@@ -68,9 +69,11 @@ func (p *Prefetch) Next(waited bool) []Read {
 	return p.takeRound()
 }
 
-// maxRound takes a slow volume about a second. Any number of queues can be due, and a host treats a very long round as a stalled disk.
+// maxRound limits the reads of a round to what a slow volume completes in about a second. Any number of queues can be due, and the host
+// would treat a much longer round as a stalled disk.
 const maxRound = 512
 
+// takeRound returns the next reads, at most maxRound. When none are pending, it runs the deferred plans until one produces some.
 func (p *Prefetch) takeRound() (reads []Read) {
 	for len(p.reads) == 0 && len(p.then) > 0 {
 		plans := p.then
@@ -88,7 +91,7 @@ func (p *Prefetch) takeRound() (reads []Read) {
 	return reads
 }
 
-// command adds the records that a command names.
+// command prefetches the records that a command other than a receive will read.
 func (p *Prefetch) command(cmd wire.Request) {
 	if settle, ok := cmd.(*SettleCommand); ok {
 		p.reads = append(p.reads, p.m.prefetchOutbox(settle.To, readLimit{len(settle.Outcomes), maxStepBytes}, p.now)...)
@@ -138,8 +141,10 @@ func (p *Prefetch) command(cmd wire.Request) {
 	}
 }
 
-// handle adds the message of a receipt handle if its timeout has ended, so that only its record tells its state. It also adds one that a
-// consumer returns for the last time, which a receive of the same entry may move.
+// handle prefetches the message of a receipt handle in the two cases in which the entry may read it:
+//
+//   - The message is no longer in flight, so the command needs its record to find its state.
+//   - The command makes the message visible (returns is true) at its maximum receive count, so a receive may dead-letter it.
 func (p *Prefetch) handle(q *queue, text string, returns bool) {
 	mayHaveEnded := q.readyGroups() > 0 || q.inFlight.nextEnd() <= p.now
 	if !mayHaveEnded && !returns {
@@ -156,14 +161,14 @@ func (p *Prefetch) handle(q *queue, text string, returns bool) {
 	}
 }
 
-// message adds the record of a message, unless it is recent.
+// message prefetches the record of a message, unless it is recent.
 func (p *Prefetch) message(q *queue, ordinal uint64) {
 	if wire.IsScheduled(ordinal) || !q.recency.has(ordinal, p.now) {
 		p.reads = append(p.reads, q.attributed(cacheKey(numberKey(nil, q.keyspace, classMessage, ordinal))))
 	}
 }
 
-// group adds what it takes to remove n visible messages from a group, starting at an ordinal.
+// group prefetches the records that are read when n visible messages are removed from a group, starting at an ordinal.
 func (p *Prefetch) group(q *queue, id string, ordinal uint64, n int) {
 	first := state{ordinal: ordinal, group: id}
 	switch g, _ := p.m.groups.Get(groupKey{q.keyspace, id}); {

@@ -7,10 +7,11 @@ import (
 	"sqsd/wire"
 )
 
-// demand sums the receives of one queue in an entry.
+// demand is the number of receives from one queue in an entry, and the total number of messages that they ask for.
 type demand struct{ receives, messages int }
 
-// receives adds what the receives among some commands need to change the state. That excludes the messages which they return.
+// receives prefetches the records that the entry's receives must read to change the state: groups, and messages that become dead letters.
+// The messages that they return are read after the entry; see [Unread].
 func (p *Prefetch) receives(commands []wire.Request) {
 	var queues []*queue
 	demands := map[*queue]demand{}
@@ -34,6 +35,7 @@ func (p *Prefetch) receives(commands []wire.Request) {
 	}
 }
 
+// receive plans the receives from one queue. Visible dead letters come in a later round, because finding them reads their groups.
 func (p *Prefetch) receive(q *queue, d demand) {
 	hasBacklog := q.readyGroups() > 0 && !q.isCurrent(p.now)
 	if hasBacklog && p.now >= q.indexCachedUntil {
@@ -59,7 +61,7 @@ func (d demand) perGroup(q *queue, line *set[turn, *turn]) int {
 	return (d.messages + groups - 1) / groups
 }
 
-// inFirstTurn returns how many of a group's n messages precede those of the next group.
+// inFirstTurn returns how many of a group's next n messages one turn yields: all in a FIFO queue, and at most one in a standard queue.
 func (q *queue) inFirstTurn(n int) int {
 	if q.isFIFO {
 		return n
@@ -67,7 +69,8 @@ func (q *queue) inFirstTurn(n int) int {
 	return min(n, 1)
 }
 
-// nextGroups adds the groups that the receives may reach in a line. Waits even out what tenants hold, so one below the average gets more.
+// nextGroups prefetches the groups at the front of a line that the receives may reach. Tenant waits (tenant.go) favor the tenants that hold
+// fewer messages than the average, so their groups are read further by that difference.
 func (p *Prefetch) nextGroups(q *queue, line *set[turn, *turn], d demand) {
 	left := d.messages
 	each := d.perGroup(q, line)
@@ -88,7 +91,7 @@ func (p *Prefetch) nextGroups(q *queue, line *set[turn, *turn], d demand) {
 	}
 }
 
-// dueDeadLetters adds the messages whose last visibility timeout or backoff ends in the entry.
+// dueDeadLetters prefetches the in-flight messages that have reached the maximum receive count and become visible in this entry.
 func (p *Prefetch) dueDeadLetters(q *queue, d demand) {
 	isDue := func(s *state) bool { return s.until <= p.now || q.inFlight.isRetriedNow(s) }
 	for _, hidden := range [...]*heap[*state]{&q.inFlight.held, &q.inFlight.inBackoff} {
@@ -100,7 +103,11 @@ func (p *Prefetch) dueDeadLetters(q *queue, d demand) {
 	}
 }
 
-// waitingDeadLetters adds the visible messages that the receives will move before they have found enough others.
+// waitingDeadLetters prefetches the visible messages that the receives will move to the dead-letter queue. Each receive has a budget of
+// maxMovesPerReceive such moves, and also stops once it has enough messages to return.
+//
+// The first pass follows the line, and gives each group an equal share of the budget. The groups that fill their share may have more
+// exhausted messages, so a second pass distributes the unused budget among them.
 func (p *Prefetch) waitingDeadLetters(q *queue, d demand) {
 	line := &q.retries
 	moves := demand{d.receives, d.receives * maxMovesPerReceive}
@@ -111,7 +118,7 @@ func (p *Prefetch) waitingDeadLetters(q *queue, d demand) {
 	takesEach := d.perGroup(q, line)
 	movesEach := moves.perGroup(q, line)
 	left := moves.messages
-	var longer []turn // the groups that may have more
+	var longer []turn // the groups that filled their share
 	hasWaits := false
 	line.ascend(p.m, q.keyspace, func(t *turn) bool {
 		hasWaits = hasWaits || q.remainingWait(t.number) > 0
@@ -134,10 +141,22 @@ func (p *Prefetch) waitingDeadLetters(q *queue, d demand) {
 	}
 }
 
-// nextWait returns how long a group will wait after a turn that delivers nothing.
+// nextWait returns the tenant wait, in turns, with which a group rejoins its line after a turn that only moved a dead letter.
 func (q *queue) nextWait(t turn) uint64 { return waitFor(q.heldAgainst(t.group)) }
 
-// turnsByWait gives all moves to the groups with the shortest wait, and what they leave to the next, because a move lengthens no wait.
+// turnsByWait is the second pass of waitingDeadLetters if tenants have waits. left is the whole budget of moves, and added is how many
+// messages the first pass has prefetched from each group.
+//
+// A wait grows only with the messages that a tenant holds, and no consumer holds a message that is moved. The groups with the shortest
+// wait therefore take every turn until they run out of exhausted messages. So the budget is spent in priority order: groups with equal
+// waits share it evenly, and the remainder goes to those with the next longer wait.
+//
+// For example, with left = 10 and added = 2:
+//
+//	group  wait  exhausted messages  prefetched in both passes
+//	A      0     3                   3
+//	B      0     4                   4
+//	C      100   20                  3, the remainder
 func (p *Prefetch) turnsByWait(q *queue, groups []turn, added, left int) {
 	slices.SortStableFunc(groups, func(a, b turn) int { return cmp.Compare(q.nextWait(a), q.nextWait(b)) })
 	for left > 0 && len(groups) > 0 {
@@ -150,7 +169,11 @@ func (p *Prefetch) turnsByWait(q *queue, groups []turn, added, left int) {
 	}
 }
 
-// laterTurns divides the moves that short groups leave among the others, of which some messages were already added. It returns the rest.
+// laterTurns prefetches about left more exhausted messages, shared evenly among groups whose first added messages are already prefetched.
+// If a group runs out, the others share its remainder. The result is the unused budget, which rounding can make negative.
+//
+// For example, with left = 6, group A has 1 more exhausted message and group B has 20. A share of 3 each takes 1 from A and 3 from B. B
+// then gets the remaining 2.
 func (p *Prefetch) laterTurns(q *queue, groups []turn, added, left int) int {
 	for left > 0 && len(groups) > 0 {
 		each := (left + len(groups) - 1) / len(groups)
@@ -164,7 +187,8 @@ func (p *Prefetch) laterTurns(q *queue, groups []turn, added, left int) int {
 	return left
 }
 
-// exhausted skips some of a group's first messages, and adds up to limit more, as long as they are exhausted. It returns their number.
+// exhausted prefetches up to limit of a group's visible messages after the first skip, and returns their number. It stops at the first
+// message that the redrive policy would not move.
 func (p *Prefetch) exhausted(q *queue, t *turn, skip, limit int) (n int) {
 	if p.m.singletons.has(q.keyspace, t.ordinal) {
 		return 0

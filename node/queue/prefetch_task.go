@@ -6,7 +6,7 @@ import (
 	"sqsd/wire"
 )
 
-// taskSteps adds the messages that a move task examines. An entry that comes late runs all the steps that were due since the previous one.
+// taskSteps prefetches the messages that a move task will examine. A late entry runs all the steps that were due since the previous one.
 func (p *Prefetch) taskSteps(q *queue) {
 	t := q.activeTask()
 	if t == nil || t.due() > p.now {
@@ -32,7 +32,8 @@ func (p *Prefetch) taskSteps(q *queue) {
 	}
 }
 
-// taskPage adds the next messages of a task, and continues while the task will skip some. Pages grow with the number that it has skipped.
+// taskPage prefetches a page of a task's messages. If the task will skip some, such as those in flight, it plans another page, until the
+// task has enough to move or has skipped more than maxSkipped. Each page is larger by the number skipped so far, up to maxStep.
 func (p *Prefetch) taskPage(q *queue, t *task, from uint64, moves, skipped, maxSkipped int) {
 	left := min(moves+skipped, maxStep)
 	p.walk(q, from, 2*maxStepBytes, func(s *stored, _ int) bool {
@@ -52,7 +53,7 @@ func (p *Prefetch) taskPage(q *queue, t *task, from uint64, moves, skipped, maxS
 	})
 }
 
-// isSkipped predicts the opposite of canBeMoved, for when the task has moved the messages before this one.
+// isSkipped predicts that canBeMoved will be false for a message, once the task has moved the messages before it.
 func (p *Prefetch) isSkipped(q *queue, s *stored) bool {
 	if q.isFIFO {
 		return !p.m.group(q, s.group).isOpen() || s.enqueued+wire.Time(q.delay)*second > p.now

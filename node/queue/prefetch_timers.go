@@ -8,7 +8,8 @@ import (
 	"sqsd/wire"
 )
 
-// timers adds the messages that expiry, long delays and move tasks will read when the entry begins.
+// timers prefetches the messages that expiry, long delays and move tasks will read when the entry begins.
+// It mirrors the budgets of step.go.
 func (p *Prefetch) timers() {
 	m := p.m
 	due := m.timers.prefix(m.timers.len(), func(q *queue) bool { return q.due <= p.now })
@@ -36,8 +37,9 @@ func (p *Prefetch) timers() {
 
 func (p *Prefetch) stepSize() int { return min(p.budget, maxStep) }
 
-// longDelays adds the scheduled messages that one more call of endSomeDelays reads, and estimates its cost from their mean size. If they
-// turn out to be smaller, a further round adds those that the rest of the budget covers.
+// longDelays prefetches the scheduled messages that a call of endSomeDelays(q, limit, budget) will read, after those that earlier calls
+// have covered. It returns the cost, estimated from their mean size. If they turn out to be smaller, a later round spends the rest of the
+// budget.
 func (p *Prefetch) longDelays(q *queue, limit, budget int) (cost int) {
 	if q.scheduled.messages == 0 || q.nextEndOfDelay() > p.now {
 		return 0
@@ -79,7 +81,7 @@ func (p *Prefetch) longDelays(q *queue, limit, budget int) (cost int) {
 	return cost
 }
 
-// scheduled adds the record of a scheduled message. The result is its cost, once the round has completed.
+// scheduled prefetches the record of a scheduled message. The result points to its enterCost, which is set when the round completes.
 func (p *Prefetch) scheduled(q *queue, ordinal uint64) *int {
 	key := numberKey(nil, q.keyspace, classMessage, ordinal)
 	cost := new(int)
@@ -91,7 +93,7 @@ func (p *Prefetch) scheduled(q *queue, ordinal uint64) *int {
 	return cost
 }
 
-// dueExpiry adds a step of expiry if one may be due, and returns how many messages it may remove.
+// dueExpiry prefetches up to limit expired messages if expiry may be due, and returns how many the entry may remove.
 func (p *Prefetch) dueExpiry(q *queue, limit int) int {
 	if q.firstExpiry(&p.m.reprieve) > p.now {
 		return 0
@@ -100,7 +102,7 @@ func (p *Prefetch) dueExpiry(q *queue, limit int) int {
 	return min(limit, q.entered())
 }
 
-// expiry adds up to limit messages that were sent by some time.
+// expiry prefetches the messages that were sent at or before sentBy, up to limit each from queue.ages and in ordinal order.
 func (p *Prefetch) expiry(q *queue, sentBy wire.Time, limit int) {
 	_, mean, _ := p.m.MessageSizes(q.id)
 	left := min(limit, 2*maxStep, maxStepBytes/max(1, mean)+1)
@@ -130,8 +132,8 @@ func (p *Prefetch) expiry(q *queue, sentBy wire.Time, limit int) {
 	}, nil)
 }
 
-// walk adds the records and then the groups for work that takes messages in send order. reaches selects those messages, off the event
-// loop. If there are any, next may plan a further round from them.
+// walk prefetches for work that takes messages in send order: their records in one round, and their groups in the next. reaches reports
+// whether the work gets to a message, and runs off the event loop. If it gets to any, next may plan a further round from them.
 func (p *Prefetch) walk(q *queue, from uint64, maxBytes int, reaches func(s *stored, size int) bool, next func(reached []stored)) {
 	if q.entered() == 0 || q.recency.has(from, p.now) {
 		return
@@ -165,7 +167,7 @@ func (p *Prefetch) walk(q *queue, from uint64, maxBytes int, reaches func(s *sto
 	})
 }
 
-// reappliedDelay adds what reapplyDelay reads in its step for the messages before an ordinal.
+// reappliedDelay prefetches what the next step of reapplyDelay reads, if its cursor is at the ordinal to.
 func (p *Prefetch) reappliedDelay(q *queue, to uint64, delay wire.Time) {
 	first := q.oldest.first
 	since := p.now - delay
@@ -198,8 +200,8 @@ func (p *Prefetch) reappliedDelay(q *queue, to uint64, delay wire.Time) {
 	})
 }
 
-// instant counts the messages that were sent at one time. More than a step of them put their queue behind, after which the entry gives it
-// only one more step.
+// instant measures the expiry of messages that share a send time, and so fall due together. If they cost more than one step, their queue
+// falls behind and gets only one more step in this entry. The entry therefore reaches at most two steps of messages from that time on.
 type instant struct {
 	sent wire.Time
 	work expiryBudget

@@ -10,7 +10,7 @@ import (
 	"sqsd/wire"
 )
 
-// publish appends a delivery to an outbox for each message and each subscription that accepts it (fanout.go).
+// publish appends a copy to an outbox for each message and each subscription that accepts it (fanout.go).
 //
 // The machine cannot evaluate filters, because messages may be encrypted. The request lists the filters that reject each message, and has
 // no effect unless those were the topic's current filters.
@@ -142,7 +142,7 @@ func (m *Machine) recipients(t *queue, e *wire.PublishEntry, id messageID) []*su
 	return recipients
 }
 
-// fanOut appends the deliveries of one message, and adds the shards on which their arrival depends to a list.
+// fanOut appends the copies of one message to the outboxes. It returns shards, extended by those that the copies depend on to arrive.
 func (m *Machine) fanOut(t *queue, recipients []*subscription, r *message, n wire.Notification, shards []uint32) []uint32 {
 	m.onOriginalRoutes(t, recipients, r)
 	slices.SortStableFunc(recipients, func(a, b *subscription) int { return cmp.Compare(a.shard, b.shard) })
@@ -178,7 +178,7 @@ func (m *Machine) fanOut(t *queue, recipients []*subscription, r *message, n wir
 	return shards
 }
 
-// deliveryBytes estimates the size of a delivery without its message.
+// deliveryBytes estimates the size of a copy without its message.
 const deliveryBytes = 256
 
 // FanOutBytes estimates how much a Publish writes in addition to its own size in the log. It is 0 for any other request.
@@ -194,7 +194,7 @@ func (m *Machine) FanOutBytes(req wire.Request, size int) int {
 	return len(publish.Entries)*len(t.subscriptions)*deliveryBytes + size*min(len(t.subscriptions), len(m.outboxes.boxes))
 }
 
-// Copies estimates the number and the total size of the copies that a Publish of the given size delivers.
+// Copies estimates the number and the total size of the copies that a Publish of the given size makes.
 func (m *Machine) Copies(publish *wire.PublishRequest, size int) (copies, bytes int) {
 	if t, ok := m.topics.Get(publish.Name); ok {
 		for i := range publish.Entries {
@@ -224,7 +224,7 @@ func (m *Machine) Targets(topic string) iter.Seq[string] {
 	}
 }
 
-// FullOutbox reports whether a topic delivers through an outbox that holds at least limit deliveries, and returns that outbox's shard.
+// FullOutbox reports whether a topic sends through an outbox that holds at least limit copies, and returns that outbox's shard.
 func (m *Machine) FullOutbox(topic string, limit uint64) (shard uint32, found bool) {
 	t, ok := m.topics.Get(topic)
 	if !ok {

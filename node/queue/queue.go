@@ -11,54 +11,85 @@ import (
 // new one.
 type ID uint64
 
-// queue is one incarnation of a queue. Each of its messages is fresh, visible in a group, in flight, or delayed.
+// queue is one incarnation of a queue, or a topic (topic.go). See [Machine] for the terms replicated, derived and local.
+//
+// Invariant: each stored message is in exactly one state. It is fresh, visible in a group, in flight, or delayed.
 type queue struct {
-	id ID
-	catalog
-	settings
-	isFIFO bool
-	counts
+	id       ID   // never changes; a queue that migrates gets a new one on its new shard
+	catalog       // replicated: the name, attributes and tags
+	settings      // derived: the parsed attributes
+	isFIFO   bool // derived from the name
+	counts        // replicated: the counters
 
-	fresh        set[run, *run] // the runs between firstRun and lastRun
-	ungrouped    group          // messages without a message group ID; unused in a FIFO queue
-	turns        set[turn, *turn]
-	retries      set[turn, *turn]
-	delayed      set[delayed, *delayed]
-	ages         set[age, *age]
+	// The fields from fresh to sizes are replicated, and a purge empties them.
+
+	// fresh has the runs of fresh messages between firstRun and lastRun. None of them is empty.
+	fresh set[run, *run]
+	// ungrouped is the group of the new messages without a message group ID, including the fresh ones. It is empty in a FIFO queue.
+	ungrouped group
+	// turns and retries are the two lines in which ready groups wait (turn.go). retries is for the redeliveries of a standard queue.
+	// Invariant: each ready group other than ungrouped has one turn in one of them, and they have no other turns.
+	turns   set[turn, *turn]
+	retries set[turn, *turn]
+	// delayed has the delayed messages, including scheduled ones, in the order in which their delays end. Invariant: no delay has ended,
+	// unless the queue is behind or frozen.
+	delayed set[delayed, *delayed]
+	// ages indexes, by send time, the moved or imported messages that may expire before a message with a lower ordinal (expiry.go). They
+	// are in one of the four states as well.
+	ages set[age, *age]
+	// dedupRecords has one element for each stored acceptedSend and attempt, oldest first. Expired ones stay until they are swept.
 	dedupRecords set[dedupRecord, *dedupRecord]
-	inFlight     inFlightSet
-	sizes        segments
-	catchUp      catchUp
-	tasks        []*task // the latest move tasks from this queue, oldest first
+	// inFlight has every message in flight, all in memory. Invariant: no timeout has ended, unless the queue is behind or frozen.
+	inFlight inFlightSet
+	// sizes has the bytes of the messages that are not scheduled. It may omit messages from older formats; see size.go.
+	sizes segments
 
-	subscriptions []*subscription   // a topic's subscriptions, sorted by ID
-	subscribers   map[string]string // their IDs, by queue
-	// copies has the counts of each subscription, in the same order. It is empty until the first copy is counted.
+	// catchUp is replicated, and tracks the late copies from topics, which do not count against the size limit.
+	catchUp catchUp
+	// tasks is replicated, and has the latest maxTasks move tasks from this queue, oldest first. Invariant: only the last can be active.
+	tasks []*task
+
+	// subscriptions is replicated, sorted by ID, and empty except in a topic. Invariant: its length is counts.subscribed.
+	subscriptions []*subscription
+	// subscribers is derived, and maps the name of each subscribed queue to the ID of its subscription.
+	subscribers map[string]string
+	// copies is replicated, and empty until the first copy is counted. Invariant: otherwise copies[i] belongs to subscriptions[i].
 	copies []Copies
-	// The two ranges of ordinals have separate gaps, because scheduled messages leave in any order.
+
+	// The following fields are local hints for reading the store.
+
+	// gaps and scheduledGaps list ordinals that are known to have no message. The two ranges of ordinals are tracked separately, because
+	// scheduled messages leave in any order.
 	gaps, scheduledGaps gaps
 	// lastRead is the latest range of consecutive messages that this replica has read; see readAhead.
 	lastRead run
-	recency  recency
-	// latestMoves is how many dead letters the latest receive has moved; see Machine.ExpectedMoves.
+	// recency tells which messages were written so recently that the store still has them in memory.
+	recency recency
+	// latestMoves is how many dead letters the latest receive has moved, at most maxMovesPerReceive; see Machine.ExpectedMoves.
 	latestMoves int
-	// indexCachedUntil ends the time for which this replica assumes that the groups are cached; see Prefetch.
+	// indexCachedUntil is the time until which a [Prefetch] assumes that the store has the groups cached, and skips them.
 	indexCachedUntil wire.Time
 
-	emptyReceives uint64 // empty receives served by this replica; not replicated
-	throttledPoll bool   // see Status.ThrottledPoll; not replicated
-	tallied       tally  // the queue's contribution to indexes.sum
+	emptyReceives uint64 // local: the empty receives that this replica has served
+	throttledPoll bool   // local: see Status.ThrottledPoll
+	tallied       tally  // the queue's contribution to indexes.sum, as of the last retally
 
-	due       wire.Time // when the next timer fires, or never
-	timer     int       // the queue's index in Machine.timers
-	sweepDue  wire.Time // when its next deduplication record is swept, or never
-	sweepSlot int       // its index in Machine.sweeps
-	seen      int       // the receivable count at the last reportIfReceivable
-	deleted   bool
-	behind    bool // whether the queue is in Machine.behind
+	// due is when the next timer fires. It is never if there is none, or if the queue is frozen. touch asserts that due > Machine.now.
+	due wire.Time
+	// timer is the queue's index in Machine.timers, unless the queue is frozen or deleted.
+	timer int
+	// sweepDue and sweepSlot are like due and timer, for Machine.sweeps. A sweep of expired deduplication records may be overdue.
+	sweepDue  wire.Time
+	sweepSlot int
+	// seen is the number of receivable messages at the last reportIfReceivable. An increase wakes long polls.
+	seen int
+	// deleted is set once the queue has left Machine.queues. The current round's changes may still refer to it, and must not save it.
+	deleted bool
+	// behind is set while the queue has due messages that no budget has covered (step.go). It is then in Machine.behind.
+	behind bool
 
-	changed  bool // whether the queue is in changes.queues
-	reported bool // whether the queue is in changes.reports
+	changed  bool // whether the queue is in changes.queues, so that Flush saves its counters
+	reported bool // whether the queue is in changes.reports, so that Changed reports it
 }
 
 func newQueue(id ID, c catalog, s settings) *queue {
@@ -75,14 +106,14 @@ func (q *queue) reset(id ID, c catalog, s settings) {
 
 // catalog is the stored metadata of a queue or topic.
 type catalog struct {
-	name       string
-	nonce      uint64 // see Machine.newNonce
-	keyspace   uint64 // the key range of the queue's messages; see keys.go
-	attributes wire.Pairs
-	tags       wire.Pairs
-	created    wire.Time
-	modified   wire.Time
-	purged     wire.Time // time of the last purge, or never
+	name       string     // the queue's name, or the wire.Resource.Key of a topic; never changes
+	nonce      uint64     // identifies this incarnation in receipt handles, and never changes; see Machine.newNonce
+	keyspace   uint64     // the key range of the queue's messages, which a purge replaces; see keys.go
+	attributes wire.Pairs // sorted by name; copy-on-write, because queues share the defaults
+	tags       wire.Pairs // sorted by name
+	created    wire.Time  // the CreatedTimestamp
+	modified   wire.Time  // the LastModifiedTimestamp; tagging and purging do not change it
+	purged     wire.Time  // time of the last purge, or never
 }
 
 // Code implements codec.Record.
@@ -161,25 +192,39 @@ func dueBefore(a, b *queue) bool {
 
 // counts are the counters of a queue. They are saved at the end of each round that has changed the queue.
 type counts struct {
-	next   uint64   // ordinal of the next message
-	oldest position // lower bounds on the ordinal and the orderTime of all messages that are not scheduled
+	// next is the ordinal of the next message. It starts at 1 and survives a purge, so no two messages share one. Invariant: every message
+	// that is not scheduled has a lower ordinal. A FIFO topic uses it for its sequence numbers.
+	next uint64
+	// oldest has lower bounds on the ordinal (first) and the orderTime (second) of all messages that are not scheduled. A delete does not
+	// advance it, so its own message may be gone.
+	oldest position
+	// sorted describes the imported messages that expire in ordinal order, by their original send times.
 	sorted sortedImport
 	freshCounts
-	visible   uint64 // messages that are neither in flight nor delayed
-	ready     uint64 // visible messages that are receivable; ready <= visible
-	turnCount uint64 // turns taken, excluding those in which only queue.ungrouped was ready
-	newIsNext bool   // a redelivery took the latest turn while a new message was waiting
+	// visible counts the messages that are neither in flight nor delayed. Invariant: it is the sum of group.counted over all groups.
+	visible uint64
+	// ready is a lower bound on the visible messages that no FIFO group blocks. It is 0 only if there are none, and it equals visible in a
+	// standard queue. Invariant: it is the sum of group.ready over all groups, so ready <= visible.
+	ready uint64
+	// turnCount is the logical clock of the turn order, and never decreases. Each turn advances it, unless only queue.ungrouped was ready.
+	// So does endWaits.
+	turnCount uint64
+	// newIsNext makes the two lines alternate. It is set if a redelivery took the latest turn while a new message was waiting.
+	newIsNext bool
 	// purgedTransfers is outboxes.transfers at the last purge. A transfer with a lower serial number predates the purge
 	// and must not return to the queue.
 	purgedTransfers uint64
 	// delayTo is the cursor of reapplyDelay: visible messages with lower ordinals may be subject to an increased delay. It
-	// is 0 when no such work remains.
+	// is 0 when no such work remains, and always in a standard queue.
 	delayTo uint64
 	// subscribed counts a topic's subscriptions, so that a lost one is detected.
 	subscribed uint64
-	fanOut     FanOut // used only by topics
-	bucket     bucket
-	scheduled  scheduledCounts
+	// fanOut counts a topic's messages and the outcomes of their copies. It is zero in a queue.
+	fanOut FanOut
+	// bucket enforces the delivery rate. It is zero if the queue has no rate.
+	bucket bucket
+	// scheduled counts the messages that wait for a long delay. Invariant: each of them is in queue.delayed.
+	scheduled scheduledCounts
 	dedupCounts
 	Statistics
 }

@@ -10,9 +10,12 @@ import (
 // bucket is the token bucket of a queue's delivery rate. The zero value is full.
 //
 // Receives and timers refill it. In between, its tokens are a lower bound. An empty bucket has a timer, so a bound of 0 is exact.
+//
+// For example, at 3 messages per second with a burst of 3, a message adds 1000 to the debt and a millisecond repays 3. Three messages
+// empty the bucket with a debt of 3000. After 334 ms the debt is 1998, which leaves one whole token.
 type bucket struct {
-	// debt is what the bucket lacks. A message adds the rate's period in milliseconds, and a millisecond repays the rate's count, so no
-	// rate is rounded.
+	// debt is the spent tokens, scaled to an integer so that no rate is rounded. A message adds the rate's period in milliseconds, and a
+	// millisecond repays the rate's count.
 	debt int64
 	at   wire.Time // the latest refill
 }
@@ -51,8 +54,8 @@ func (b *bucket) spend(r wire.Rate, messages int) {
 	b.debt += int64(messages) * r.Period.Milliseconds()
 }
 
-// changeRate converts a queue's bucket to a new rate. What was spent stays spent, up to the new burst. So does a fraction of a token, or
-// frequent changes would stop a slow rate.
+// changeRate converts a queue's bucket to a new rate. Spent tokens stay spent, up to the new burst. Fractions of a token are converted too,
+// because rounding them up at every change would keep a slow rate from ever refilling.
 func (m *Machine) changeRate(q *queue, to wire.Rate) {
 	switch b := &q.bucket; {
 	case to == q.rate:

@@ -17,7 +17,7 @@ const (
 	Full              Cause = 2 // the queue is at its size limit
 	NoQueue           Cause = 3
 	TooLarge          Cause = 4 // for the queue's MaximumMessageSize
-	TooManyAttributes Cause = 5 // for a raw delivery
+	TooManyAttributes Cause = 5 // for a subscription with RawMessageDelivery
 	Filtered          Cause = 6
 	UnknownCause      Cause = 7 // a shard refused the copy before codec.FormatRefusals
 )
@@ -57,10 +57,10 @@ func (c *Cause) code(coder *codec.Coder, highest Cause) {
 	}
 }
 
-// The outcomes above Forwarded reject a delivery with a cause.
+// The outcomes above Forwarded reject a copy with a cause.
 const lastOutcome = Forwarded + Outcome(TooLarge)
 
-// refuse returns the outcome for a delivery that its queue does not accept.
+// refuse returns the outcome for a copy that its queue does not accept.
 func (m *Machine) refuse(why Cause) Outcome {
 	if m.format < codec.FormatRefusals {
 		return Rejected
@@ -92,7 +92,7 @@ func withoutCauses(outcomes []Outcome) []Outcome {
 	return plain
 }
 
-// refusalOf returns why a queue, which is nil if it does not exist, refuses a delivery.
+// refusalOf returns why a queue, which is nil if it does not exist, refuses a copy.
 func (m *Machine) refusalOf(q *queue, v *Transfer) Cause {
 	content := wire.NewMessage{MessageBody: v.record.body, MessageAttributes: v.record.attributes}
 	size := wire.ContentSize(&content)

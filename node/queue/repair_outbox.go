@@ -129,9 +129,11 @@ func (r *Replay) noteMove(m *Machine, v *Transfer, to uint32) {
 	}
 }
 
-// exemptMoves returns how many pending moves do not count against the limit that a task's next transfer must meet. The log never settles
-// surplus transfers, so the task would keep a message that its target has accepted, and move it again after the repair. Surplus transfers
-// look like those that the original run had yet to send, so they still hold back a message that has not arrived.
+// exemptMoves returns how many pending transfers a move task may ignore when it checks v against the limit on pending transfers.
+//
+// The log never settles the surplus transfers that only the replay has started. If they counted, the task could stall before a message
+// that its target has already accepted, and would move it again after the repair. But they are indistinguishable from transfers that the
+// original run had yet to send, so they are exempt only if the target's log has v.
 func (r *Replay) exemptMoves(m *Machine, v *Transfer) uint64 {
 	if r == nil || r.numbering.unsent == 0 || !r.wasSent(m, m.originalRoute(v, m.shardFor(v.Target)), v.fingerprint()) {
 		return 0
@@ -199,8 +201,11 @@ func (r *Replay) EachUnproven(m *Machine, shards []*Machine, f func(Stray)) {
 	})
 }
 
-// alignOutbox gives each number in [first, end), which the target has seen, to the oldest transfer that matches its original, or to a
-// filler. Surplus transfers stay pending. If the original is unknown, the oldest transfer is the likeliest, unless entries may be missing.
+// alignOutbox renumbers an outbox to agree with its target, which has seen the numbers in [first, end). Each number goes to the oldest
+// transfer that matches the original in the target's log, or to a filler if none does. The remaining transfers are surplus, and stay
+// pending after end. If the original is unknown, the number goes to the oldest transfer, unless entries may be missing.
+//
+// For example, if the target has seen A, B, C and the replay has produced A, X, C, the outbox becomes A, filler, C, X.
 func (r *Replay) alignOutbox(m *Machine, to uint32, first, end uint64) {
 	m.renumber(m.outbox(to), first)
 	originals := r.originalsOf(m, to)

@@ -5,10 +5,10 @@ package queue
 //
 //	bit 31  bit 30  bits 0-29
 //	0       0       shard      transfers between queues
-//	0       1       shard      deliveries from topics
+//	0       1       shard      copies from topics
 //	1       session ID         an import, which is only ever a source
 //
-// Deliveries have their own lane so that a backlog of them does not delay dead letters, move tasks or splits. In store keys only, bit 29
+// Copies have their own lane so that a backlog of them does not delay dead letters, move tasks or splits. In store keys only, bit 29
 // marks the holding outbox of a route (reroute.go).
 type Route uint32
 

@@ -11,12 +11,12 @@ import (
 // set is an ordered set in the store, with a prefix cached in memory. Invariant: the position of the first element is always known, so no
 // scan has to skip the tombstones of removed elements.
 type set[E any, P element[E]] struct {
-	count uint64
-	head  []E // head[start:] is the cached prefix, in order
-	start int // number of removed elements at the front of head
-	more  bool
-	bound E   // the first uncached element; valid only if more is set
-	page  int // elements per read; 0 means Config.PageKeys
+	count uint64 // number of elements in the store
+	head  []E    // head[start:] is the cached prefix, in order
+	start int    // number of removed elements at the front of head
+	more  bool   // whether the store has elements beyond the cached prefix
+	bound E      // the first uncached element; valid only if more is set
+	page  int    // elements per read; 0 means Config.PageKeys
 }
 
 // element is the constraint on a pointer to a set's element type.
@@ -62,6 +62,7 @@ func (s *set[E, P]) prefix(keyspace uint64) []byte {
 func (s *set[E, P]) add(m *Machine, keyspace uint64, e *E) {
 	m.put(elementKey(m.key[:0], keyspace, P(e)), P(e))
 	s.count++
+
 	if s.more && !P(e).position().before(P(&s.bound).position()) {
 		return
 	}

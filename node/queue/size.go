@@ -65,7 +65,8 @@ func (all segments) total() (messages, bytes uint64) {
 // similarUpTo returns the largest size that counts as similar to the mean of some messages.
 func similarUpTo(bytes, messages uint64) uint64 { return 4*bytes/messages + 1024 }
 
-// suits reports whether a message would leave the segment's average about the same, and would not keep a much higher bound alive.
+// suits reports whether a message of the given size belongs in the segment. One that is much larger than the average would distort it. One
+// that is much smaller than the largest would keep that high bound in effect for as long as it stays.
 func (s *segment) suits(bytes uint64) bool {
 	return bytes <= similarUpTo(s.bytes, s.messages) && s.largest <= similarUpTo(bytes, 1)
 }

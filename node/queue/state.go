@@ -7,28 +7,49 @@ import (
 
 // state is the mutable part of a message: its receive history and visibility deadline. Invariant: a fresh message has no state, and every
 // other message has it in exactly one index: visible, in flight or delayed.
+//
+// For example, a message is received at 0 s with a visibility timeout of 30 s and a retry backoff of 10 s, and is not deleted:
+//
+//	from  index               until  backoff  round
+//	0 s   inFlight.held       30 s   10 s     0
+//	30 s  inFlight.inBackoff  40 s   0        endedRounds + 1
+//	40 s  group.visible       40 s   0        0
 type state struct {
-	ordinal  uint64
-	group    string
-	sent     wire.Time // the send time if the message is in queue.ages, and otherwise 0
-	first    wire.Time // time of the first receive, possibly from another queue
-	last     wire.Time // time of the latest receive from this queue
-	until    wire.Time // the end of the visibility timeout, or of the backoff once that has begun
-	backoff  wire.Time // the length of a backoff that has not begun yet
-	round    uint64    // nonzero while the message is in backoff; see inFlightSet.endedRounds
+	// ordinal identifies the message within its queue.
+	ordinal uint64
+	// group is the message group ID. A redelivery in a standard queue has an internal ID instead (turn.go): that of its ownGroup, or that of
+	// its retryGroup while it is visible. It is empty while the message is scheduled.
+	group string
+	// sent is the send time if the message is in queue.ages, and otherwise 0. It lets a delete find that entry without reading the message.
+	sent wire.Time
+	// first is the time of the first receive, or 0. A dead letter keeps the one from its source queue.
+	first wire.Time
+	// last is the time of the latest receive from this queue, or 0. The 12-hour limit on the visibility timeout counts from it.
+	last wire.Time
+	// until is the end of the visibility timeout, or of the backoff once that has begun. It is not used to hide a delayed message.
+	until wire.Time
+	// backoff is the length of the backoff that will begin at until. Invariant: it is 0 if round is nonzero.
+	backoff wire.Time
+	// round is nonzero exactly while the message is in backoff. The backoff ends early once inFlightSet.endedRounds reaches it.
+	round uint64
+	// receives is the ApproximateReceiveCount. A dead letter keeps the count from its source queue, and a release decrements it.
 	receives uint32
-	// token identifies the latest receive. It is 0 if the message was never received from this queue. A release replaces it.
+	// token identifies the latest receive, so that only its receipt handle is current. It is 0 for a new message. A release replaces it, and
+	// so does the return of a rejected transfer (see outboxEntry.isNew). In a standard queue, a message with a token is a redelivery.
 	token uint64
 	// hasSizedHandle is true if the handle of the latest receive has the message's size. That handle keeps its form across an upgrade.
 	hasSizedHandle bool
-	// attempt is the attempt.number of the latest receive, or 0 if that had no attempt ID.
+	// attempt is the attempt.number of the latest receive, or 0 if that had no attempt ID or was released. It is 0 in a standard queue.
 	attempt uint64
-	// changed is true if the visibility was changed since that attempt. Format 1 clears attempt instead.
+	// changed is true if the visibility was changed since that attempt, which can then no longer be retried. Format 1 clears attempt
+	// instead. Invariant: it is false if attempt is 0.
 	changed bool
-	// deliverFirst exempts the next receive from the redrive policy. It is set for a dead letter that has arrived, or was rejected.
+	// deliverFirst exempts the next receive from the redrive policy, and that receive clears it. It is set for a dead letter that has
+	// arrived in this queue, or that has returned to it because the dead-letter queue rejected it.
 	deliverFirst bool
 
-	slot int // the message's index in its heap of inFlightSet
+	// slot is the message's index in its heap of inFlightSet, or 0 if it is not in flight. It is not stored.
+	slot int
 }
 
 func (s *state) isInBackoff() bool { return s.round != 0 }

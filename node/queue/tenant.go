@@ -7,11 +7,15 @@ import (
 )
 
 // The tenants of a standard queue are its group IDs, and the empty ID. Equal turns would let a tenant with slow jobs occupy every
-// consumer, so from codec.FormatTenantWaits a tenant waits for the messages that it holds:
+// consumer. From codec.FormatTenantWaits, a tenant is therefore postponed in proportion to the messages that it holds: those whose
+// visibility timeout is running. The postponement is called its wait, and is measured in turns, not in time.
 //
 //	when                                its groups
 //	it joins a line, or is served       queue as if they arrived waitFor(held) turns later
 //	it stops holding a message          move up, so that at most waitFor(held) turns remain
+//
+// For example, a tenant that holds 5 messages waits (5 - exemptHeld) * turnsPerHeld = 300 turns. If it joins the line at turn 1000, it is
+// placed at 1300. If one of its messages is deleted at turn 1020, its wait drops to 200, and it moves up to 1220.
 //
 // A wait only orders the groups: the first in line is served at once, so no consumer idles. tenant_score_test.go scores the constants.
 //
@@ -22,6 +26,7 @@ const (
 	turnsPerHeld = 100
 )
 
+// waitFor returns the wait, in turns, of a tenant that holds the given number of messages.
 func waitFor(held int) uint64 { return turnsPerHeld * uint64(max(0, held-exemptHeld)) }
 
 // tenantOf returns the tenant whose messages wait in a group.
@@ -65,7 +70,7 @@ func (f *inFlightSet) heldBy(tenant string) int {
 	return f.grouped.byTenant[tenant]
 }
 
-// heldAgainst returns the number of held messages for which a group waits.
+// heldAgainst returns the number of held messages that count towards a group's wait.
 func (q *queue) heldAgainst(group string) int {
 	if q.sharesDeliveries {
 		return 0
@@ -80,12 +85,13 @@ func (m *Machine) hasTenantWaits(q *queue) bool {
 	return m.format >= codec.FormatTenantWaits && !q.isFIFO
 }
 
-// remainingWait returns what is left of the wait in a turn number of either line.
+// remainingWait returns how many turns a turn number of either line lies ahead of q.turnCount, or 0.
 func (q *queue) remainingWait(number uint64) uint64 {
 	return max(number%retryLine, q.turnCount) - q.turnCount
 }
 
-// shortenWaits must follow the end of each hold. A tenant would otherwise keep waiting for messages that it has long finished.
+// shortenWaits moves a tenant's groups up after it has stopped holding the message s. It must follow every such change, or the tenant
+// would keep waiting for messages that it has long finished.
 func (m *Machine) shortenWaits(q *queue, s *state) {
 	if !m.hasTenantWaits(q) {
 		return
@@ -108,8 +114,8 @@ func (m *Machine) moveUp(q *queue, g *group) {
 	}
 }
 
-// endWaits skips as many turns as the longest possible wait. Every group keeps its place, and precedes all that are served from now on.
-// Moving the groups up instead would cost a write for each.
+// endWaits ends all waits by advancing q.turnCount by the longest possible one. Every group keeps its place, and precedes all that are
+// served from now on. Moving the groups up instead would cost a write for each.
 func (m *Machine) endWaits(q *queue) {
 	if m.hasTenantWaits(q) {
 		q.turnCount += waitFor(q.inFlight.held.len())

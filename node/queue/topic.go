@@ -66,7 +66,7 @@ func (m *Machine) createTopic(req *wire.CreateTopicRequest) Result {
 	return done()
 }
 
-// deleteTopic deletes a topic and its subscriptions. Its pending deliveries still arrive.
+// deleteTopic deletes a topic and its subscriptions. Its pending copies still arrive.
 func (m *Machine) deleteTopic(t *queue, _ *wire.DeleteTopicRequest) Result {
 	m.removeQueue(t)
 	return done()

@@ -16,7 +16,7 @@ import (
 
 // Transfer is a message in transfer to a queue on another shard.
 type Transfer struct {
-	// Source and Target are the names of the queues. The source of a delivery is a topic; see also [BeginStream].
+	// Source and Target are the names of the queues. The source of a copy is a topic; see also [BeginStream].
 	Source, Target string
 	// Reason is why the message moves.
 	Reason Reason
@@ -86,7 +86,7 @@ const (
 	Redrive Reason = 2
 	// Restored is a message from a backup. It has no source queue.
 	Restored Reason = 3
-	// Delivery is a message from a topic, from format 4: it is a new message in its target.
+	// Delivery is a copy of a topic's message, from format 4: it is a new message in its target.
 	Delivery Reason = 4
 )
 
@@ -97,8 +97,8 @@ type Outcome byte
 const (
 	// Accepted means that the target queue has stored the message, or expired it on arrival.
 	Accepted Outcome = 1
-	// Rejected means that the target queue does not exist, does not allow dead letters from the source queue, or rejects a delivery.
-	// From codec.FormatRefusals, the outcome of a rejected delivery states its cause instead: see [Outcome.IsRejected].
+	// Rejected means that the target queue does not exist, does not allow dead letters from the source queue, or rejects a copy.
+	// From codec.FormatRefusals, the outcome of a rejected copy states its cause instead: see [Outcome.IsRejected].
 	Rejected Outcome = 2
 	// Forwarded means that the target queue has migrated to a later shard, where the message must be sent next.
 	Forwarded Outcome = 3
@@ -131,7 +131,7 @@ type AcceptCommand struct {
 	Barrier   uint64 // latest barrier that From has passed
 	First     uint64 // number of the first transfer
 	Transfers []Transfer
-	Timing    Timing // of deliveries, from codec.FormatCopyTiming
+	Timing    Timing // of copies, from codec.FormatCopyTiming
 }
 
 // Action names the command in traces.

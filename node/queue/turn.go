@@ -8,7 +8,7 @@ import (
 )
 
 // Ready groups wait for their turns in two lines, which alternate: one for new messages, and one for the redeliveries of a standard queue.
-// However many messages keep failing, they take at most half of the deliveries from new ones, and the reverse. The waits of
+// However many messages keep failing, they get at most half of the deliveries while new ones wait, and vice versa. The waits of
 // tenants (tenant.go) take precedence over that.
 //
 //	message                       group             line
@@ -50,10 +50,11 @@ func (m *Machine) waitingGroup(q *queue, s *state) string {
 }
 
 // turn is the position of a ready group in its line. The least recently served group goes first, and the oldest message breaks ties.
+// For example, if A1, A2, A3 and B1 are sent to the groups A and B of a standard queue, receives return A1, B1, A2, A3.
 type turn struct {
 	number  uint64 // queue.turnCount when the group was last served or became ready, plus its wait, plus retryLine in queue.retries
 	ordinal uint64 // the group's first receivable message
-	group   string
+	group   string // the group's ID
 }
 
 // retryLine is the lowest number in queue.retries.

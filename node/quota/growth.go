@@ -11,9 +11,9 @@ import (
 //
 //	condition                   who continues                                until
 //	low disk space              a queue within its byte quotas               it has grown by the size of a small queue
-//	a full dead-letter queue    its sources, once a client receives from it  it and they have together used up a little room
+//	a full dead-letter queue    its sources, once a client receives from it  it and they have together used up a small allowance
 //
-// Each node remembers the sizes from which it counts the growth, so a restart grants that room once more.
+// Each node remembers the sizes from which it counts the growth, so a restart grants the allowance once more.
 
 // trackLowSpace keeps the size that each queue had when it was first measured on low disks.
 func (u *Usage) trackLowSpace(previous *Usage) {
@@ -61,9 +61,9 @@ func (m *Meter) IsWithinQuota(queueName string) bool {
 	return hasQuota
 }
 
-// A script that replays dead letters sends them to their source before it deletes them, so it needs room for those that it holds. A leader
-// cannot tell its sends from a producer's, nor its receives from a monitor's. The room is therefore small, and receives renew it only once
-// per period. It lapses if none has renewed it for a further period.
+// A script that replays dead letters sends them to their source before it deletes them, so the source must accept the messages that the
+// script holds. A leader cannot tell those sends from a producer's, nor the script's receives from a monitor's. The allowance is therefore
+// small, and receives renew it only once per period. It lapses two periods after its last renewal.
 const (
 	replayRoom   = 1 << 20 // or the size limit, if that is lower
 	maxHeldBytes = wire.MaxReceiveMessages * wire.MaxMessageBytes
@@ -73,12 +73,12 @@ const (
 // replay is the state of a full dead-letter queue.
 type replay struct {
 	bytes     uint64 // its size together with its sources
-	ceiling   uint64 // the sources accept sends while bytes is lower; 0 if they have no room
+	ceiling   uint64 // the sources accept sends while bytes is lower; 0 if they have no allowance
 	renewedAt time.Duration
 	received  uint64 // the highest FullQueue.Received so far, since replicas may lag
 }
 
-// update renews the room or lets it lapse. The first measurement has no earlier count of receives.
+// update renews the allowance or lets it lapse. The first measurement has no earlier count of receives.
 func (r *replay) update(q FullQueue, limit uint64, isFirst bool, now time.Duration) {
 	isReceivedFrom := q.InFlightBytes > 0 || (!isFirst && q.Received > r.received)
 	r.received = max(r.received, q.Received)
@@ -93,7 +93,7 @@ func (r *replay) update(q FullQueue, limit uint64, isFirst bool, now time.Durati
 	}
 }
 
-// trackReplays measures each full dead-letter queue with its sources, and gives room to those that clients receive from.
+// trackReplays measures each full dead-letter queue with its sources, and grants an allowance to those that clients receive from.
 func (u *Usage) trackReplays(previous *Usage, reports history, now time.Duration) {
 	u.fullDeadLetters = map[string]replay{}
 	for _, source := range u.sizes { // order: sums do not depend on it
