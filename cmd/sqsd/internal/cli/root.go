@@ -48,11 +48,13 @@ func restart(stderr io.Writer) int {
 	if !systemd.PrepareExec() {
 		return exitAgain
 	}
+
 	signal.Ignore(syscall.SIGHUP) // the new program inherits this until it installs its handler
 	program, err := os.Executable()
 	if err == nil {
 		err = syscall.Exec(program, os.Args, os.Environ())
 	}
+
 	logs := logbuffer.New(stderr, textLogger)
 	defer logs.Flush()
 	fmt.Fprintf(logs, "sqsd: cannot restart automatically, start the server again: %v\n", err)
@@ -81,6 +83,7 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root.SetArgs(config.LongFlags(root.Flags(), args))
 	root.SetOut(stdout)
 	root.SetErr(stderr)
+
 	checkHelpArguments(root)
 	var unknown error // cobra shows the help before it checks the arguments, and a help function cannot fail
 	showHelp := root.HelpFunc()
@@ -89,6 +92,7 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 			showHelp(cmd, args)
 		}
 	})
+
 	command, err := root.ExecuteContextC(ctx)
 	return int(reportOutcome(command, stderr, cmp.Or(err, unknown)))
 }
@@ -128,13 +132,16 @@ Flags override environment variables, which override the file.`,
 		SilenceUsage:  true,
 		RunE:          func(cmd *cobra.Command, _ []string) error { return serve(cmd, s) },
 	}
+
 	root.SetFlagErrorFunc(explainFlag)
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.Flags().SetInterspersed(false)
 	root.Flags().SetNormalizeFunc(s.Flags.GetNormalizeFunc())
 	root.Flags().AddFlagSet(s.Flags)
+
 	root.AddCommand(queuecmd.Commands(server.DefaultAdminListen)...)
 	root.AddCommand(admincmd.Commands(server.DefaultAdminListen)...)
+
 	explainArguments(root)
 	root.SetUsageTemplate(usageTemplate(root.UsageTemplate(), s))
 	return root
@@ -157,6 +164,7 @@ func serve(cmd *cobra.Command, s *config.Settings) error {
 		s.WarnUnknownVariables(logs.Logger, os.Environ())
 		s.WarnDuplicates(logs.Logger)
 		s.WarnSuspiciousDataDir(logs.Logger)
+
 		switch {
 		case invalid != nil:
 			return reportOutcome(cmd, logs, cmdkit.SeeHelp(cmd, invalid))
@@ -173,6 +181,7 @@ func serveNode(cmd *cobra.Command, s *config.Settings, logs *logbuffer.Buffer) e
 		ctx = cmdkit.ReloadOnHangup(ctx, logs.Logger,
 			"any certificates, credentials and encryption keys; changes to --config and --queues need a restart")
 	}
+
 	running, err := server.Start(ctx, s.Config, logs)
 	if errors.Is(err, context.Canceled) { // before it has joined its cluster
 		return nil
@@ -180,6 +189,7 @@ func serveNode(cmd *cobra.Command, s *config.Settings, logs *logbuffer.Buffer) e
 	if err != nil {
 		return err
 	}
+
 	running.Announce(logs.Writer(cmd.OutOrStdout()))
 	if err := running.Serve(ctx); err != nil && !errors.Is(err, context.Canceled) {
 		return fmt.Errorf("%w: %w", errStopped, err)
@@ -193,6 +203,7 @@ func serveTest(cmd *cobra.Command, s *config.Settings, logs *logbuffer.Buffer) e
 	if err != nil {
 		return err
 	}
+
 	running.Announce(logs.Writer(cmd.OutOrStdout()))
 	if err := running.Serve(cmd.Context()); err != nil {
 		return fmt.Errorf("%w: %w", errStopped, err)

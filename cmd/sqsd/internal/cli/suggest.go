@@ -124,6 +124,7 @@ func explainArguments(cmd *cobra.Command) {
 			return cmdkit.SeeHelp(cmd, fmt.Errorf("got %s, but the usage is: %s%s", count, cmd.UseLine(), suggestSetFlag(cmd, args)))
 		}
 	}
+
 	for _, sub := range cmd.Commands() {
 		explainArguments(sub)
 	}
@@ -180,9 +181,11 @@ func suggestCommand(parent *cobra.Command, args []string) string {
 	} else if parent.Name() == "members" && hasWord("list ls show status add join", word) {
 		return ": run sqsd members to list the nodes, and start a node with --join to add it"
 	}
+
 	for _, sub := range parent.Commands() {
 		known = append(known, sub.Name())
 	}
+
 	meant := commandsCalled(parent, word)
 	if len(meant) == 1 && len(args) > 1 { // as in "sqs list-queues"
 		if below := commandsCalled(meant[0], args[1]); len(below) > 0 {
@@ -212,6 +215,7 @@ func didYouMean(commands []*cobra.Command) string {
 	if len(commands) == 0 {
 		return ""
 	}
+
 	var paths []string
 	for _, c := range commands {
 		paths = append(paths, c.CommandPath())
@@ -224,6 +228,7 @@ func explainFlag(cmd *cobra.Command, err error) error {
 	if args := cmd.Flags().Args(); cmd.HasSubCommands() && len(args) > 0 { // the flag belongs to an unknown command
 		return rejectCommand(cmd, args)
 	}
+
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		name, dashes := unknown.GetSpecifiedName(), "--"
 		if letters := unknown.GetSpecifiedShortnames(); letters != "" {
@@ -242,6 +247,7 @@ func explainValue(err error) error {
 	if !isValue || !isStrconv {
 		return err
 	}
+
 	reason := "must be a whole number"
 	switch {
 	case errors.Is(cause, strconv.ErrRange):
@@ -258,11 +264,13 @@ func suggestFlag(cmd *cobra.Command, name string) string {
 	if cmd.Flag(name) != nil { // it was given with one dash
 		return " (did you mean --" + name + "?)"
 	}
+
 	for _, row := range flagSynonyms {
 		if cmd.Flag(row.flag) != nil && hasWord(row.synonyms, name) {
 			return fmt.Sprintf(" (did you mean --%s?)", strings.TrimSpace(row.flag+" "+row.example))
 		}
 	}
+
 	switch isClient := cmd.Flag("endpoint") != nil; {
 	case isClient && hasWord(argumentFlags, name), name == "set" && strings.Contains(cmd.Use, "ATTRIBUTE=VALUE"):
 		return ": give the value as an argument: " + cmd.UseLine()

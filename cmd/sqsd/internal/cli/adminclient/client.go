@@ -65,6 +65,7 @@ func (c *Client) connect(ctx context.Context) (aws.HTTPClient, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	elsewhere := c.checkEndpoint()
 	needsName := elsewhere != nil && c.Route != Route{} // the default admin endpoint is not an option
 	switch {
@@ -81,9 +82,11 @@ func (c *Client) connect(ctx context.Context) (aws.HTTPClient, error) {
 			return c.reachTestServer(ctx, elsewhere)
 		}
 	}
+
 	if c.URL = c.defaultURL; c.DataDir != "" {
 		c.URL = socketURL
 	}
+
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.DisableKeepAlives = true // a socket in a directory costs nothing to open
 	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -112,6 +115,7 @@ func (c *Client) reachTestServer(ctx context.Context, otherwise error) (aws.HTTP
 	if err != nil || !cluster.IsLoopback(u.Hostname()) {
 		return nil, otherwise
 	}
+
 	client := c.SQSClient
 	if client == nil && u.Scheme == "http" { // a TLS handshake without the user's CA would make the node log a warning
 		client = &http.Client{}
@@ -135,15 +139,18 @@ func (c *Client) UseTestServer(ctx context.Context) bool {
 func (c *Client) selectTestServer(ctx context.Context, client aws.HTTPClient, endpoint *url.URL) bool {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
+
 	control := endpoint.Scheme + "://" + endpoint.Host + testserver.ControlPath
 	req, err := http.NewRequestWithContext(ctx, http.MethodHead, control+"report", nil)
 	if err != nil || c.URL == control {
 		return false
 	}
+
 	resp, err := client.Do(req)
 	if err != nil || resp.Body.Close() != nil || resp.StatusCode != http.StatusOK {
 		return false
 	}
+
 	c.URL = control
 	return true
 }
@@ -183,15 +190,18 @@ func (c *Client) Request(ctx context.Context, method, path string, body io.Reade
 			c.match, c.foreign = c.Compare(ctx, c.Endpoint)
 		}
 	}
+
 	if c.foreign != nil {
 		return nil, c.foreign
 	}
+
 	var sent atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteHeaders: func() { sent.Store(true) }})
 	req, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(c.URL, "/")+path, body)
 	if err != nil {
 		return nil, err
 	}
+
 	resp, err := c.http.Do(req)
 	switch interrupted, mayChange := errors.Is(ctx.Err(), context.Canceled), method != http.MethodGet && sent.Load(); {
 	case err != nil && interrupted && mayChange:
@@ -210,9 +220,11 @@ func (c *Client) Request(ctx context.Context, method, path string, body io.Reade
 		return nil, fmt.Errorf("cannot reach the admin endpoint at %s: specify the node's --admin-listen address with --admin, "+
 			"or its data directory with --data-dir: %w", c.URL, err)
 	}
+
 	if resp.StatusCode == http.StatusOK {
 		return resp, nil
 	}
+
 	switch err = c.failure(resp); {
 	case !errors.Is(err, errSQSEndpoint) || !c.selectTestServer(ctx, c.http, req.URL):
 		return nil, err

@@ -54,6 +54,7 @@ func (c *Client) failure(resp *http.Response) error {
 	if wait, ok := admin.ParseJoinWait(string(body)); ok {
 		return wait
 	}
+
 	reason := cmp.Or(strings.TrimSpace(string(body)), resp.Status)
 	switch {
 	case IsAPIResponse(resp) || strings.HasPrefix(reason, api.WebPagesDenied):

@@ -43,6 +43,7 @@ func (c *Client) dataDirs() (dirs []string, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("the data directory %w", err)
 	}
+
 	if dirs = []string{own}; c.DataDir == "" {
 		dirs = slices.Concat(dirs, []string{config.DataDirIn(os.Getenv(configVariable))}, c.Usual.DataDirs,
 			[]string{config.DataDirIn(c.Usual.Config)})
@@ -61,6 +62,7 @@ func (c *Client) LocalAddress() string {
 	if err != nil {
 		return c.Usual.Address
 	}
+
 	if host == "" || net.ParseIP(host).IsUnspecified() {
 		host = "127.0.0.1"
 	}
@@ -97,6 +99,7 @@ func (c *Client) UseLocalNode(ctx context.Context) (*admin.Endpoint, error) {
 			return nil, nil
 		}
 	}
+
 	var endpoint admin.Endpoint
 	err := local.GetJSON(ctx, "/endpoint", &endpoint)
 	if r, ok := errors.AsType[Rejection](err); ok && r.Status == http.StatusNotFound { // release 0.4.0 or earlier
@@ -109,6 +112,7 @@ func (c *Client) UseLocalNode(ctx context.Context) (*admin.Endpoint, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	c.URL, c.DataDir, c.http, c.Route = local.URL, local.DataDir, local.http, Route{}
 	return &endpoint, nil
 }

@@ -20,7 +20,7 @@ type Route struct {
 	Socket        bool // SQS and SNS requests use the node's admin socket, if it serves them
 	EndpointFirst bool // messages are inspected at the SQS endpoint, and through the admin API only if that fails
 	CheckEndpoint bool // the SQS endpoint is compared with the admin API before it is used
-	CheckAdmin    bool // and the other way round
+	CheckAdmin    bool // the admin API is compared with the SQS endpoint before it is used
 	BothNamed     bool // flags name both addresses, so neither replaces the other if they belong to different servers
 }
 
@@ -47,6 +47,7 @@ func (c *Client) Match() Match { return c.match }
 func (c *Client) Compare(ctx context.Context, endpoint string) (Match, error) {
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
+
 	endpoint = strings.TrimSuffix(endpoint, "/")
 	var own, other identity
 	ask := func(path string) {
@@ -55,16 +56,18 @@ func (c *Client) Compare(ctx context.Context, endpoint string) (Match, error) {
 			other.learn(c.SQSClient.Do(req))
 		}
 	}
+
 	ask("/health/live")
 	haveIDs := own.cluster != "" && other.cluster != ""
 	if !haveIDs {
 		ask("/metrics")
 	}
+
 	isTestServer := c.DataDir == "" && strings.HasPrefix(c.URL+"/", endpoint+"/")
 	switch {
 	case haveIDs && own.cluster == other.cluster:
 		return Certain, nil
-	case haveIDs:
+	case haveIDs: // two clusters
 	case isTestServer, own.started != "" && own.started == other.started:
 		return Certain, nil
 	case !other.isSQSD:
@@ -94,10 +97,12 @@ func (id *identity) learn(resp *http.Response, err error) {
 		return
 	}
 	defer resp.Body.Close()
+
 	body, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
 	if id.cluster = resp.Header.Get(admin.ClusterHeader); !sqsdResponse.Match(body) {
 		return
 	}
+
 	id.isSQSD = true
 	if found := startMetric.FindSubmatch(body); found != nil {
 		id.started = string(found[1])
@@ -116,6 +121,7 @@ func (c *Client) mayHavePeer(ctx context.Context, process identity) bool {
 			} `json:"report"`
 		} `json:"nodes"`
 	}
+
 	if c.GetJSON(ctx, "/status", &status) != nil {
 		return true
 	}

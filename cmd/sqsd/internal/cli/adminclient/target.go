@@ -57,10 +57,12 @@ func (t *Target) Reach(server *string) (*http.Client, error) {
 	if t.CA != "" {
 		*server = strings.Replace(*server, "http://", "https://", 1)
 	}
+
 	u, err := url.Parse(*server)
 	if err != nil {
 		return nil, err
 	}
+
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	UseDialer(transport)
 	transport.TLSClientConfig, err = certs.ClientConfig(t.CA, u.Hostname())

@@ -52,6 +52,7 @@ For periodic backups use --incremental, which writes only what a directory does 
 			if queuesOnly {
 				query.Set("only", "queues")
 			}
+
 			var got backup.Summary
 			var found contents
 			out, shown := newOutput(cmd, args[0]), newProgress(cmd.ErrOrStderr(), "backed up")
@@ -68,6 +69,7 @@ For periodic backups use --incremental, which writes only what a directory does 
 			if err != nil {
 				return err
 			}
+
 			fmt.Fprintf(out.summary, "wrote %s to %s\n", found.describe(got), out)
 			found.print(out.summary)
 			if !queuesOnly && len(found.Shards) == 0 {
@@ -76,6 +78,7 @@ For periodic backups use --incremental, which writes only what a directory does 
 			return nil
 		},
 	}
+
 	cmd.Flags().BoolVar(&queuesOnly, "only-queues", false, "back up queue definitions only, without messages")
 	cmd.Flags().BoolVar(&partial, "partial", false, "leave out unavailable shards instead of failing")
 	s.admin.AddFlags(cmd.Flags())
@@ -149,11 +152,13 @@ func (o *omissions) print(w io.Writer) {
 		} else if m.Queues != nil {
 			what = "it had no queues"
 		}
+
 		if len(m.Topics) > 0 {
 			what += "; topics " + someNames(m.Topics)
 		}
 		fmt.Fprintf(w, "the backup is partial: shard %d is missing (%s)\n", m.Shard, what)
 	}
+
 	for _, l := range o.Unreadable {
 		fmt.Fprintf(w, "the backup is partial: %q was corrupt, and lacks at least %s\n", l.Queue, plural.Count(l.Messages, "message"))
 	}
@@ -203,10 +208,12 @@ encryption keys that it needs. The exit code is 1 if anything is corrupt, or if 
 			case hasPoints(args[0]):
 				return s.listPoints(cmd, backupfile.Directory(args[0]), true)
 			}
+
 			found, err := repair.Check(args[0])
 			if err != nil {
 				return err
 			}
+
 			err = s.output.Print(cmd, found, func(w io.Writer) {
 				log, state := found.Verdicts()
 				fmt.Fprintf(w, "log\t%s\nstate\t%s\n", log, state)
@@ -218,12 +225,14 @@ encryption keys that it needs. The exit code is 1 if anything is corrupt, or if 
 				}
 				fmt.Fprintf(w, "next step\t%s\n", found.Next)
 			})
+
 			if err == nil && !found.IsIntact() {
 				err = errors.New("the data is corrupt")
 			}
 			return err
 		},
 	}
+
 	s.output.AddFlag(cmd.Flags())
 	cmd.Flags().String(keysFlag, "", "key `file` that must decrypt every message of the backup; if empty, no message may be encrypted")
 	return interruptible(cmd)
@@ -239,6 +248,7 @@ func (s *session) checkBackup(cmd *cobra.Command, in io.Reader) error {
 	if err != nil {
 		return err
 	}
+
 	var found contents
 	failedKeys := map[string]bool{}
 	keys, v := map[string]int{}, found.visitor()
@@ -253,10 +263,12 @@ func (s *session) checkBackup(cmd *cobra.Command, in io.Reader) error {
 		}
 		return nil
 	}
+
 	got, err := backupfile.Read(in, v)
 	if err != nil {
 		return err
 	}
+
 	verdict := "intact"
 	if len(found.Shards) > 0 || len(found.Unreadable) > 0 {
 		verdict = "partial, with a valid checksum"
@@ -273,6 +285,7 @@ func (s *session) checkBackup(cmd *cobra.Command, in io.Reader) error {
 		}
 		found.print(w)
 	})
+
 	if err == nil && len(failedKeys) > 0 {
 		err = fmt.Errorf("--%s %q cannot decrypt the messages of the keys %v: copy the key file from the cluster that wrote the backup",
 			keysFlag, keyFile.Value, slices.Sorted(maps.Keys(failedKeys)))
@@ -301,6 +314,7 @@ it finds no shard.
 			}); err != nil {
 				return err
 			}
+
 			w := out.summary
 			fmt.Fprintf(w, "wrote %s and %s to %s\n", plural.Count(got.Queues, "queue"), plural.Count(got.Messages, "message"), out)
 			if len(got.Missing) > 0 {
@@ -325,6 +339,7 @@ it finds no shard.
 			return nil
 		},
 	}
+
 	cmd.Flags().StringVar(&account, "account", wire.DefaultAccount, "account `ID` that the server was started with, for data before format 4")
 	cmd.Flags().StringVar(&region, "region", cmdkit.DefaultRegion, "`region` that the server was started with, for data before format 4")
 	return interruptible(cmd)

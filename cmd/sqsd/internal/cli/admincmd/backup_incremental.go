@@ -29,6 +29,7 @@ func (s *session) incremental(cmd *cobra.Command) *cobra.Command {
 	flags.Int("keep-hourly", 0, "with --incremental: "+keepHourlyHelp)
 	cmd.MarkFlagsMutuallyExclusive("incremental", "partial")
 	cmd.MarkFlagsMutuallyExclusive("incremental", "only-queues")
+
 	backUp := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !*enabled && (*full || flags.Changed("keep-hourly")) {
@@ -48,12 +49,14 @@ func updateBackups(cmd *cobra.Command, path string, f func(backupfile.Directory,
 	var keep repository.Retention
 	keep.Last, _ = cmd.Flags().GetInt("keep")
 	keep.Hourly, _ = cmd.Flags().GetInt("keep-hourly")
+
 	switch {
 	case cmd.Flags().Changed("keep") && keep.Last < 1:
 		return fmt.Errorf("invalid --keep %d: want 1 or more", keep.Last)
 	case keep.Hourly < 0:
 		return fmt.Errorf("invalid --keep-hourly %d: want 0 or more", keep.Hourly)
 	}
+
 	dir := backupfile.Directory(path)
 	waiting := func() { fmt.Fprintln(cmd.ErrOrStderr(), "waiting for another command that writes to", path) }
 	return dir.Update(cmd.Context(), waiting, func() error { return f(dir, keep) })
@@ -62,6 +65,7 @@ func updateBackups(cmd *cobra.Command, path string, f func(backupfile.Directory,
 func (s *session) addPoint(cmd *cobra.Command, dir backupfile.Directory, keep repository.Retention, full bool) error {
 	// The packs of killed commands must not fill the disk. After an error, the pruning below either reports or deletes its cause.
 	_, unclean := dir.Prune(repository.Retention{})
+
 	shown := newProgress(cmd.ErrOrStderr(), "backed up")
 	warn := func(err error) { fmt.Fprintf(cmd.ErrOrStderr(), "warning: %v; writing everything again\n", err) }
 	p, err := repository.Add(dir, repository.Options{Full: full, Warn: warn}, func(base *backup.Base) (io.ReadCloser, error) {
@@ -73,8 +77,10 @@ func (s *session) addPoint(cmd *cobra.Command, dir backupfile.Directory, keep re
 	} else if err != nil {
 		return err
 	}
+
 	fmt.Fprintf(cmd.OutOrStdout(), "wrote %s to %s, adding %s\n", (&contents{topics: p.Topics}).describe(p.Summary), dir.Path(p.Name),
 		backupSize(p.Added))
+
 	if l, err := repository.List(dir); err == nil && unclean == nil && !keep.IsDue(l.Points) {
 		keep = repository.Retention{}
 	}
@@ -86,6 +92,7 @@ func (s *session) addPoint(cmd *cobra.Command, dir backupfile.Directory, keep re
 	case done.Bytes > 0:
 		printPruned(cmd.OutOrStdout(), done)
 	}
+
 	s.confirmBackup(cmd) // only now, so that the backup alert also reports a directory that cannot be pruned
 	return nil
 }
@@ -95,6 +102,7 @@ func (s *session) fetchIncrement(cmd *cobra.Command, base *backup.Base, shown io
 	if err != nil {
 		return nil, err
 	}
+
 	resp, err := s.admin.Request(cmd.Context(), http.MethodPost, "/archive/increment?sends=true&extended=true", bytes.NewReader(body))
 	if r, ok := errors.AsType[adminclient.Rejection](err); ok && (r.Status == http.StatusNotFound || r.Status == http.StatusMethodNotAllowed) {
 		return nil, errors.New("the server is too old for --incremental: upgrade it, or back up to a file")
@@ -103,6 +111,7 @@ func (s *session) fetchIncrement(cmd *cobra.Command, base *backup.Base, shown io
 	} else if err != nil {
 		return nil, err
 	}
+
 	return struct {
 		io.Reader
 		io.Closer

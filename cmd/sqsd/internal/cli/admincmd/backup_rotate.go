@@ -20,6 +20,7 @@ func rotating(cmd *cobra.Command) *cobra.Command {
 	keep := cmd.Flags().Int("keep", 0, "treat FILE as a directory: add a backup named after the time, and keep this `number` of them")
 	cmd.MarkFlagsMutuallyExclusive("keep", "partial")
 	cmd.MarkFlagsMutuallyExclusive("keep", "only-queues")
+
 	backUp := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !cmd.Flags().Changed("keep") {
@@ -28,6 +29,7 @@ func rotating(cmd *cobra.Command) *cobra.Command {
 		if *keep < 1 {
 			return fmt.Errorf("invalid --keep %d: want 1 or more", *keep)
 		}
+
 		dir, name := args[0], time.Now().UTC().Format(rotatedName)
 		older, err := os.ReadDir(dir)
 		if err != nil {
@@ -36,6 +38,7 @@ func rotating(cmd *cobra.Command) *cobra.Command {
 		if err := backUp(cmd, []string{filepath.Join(dir, name)}); err != nil {
 			return err
 		}
+
 		older = slices.DeleteFunc(older, func(e os.DirEntry) bool {
 			_, err := time.Parse(rotatedName, e.Name())
 			return err != nil || e.Name() >= name // a file from a wrong clock must not displace newer ones

@@ -26,12 +26,14 @@ func (s *session) backups() *cobra.Command {
 			return s.listPoints(cmd, backupfile.Directory(args[0]), false)
 		},
 	}
+
 	verify := &cobra.Command{
 		Use: "verify DIR", Short: "Read all data of all restore points, and verify its checksums", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return s.listPoints(cmd, backupfile.Directory(args[0]), true)
 		},
 	}
+
 	prune := &cobra.Command{
 		Use: "prune DIR", Short: "Delete old restore points, and data that no restore point needs", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -49,6 +51,7 @@ func (s *session) backups() *cobra.Command {
 	for _, cmd := range []*cobra.Command{list, verify, prune} {
 		s.output.AddFlag(cmd.Flags())
 	}
+
 	extract := &cobra.Command{
 		Use: "extract POINT FILE", Short: "Write a restore point as a single backup file", Args: cobra.ExactArgs(2),
 		Long: "Writes a restore point as a single backup file, compressed with gzip if FILE ends in .gz.\n\n" + outputHelp,
@@ -61,6 +64,7 @@ func (s *session) backups() *cobra.Command {
 			})
 		},
 	}
+
 	return cmdkit.Group(&cobra.Command{
 		Use: "backups", Short: "List, verify and prune incremental backups",
 		Long: `Manages a directory that sqsd backup --incremental writes. These commands need no server. To restore, pass the file of
@@ -89,6 +93,7 @@ func (s *session) listPoints(cmd *cobra.Command, dir backupfile.Directory, verif
 				rows = append(rows, pointRow{File: dir.Path(name), Full: true, Added: sizes[name]})
 			}
 		}
+
 		for _, name := range slices.Concat(l.Pinned, l.Points) {
 			row := pointRow{File: dir.Path(name)}
 			p, err := l.Point(name)
@@ -99,6 +104,7 @@ func (s *session) listPoints(cmd *cobra.Command, dir backupfile.Directory, verif
 					err = verifier.VerifyPresent(p, l)
 				}
 			}
+
 			if err != nil {
 				row.Problem, broken = err.Error(), broken+1
 			}
@@ -108,9 +114,11 @@ func (s *session) listPoints(cmd *cobra.Command, dir backupfile.Directory, verif
 	}); err != nil {
 		return err
 	}
+
 	if len(rows) == 0 {
 		return fmt.Errorf("%s has no restore points: sqsd backup --incremental adds one", dir)
 	}
+
 	err := s.output.Print(cmd, rows, func(w io.Writer) {
 		fmt.Fprintln(w, "RESTORE POINT\tQUEUES\tMESSAGES\tADDED")
 		for _, r := range rows {
@@ -123,10 +131,12 @@ func (s *session) listPoints(cmd *cobra.Command, dir backupfile.Directory, verif
 			}
 			fmt.Fprintln(w)
 		}
+
 		if verify && broken == 0 {
 			fmt.Fprintln(w, "intact:", plural.Count(len(rows), "restore point"))
 		}
 	})
+
 	if err == nil && broken > 0 {
 		err = fmt.Errorf("%s cannot be restored: if this directory is a copy, copy it again; otherwise, "+
 			"if the newest is one of them, run sqsd backup --incremental --full", plural.Count(broken, "restore point"))
@@ -168,6 +178,7 @@ func openPoint(cmd *cobra.Command, name string, use func(rereadable) error) erro
 	case !isPoint(path):
 		return fmt.Errorf("%s is not a restore point: sqsd backups list DIR prints them", name)
 	}
+
 	dir := backupfile.Directory(filepath.Dir(path))
 	return dir.View(cmd.Context(), func() error {
 		file, err := os.ReadFile(path)
@@ -178,6 +189,7 @@ func openPoint(cmd *cobra.Command, name string, use func(rereadable) error) erro
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
+
 		return use(func(read func(io.Reader) error) error {
 			r, w := io.Pipe()
 			defer r.Close()

@@ -37,6 +37,7 @@ directory to the node. The certificate is valid for two years.`,
 			return err
 		},
 	}
+
 	cmd.Flags().StringArrayVar(&hosts, "host", nil, "host `name` or IP address at which clients reach the node (repeatable)")
 	cmd.MarkFlagRequired("host")
 	return cmd

@@ -38,12 +38,14 @@ func (s *session) doctor() *cobra.Command {
 			if clusterOnly {
 				return s.examineCluster(cmd, f)
 			}
+
 			if f.Err == nil {
 				// Release 0.2.0 lists no queues while shards are unreachable, which is a finding of its own.
 				if err := errors.Join(s.lookIntoQueues(cmd, f), s.listAllTopics(cmd, f), s.listAllQuotas(cmd, f)); len(f.Unknown) == 0 {
 					f.Err = err
 				}
 			}
+
 			found := doctor.Examine(f)
 			return s.report(cmd, found, found, exitFindings, func(w io.Writer) {
 				if !hasProblems(found) {
@@ -52,6 +54,7 @@ func (s *session) doctor() *cobra.Command {
 			})
 		},
 	}
+
 	s.addFlags(cmd.Flags())
 	cmd.Flags().BoolVar(&clusterOnly, "cluster-only", false, "ignore the problems of queues and topics, as before a rolling restart")
 	return cmd
@@ -62,6 +65,7 @@ func (s *session) examineCluster(cmd *cobra.Command, f *doctor.Facts) error {
 	if f.IsShortOfSpace() && s.listAllQueues(cmd, f) == nil { // to name the largest
 		f.Sizes, f.QueueList = f.QueueList, nil
 	}
+
 	found := slices.DeleteFunc(doctor.Examine(f), func(found doctor.Finding) bool { return found.Problem == doctor.DroppedCopies })
 	return s.report(cmd, found, found, exitFindings, func(w io.Writer) {
 		if !hasProblems(found) {
@@ -77,6 +81,7 @@ func (s *session) testServerFacts(ctx context.Context) (*doctor.Facts, error) {
 	if err == nil {
 		err = s.admin.GetJSON(ctx, "/topics", &f.TopicList)
 	}
+
 	f.Queues, f.Topics = len(f.QueueList), len(f.TopicList)
 	for _, q := range f.QueueList {
 		f.Visible, f.InFlight, f.Delayed = f.Visible+q.Visible, f.InFlight+q.InFlight, f.Delayed+q.Delayed
@@ -90,10 +95,12 @@ func (s *session) examineTestServer(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
+
 	f.Idle = map[string]bool{}
 	for _, q := range f.QueueList { // tests should not wait for watchTime
 		f.Idle[q.Name] = q.BlockedBy.IsRoutine()
 	}
+
 	found := doctor.Examine(f)
 	return s.report(cmd, found, found, exitFindings, func(w io.Writer) {
 		if fmt.Fprintln(w, testModeNote); !hasProblems(found) {
@@ -112,6 +119,7 @@ func (s *session) lookIntoQueues(cmd *cobra.Command, f *doctor.Facts) error {
 	if err := s.listAllQueues(cmd, f); err != nil {
 		return err
 	}
+
 	f.Idle = map[string]bool{}
 	received := map[string]uint64{} // of queues in which messages wait
 	for _, q := range f.QueueList {
@@ -119,12 +127,14 @@ func (s *session) lookIntoQueues(cmd *cobra.Command, f *doctor.Facts) error {
 			received[q.Name] = q.Received
 		}
 	}
+
 	if len(received) == 0 || !cmdkit.Sleep(cmd.Context(), watchTime) {
 		return nil
 	}
 	if err := s.listAllQueues(cmd, f); err != nil {
 		return err
 	}
+
 	for _, q := range f.QueueList {
 		before, waited := received[q.Name]
 		f.Idle[q.Name] = waited && doctor.NeedsWatching(&q) && q.Received == before
@@ -149,6 +159,7 @@ func (s *session) listAllQuotas(cmd *cobra.Command, f *doctor.Facts) error {
 	if f.Quotas == 0 {
 		return nil
 	}
+
 	var now admin.Quotas
 	err := s.admin.GetJSON(cmd.Context(), "/quotas", &now)
 	f.QuotaList = now.All
@@ -163,6 +174,7 @@ func (s *session) report(cmd *cobra.Command, all any, found []doctor.Finding, co
 			printFinding(w, f)
 		}
 	})
+
 	if err != nil || !hasProblems(found) {
 		return err
 	}
@@ -182,11 +194,13 @@ func printFinding(w io.Writer, f doctor.Finding) {
 			first, separator = "\n    ", "\n    "
 		}
 	}
+
 	if more := f.More(); more > 0 {
 		places = append(places, fmt.Sprintf("and %d more", more))
 	}
 	if f.Notice {
 		f.Problem = "notice: " + f.Problem
 	}
+
 	fmt.Fprintf(w, "\n%s:%s%s\n  %s\n", f.Problem, first, strings.Join(places, separator), f.Advice)
 }

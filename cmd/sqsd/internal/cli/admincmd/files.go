@@ -67,6 +67,7 @@ func readInput(cmd *cobra.Command, name string, read func(io.Reader) error) erro
 		defer file.Close()
 		in = file
 	}
+
 	if system.IsTerminal(in) {
 		return fmt.Errorf("%s is a terminal: redirect it, or specify a file", inputName(name))
 	}
@@ -91,14 +92,17 @@ func (s *session) readRepeatedly(ctx context.Context, in io.Reader, use func(rer
 		if err != nil {
 			return fmt.Errorf("cannot buffer the input; set TMPDIR to a writable directory, or run the command on a node: %w", err)
 		}
+
 		if os.Remove(file.Name()) != nil { // Windows cannot remove an open file
 			defer os.Remove(file.Name())
 		}
 		defer file.Close()
+
 		if _, err := io.Copy(file, in); err != nil {
 			return fmt.Errorf("cannot buffer the input in %s (set TMPDIR to use another directory): %w", filepath.Dir(file.Name()), err)
 		}
 	}
+
 	// Each pass has its own offset, because a rejected upload may still be reading.
 	return use(func(read func(io.Reader) error) error {
 		return read(io.NewSectionReader(file, start, math.MaxInt64-start))
@@ -127,6 +131,7 @@ func interruptible(cmd *cobra.Command) *cobra.Command {
 			time.AfterFunc(cleanupTime, func() { done <- cmdkit.ErrInterrupted })
 		})
 		defer stop()
+
 		go func() { done <- run(cmd, args) }()
 		return <-done
 	}

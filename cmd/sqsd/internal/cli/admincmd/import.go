@@ -87,6 +87,7 @@ func (s *session) importFile() *cobra.Command {
 			if choice.Again == randomLabel {
 				choice.Again = rand.Text()[:8]
 			}
+
 			i.cmd, i.name = cmd, inputName(args[0])
 			if isPoint(args[0]) || hasPoints(args[0]) {
 				return openPoint(cmd, args[0], i.run)
@@ -94,6 +95,7 @@ func (s *session) importFile() *cobra.Command {
 			return readInput(cmd, args[0], func(in io.Reader) error { return s.readRepeatedly(cmd.Context(), in, i.run) })
 		},
 	}
+
 	flags := cmd.Flags()
 	flags.Func("queue", "restore only this `queue` and its messages (repeatable)", s.appendName(wire.QueueKind, &choice.Queues))
 	flags.Func("topic", "restore only this `topic` and its missing subscriptions (repeatable)", s.appendName(wire.TopicKind, &choice.Topics))
@@ -105,6 +107,7 @@ func (s *session) importFile() *cobra.Command {
 	flags.BoolVar(&choice.OverwriteSettings, "overwrite-settings", false, "give existing queues and topics the settings in the file")
 	flags.BoolVar(&choice.RestartRetention, "restart-retention", false, "give every restored message a new retention period")
 	flags.BoolVar(&i.force, "force", false, "import despite problems; a shard that the file lacks keeps waiting")
+
 	s.admin.AddFlags(flags)
 	cmd.MarkFlagsMutuallyExclusive("topic", "shard")
 	return interruptible(cmd)
@@ -133,6 +136,7 @@ func (s *session) importableShards(cmd *cobra.Command, values []string) (shards 
 	case len(values) == 0:
 		values = []string{""}
 	}
+
 	for _, text := range values {
 		id, err := strconv.Atoi(strings.TrimSpace(text))
 		if err != nil || id < 0 || id >= len(now.ShardList) {
@@ -140,6 +144,7 @@ func (s *session) importableShards(cmd *cobra.Command, values []string) (shards 
 		}
 		shards = append(shards, node.ShardID(id))
 	}
+
 	if down := now.WithoutQuorum(); len(down) > 0 {
 		return nil, fmt.Errorf("shard %d has no quorum: start its nodes or run sqsd recover, and then import", down[0])
 	}
@@ -156,9 +161,11 @@ func (i *importCommand) verify(in io.Reader) error {
 	v.Queue = func(q *queue.BackupQueue) error { return found(&queues, q.Name) }
 	v.Message = func(m *queue.BackupMessage) error { return found(&queues, m.Queue) }
 	v.Topic = func(t *queue.BackupTopic) error { return found(&topics, t.Name) }
+
 	if _, err := backupfile.Read(in, v); err != nil {
 		return fmt.Errorf("%s: %w; nothing was imported", i.name, err)
 	}
+
 	switch i.lacks.print(i.cmd.ErrOrStderr()); {
 	case len(queues) > 0:
 		return fmt.Errorf("%s has no queue %s; nothing was imported", i.name, strings.Join(queues, ", "))
@@ -174,6 +181,7 @@ func (i *importCommand) query() string {
 	if query["topic"] = i.choice.Topics; i.hasOnlyTopics() {
 		query.Set("queue", "") // a node that ignores topic then restores nothing, instead of everything
 	}
+
 	query.Set("replace", strconv.FormatBool(i.choice.Replace))
 	query.Set("verified", i.choice.Verified)
 	query.Set("overwriteSettings", strconv.FormatBool(i.choice.OverwriteSettings))
@@ -192,10 +200,12 @@ func (i *importCommand) run(file rereadable) (err error) {
 			return err
 		}
 	}
+
 	var plan backup.Restored
 	if i.planned = !i.legacy || i.hasRoute("/archive/plan"); i.planned {
 		err = i.planWhenPossible(file, &plan)
 	}
+
 	if !plan.Complete && i.cmd.Context().Err() == nil {
 		if err := file(i.verify); err != nil {
 			return err
@@ -204,9 +214,11 @@ func (i *importCommand) run(file rereadable) (err error) {
 	if err != nil {
 		return fmt.Errorf("%s; nothing was imported", strings.TrimSuffix(err.Error(), "."))
 	}
+
 	if err := i.review(&plan); err != nil || i.choice.DryRun {
 		return err
 	}
+
 	i.choice.Verified = plan.Checksum
 	return file(i.restore)
 }
@@ -236,6 +248,7 @@ func (i *importCommand) planWhenPossible(file rereadable, plan *backup.Restored)
 		if blocked == nil || i.choice.DryRun {
 			return err
 		}
+
 		wait, _ := time.ParseDuration(blocked[2] + "s")
 		fmt.Fprintf(i.cmd.ErrOrStderr(), "queue %s was deleted recently: waiting %v until it can be created again\n", blocked[1], wait)
 		if !cmdkit.Sleep(i.cmd.Context(), wait) {
@@ -267,9 +280,11 @@ func (i *importCommand) review(plan *backup.Restored) error {
 	if !i.planned {
 		return i.skipPlan()
 	}
+
 	if i.choice.DryRun {
 		i.printResult(plan)
 	}
+
 	if i.printNotes(i.cmd.ErrOrStderr(), "problem", plan.Problems); len(plan.Problems) > 0 && !i.force {
 		return errors.New("nothing was imported: solve these problems, avoid them with --queue or --shard, or accept them with --force")
 	}
@@ -283,6 +298,7 @@ func (i *importCommand) restore(in io.Reader) error {
 	if i.legacy {
 		route = "/archive"
 	}
+
 	err := i.upload(in, "uploaded", &got, func(body io.Reader) (*http.Response, error) {
 		return i.admin.Change(i.cmd.Context(), route+"?"+i.query(), body, "retry the import, which is idempotent")
 	})
@@ -292,6 +308,7 @@ func (i *importCommand) restore(in io.Reader) error {
 	if err != nil {
 		return err
 	}
+
 	if i.printResult(&got); got.Orphaned > 0 {
 		return fmt.Errorf("%s could not be restored, because queues were deleted during the import", plural.Count(got.Orphaned, "message"))
 	}

@@ -25,6 +25,7 @@ func (i *importCommand) checkLegacy(file rereadable) error {
 		fmt.Fprintln(i.cmd.ErrOrStderr(), "warning: the server is too old to list the settings that it overwrites")
 		return nil
 	}
+
 	saved := definitions{}
 	if err := file(saved.read); err != nil {
 		return fmt.Errorf("%s: %w; nothing was imported", i.name, err)
@@ -47,16 +48,19 @@ func (i *importCommand) compareDefinitions(saved definitions) error {
 	if err != nil {
 		return fmt.Errorf("they cannot be read (%w)", err)
 	}
+
 	named := slices.Clone(i.choice.Queues)
 	for _, topic := range i.choice.Topics {
 		named = append(named, wire.Topic(topic).Key())
 	}
+
 	var differing []string
 	for _, key := range slices.Sorted(maps.Keys(current)) {
 		if saved[key] != nil && !slices.Equal(saved[key], current[key]) && (len(named) == 0 || slices.Contains(named, key)) {
 			differing = append(differing, wire.ResourceOf(key).String())
 		}
 	}
+
 	if len(differing) > 0 {
 		return fmt.Errorf("those of %s differ from the file's", strings.Join(differing, ", "))
 	}
@@ -71,6 +75,7 @@ func (d definitions) read(in io.Reader) error {
 		d[of.Key()] = append(d[of.Key()], fmt.Sprintf("%q", settings))
 		return nil
 	}
+
 	_, err := backupfile.Read(in, backup.Visitor{
 		Queue: func(q *queue.BackupQueue) error { return add(wire.Queue(q.Name), q.Attributes, q.Tags) },
 		Topic: func(t *queue.BackupTopic) error { return add(wire.Topic(t.Name), t.Attributes, t.Tags) },
@@ -86,6 +91,7 @@ func (i *importCommand) skipPlan() error {
 	if i.choice.DryRun || i.choice.Replace {
 		return errors.New("the server is too old for --dry-run and --replace: upgrade it")
 	}
+
 	for _, m := range i.lacks.Shards {
 		if slices.Contains(i.choice.Shards, m.Shard) {
 			return fmt.Errorf("%s lacks shard %d: use a backup from before the shard was lost; nothing was imported", i.name, m.Shard)

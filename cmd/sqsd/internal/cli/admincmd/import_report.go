@@ -25,12 +25,14 @@ func (i *importCommand) printResult(got *backup.Restored) {
 	w := i.cmd.OutOrStdout()
 	restored := i.tense("restored", "would restore")
 	were := func(n int) string { return i.tense(plural.Pick(n, "was", "were"), "would be") }
+
 	if len(got.Replaced) > 0 {
 		fmt.Fprintf(w, "%s what earlier imports restored in %s\n", i.tense("discarded", "would discard"), doctor.Named("shard", got.Replaced))
 	}
 	if !i.hasOnlyTopics() {
 		fmt.Fprintf(w, "%s %s and %s from %s\n", restored, plural.Count(got.Queues, "queue"), plural.Count(got.Messages, "new message"), i.name)
 	}
+
 	if got.Topics > 0 {
 		which := plural.Pick(got.Topics, "its", "their")
 		if len(i.choice.Topics) > 0 {
@@ -42,6 +44,7 @@ func (i *importCommand) printResult(got *backup.Restored) {
 		}
 		fmt.Fprintf(w, "%s %s with %s subscriptions%s\n", restored, plural.Count(got.Topics, "topic"), which, except)
 	}
+
 	if got.Skipped > 0 {
 		fmt.Fprintf(w, "%s %s skipped: an earlier import of this file handled %s%s\n", plural.Count(got.Skipped, "message"), were(got.Skipped),
 			plural.Pick(got.Skipped, "it", "them"), i.againAdvice(got))
@@ -54,6 +57,7 @@ func (i *importCommand) printResult(got *backup.Restored) {
 		fmt.Fprintf(w, "%s %s restored: that needs format 4, and for topics format 5\n", plural.Count(got.Forgotten, "deduplication ID"),
 			i.tense(plural.Pick(got.Forgotten, "was", "were")+" not", "would not be"))
 	}
+
 	if i.planned && !i.hasOnlyTopics() {
 		fmt.Fprintf(w, "these queues %s %s\n", i.tense("now hold", "would hold"), plural.Count(got.Stored, "message"))
 	}
@@ -65,6 +69,7 @@ func (i *importCommand) printResult(got *backup.Restored) {
 		}
 		table.Flush()
 	}
+
 	for _, policy := range got.Unlinked {
 		fmt.Fprintf(w, "a policy %s restored: %s\n", i.tense("was not", "would not be"), text.Escape(policy))
 	}
@@ -75,8 +80,10 @@ func (i *importCommand) printResult(got *backup.Restored) {
 	for _, g := range got.Granted {
 		fmt.Fprintf(w, "%s the grant of queue %s for %s\n", restored, text.Escape(g.Queue), text.Escape(strings.Join(g.Topics, ", ")))
 	}
+
 	i.printDifferences(w, got.Differences)
 	i.printNotes(w, "warning", got.Warnings)
+
 	if len(got.Resumed) > 0 {
 		fmt.Fprintf(w, "%s %s\n", i.tense("resumed", "would resume"), doctor.Named("shard", got.Resumed))
 	}
@@ -97,6 +104,7 @@ func (i *importCommand) printDifferences(w io.Writer, all []backup.Difference) {
 		}
 		return text.Escape(*value)
 	}
+
 	for _, d := range all {
 		format := i.tense("%s: kept", "%s: would keep") + " %s at %s; the file has %s\n"
 		if d.Applied {
@@ -112,6 +120,7 @@ func (i *importCommand) expiryAdvice(got *backup.Restored) string {
 	if i.choice.DryRun {
 		return advice + ", add --restart-retention"
 	}
+
 	var queues []string
 	others := 0
 	for _, q := range got.ByQueue {
@@ -119,6 +128,7 @@ func (i *importCommand) expiryAdvice(got *backup.Restored) string {
 			queues, others = append(queues, text.Escape(q.Queue)), others+q.Messages+q.Skipped
 		}
 	}
+
 	if len(got.Waiting) > 0 { // --again does not apply to them
 		advice += " once no shard waits"
 	}

@@ -33,6 +33,7 @@ the format that the credential_process setting of the AWS SDKs expects.`,
 			return s.changeUsers(cmd, c)
 		},
 	}
+
 	cmd.Flags().StringVar(&c.For, "for", "", "create a temporary key, with a session token, that expires after this `duration`, such as 1h")
 	return cmd
 }
@@ -47,6 +48,7 @@ func (s *session) rotateKey() *cobra.Command {
 			return s.changeUsers(cmd, c)
 		},
 	}
+
 	cmd.Flags().StringVar(&c.For, "keep", "", "keep the old key valid for this `duration`, so that applications can switch over")
 	return cmd
 }

@@ -39,6 +39,7 @@ unreachable. To add a node, start it with --join.`,
 			return s.output.Print(cmd, now, func(w io.Writer) { printMembers(w, &now) })
 		},
 	}
+
 	s.addFlags(root.PersistentFlags())
 	root.AddCommand(
 		s.changeMembers("drain", "Transfer leadership away from a node until it restarts or is undrained"),
@@ -59,11 +60,13 @@ func (s *session) changeMembers(change, short string) *cobra.Command {
 			if err != nil {
 				return err
 			}
+
 			if !sure {
 				if err := s.confirmLoss(cmd, id); err != nil {
 					return err
 				}
 			}
+
 			if empty {
 				change = "empty"
 			}
@@ -73,9 +76,11 @@ func (s *session) changeMembers(change, short string) *cobra.Command {
 				return err
 			}
 			defer resp.Body.Close()
+
 			return s.explainAbsence(cmd.Context(), id, follow(cmd.Context(), cmd.OutOrStdout(), resp.Body))
 		},
 	}
+
 	cmdkit.DurationVar(cmd.Flags(), &timeout, "timeout", 10*time.Minute, "how long to wait for the change to complete")
 	if change == "drain" {
 		cmd.Flags().BoolVar(&empty, "empty", false, "also move the node's replicas to other nodes, until it is undrained")
@@ -106,6 +111,7 @@ func (s *session) resolveNode(ctx context.Context, given string) (node.NodeID, e
 		}
 		return id, nil
 	}
+
 	var now membership.ClusterStatus
 	if err := s.admin.GetJSON(ctx, "/members", &now); err != nil {
 		return 0, err
@@ -123,6 +129,7 @@ func nodeAt(nodes []membership.MemberStatus, name string) (node.NodeID, error) {
 			found = append(found, n.ID)
 		}
 	}
+
 	switch len(found) {
 	case 0:
 		return 0, fmt.Errorf("no node of the cluster is at %q: sqsd members lists their IDs and addresses", name)
@@ -138,6 +145,7 @@ func (s *session) confirmLoss(cmd *cobra.Command, id node.NodeID) error {
 	if err := s.admin.GetJSON(cmd.Context(), "/members", &now); err != nil {
 		return err
 	}
+
 	stay, known, votes := 0, false, false
 	for _, n := range now.Nodes {
 		if n.ID == id {
@@ -149,6 +157,7 @@ func (s *session) confirmLoss(cmd *cobra.Command, id node.NodeID) error {
 	if last := votes && stay == 0; last || !known {
 		return nil // the server rejects the removal
 	}
+
 	return cmdkit.Confirm(cmd, fmt.Sprint(id), fmt.Sprintf("Node %d will be removed from the cluster permanently. Remaining nodes: %d. "+
 		"The cluster will then lose quorum if %d of them fail.", id, stay, topology.FaultTolerance(stay)+1))
 }
@@ -168,6 +177,7 @@ func follow(ctx context.Context, w io.Writer, body io.Reader) error {
 		}
 		fmt.Fprintln(w, n.Text)
 	}
+
 	switch err := lines.Err(); {
 	case ctx.Err() != nil:
 		return errors.New("interrupted before the change was complete: it may still be in progress, and the command is safe to retry")
@@ -183,17 +193,20 @@ func printMembers(w io.Writer, now *membership.ClusterStatus) {
 		fmt.Fprintf(w, "node %d is a single-node server with %s\n", now.Node, plural.Count(now.Shards, "shard"))
 		return
 	}
+
 	fmt.Fprintf(w, "cluster %s\nshards  %d\n", now.Cluster, now.Shards)
 	if now.ControlGroup != nil {
 		fmt.Fprintf(w, "control group: %s\n", doctor.DescribeControlGroup(now.ControlGroup))
 	}
 	fmt.Fprintln(w)
+
 	zone := optionalColumn(slices.ContainsFunc(now.Nodes, func(n membership.MemberStatus) bool { return n.Zone != "" }))
 	fmt.Fprintf(w, "NODE\tADDRESS%s\tVOTER\tLEARNER\tLEADER\tUNREACHABLE SINCE\n", zone("ZONE"))
 	for _, n := range now.Nodes {
 		away := downtime(n.UnreachableSince)
 		fmt.Fprintf(w, "%d\t%s%s\t%d\t%d\t%d\t%s\n", n.ID, cmp.Or(n.Address, "-"), zone(n.Zone), n.Voter, n.Learner, n.Leads, away)
 	}
+
 	for _, n := range now.Nodes {
 		if n.Problem != "" {
 			fmt.Fprintf(w, "\nnode %d is unreachable: %s\n", n.ID, n.Problem)
@@ -214,12 +227,14 @@ func printMembers(w io.Writer, now *membership.ClusterStatus) {
 			fmt.Fprintf(w, "\nnode %d was removed but is still running: stop it\n", n.ID)
 		}
 	}
+
 	if len(now.Moves) > 0 {
 		fmt.Fprintf(w, "\nSHARD\tFROM\tTO\tCOPIED\n")
 	}
 	for _, m := range now.Moves {
 		fmt.Fprintf(w, "%d\t%d\t%d\t%.0f %%\n", m.Shard, m.From, m.To, 100*m.Copied)
 	}
+
 	if len(now.Missing) > 0 {
 		fmt.Fprintf(w, "\nthis node (%d) is new and stays inactive until it has contacted nodes %v\n", now.Node, now.Missing)
 	}

@@ -26,6 +26,7 @@ func newProgress(out io.Writer, verb string) *progress {
 
 func (p *progress) Write(b []byte) (int, error) {
 	p.bytes += uint64(len(b))
+
 	interval, format := logInterval, "%s %s\n"
 	if p.terminal {
 		interval, format = terminalInterval, "\r%s %s\x1b[K"

@@ -39,6 +39,7 @@ or new queues are rejected, and nothing is deleted. A limit that the command doe
 					return fmt.Errorf("--%s is empty: give a limit, or off", flag)
 				}
 			}
+
 			if err := s.changeUsers(cmd, c); err != nil {
 				return err
 			}
@@ -46,6 +47,7 @@ or new queues are rejected, and nothing is deleted. A limit that the command doe
 			return s.showQuotas(cmd, func(q *admin.Quota) bool { return q.Prefix == prefix })
 		},
 	}
+
 	cmd.Flags().StringVar(&c.MaxBytes, "max-bytes", "", "total `size` of the messages, such as 10GB, or off")
 	cmd.Flags().StringVar(&c.MaxQueues, "max-queues", "", "`number` of queues and topics, or off")
 	cmd.MarkFlagsOneRequired("max-bytes", "max-queues")
@@ -78,9 +80,11 @@ func (s *session) showQuotas(cmd *cobra.Command, isShown func(*admin.Quota) bool
 		}
 		return err
 	}
+
 	if now.Incomplete != "" {
 		cmdkit.Warn(cmd, "the totals are incomplete: "+now.Incomplete)
 	}
+
 	now.All = slices.DeleteFunc(now.All, func(q admin.Quota) bool { return !isShown(&q) })
 	return s.output.Print(cmd, now, func(w io.Writer) {
 		fmt.Fprintln(w, "PREFIX\tSIZE\tQUEUES\tSTATE\tLARGEST QUEUE")
@@ -107,6 +111,7 @@ func printQuotaPlan(w io.Writer, saved, current []quota.Quota) {
 	for _, q := range current {
 		existing[q.Prefix] = q
 	}
+
 	for _, q := range saved {
 		outcome := leftUnchanged()
 		if now, exists := existing[q.Prefix]; !exists {

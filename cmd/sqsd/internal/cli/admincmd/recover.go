@@ -58,6 +58,7 @@ The command is idempotent, so it is safe to retry after any failure.`,
 		},
 		RunE: func(*cobra.Command, []string) error { return r.run() },
 	}
+
 	flags := r.cmd.Flags()
 	flags.StringSliceVar(&r.lost, "lost", nil, "`IDs` of the nodes that are permanently lost, separated by commas")
 	flags.BoolVar(&r.yes, "yes", false, "skip the confirmation prompt; requires --lost")
@@ -73,6 +74,7 @@ func (r *recoverCommand) run() error {
 	if err != nil {
 		return err
 	}
+
 	var plan admin.RecoveryPlan
 	if err := r.admin.GetJSON(r.cmd.Context(), "/recovery", &plan); err != nil {
 		return err
@@ -80,6 +82,7 @@ func (r *recoverCommand) run() error {
 	if r.noBackup {
 		return r.resume(&plan)
 	}
+
 	if err := r.output.Print(r.cmd, plan, func(w io.Writer) { printPlan(w, &plan); printQuarantined(w, &plan.Plan) }); err != nil {
 		return err
 	}
@@ -89,6 +92,7 @@ func (r *recoverCommand) run() error {
 	if warning := doctor.MinorityWarning(&plan.Plan); warning != "" { // last, so that a long plan does not scroll it away
 		fmt.Fprintf(r.messages(), "\nDANGER: THIS NODE MAY BE ISOLATED.\n%s\n", wrap(warning, ""))
 	}
+
 	if plan.IsNeeded() {
 		if !r.cmd.Flags().Changed("lost") {
 			confirmed.Lost = plan.Lost
@@ -101,6 +105,7 @@ func (r *recoverCommand) run() error {
 			return err
 		}
 	}
+
 	if len(plan.Import) > 0 {
 		fmt.Fprintf(r.messages(), "\nNext, restore the queues of %s from a backup, or continue without them:\n\n  %s\n  %s\n\n%s\n",
 			doctor.Named("shard", plan.Import), r.forNode(doctor.ImportCommand(plan.Import)), r.forNode("sqsd recover --no-backup"),
@@ -118,6 +123,7 @@ func (r *recoverCommand) parseFlags() (confirmed recovery.Confirmation, err erro
 	case r.yes && !named && !r.noBackup:
 		return confirmed, errors.New("--yes requires --lost with the IDs of the lost nodes: run sqsd recover without flags to see the plan")
 	}
+
 	for _, value := range r.lost {
 		id, err := cluster.ParseNode(strings.TrimSpace(value))
 		if err != nil {
@@ -125,6 +131,7 @@ func (r *recoverCommand) parseFlags() (confirmed recovery.Confirmation, err erro
 		}
 		confirmed.Lost = append(confirmed.Lost, id)
 	}
+
 	confirmed.Empty = r.empty
 	return confirmed, nil
 }
@@ -160,11 +167,13 @@ func (r *recoverCommand) execute(confirmed recovery.Confirmation) error {
 		return err
 	}
 	defer resp.Body.Close()
+
 	w := r.messages()
 	fmt.Fprintln(w)
 	if err := follow(r.cmd.Context(), w, resp.Body); err != nil {
 		return err
 	}
+
 	fmt.Fprintf(w, `
 The recovery is complete. The recovered shards have one replica each until sqsd has copied them to other nodes.
 Replace the lost nodes with sqsd --join, and check the result with %s.
@@ -177,6 +186,7 @@ func (r *recoverCommand) resume(plan *admin.RecoveryPlan) error {
 	if plan.IsNeeded() {
 		return errors.New("nothing was changed, because a recovery must come first: run sqsd recover")
 	}
+
 	summary := "No shard waits for an import."
 	if len(plan.Import) > 0 {
 		resp, err := r.admin.Change(r.cmd.Context(), "/recovery/resume?"+shardQuery(plan.Import).Encode(), nil, "retry the command")
@@ -187,6 +197,7 @@ func (r *recoverCommand) resume(plan *admin.RecoveryPlan) error {
 		summary = fmt.Sprintf("Resumed %s without a backup. Requests for missing queues now fail with QueueDoesNotExist.",
 			doctor.Named("shard", plan.Import))
 	}
+
 	result := struct {
 		Resumed     []node.ShardID      `json:"resumed"`
 		Subscribers []backup.Subscriber `json:"subscribers,omitempty"`
@@ -236,6 +247,7 @@ func printPlan(w io.Writer, plan *admin.RecoveryPlan) {
 		}
 		return
 	}
+
 	fmt.Fprintln(w, "LOST NODE\tADDRESS\tZONE\tUNREACHABLE SINCE")
 	for _, n := range plan.Nodes {
 		address, zone := text.Escape(cmp.Or(n.Address, "-")), text.Escape(cmp.Or(n.Zone, "-"))
@@ -244,6 +256,7 @@ func printPlan(w io.Writer, plan *admin.RecoveryPlan) {
 	if len(plan.Fenced) > 0 {
 		fmt.Fprintf(w, "\nAn unfinished recovery has already fenced %s.\n", doctor.Named("node", plan.Fenced))
 	}
+
 	for _, s := range plan.Shards {
 		fmt.Fprintf(w, "\n%s\n", doctor.Source(s))
 		if s.Survivor != 0 {
@@ -255,9 +268,11 @@ func printPlan(w io.Writer, plan *admin.RecoveryPlan) {
 		kept, risks := doctor.Cost(s)
 		fmt.Fprintf(w, "  %s\n  - %s\n", kept, strings.Join(risks, "\n  - "))
 	}
+
 	if plan.ControlGroup {
 		fmt.Fprintf(w, "\n%s\n", doctor.ControlGroupPlan)
 	}
+
 	fmt.Fprintf(w, "\n%s\n", wrap("WARNING: "+doctor.SplitBrainWarning, ""))
 	fmt.Fprintf(w, "\n%s\n", wrap(doctor.LostDataWarning, ""))
 }
@@ -266,6 +281,7 @@ func printQuarantined(w io.Writer, plan *recovery.Plan) {
 	if len(plan.Quarantined) == 0 || (!plan.IsNeeded() && len(plan.Import) == 0) {
 		return
 	}
+
 	fmt.Fprintf(w, "\n%s\n\n", wrap(doctor.QuarantineNote, ""))
 	for _, command := range doctor.ExportCommands(plan) {
 		fmt.Fprintf(w, "  %s\n", command)

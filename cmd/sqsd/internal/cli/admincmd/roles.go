@@ -59,17 +59,20 @@ New policies apply at once. Another issuer or audience, or a removed subject, en
 			if err != nil {
 				return err
 			}
+
 			c.Trust.Subjects = append(c.Trust.Subjects, subjects...)
 			c.Role, c.SetsPolicies = roleName(args[0]), len(policies) > 0
 			if c.Policies, err = readPolicies(cmd, slices.DeleteFunc(policies, func(p string) bool { return p == "" })); err != nil {
 				return err
 			}
+
 			if err := s.changeUsers(cmd, c); err != nil {
 				return err
 			}
 			return s.showRoles(cmd, func(r *users.Role) bool { return r.Name == c.Role })
 		},
 	}
+
 	flags := cmd.Flags()
 	flags.StringVar(&c.Trust.Issuer, "issuer", "", "`name` of the issuer whose tokens the role accepts; see sqsd issuer")
 	flags.StringVar(&c.Trust.Audience, "audience", "", "`text` that the claim aud must contain (default "+users.DefaultAudience+")")
@@ -95,6 +98,7 @@ func (s *session) showRoles(cmd *cobra.Command, isShown func(*users.Role) bool) 
 	if err := s.admin.GetJSON(cmd.Context(), "/users", &now); err != nil {
 		return err
 	}
+
 	shown := struct {
 		Roles     []*users.Role `json:"roles"`
 		ARNPrefix string        `json:"arnPrefix"`
@@ -146,17 +150,20 @@ Another URL ends the sessions of its roles.`,
 			if err != nil {
 				return err
 			}
+
 			if err := s.changeUsers(cmd, users.Change{Do: "SetIssuer", Issuer: i}); err != nil {
 				return err
 			}
 			return s.showIssuers(cmd, func(other oidc.Issuer) bool { return other.Name == i.Name })
 		},
 	}
+
 	flags := cmd.Flags()
 	flags.BoolVar(&isKubernetes, "kubernetes", false, "trust the service accounts of the Kubernetes cluster in which the nodes run")
 	flags.StringVar(&url, "url", "", "the issuer's `URL`, exactly as in the claim iss")
 	flags.StringVar(&caFile, "issuer-ca", "", "`file` with the CA certificates of that URL, if the system lacks them")
 	flags.StringVar(&keysFile, "keys", "", "`file` with the issuer's JSON Web Key Set; the nodes then never contact the issuer")
+
 	cmd.MarkFlagsOneRequired("kubernetes", "url")
 	cmd.MarkFlagsMutuallyExclusive("kubernetes", "url")
 	cmd.MarkFlagsMutuallyExclusive("kubernetes", "keys", "issuer-ca")
@@ -177,6 +184,7 @@ func (s *session) showIssuers(cmd *cobra.Command, isShown func(oidc.Issuer) bool
 	if err := s.admin.GetJSON(cmd.Context(), "/users", &now); err != nil {
 		return err
 	}
+
 	shown := struct {
 		Issuers []oidc.Issuer `json:"issuers"`
 	}{slices.DeleteFunc(now.Issuers, func(i oidc.Issuer) bool { return !isShown(i) })}
@@ -207,6 +215,7 @@ func (s *session) warnOfRoles(cmd *cobra.Command, all []*users.Role) error {
 		for _, r := range some {
 			query.Add("new-role", r.Name)
 		}
+
 		var now admin.Users
 		if err := s.admin.GetJSON(cmd.Context(), "/users?"+query.Encode(), &now); err != nil {
 			return err
@@ -229,6 +238,7 @@ func printRolePlan(w io.Writer, saved, current *admin.Users) {
 		}
 		fmt.Fprintf(w, "issuer %s: %s\n", text.Escape(i.Name), outcome)
 	}
+
 	for _, r := range saved.Roles {
 		outcome := "new"
 		if at := slices.IndexFunc(current.Roles, func(other *users.Role) bool { return other.Name == r.Name }); at >= 0 {

@@ -61,6 +61,7 @@ chart's values, the roles can also be below a sole key "roles".`,
 			if err != nil {
 				return err
 			}
+
 			if isKubernetes {
 				err = s.trustKubernetes(cmd, issuer, wait)
 			}
@@ -68,9 +69,11 @@ chart's values, the roles can also be below a sole key "roles".`,
 			if err := errors.Join(err, s.replaceRoles(cmd, issuer, changes)); err != nil {
 				return err
 			}
+
 			return s.showRoles(cmd, func(r *users.Role) bool { return r.Issuer == issuer })
 		},
 	}
+
 	flags := cmd.Flags()
 	flags.StringVar(&issuer, "issuer", "", "`name` of the issuer whose roles the file lists")
 	flags.BoolVar(&isKubernetes, "kubernetes", false, "first set that issuer, as sqsd issuer set --kubernetes does")
@@ -85,6 +88,7 @@ func readRoles(cmd *cobra.Command, file, issuer string) (changes []users.Change,
 	if err != nil {
 		return nil, err
 	}
+
 	list, err := unwrapRoles([]byte(content))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
@@ -101,6 +105,7 @@ func readRoles(cmd *cobra.Command, file, issuer string) (changes []users.Change,
 	if declared == nil {
 		return nil, fmt.Errorf("%s is null: write {} to remove all roles of the issuer", file)
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(declared)) {
 		c, err := declared[name].change(cmd, name, issuer)
 		if err != nil {
@@ -117,6 +122,7 @@ func unwrapRoles(file []byte) ([]byte, error) {
 	if json.Unmarshal(file, &top) != nil || top["roles"] == nil {
 		return file, nil
 	}
+
 	var members map[string]jsontext.Value
 	if json.Unmarshal(top["roles"], &members) == nil && members["serviceAccounts"].Kind() == '[' {
 		return file, nil
@@ -134,12 +140,14 @@ func (r declaredRole) change(cmd *cobra.Command, name, issuer string) (c users.C
 		Do: "SetRole", Role: name, Trust: roles.Trust{Issuer: issuer, Audience: users.DefaultAudience},
 		For: cmp.Or(string(r.Session), roles.DefaultSession.String()), SetsPolicies: true, AcceptsPolicies: r.AcceptPolicies,
 	}
+
 	if len(r.ServiceAccounts) == 0 {
 		return c, errors.New("serviceAccounts is empty: name one, or remove the role")
 	}
 	if c.Trust.Subjects, err = subjectsOf(r.ServiceAccounts); err != nil {
 		return c, err
 	}
+
 	for i, policy := range r.Policies {
 		var policyName string
 		if json.Unmarshal(policy, &policyName) != nil {
@@ -148,6 +156,7 @@ func (r declaredRole) change(cmd *cobra.Command, name, issuer string) (c users.C
 			c.Policies = append(c.Policies, inline)
 			continue
 		}
+
 		named, err := readPolicies(cmd, []string{policyName})
 		if err != nil {
 			return c, err
@@ -174,6 +183,7 @@ func subjectsOf(accounts []string) (subjects []string, _ error) {
 func (s *session) trustKubernetes(cmd *cobra.Command, issuer string, wait time.Duration) error {
 	ctx, cancel := context.WithTimeout(cmd.Context(), wait)
 	defer cancel()
+
 	for {
 		err := s.changeUsers(cmd, users.Change{Do: "SetIssuer", Issuer: oidc.Issuer{Name: issuer, Source: oidc.Kubernetes}})
 		if err == nil || !cmdkit.Sleep(ctx, time.Second) {
@@ -188,6 +198,7 @@ func (s *session) replaceRoles(cmd *cobra.Command, issuer string, changes []user
 	if err := s.admin.GetJSON(cmd.Context(), "/users", &now); err != nil {
 		return err
 	}
+
 	var removals []users.Change
 	for _, r := range now.Roles {
 		switch declared := slices.IndexFunc(changes, func(c users.Change) bool { return c.Role == r.Name }); {
@@ -199,6 +210,7 @@ func (s *session) replaceRoles(cmd *cobra.Command, issuer string, changes []user
 			removals = append(removals, users.Change{Do: "RemoveRole", Role: r.Name})
 		}
 	}
+
 	for _, c := range append(removals, changes...) {
 		if err := s.changeUsers(cmd, c); err != nil {
 			failures = errors.Join(failures, fmt.Errorf("role %s: %w", c.Role, err))

@@ -38,6 +38,7 @@ The command only reports progress: the split continues if the command is interru
 				}
 				return s.listShards(cmd, queue)
 			}
+
 			if len(args) == 0 {
 				now, err := s.shardsNow(cmd)
 				if err != nil {
@@ -45,10 +46,12 @@ The command only reports progress: the split continues if the command is interru
 				}
 				return s.output.Print(cmd, now, func(w io.Writer) { fmt.Fprintln(w, now) })
 			}
+
 			wanted, err := strconv.Atoi(args[0])
 			if err != nil || wanted < 1 {
 				return fmt.Errorf("invalid number of shards %q: must be a positive integer; to list the shards, use --list", args[0])
 			}
+
 			resp, err := s.admin.Change(cmd.Context(), fmt.Sprintf("/shards?number=%d", wanted), nil, "check with sqsd shards")
 			if err != nil {
 				return err
@@ -57,6 +60,7 @@ The command only reports progress: the split continues if the command is interru
 			return s.awaitShards(cmd, wanted)
 		},
 	}
+
 	s.addFlags(cmd.Flags())
 	cmd.Flags().BoolVar(&list, "list", false, "list each shard's state and nodes")
 	s.references.NameVar(cmd.Flags(), wire.QueueKind, &queue, "queue", "list only the shard that has, or would have, a `queue` of this name")
@@ -112,12 +116,14 @@ func (s *session) awaitShards(cmd *cobra.Command, wanted int) error {
 		if err != nil {
 			return fmt.Errorf("the shard split continues, but its progress is unavailable: %w", err)
 		}
+
 		step := now
 		step.BytesToMove, step.BytesCopied = 0, 0
 		if step.String() != said || (now.BytesToMove > 0 && time.Since(saidAt) >= logInterval) {
 			fmt.Fprintln(cmd.OutOrStdout(), now)
 			said, saidAt = step.String(), time.Now()
 		}
+
 		if now.Shards >= wanted && now.ToMove == 0 && !now.Splitting {
 			return nil
 		}
@@ -133,6 +139,7 @@ func (s *session) listShards(cmd *cobra.Command, queue string) error {
 	if err := s.admin.GetJSON(cmd.Context(), "/status", &now); err != nil {
 		return err
 	}
+
 	shards := now.ShardList
 	if len(shards) == 0 {
 		return errors.New("the server is too old to list its shards: upgrade it, or open the console's Cluster page")
@@ -140,6 +147,7 @@ func (s *session) listShards(cmd *cobra.Command, queue string) error {
 	if queue != "" {
 		shards = []admin.ShardStatus{now.ShardOf(queue)}
 	}
+
 	nodes := func(ids []node.NodeID) string { return cmp.Or(doctor.List(ids, ","), "-") }
 	return s.output.Print(cmd, shards, func(w io.Writer) {
 		fmt.Fprintln(w, "SHARD\tSTATE\tLEADER\tVOTERS\tDOWN\tLEARNERS\tQUEUES\tDATA")

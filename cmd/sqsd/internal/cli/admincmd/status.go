@@ -35,24 +35,28 @@ func (s *session) status() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			ctx, cancel := context.WithTimeout(cmd.Context(), wait)
 			defer cancel()
+
 			f := s.clusterFacts(cmd)
 			found := doctor.Urgent(doctor.Examine(f))
 			for len(found) > 0 && !errors.Is(f.Err, adminclient.ErrTestMode) && cmdkit.Sleep(ctx, cmdkit.PollInterval) {
 				f = s.clusterFacts(cmd)
 				found = doctor.Urgent(doctor.Examine(f))
 			}
+
 			if errors.Is(f.Err, adminclient.ErrTestMode) {
 				if f, err = s.testServerFacts(cmd.Context()); err != nil {
 					return err
 				}
 				found = nil
 			}
+
 			namesLargest := len(found) > 0 && f.IsShortOfSpace()
 			namesUnavailable := len(f.Leaderless) > 0
 			if (namesLargest || namesUnavailable) && s.listAllQueues(cmd, f) == nil {
 				_ = s.listAllTopics(cmd, f) // their shards are reported in any case
 				found = doctor.Urgent(doctor.Examine(f))
 			}
+
 			all := struct {
 				admin.Status
 				admin.QueueSummary
@@ -64,6 +68,7 @@ func (s *session) status() *cobra.Command {
 			})
 		},
 	}
+
 	s.addFlags(cmd.Flags())
 	cmdkit.DurationVar(cmd.Flags(), &wait, "wait", 0, "wait up to this long for the cluster to become healthy")
 	return cmdkit.Watched(cmd)
@@ -96,6 +101,7 @@ func printQueueSummary(w io.Writer, s *admin.QueueSummary) {
 		fmt.Fprintf(w, "\n%s paused, %d with retry backoff, %d with delivery limits\n",
 			plural.Count(len(s.Paused), "queue"), s.WithBackoff, s.WithLimits)
 	}
+
 	for _, q := range blocked[:min(len(blocked), maxRows)] {
 		fmt.Fprintf(w, "%s: %s\n", q.Name, doctor.DescribeBlocked(&q))
 		if q.Remedy != "" { // older releases send none
@@ -105,6 +111,7 @@ func printQueueSummary(w io.Writer, s *admin.QueueSummary) {
 	if len(blocked) > maxRows {
 		fmt.Fprintf(w, "and %d more\n", len(blocked)-maxRows)
 	}
+
 	printTenantWaits(w, s.TenantWaits)
 }
 
@@ -125,6 +132,7 @@ func printStatus(w io.Writer, now *admin.Status, at time.Time) {
 	if len(now.Nodes) == 0 && now.Health == nil {
 		return
 	}
+
 	fmt.Fprintf(w, "queues %d, messages: %d visible, %d in flight", now.Queues, now.Visible, now.InFlight)
 	if now.InBackoff > 0 {
 		fmt.Fprintf(w, " (%d of them in backoff)", now.InBackoff)
@@ -134,6 +142,7 @@ func printStatus(w io.Writer, now *admin.Status, at time.Time) {
 		fmt.Fprintln(w, testModeNote)
 		return
 	}
+
 	fmt.Fprintf(w, "shards %d, %d without a leader", now.Shards, len(now.Leaderless))
 	if len(now.Unknown) > 0 {
 		fmt.Fprintf(w, ", %d unreachable (their queues are not counted)", len(now.Unknown))
@@ -154,6 +163,7 @@ func printStatus(w io.Writer, now *admin.Status, at time.Time) {
 		fmt.Fprintf(w, "\nleader zones %s", strings.Join(now.LeaderZones, ", "))
 	}
 	fmt.Fprint(w, "\n\n")
+
 	zone := optionalColumn(slices.ContainsFunc(now.Nodes, func(n admin.NodeStatus) bool { return n.Zone != "" }))
 	machine := optionalColumn(slices.ContainsFunc(now.Nodes, func(n admin.NodeStatus) bool { return n.Machine() != "" }))
 	fmt.Fprintf(w, "NODE%s\tLEADER\tUPTIME\tCLOCK SKEW\tDATA\tDISK FREE\tVERSION%s\n", zone("ZONE"), machine("MACHINE"))
@@ -166,6 +176,7 @@ func printStatus(w io.Writer, now *admin.Status, at time.Time) {
 		fmt.Fprintf(w, "%d%s\t%d\t%v\t%+.3f s\t%s\t%s\t%s%s\n", n.ID, zone(n.Zone), n.Leads, at.Sub(r.Started).Round(time.Second),
 			r.ClockAhead, doctor.Size(r.DataSize), doctor.Size(r.DiskFree), r.Version, machine(r.Machine))
 	}
+
 	printCatchUps(w, now.CatchUps)
 }
 
@@ -248,6 +259,7 @@ The times exclude decoding the request and writing the response.`,
 			return s.output.Print(cmd, traces, func(w io.Writer) { printTraces(w, traces) })
 		},
 	}
+
 	s.addFlags(cmd.Flags())
 	cmd.Flags().Uint32Var(&every, "sample", 10, "trace one in `N` requests")
 	cmdkit.AliasFlag(cmd.Flags(), "every", "sample")
@@ -277,6 +289,7 @@ func printTraces(w io.Writer, traces []admin.ActionTrace) {
 		fmt.Fprintln(w, "No requests were sampled.")
 		return
 	}
+
 	fmt.Fprintln(w, "ACTION\tREQUESTS\tMEDIAN\tP99\tSHARE")
 	for _, trace := range traces {
 		row := func(name string, s admin.Span) {

@@ -35,6 +35,7 @@ The command changes and reserves nothing, so run it again before each stop.`,
 			for _, arg := range args {
 				query["node"] = append(query["node"], strings.Split(arg, ",")...)
 			}
+
 			waiting, cancel := context.WithTimeout(cmd.Context(), wait)
 			defer cancel()
 			v, err := s.stopVerdict(cmd.Context(), query)
@@ -44,23 +45,26 @@ The command changes and reserves nothing, so run it again before each stop.`,
 			if err != nil {
 				return err
 			}
+
 			if err := s.output.Print(cmd, v, func(w io.Writer) { printStopVerdict(w, v) }); err != nil || v.Safe {
 				return err
 			}
 			return cmdkit.ExitUnhealthy
 		},
 	}
+
 	s.addFlags(cmd.Flags())
 	cmdkit.DurationVar(cmd.Flags(), &wait, "wait", 0, "wait up to this long until the nodes are safe to stop")
 	return cmd
 }
 
-// verdictTimeout is several times what a survey takes when nodes hang.
+// verdictTimeout is several times what the scatter-gather query takes when nodes hang.
 const verdictTimeout = 15 * time.Second
 
 func (s *session) stopVerdict(ctx context.Context, query url.Values) (v health.StopVerdict, err error) {
 	ctx, cancel := context.WithTimeout(ctx, verdictTimeout)
 	defer cancel()
+
 	err = s.admin.GetJSON(ctx, "/safe-to-stop?"+query.Encode(), &v)
 	if r, ok := errors.AsType[adminclient.Rejection](err); ok && r.Status == http.StatusNotFound {
 		r.Err = errors.New("this server is too old for the check: ask an upgraded node with --admin, or use sqsd doctor")
@@ -79,6 +83,7 @@ func printStopVerdict(w io.Writer, v health.StopVerdict) {
 		fmt.Fprintf(w, "It is safe to stop %s.\n", doctor.Named("node", v.Nodes))
 		return
 	}
+
 	fmt.Fprintf(w, "It is NOT safe to stop %s:\n", doctor.Named("node", v.Nodes))
 	for _, b := range v.Blockers {
 		fmt.Fprintf(w, "  %s: %s\n", doctor.NameGroups(b.Shards), text.Escape(b.Reason))

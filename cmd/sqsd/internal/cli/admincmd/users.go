@@ -101,11 +101,13 @@ func (s *session) changeUsers(cmd *cobra.Command, c users.Change) error {
 	if err != nil {
 		return err
 	}
+
 	var now admin.Users
 	resp, err := s.admin.Change(cmd.Context(), "/users", bytes.NewReader(body), "check with sqsd user list and sqsd key list")
 	if err := adminclient.ReadJSON(resp, err, &now); err != nil {
 		return err
 	}
+
 	for _, warning := range now.Warnings {
 		cmdkit.Warn(cmd, warning)
 	}
@@ -152,6 +154,7 @@ func (s *session) showUsers(cmd *cobra.Command, text func(io.Writer, []*users.Us
 	if err := s.admin.GetJSON(cmd.Context(), "/users", &now); err != nil {
 		return err
 	}
+
 	if err := s.output.Print(cmd, now, func(w io.Writer) { text(w, now.All) }); err != nil {
 		return err
 	}
@@ -193,6 +196,7 @@ cluster has lost quorum.
 			if err != nil {
 				return err
 			}
+
 			written := plural.Count(len(now.All), "user")
 			if len(now.Roles) > 0 {
 				written += ", " + plural.Count(len(now.Roles), "role")
@@ -230,10 +234,12 @@ subscribing that queue, and SendMessage tests the topic's deliveries to it.`,
 			query := url.Values{
 				"key": {key}, "action": {action}, "queue": {queue}, "topic": {topic}, "from": {from}, "tls": {strconv.FormatBool(tls)},
 			}
+
 			var found auth.Explanation
 			if err := s.admin.GetJSON(cmd.Context(), "/access?"+query.Encode(), &found); err != nil {
 				return err
 			}
+
 			return s.output.Print(cmd, found, func(w io.Writer) {
 				word := "denied"
 				if found.Allowed {
@@ -246,6 +252,7 @@ subscribing that queue, and SendMessage tests the topic's deliveries to it.`,
 			})
 		},
 	}
+
 	flags := cmd.Flags()
 	flags.StringVar(&key, "key", "", "access key `ID` of the caller")
 	flags.StringVar(&role, "role", "", "`name` of the caller's role")

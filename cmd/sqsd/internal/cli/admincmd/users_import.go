@@ -33,13 +33,16 @@ func (s *session) importUsers() *cobra.Command {
 			for _, field := range saved.ignored {
 				cmdkit.Warn(cmd, fmt.Sprintf("%s: ignoring the unknown field %q", name, field))
 			}
+
 			if err := cmp.Or(users.CheckImport(saved.All), users.CheckQuotas(saved.Quotas)); err != nil {
 				return err
 			}
+
 			var now admin.Users
 			if err := s.admin.GetJSON(cmd.Context(), "/users", &now); err != nil {
 				return err
 			}
+
 			if dryRun {
 				printImportPlan(cmd.OutOrStdout(), &saved.Users, &now)
 				isSkipped := func(r *users.Role) bool { return isOtherIssuer(r.Issuer, &saved.Users, &now) }
@@ -49,6 +52,7 @@ func (s *session) importUsers() *cobra.Command {
 				fmt.Fprintln(cmd.ErrOrStderr(), "Dry run: nothing was changed.")
 				return nil
 			}
+
 			printImportPlan(cmd.ErrOrStderr(), &saved.Users, &now) // scripts may parse standard output
 			if err := s.changeUsers(cmd, users.Change{Do: "ImportUsers", Users: saved.All}); err != nil {
 				return err
@@ -56,10 +60,12 @@ func (s *session) importUsers() *cobra.Command {
 			if err := errors.Join(s.importQuotas(cmd, saved.Quotas), s.importRoles(cmd, &saved.Users)); err != nil {
 				return err
 			}
+
 			fmt.Fprintf(cmd.OutOrStdout(), "the cluster now has the %s from %s\n", plural.Count(len(saved.All), "user"), name)
 			return nil
 		},
 	})
+
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show which users would be added, and change nothing")
 	return cmd
 }
@@ -69,9 +75,11 @@ func (f *userFile) read(name string, in io.Reader) error {
 	if err != nil {
 		return fmt.Errorf("%s %w", name, err)
 	}
+
 	if f.ignored, err = text.DecodeJSON(name, content, f); err != nil {
 		return fmt.Errorf("not a file written by sqsd user export: %w", err)
 	}
+
 	if slices.Contains(f.Roles, nil) {
 		return fmt.Errorf("%s has an empty role: not a file written by sqsd user export", name)
 	}
@@ -93,6 +101,7 @@ func printUserPlan(w io.Writer, saved, current []*users.User) {
 	for _, u := range current {
 		existing[u.Name] = u
 	}
+
 	for _, u := range saved {
 		var outcome string
 		if existing[u.Name] == nil {
@@ -122,6 +131,7 @@ func notImported(saved, current *users.User) (all []string) {
 	if !samePolicies(saved.Policies, current.Policies) {
 		all = append(all, "different policies")
 	}
+
 	kept := validKeys(current)
 	for _, id := range validKeys(saved) {
 		if !slices.Contains(kept, id) {

@@ -21,6 +21,7 @@ func Watched(cmd *cobra.Command) *cobra.Command {
 	var every time.Duration
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh the output until interrupted")
 	DurationVar(cmd.Flags(), &every, "every", 2*time.Second, "refresh interval for --watch")
+
 	show := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		for watch {

@@ -51,6 +51,7 @@ func (f *Output) Print(cmd *cobra.Command, value any, write func(w io.Writer)) e
 		}
 		return err
 	}
+
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	write(text.EscapingWriter(table))
 	return table.Flush()

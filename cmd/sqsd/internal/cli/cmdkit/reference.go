@@ -36,6 +36,7 @@ func ParseReference(kind wire.Kind, given string) (Reference, error) {
 	if !strings.ContainsAny(given, ":/") {
 		return Reference{Resource: wire.Resource{Kind: kind, Name: given}}, nil
 	}
+
 	owner, name := path.Split(strings.TrimSuffix(given, "/"))
 	account := path.Base(owner)
 	switch {
@@ -45,6 +46,7 @@ func ParseReference(kind wire.Kind, given string) (Reference, error) {
 	case owner == "" || account == "queue" || strings.HasPrefix(given, "/") || strings.Contains(given, "://"): // as in ElasticMQ
 		return Reference{Resource: wire.Queue(name), URL: given}, nil
 	}
+
 	if kind == wire.TopicKind {
 		return Reference{}, fmt.Errorf("%q is not the name or ARN of a topic, such as orders or %s", given,
 			wire.TopicARN(DefaultRegion, wire.DefaultAccount, "orders"))
@@ -72,6 +74,7 @@ func (r References) Resolve(kind wire.Kind, given string) (name string, _ error)
 	if ref.Kind != kind {
 		return "", fmt.Errorf("%s is a %s, but a %s is required here; see sqsd %[2]s -h", given, ref.Kind, kind)
 	}
+
 	if ref.Name != given {
 		r[ref.Resource] = ref
 	}

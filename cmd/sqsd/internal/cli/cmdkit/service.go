@@ -23,6 +23,7 @@ func RunService(cmd *cobra.Command, newLogger func(io.Writer) *slog.Logger, run 
 		signal.Ignore(syscall.SIGPIPE)
 		slog.SetDefault(logs.Logger) // for libraries that use package log
 	}
+
 	return Report(cmd, logs, run(logs), ExitFailed)
 }
 
@@ -33,6 +34,7 @@ func OwnsProcess(cmd *cobra.Command) bool { return cmd.ErrOrStderr() == os.Stder
 // that a signal during a shutdown does not kill it. scope tells the log which files those are.
 func ReloadOnHangup(ctx context.Context, logger *slog.Logger, scope string) context.Context {
 	ctx, watched := reload.WithGroup(ctx)
+
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
 	go func() {

@@ -22,6 +22,7 @@ func (m messageAttributes) Set(text string) error {
 	if err := given.Set(text); err != nil {
 		return err
 	}
+
 	for _, key := range slices.Sorted(maps.Keys(given)) {
 		a, err := parseAttribute(key, given[key])
 		if err != nil {
@@ -37,6 +38,7 @@ func parseAttribute(key, value string) (a wire.MessageAttribute, err error) {
 	if !isTyped {
 		dataType = "String"
 	}
+
 	a = wire.MessageAttribute{Name: name, DataType: dataType}
 	switch base, _, _ := strings.Cut(dataType, "."); {
 	case dataType == "String.Array" && !jsontext.Value(value).IsValid():

@@ -50,16 +50,19 @@ func (s *session) showClients(cmd *cobra.Command, name string, req *httpapi.Clie
 	if name == "" {
 		return errors.New("the name is empty; use '*' for all queues and topics")
 	}
+
 	prefix, isPrefix := strings.CutSuffix(name, "*")
 	if isPrefix {
 		req = &httpapi.ClientsRequest{Prefix: prefix}
 	}
+
 	var report clients.Report
 	if err := s.callExtension(cmd.Context(), req.Action(), req, &report); errors.Is(err, errNoExtensions) {
 		return fmt.Errorf("%s does not record its clients: it is not sqsd, or runs an older release", s.serverName(s.Endpoint))
 	} else if err != nil {
 		return err
 	}
+
 	if req.Queue != "" && len(report.Clients) == 0 { // a misspelled name must not look like an abandoned queue
 		// Unlike GetQueueUrl, a listing does not make this command a client of the queue.
 		page, err := s.sqs.ListQueues(cmd.Context(), &sqs.ListQueuesInput{QueueNamePrefix: &req.Queue, MaxResults: new(int32(1))})
@@ -67,6 +70,7 @@ func (s *session) showClients(cmd *cobra.Command, name string, req *httpapi.Clie
 			return fmt.Errorf("queue %s does not exist", req.Queue)
 		}
 	}
+
 	for _, missing := range report.Missing {
 		cmdkit.Warn(cmd, missing.String())
 	}
@@ -79,11 +83,13 @@ func printClients(w io.Writer, report *clients.Report, withNames bool) {
 		fmt.Fprintln(w, "No recent clients.", report.Summary(span))
 		return
 	}
+
 	namesHead := ""
 	if withNames {
 		namesHead = "NAMES\t"
 	}
 	fmt.Fprintf(w, "USER\tADDRESS\tSDK\tROLE\tREQUESTS/S\tERRORS\tWAITING\t%sLAST REQUEST\tLAST ERROR\n", namesHead)
+
 	for _, c := range report.Clients {
 		names, last, failure := "", span(report.Now.Sub(c.LastRequest))+" ago: "+c.LastAction, "-"
 		if withNames {
@@ -92,9 +98,11 @@ func printClients(w io.Writer, report *clients.Report, withNames bool) {
 		if c.LastError != "" {
 			failure = span(report.Now.Sub(c.LastErrorAt)) + " ago: " + c.LastError
 		}
+
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%.1f\t%d\t%d\t%s%s\t%s\n", text.Escape(c.User), text.Escape(c.Address), text.Escape(c.Software()),
 			c.Role(), c.Rate, c.Errors, c.Waiting, names, text.Escape(last), text.Escape(failure))
 	}
+
 	if report.Omitted > 0 {
 		fmt.Fprintf(w, "and %s\n", plural.Count(report.Omitted, "less busy client"))
 	}

@@ -28,6 +28,7 @@ func (s *session) openFor(cmd *cobra.Command, args []string) error {
 	s.forExport, s.forWorker = cmd.Name() == "export", cmd.Name() == "worker"
 	s.admin.URLFromFlag = cmd.Flags().Changed("admin") && s.admin.URL != ""
 	s.namesAdmin = s.admin.URL != "" || s.admin.DataDir != ""
+
 	if s.forTopics = cmd.Parent().Name() == "topic"; s.forTopics {
 		arn := first(args)
 		if topic, ok := cmdkit.TopicOfSubscription(arn); ok {
@@ -35,6 +36,7 @@ func (s *session) openFor(cmd *cobra.Command, args []string) error {
 		}
 		s.region, _, _, _ = wire.ParseTopicARN(arn)
 	}
+
 	if err := s.resolveArguments(cmd, args); err != nil {
 		return err
 	}
@@ -51,11 +53,13 @@ func (s *session) open(ctx context.Context) error {
 	}
 	settings.APIOptions = append(settings.APIOptions, sdkfix.KeepResponses)
 	s.role.inspect(settings)
+
 	configured := aws.ToString(sqs.NewFromConfig(settings).Options().BaseEndpoint)
 	forSNS := aws.ToString(sns.NewFromConfig(settings).Options().BaseEndpoint)
 	if s.forTopics {
 		configured = cmp.Or(configured, forSNS)
 	}
+
 	if !s.forWorker {
 		s.admin.Route = chooseRoute(choices{
 			endpointFlag: s.Endpoint != "", dataDirFlag: s.admin.DataDir != "", adminFlag: s.admin.URLFromFlag,
@@ -63,11 +67,13 @@ func (s *session) open(ctx context.Context) error {
 			clientSettings: s.hasCredentials(settings) || s.CA != "" || forSNS != "",
 		})
 	}
+
 	if s.admin.Route.Socket {
 		if found, err := s.openLocal(ctx, settings, configured); found || err != nil {
 			return err
 		}
 	}
+
 	if err := s.openEndpoints(ctx, settings); err != nil {
 		return err
 	}
@@ -81,6 +87,7 @@ func (s *session) openEndpoints(ctx context.Context, settings aws.Config) (err e
 	s.sqs = sqs.NewFromConfig(settings, func(o *sqs.Options) {
 		isChosen = hasEndpointFlag || os.Getenv("AWS_ENDPOINT_URL_SQS") != "" ||
 			aws.ToString(o.BaseEndpoint) != aws.ToString(settings.BaseEndpoint)
+
 		if s.Endpoint != "" {
 			o.BaseEndpoint = &s.Endpoint
 		} else if o.BaseEndpoint == nil {
@@ -88,6 +95,7 @@ func (s *session) openEndpoints(ctx context.Context, settings aws.Config) (err e
 		}
 		s.Endpoint = adminclient.WithScheme(*o.BaseEndpoint)
 		o.BaseEndpoint = &s.Endpoint
+
 		o.APIOptions = append(o.APIOptions, smithyhttp.SetHeaderValue(httpapi.NoAutoCreateHeader, "true")) // a typo must not create a queue
 		o.APIOptions = append(o.APIOptions, s.guard(&s.Endpoint))
 		o.HTTPClient = withDialer(o.HTTPClient)
@@ -95,6 +103,7 @@ func (s *session) openEndpoints(ctx context.Context, settings aws.Config) (err e
 		if s.CA != "" {
 			o.HTTPClient, err = s.Reach(&s.Endpoint)
 		}
+
 		if s.keyless = s.lacksCredentials(ctx, settings); s.keyless {
 			o.Credentials = placeholderKey
 		}
@@ -102,7 +111,9 @@ func (s *session) openEndpoints(ctx context.Context, settings aws.Config) (err e
 	if err != nil {
 		return err
 	}
+
 	s.admin.SQSClient = s.sqs.Options().HTTPClient
+
 	// A topic of sqsd delivers only to that server's queues, so an endpoint for SQS also selects the server of topics.
 	err = s.openSNS(settings, hasEndpointFlag || (isChosen && !s.forExport && !awsHost.MatchString(s.Endpoint)))
 	if err == nil && s.forTopics && !isChosen && s.snsEndpoint != snsEndpointBeside(s.Endpoint) {
@@ -137,14 +148,17 @@ func (s *session) openLocal(ctx context.Context, settings aws.Config, configured
 	if endpoint == nil {
 		return false, err
 	}
+
 	at := adminclient.ServerAt(adminclient.WithScheme(cmp.Or(configured, adminclient.DefaultEndpoint)))
 	isOwn := (at == adminclient.ServerAt(endpoint.URL) && configured != "") || strings.HasSuffix(at, "://"+endpoint.Address)
 	if isOwn && s.hasCredentials(settings) {
 		s.Endpoint = cmp.Or(configured, adminclient.DefaultEndpoint)
 		return false, nil
 	}
+
 	s.viaSocket = true
 	s.Endpoint, s.snsEndpoint = endpoint.URL, endpoint.URL
+
 	settings.Region = cmp.Or(s.region, endpoint.Region, settings.Region)
 	client, base := s.admin.SocketAPI() // base is not in settings, where a variable for one service would override it
 	settings.HTTPClient, settings.Credentials = client, placeholderKey

@@ -67,6 +67,7 @@ func (s *session) readSubscriptions(ctx context.Context, arns ...*string) ([]sub
 			return nil
 		})
 	}
+
 	err := calls.Wait()
 	return slices.DeleteFunc(all, func(a subscription) bool { return a == nil }), err
 }
@@ -100,6 +101,7 @@ func (s *session) deliveries(
 	for _, a := range subscriptions {
 		byID[lastPart(a.arn())] = a.status()
 	}
+
 	topics, adminErr := s.reportedTopics(ctx, "name", lastPart(*topic))
 	isOld := false
 	for _, t := range topics {
@@ -115,6 +117,7 @@ func (s *session) deliveries(
 			return t, true, nil
 		}
 	}
+
 	inferred := s.inferDeliveries(ctx, topic, slices.Collect(maps.Values(byID)))
 	inferred.OldFormat = isOld
 	return inferred, false, adminErr
@@ -125,6 +128,7 @@ func (s *session) warnOfAdminFailure(cmd *cobra.Command, err error) {
 	if err == nil || !s.namesAdmin {
 		return
 	}
+
 	warning := "the result is incomplete, because the request to the admin endpoint failed: " + err.Error()
 	if errors.Is(err, adminclient.ErrUnknownCA) && os.Getenv("AWS_CA_BUNDLE") != "" {
 		warning += " (AWS_CA_BUNDLE does not apply to the admin endpoint)"
@@ -139,10 +143,12 @@ func (s *session) inferDeliveries(ctx context.Context, topic *string, subscripti
 	if attributes, err := s.topicAttributes(ctx, topic); err == nil {
 		status.MaximumSize = delivery.TopicSize(pairsOf(attributes))
 	}
+
 	rules := delivery.Rules{Policies: iam.NewCache(iam.Account{ID: account, Region: region}), Enforcement: delivery.Possible}
 	if s.keyless { // the server has accepted made-up credentials
 		rules.Enforcement = delivery.Unenforced
 	}
+
 	return rules.Describe(status, func(name string) (*queue.Status, bool) {
 		attributes, err := s.attributes(ctx, name)
 		if err != nil {

@@ -34,6 +34,7 @@ func countsIn(name string, attributes map[string]string) messageCounts {
 		n, _ := strconv.Atoi(attributes[attribute])
 		return n
 	}
+
 	q, pause := &node.QueueStatus{}, pauseIn(attributes)
 	q.Visible, q.InFlight = number(wire.AttrMessages), number(wire.AttrMessagesNotVisible)
 	q.InBackoff, q.MaxInFlight = number(wire.AttrMessagesInBackoff), number(wire.AttrMaxInFlight)
@@ -41,6 +42,7 @@ func countsIn(name string, attributes map[string]string) messageCounts {
 	q.Settings = &[]queue.SettingStatus{{Name: wire.VisibilityChangeTag, InEffect: attributes[wire.VisibilityChangeTag]}}
 	q.Backoff, _ = wire.ParseBackoff(attributes[wire.AttrRetryBackoff])
 	q.Rate, _ = wire.ParseRate(attributes[wire.AttrDeliveryRate])
+
 	return messageCounts{name, q.Visible, q.InFlight, number(wire.AttrMessagesDelayed), pause, admin.DeliveryOf(q, pause.Paused)}
 }
 
@@ -53,6 +55,7 @@ func (s *session) blockerChecker(ctx context.Context) func(*messageCounts) {
 		_ = s.admin.GetJSON(ctx, "/queues/summary", &summary) // the output still names the rate
 		return slices.Concat(summary.Blocked, summary.TenantWaits)
 	})
+
 	return func(c *messageCounts) {
 		mayWaitInGroups := wire.IsFIFO(c.Name) && c.InFlight > 0 && !s.lacks(wire.AttrMessagesInBackoff)
 		tenantMayWait := !wire.IsFIFO(c.Name) && c.InFlight > c.InBackoff && !s.lacks(wire.FairShareTag)
@@ -60,6 +63,7 @@ func (s *session) blockerChecker(ctx context.Context) func(*messageCounts) {
 		if c.Visible == 0 || c.BlockedBy != "" || !mayWait {
 			return
 		}
+
 		if i := slices.IndexFunc(waiting(), func(q admin.Queue) bool { return q.Name == c.Name }); i >= 0 {
 			q := &waiting()[i]
 			c.BlockedBy, c.Remedy = q.BlockedBy, q.Remedy
@@ -84,6 +88,7 @@ func (c messageCounts) printDeliveries(w io.Writer) {
 	case c.Visible == 0 && c.total() > 0:
 		fmt.Fprintln(w, "the queue is\twaiting: every message is delayed or in flight")
 	}
+
 	if c.Remedy != "" {
 		fmt.Fprintf(w, "to deliver more\t%s\n", c.Remedy)
 	}
@@ -99,6 +104,7 @@ func (c messageCounts) notes() (all []string) {
 			all = append(all, fmt.Sprintf(format, value))
 		}
 	}
+
 	add(c.BlockedBy != "", "%s", c.blocker())
 	add(c.WaitingTenantHolds > 0, "a tenant waits because it holds %d messages", c.WaitingTenantHolds)
 	add(c.InBackoff > 0, "%d in backoff", c.InBackoff)
@@ -124,19 +130,23 @@ func (s *session) retryNow(cmd *cobra.Command, queue string) error {
 	if unreadable != nil && !hasCode(unreadable, wire.AccessDenied.Query()) {
 		return unreadable
 	}
+
 	unsupported := s.errUnsupported("retry messages in backoff", wire.AttrRetryNow)
 	if s.lacks(wire.AttrRetryNow) { // some emulators accept any attribute
 		return unsupported
 	}
+
 	err := s.setQueue(cmd.Context(), s.queueURL(queue), map[string]string{wire.AttrRetryNow: "true"}, nil)
 	if hasCode(err, wire.InvalidAttributeName.Query()) {
 		return unsupported
 	} else if err != nil {
 		return err
 	}
+
 	if before.Paused {
 		cmdkit.Warn(cmd, fmt.Sprintf("%s is %s: run sqsd queue resume %[1]s", queue, before.describe()))
 	}
+
 	result, said := map[string]int{"retried": before.InBackoff}, fmt.Sprintf("ended the backoff of %s", messageCount(before.InBackoff))
 	if unreadable != nil {
 		result, said = map[string]int{}, "ended the backoff of all waiting messages"

@@ -35,10 +35,12 @@ func (s *session) predictPublish(cmd *cobra.Command, in *sns.PublishInput, attri
 	if err != nil {
 		return err
 	}
+
 	req, rejected := publishRequest(in, attributes)
 	if rejected != nil {
 		return errors.New(rejected.Text)
 	}
+
 	read := func(r wire.Resource) wire.Pairs {
 		var attributes map[string]string
 		if r.Kind == wire.TopicKind {
@@ -48,12 +50,14 @@ func (s *session) predictPublish(cmd *cobra.Command, in *sns.PublishInput, attri
 		}
 		return pairsOf(attributes)
 	}
+
 	p := prediction{hasSubject: aws.ToString(in.Subject) != ""}
 	var adminErr error
 	p.topic, p.Complete, adminErr = s.deliveries(ctx, in.TopicArn, subscriptions)
 	if p.Verdicts, err = p.topic.DryRun(ctx, req, read); err != nil {
 		return err
 	}
+
 	defer s.warnOfAdminFailure(cmd, adminErr)
 	return s.output.Print(cmd, p, p.write)
 }
@@ -67,6 +71,7 @@ func publishRequest(in *sns.PublishInput, attributes messageAttributes) (*wire.P
 	for _, name := range slices.Sorted(maps.Keys(attributes)) {
 		e.MessageAttributes = append(e.MessageAttributes, attributes[name])
 	}
+
 	req := &wire.PublishRequest{TopicRef: wire.TopicRef{Name: lastPart(*in.TopicArn)}, Entries: []wire.PublishEntry{e}}
 	return req, wire.ValidateContent(req)
 }
@@ -76,6 +81,7 @@ func (p *prediction) write(w io.Writer) {
 		fmt.Fprintf(w, "%s\nNothing was published.\n", noSubscribers(p.topic.Name))
 		return
 	}
+
 	delivered := 0
 	fmt.Fprintln(w, "QUEUE\tOUTCOME\tDETAILS")
 	for i, v := range p.Verdicts {
@@ -87,6 +93,7 @@ func (p *prediction) write(w io.Writer) {
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\n", v.Queue, outcome, strings.Join(details(&v, &p.topic.Subscriptions[i]), "\n\t\t"))
 	}
+
 	fmt.Fprintf(w, "\n%d of %s would get the message. Nothing was published.\n", delivered, plural.Count(len(p.Verdicts), "subscribed queue"))
 	if wire.IsFIFO(p.topic.Name) {
 		fmt.Fprintln(w, "Not checked: whether the topic would discard it as a duplicate of a message from the last five minutes.")
@@ -112,6 +119,7 @@ func details(v *delivery.Verdict, s *delivery.Subscription) (lines []string) {
 		}
 		lines = append(lines, "  fix: "+text.Escape(reason.Remedy))
 	}
+
 	switch {
 	case v.Outcome == delivery.DeadLettered:
 		return append(lines, "the copy would go to "+v.DeadLetterQueue)

@@ -40,6 +40,7 @@ func (s *session) explain(err error) error {
 	if failed, ok := errors.AsType[*exchangeError](err); ok {
 		return failed
 	}
+
 	endpoint := s.Endpoint
 	if call.Service() == sns.ServiceID {
 		endpoint = s.snsEndpoint
@@ -49,6 +50,7 @@ func (s *session) explain(err error) error {
 	rejected, isRejected := errors.AsType[smithy.APIError](err)
 	response, _ := errors.AsType[*smithyhttp.ResponseError](err)
 	unsent, _ := errors.AsType[*url.Error](err)
+
 	switch {
 	case isMissing(err) && !isForeign(err):
 		return errNoQueue
@@ -83,6 +85,7 @@ func suggestAttribute(rejected smithy.APIError) string {
 	for _, p := range wire.DefaultAttributes(true) {
 		known = append(known, p.Name)
 	}
+
 	if !isUnknown || name == "" || slices.Contains(known, name) { // a standard queue does not know the attributes of FIFO queues
 		return ""
 	}

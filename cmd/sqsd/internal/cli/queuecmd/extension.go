@@ -72,6 +72,7 @@ func (s *session) extendedAttributes(ctx context.Context, name string) (map[stri
 		for _, e := range extensions[lacked:] {
 			names = append(names, e.attributes...)
 		}
+
 		attributes, err := s.attributes(ctx, name, names...)
 		if err == nil {
 			s.lackedExtensions.Store(lacked)
@@ -139,6 +140,7 @@ func (s *session) checkTags(cmd *cobra.Command, queue string, tags map[string]st
 		if wire.IsUnknownTag(tag) {
 			cmdkit.Warn(cmd, "queue "+queue+": "+value.UnknownTag(tag))
 		}
+
 		setting, found := wire.LookupSetting(tag)
 		if !found {
 			continue
@@ -146,6 +148,7 @@ func (s *session) checkTags(cmd *cobra.Command, queue string, tags map[string]st
 		if strings.TrimSpace(tags[tag]) == "" { // perhaps an unset shell variable
 			cmdkit.Warn(cmd, fmt.Sprintf("queue %s: the value of %s is empty, which restores its default", queue, tag))
 		}
+
 		attributes, err := read()
 		switch fault := value.TagFault(queue, tag, tags[tag], attributes[tag]); {
 		case err != nil || fault == "": // the caller may not be allowed to read the attributes
@@ -155,6 +158,7 @@ func (s *session) checkTags(cmd *cobra.Command, queue string, tags map[string]st
 		default:
 			err = errors.New(fault)
 		}
+
 		err = fmt.Errorf("queue %s has the tag %s, but it has no effect: %w", queue, tag, err)
 		if failed == nil && cmd.Flags().Changed(setting.Flag()) {
 			failed = err

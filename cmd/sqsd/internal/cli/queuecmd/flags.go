@@ -26,6 +26,7 @@ func (p pairs) Set(text string) error {
 	if err != nil || !isList(text, list) {
 		list = []string{text}
 	}
+
 	for _, pair := range list {
 		name, value, found := strings.Cut(pair, "=")
 		if name = strings.TrimSpace(name); name == "" || !found {
@@ -45,6 +46,7 @@ func isList(text string, list []string) bool {
 	if strings.ContainsAny(text, "\r\n") {
 		return false
 	}
+
 	for i, pair := range list {
 		if n := strings.Count(pair, "="); n == 0 || (i == 0 && n > 1) {
 			return false
@@ -73,6 +75,7 @@ func (q resourceAttributes) Set(text string) error {
 	if err := given.Set(text); err != nil {
 		return err
 	}
+
 	for name, text := range given {
 		plain, err := value.NormalizeAttribute(name, text)
 		if err != nil {
@@ -92,6 +95,7 @@ func (d *delaySeconds) Set(text string) error {
 	if seconds, err := value.NormalizeAttribute(wire.AttrDelaySeconds, text); err == nil {
 		text = seconds
 	}
+
 	n, err := strconv.ParseInt(text, 0, 32)
 	if errors.Is(err, strconv.ErrSyntax) {
 		return errors.New("must be a whole number of seconds, such as 5, 90s or 2m")
@@ -127,6 +131,7 @@ func checkText(cmd *cobra.Command, args []string) (err error) {
 			return fmt.Errorf("argument %d of %s is not valid UTF-8: %q", i+1, cmd.CommandPath(), arg)
 		}
 	}
+
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		if !utf8.ValidString(f.Value.String()) {
 			err = fmt.Errorf("--%s is not valid UTF-8", f.Name)

@@ -61,6 +61,7 @@ func (s *session) revoke(cmd *cobra.Command, topic *string, queues []string) {
 			revoked = append(revoked, e.Queue)
 		}
 	}
+
 	s.warnOfLostGrants(cmd, topic, revoked)
 }
 
@@ -70,11 +71,14 @@ func (s *session) warnOfLostGrants(cmd *cobra.Command, topic *string, queues []s
 	if len(queues) == 0 {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(cmd.Context(), cmdkit.AdviceTimeout)
 	defer cancel()
 	links, _ := s.listLinks(ctx) // the caller may lack the permission
+
 	region, account, _, _ := wire.ParseTopicARN(*topic)
 	rules := delivery.Rules{Policies: iam.NewCache(iam.Account{ID: account, Region: region}), Enforcement: delivery.Possible}
+
 	for _, name := range queues {
 		policy, exists, err := queuePolicies{s}.Policy(ctx, name)
 		find := func(string) (*queue.Status, bool) { return &queue.Status{Policy: policy}, false }
@@ -92,11 +96,13 @@ func (s *session) revokeUnused(cmd *cobra.Command, topic *string, queues []strin
 	if len(queues) == 0 {
 		return
 	}
+
 	remaining, err := s.subscriptionsOf(cmd.Context(), topic)
 	if err != nil {
 		cmdkit.Warn(cmd, fmt.Sprintf("queue policies may still allow the topic, because its subscriptions cannot be read: %v", s.explain(err)))
 		return
 	}
+
 	used := targetsOf(remaining)
 	s.revoke(cmd, topic, slices.DeleteFunc(queues, func(name string) bool { return slices.Contains(used, name) }))
 }

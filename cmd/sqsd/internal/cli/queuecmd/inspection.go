@@ -48,6 +48,7 @@ func (i *inspection) peeker() triage.Peek {
 			}
 			return viaAdmin(after, limit)
 		}
+
 		if !isFirst {
 			return peek()
 		}
@@ -65,11 +66,13 @@ func (i *inspection) startAtEndpoint(peek func() (*wire.PeekResponse, error)) (*
 	if err == nil || errors.Is(err, errNoQueue) {
 		return page, err
 	}
+
 	i.viaSQS = false
 	if page, failed := peek(); failed == nil {
 		i.noteFallback(err)
 		return page, nil
 	}
+
 	i.viaSQS = true
 	return page, err
 }
@@ -79,6 +82,7 @@ func (i *inspection) noteFallback(failure error) {
 	if i.admin.Match() == adminclient.Certain {
 		return
 	}
+
 	endpoint, node := i.serverName(i.Endpoint), i.admin.Name()
 	cmdkit.Warn(i.cmd, fmt.Sprintf("using %s, which may be another server than %s, where the request failed: %v", node, endpoint, failure))
 	if i.admin.Match() == adminclient.Unknown {
@@ -97,6 +101,7 @@ func (i *inspection) startAtAdmin(peek func() (*wire.PeekResponse, error)) (*wir
 	if i.viaSQS = (isForbidden || (isUnreachable && !isNamed)) && i.cmd.Context().Err() == nil; !i.viaSQS {
 		return page, err
 	}
+
 	page, failed := peek()
 	if _, isUnavailable = errors.AsType[adminclient.UnknownOutcome](failed); isUnavailable || errors.Is(failed, errNoExtensions) ||
 		(failed != nil && i.keyless && !errors.Is(failed, errNoQueue)) {
@@ -125,6 +130,7 @@ func (i *inspection) delete(messages []wire.MessageRef) (int, error) {
 		deleted, failed := triage.Do(i.do).Delete(i.queue, messages)
 		return deleted, textOf(failed)
 	}
+
 	var result admin.Deleted
 	err := i.post("/delete", admin.Selection{Messages: messages}, &result)
 	return result.Count, err
@@ -135,6 +141,7 @@ func (i *inspection) redrive(req *wire.StartMessageMoveTaskRequest, messages []w
 	if i.viaSQS {
 		return textOf(triage.Do(i.do).Redrive(req, messages))
 	}
+
 	selection := admin.Selection{Messages: messages, To: req.Destination, Rate: req.MaxNumberOfMessagesPerSecond.Or(0)}
 	return i.post("/redrive", selection, &struct{}{})
 }
@@ -159,6 +166,7 @@ func (i *inspection) do(req wire.Request) (resp wire.Response, _ *wire.Error) {
 	case *wire.StartMessageMoveTaskRequest:
 		body, resp = httpapi.SelectedMove{StartMessageMoveTaskRequest: req, Positions: req.Positions}, &wire.StartMessageMoveTaskResponse{}
 	}
+
 	if err := i.callExtension(i.cmd.Context(), req.Action(), body, resp); err != nil {
 		return nil, &wire.Error{Code: wire.InternalFailure, Text: err.Error()}
 	}
@@ -181,6 +189,7 @@ func (s *session) callExtension(ctx context.Context, action string, request, res
 	if err != nil {
 		return err
 	}
+
 	encode := middleware.SerializeMiddlewareFunc("Extension", func(ctx context.Context, in middleware.SerializeInput,
 		next middleware.SerializeHandler,
 	) (out middleware.SerializeOutput, meta middleware.Metadata, err error) {
@@ -191,6 +200,7 @@ func (s *session) callExtension(ctx context.Context, action string, request, res
 		}
 		return next.HandleSerialize(ctx, in)
 	})
+
 	decode := middleware.DeserializeMiddlewareFunc("Extension", func(ctx context.Context, in middleware.DeserializeInput,
 		next middleware.DeserializeHandler,
 	) (middleware.DeserializeOutput, middleware.Metadata, error) {
@@ -201,6 +211,7 @@ func (s *session) callExtension(ctx context.Context, action string, request, res
 		}
 		return out, meta, err
 	})
+
 	_, err = s.sqs.ListQueues(ctx, &sqs.ListQueuesInput{}, sqs.WithAPIOptions(func(stack *middleware.Stack) error {
 		return errors.Join(stack.Serialize.Add(encode, middleware.After), stack.Deserialize.Add(decode, middleware.After))
 	}))

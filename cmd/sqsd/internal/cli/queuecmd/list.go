@@ -51,6 +51,7 @@ func (s *session) listQueues(cmd *cobra.Command, prefix string) error {
 	checkRate := s.blockerChecker(cmd.Context())
 	var sizes map[string]*admin.Queue
 	pages := sqs.NewListQueuesPaginator(s.sqs, &sqs.ListQueuesInput{QueueNamePrefix: &prefix, MaxResults: aws.Int32(perPage)})
+
 	for first := true; pages.HasMorePages(); first = false {
 		page, err := pages.NextPage(cmd.Context())
 		if err != nil {
@@ -60,10 +61,12 @@ func (s *session) listQueues(cmd *cobra.Command, prefix string) error {
 		if err != nil {
 			return err
 		}
+
 		warnOfDenied(cmd, denied, wire.QueueKind)
 		if first && len(counts) > 0 {
 			sizes = s.queueSizes(cmd.Context())
 		}
+
 		rows := make([]listedQueue, len(counts))
 		for i, c := range counts {
 			checkRate(&c)
@@ -72,6 +75,7 @@ func (s *session) listQueues(cmd *cobra.Command, prefix string) error {
 				rows[i].Bytes, rows[i].MaxBytes = &q.Bytes, q.MaxBytes
 			}
 		}
+
 		if err := s.output.Print(cmd, rows, func(w io.Writer) { printQueues(w, rows, first, len(sizes) > 0) }); err != nil {
 			return err
 		}
@@ -83,8 +87,10 @@ func (s *session) listQueues(cmd *cobra.Command, prefix string) error {
 func (s *session) queueSizes(ctx context.Context) map[string]*admin.Queue {
 	ctx, cancel := context.WithTimeout(ctx, cmdkit.AdviceTimeout)
 	defer cancel()
+
 	var all []admin.Queue
 	_ = s.admin.GetJSON(ctx, fmt.Sprint("/queues?partial=true&ages=false&limit=", math.MaxInt32), &all)
+
 	byName := make(map[string]*admin.Queue, len(all))
 	for i := range all {
 		byName[all[i].Name] = &all[i]
@@ -101,6 +107,7 @@ func printQueues(w io.Writer, queues []listedQueue, withHeading, withSizes bool)
 		}
 		fmt.Fprintf(w, "%-40s\t%-7v\t%-9v\t%s\n", name, visible, inFlight, strings.TrimSpace(last+strings.Join(notes, "; ")))
 	}
+
 	if withHeading {
 		printRow("QUEUE", "VISIBLE", "IN FLIGHT", "DELAYED", "SIZE", "LIMIT", nil)
 	}
@@ -108,6 +115,7 @@ func printQueues(w io.Writer, queues []listedQueue, withHeading, withSizes bool)
 		if q.Name == "" {
 			continue
 		}
+
 		size, limit, notes := "-", "-", q.notes()
 		if q.Bytes != nil {
 			size = sizeCell(*q.Bytes)
@@ -118,6 +126,7 @@ func printQueues(w io.Writer, queues []listedQueue, withHeading, withSizes bool)
 				notes = append(notes, "at its size limit")
 			}
 		}
+
 		printRow(q.Name, q.Visible, q.InFlight, q.Delayed, size, limit, notes)
 	}
 }

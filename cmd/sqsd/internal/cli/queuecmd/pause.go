@@ -33,6 +33,7 @@ Pausing a paused queue replaces the end of its pause.`,
 			return s.setPause(cmd, args[0], length.String(), length)
 		},
 	}
+
 	cmdkit.DurationVar(cmd.Flags(), &length, "for", 0, "resume automatically after this long (default: wait for sqsd queue resume)")
 	return cmd
 }
@@ -65,6 +66,7 @@ func (s *session) setPause(cmd *cobra.Command, queue, value string, length time.
 	} else if err != nil {
 		return err
 	}
+
 	attributes, err := s.extendedAttributes(cmd.Context(), queue)
 	state := pauseIn(attributes)
 	switch {
@@ -77,6 +79,7 @@ func (s *session) setPause(cmd *cobra.Command, queue, value string, length time.
 	case state.Paused:
 		s.warnOfExpiry(cmd, queue, attributes, length)
 	}
+
 	return s.output.Print(cmd, state, func(w io.Writer) {
 		if state.Paused {
 			fmt.Fprintf(w, "%s is %s\n", queue, state.describe())
@@ -90,6 +93,7 @@ func (s *session) setPause(cmd *cobra.Command, queue, value string, length time.
 func (s *session) warnOfExpiry(cmd *cobra.Command, queue string, attributes map[string]string, length time.Duration) {
 	retention, end := time.Duration(retentionIn(attributes))*time.Second, pauseIn(attributes).Until
 	advice := fmt.Sprintf("resume the queue in time, or run sqsd queue set %s MessageRetentionPeriod=DURATION (up to 14d)", queue)
+
 	sent, err := s.firstRetentionStart(cmd, queue)
 	switch expiry := sent.Add(retention); {
 	case !sent.IsZero() && (end.IsZero() || !expiry.After(end)):
@@ -103,10 +107,12 @@ func (s *session) warnOfExpiry(cmd *cobra.Command, queue string, attributes map[
 func (s *session) firstRetentionStart(cmd *cobra.Command, queue string) (time.Time, error) {
 	ctx, cancel := context.WithTimeout(cmd.Context(), cmdkit.AdviceTimeout)
 	defer cancel()
+
 	page, req := &wire.PeekResponse{}, &wire.PeekRequest{QueueRef: wire.QueueRef{QueueURL: *s.queueURL(queue)}, MaxResults: wire.Int(1)}
 	if err := s.callExtension(ctx, req.Action(), req, page); err != nil || len(page.Messages) == 0 {
 		return time.Time{}, err
 	}
+
 	first := &page.Messages[0]
 	if wire.IsScheduled(first.Position) {
 		return time.Time{}, errors.New("a peek does not tell which scheduled message is due first")

@@ -48,9 +48,11 @@ Without access to the admin API, the command uses --endpoint, and needs the perm
 			if limit < 1 || limit > wire.MaxPeekResults {
 				return fmt.Errorf("--limit must be between 1 and %d, not %d", wire.MaxPeekResults, limit)
 			}
+
 			if follow {
 				return s.follow(cmd, args[0], filter, after)
 			}
+
 			found, err := s.inspect(cmd, args[0]).peeker().Search(filter, after, int(limit), time.Time{})
 			if err != nil {
 				return err
@@ -65,6 +67,7 @@ Without access to the admin API, the command uses --endpoint, and needs the perm
 			})
 		},
 	}
+
 	flags.add(cmd.Flags())
 	flags.addState(cmd.Flags())
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "show new messages until interrupted")
@@ -86,6 +89,7 @@ func (s *session) adminPeeker(cmd *cobra.Command, queue string) triage.Peek {
 		page := &admin.Peeked{}
 		query := fmt.Sprintf("after=%d&most=%d&account=%s", after, limit, s.references[wire.Queue(queue)].Account)
 		err := s.admin.GetJSON(cmd.Context(), queuePath(queue)+"/messages?"+query, page)
+
 		if page.Now != 0 {
 			s.clockLead = time.Until(time.UnixMilli(int64(page.Now)))
 			maps.Copy(s.timelines, page.Timelines)
@@ -102,6 +106,7 @@ func (s *session) follow(cmd *cobra.Command, queue string, filter triage.Filter,
 			return err
 		}
 	}
+
 	fmt.Fprintf(cmd.ErrOrStderr(), "following %s; press Ctrl-C to stop\n", text.Escape(queue))
 	for wasUnavailable := false; ; {
 		found, err := peek.Search(filter, after, wire.MaxPeekResults, time.Now().Add(time.Second))
@@ -111,6 +116,7 @@ func (s *session) follow(cmd *cobra.Command, queue string, filter triage.Filter,
 				return err
 			}
 		}
+
 		_, unavailable := errors.AsType[adminclient.UnknownOutcome](err)
 		switch {
 		case cmd.Context().Err() != nil:
@@ -120,6 +126,7 @@ func (s *session) follow(cmd *cobra.Command, queue string, filter triage.Filter,
 		case unavailable && !wasUnavailable:
 			cmdkit.Warn(cmd, "retrying: "+err.Error())
 		}
+
 		if wasUnavailable = unavailable; !found.More && !cmdkit.Sleep(cmd.Context(), cmdkit.PollInterval) {
 			return nil
 		}
@@ -168,12 +175,14 @@ func (s *session) printMessage(w io.Writer, m *triage.Message, now time.Time) {
 	} else if m.State != wire.Visible {
 		state += " for " + max(0, time.UnixMilli(int64(m.Until)).Sub(now)).Round(time.Second).String()
 	}
+
 	sent, _ := m.Message.Attributes.Get("SentTimestamp")
 	at, _ := strconv.ParseInt(sent, 10, 64)
 	received, _ := m.Message.Attributes.Get("ApproximateReceiveCount")
 	times, _ := strconv.Atoi(received)
 	fmt.Fprintf(w, "%d  %s, received %s, sent %s ago, id %s\n", m.Position, state, plural.Count(times, "time"),
 		now.Sub(time.UnixMilli(at)).Round(time.Second), m.Message.MessageID)
+
 	// These notes are indented less than anything that the sender wrote, so a message cannot forge them.
 	if m.Excerpt.Match != "" {
 		fmt.Fprintf(w, "  match in %s: %s\n", m.Excerpt.Field, highlight(m.Excerpt))
@@ -190,11 +199,13 @@ func (s *session) printMessage(w io.Writer, m *triage.Message, now time.Time) {
 			fmt.Fprintf(w, "  added to the envelope: %s\n", text.Escape(n.Added))
 		}
 	}
+
 	body := m.Payload()
 	if m.Body.Decoded {
 		body = m.Body.Text
 		fmt.Fprintln(w, "  body decoded from base64")
 	}
+
 	for _, name := range []string{"MessageGroupId", "MessageDeduplicationId", "DeadLetterQueueSourceArn"} {
 		if value, ok := m.Message.Attributes.Get(name); ok {
 			fmt.Fprintf(w, "    %s: %s\n", name, text.Escape(value))
@@ -207,6 +218,7 @@ func (s *session) printMessage(w io.Writer, m *triage.Message, now time.Time) {
 		}
 		fmt.Fprintf(w, "    %s (%s): %s\n", text.Escape(a.Name), text.Escape(a.DataType), text.Escape(value))
 	}
+
 	margin := "    "
 	if strings.Contains(body, "\n") {
 		margin += "| " // otherwise lines of the body could pass for attributes

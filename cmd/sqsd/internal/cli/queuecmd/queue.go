@@ -35,18 +35,21 @@ If no endpoint, CA or credentials are set, the server's OS user and root use the
 as administrators. So does --data-dir alone, unless the credentials come with that node's own endpoint.
 
 Give a queue by its name, URL or ARN, and a topic by its name or ARN. The host in a URL does not select the server.`
+
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
 		if err := checkText(cmd, args); err != nil {
 			return err
 		}
 		return s.openFor(cmd, args)
 	}
+
 	cmdkit.Group(root, commands...)
 	for _, c := range root.Commands() {
 		run := c.RunE
 		c.RunE = func(cmd *cobra.Command, args []string) error { return nameFlag(cmd, s.explain(run(cmd, args))) }
 		c.ValidArgsFunction = s.completeName
 	}
+
 	s.AddEndpointFlag(root.PersistentFlags())
 	s.admin.AddFlags(root.PersistentFlags())
 	s.output.AddFlag(root.PersistentFlags())

@@ -45,12 +45,14 @@ func (s *session) linksTo(ctx context.Context, queue string) ([]topicLink, error
 	if links, err := s.reportedLinks(ctx, queue); err == nil {
 		return links, nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, cmdkit.AdviceTimeout)
 	defer cancel()
 	links, err := s.listLinks(ctx)
 	if err == nil {
 		err = s.addDeadLetterQueues(ctx, links)
 	}
+
 	links = slices.DeleteFunc(links, func(l topicLink) bool { return l.Queue != queue && l.DeadLetterQueue != queue })
 	slices.SortFunc(links, func(a, b topicLink) int { return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Queue, b.Queue)) })
 	return links, err
@@ -77,6 +79,7 @@ func (s *session) addDeadLetterQueues(ctx context.Context, links []topicLink) er
 	for i := range links {
 		arns[i] = &links[i].arn
 	}
+
 	found, err := s.readSubscriptions(ctx, arns...)
 	for _, a := range found {
 		byARN[a.arn()] = a
@@ -103,6 +106,7 @@ func (s *session) warnOfOrphans(cmd *cobra.Command, queue string) {
 	if errors.Is(err, context.DeadlineExceeded) {
 		cmdkit.Warn(cmd, "the search for the queue's topics timed out: pass --admin or --data-dir for a faster one")
 	}
+
 	for _, l := range links {
 		fate := "dropped"
 		if l.DeadLetterQueue != "" {

@@ -47,6 +47,7 @@ file, or an ElasticMQ configuration.`,
 			if accountID != "" && account.ID != "" && accountID != account.ID {
 				return fmt.Errorf("--account is %s, but the server's account is %s", accountID, account.ID)
 			}
+
 			known := cmp.Or(account.ID, accountID)
 			account.ID = cmp.Or(known, wire.DefaultAccount)
 			file, err := queuefile.Read(args[0], account, options)
@@ -59,6 +60,7 @@ file, or an ElasticMQ configuration.`,
 			for _, warning := range file.Warnings {
 				fmt.Fprintln(cmd.ErrOrStderr(), text.Escape(warning))
 			}
+
 			server, report := s.apiServer(account, !fromQueue), &applyReport{session: s, cmd: cmd, warned: map[string]bool{}}
 			err = provision.Apply(cmd.Context(), file, server, report, provision.Options{
 				DryRun: dryRun, AllSubscriptions: server.allSubscriptions,
@@ -67,6 +69,7 @@ file, or an ElasticMQ configuration.`,
 			if err != nil {
 				return err
 			}
+
 			report.warnOfPolicies(file)
 			if !dryRun && len(file.Subscriptions) > 0 {
 				report.warnOfSizeLimits(file)
@@ -74,6 +77,7 @@ file, or an ElasticMQ configuration.`,
 			if !dryRun {
 				s.warnOfIgnoredTags(cmd, file)
 			}
+
 			for _, t := range file.Triggers { // not on standard output, which is empty if nothing has changed
 				fmt.Fprintf(cmd.ErrOrStderr(), "To trigger function %s, run:\n  %s\n", text.Escape(t.Function), t.Command(s.Endpoint))
 			}
@@ -81,6 +85,7 @@ file, or an ElasticMQ configuration.`,
 			return nil
 		},
 	}
+
 	flags := cmd.Flags()
 	flags.BoolVar(&dryRun, "dry-run", false, "show the changes without applying them")
 	flags.Func("param", "`NAME=VALUE` of a template parameter; repeat it, or separate pairs with commas", options.Params.Set)
@@ -122,12 +127,14 @@ func (s *session) account(ctx context.Context) (account iam.Account, fromQueue b
 	if err != nil {
 		return account, false, err
 	}
+
 	for _, url := range page.QueueUrls {
 		attributes, _ := s.attributes(ctx, url) // the queue may be gone, or the caller may not be allowed to read it
 		if region, id, _, ok := wire.ParseARN(attributes[wire.AttrQueueARN]); ok {
 			return iam.Account{ID: id, Region: region}, true, nil
 		}
 	}
+
 	if _, err := s.attributes(ctx, "/no account/no queue"); err != nil {
 		if match := exampleURL.FindStringSubmatch(err.Error()); match != nil {
 			account.ID = match[1]
@@ -190,6 +197,7 @@ func (r *applyReport) warnOfPolicies(file *queuefile.File) {
 		if d.IsTopic() {
 			resource = wire.Topic(d.Topic)
 		}
+
 		if _, err := policies.QueuePolicy(policy); err != nil {
 			continue // a server that has accepted the policy is AWS, or does not evaluate policies
 		}
@@ -205,6 +213,7 @@ func (r *applyReport) warnOfSizeLimits(file *queuefile.File) {
 	for _, s := range file.Subscriptions {
 		declared[s.ID] = true
 	}
+
 	topics, _ := r.reportedTopics(r.cmd.Context(), "name", "")
 	for _, t := range topics {
 		for _, s := range t.Subscriptions {

@@ -32,6 +32,7 @@ func addAnyComplexity(
 	if err != nil {
 		return out, metadata, err
 	}
+
 	form = append(form, "&"+wire.AnyComplexityParameter+"=true"...)
 	req.ContentLength = int64(len(form))
 	if in.Request, err = req.SetStream(bytes.NewReader(form)); err != nil {

@@ -30,6 +30,7 @@ func (s *session) exportQueues() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, omit := cmd.Context(), func(text string) { cmdkit.Warn(cmd, text) }
 			server := s.apiServer(iam.Account{ID: wire.DefaultAccount, Region: s.sqs.Options().Region}, true)
+
 			queues, err := server.queueIDs(ctx, first(args))
 			if err != nil {
 				return err
@@ -38,10 +39,12 @@ func (s *session) exportQueues() *cobra.Command {
 			if err != nil {
 				return err
 			}
+
 			list, err := provision.Export(ctx, permitted{server, omit}, server.account, append(queues, topics...), omit)
 			if err != nil {
 				return err
 			}
+
 			content, err := list.YAML()
 			if err != nil {
 				return err
@@ -49,6 +52,7 @@ func (s *session) exportQueues() *cobra.Command {
 			if _, err := queuefile.Parse("export", content, server.account, queuefile.Options{}); err != nil {
 				cmdkit.Warn(cmd, fmt.Sprintf("the list cannot be applied as one file; export it in parts, by PREFIX: %v", err))
 			}
+
 			return s.output.Print(cmd, list, func(w io.Writer) { fmt.Fprint(w, content) })
 		},
 	}
@@ -93,21 +97,24 @@ func (a *apiServer) topicIDs(ctx context.Context, prefix string, omit func(strin
 			a.snsEndpoint, a.explain(err)))
 		return nil, ctx.Err()
 	}
+
 	for _, arn := range arns {
 		region, account, topic, valid := wire.ParseTopicARN(arn)
 		if !valid {
 			omit(fmt.Sprintf("omitting topic %q: SNS does not allow that name", arn))
 			continue
 		}
+
 		queues, others, err := listSubscriptions(ctx, a.sns, &arn)
 		if hasCode(err, "AuthorizationError") {
 			omit(fmt.Sprintf("omitting the subscriptions to topic %s: %v", topic, a.explain(err)))
-		} else if err != nil && !hasCode(err, wire.NotFound.Query()) { // otherwise it was deleted meanwhile
+		} else if err != nil && !hasCode(err, wire.NotFound.Query()) { // NotFound: the topic was deleted meanwhile
 			return nil, err
 		}
 		for _, other := range others {
 			omit(fmt.Sprintf("omitting a subscription to topic %s: %s", topic, other))
 		}
+
 		id := queuefile.ID{Topic: topic}
 		ids, a.handles[id], a.subscriptions[topic], a.account = append(ids, id), &arn, queues, iam.Account{ID: account, Region: region}
 		for _, queue := range slices.Sorted(maps.Keys(queues)) {
@@ -122,6 +129,7 @@ func listSubscriptions(ctx context.Context, client *sns.Client, topic *string) (
 	arns = map[string]*string{}
 	endpoints := map[string]string{}
 	region, _, _, _ := wire.ParseTopicARN(*topic)
+
 	pages := sns.NewListSubscriptionsByTopicPaginator(client, &sns.ListSubscriptionsByTopicInput{TopicArn: topic})
 	for pages.HasMorePages() {
 		page, err := pages.NextPage(ctx)
@@ -133,6 +141,7 @@ func listSubscriptions(ctx context.Context, client *sns.Client, topic *string) (
 				others = append(others, reason)
 				continue
 			}
+
 			// Without authentication, sqsd has the same queues in every region. Only a repeated name shows that a region is really another.
 			queueRegion, _, name, _ := wire.ParseARN(*s.Endpoint)
 			displaced := *s.Endpoint

@@ -46,6 +46,7 @@ func (a *apiServer) Get(ctx context.Context, id queuefile.ID, withTags bool) (_ 
 	default:
 		err = a.getSubscription(ctx, d)
 	}
+
 	switch {
 	case err == nil:
 		return d, nil
@@ -65,6 +66,7 @@ func (a *apiServer) getQueue(ctx context.Context, d *queuefile.Definition) (err 
 			return errors.New("the server's response to GetQueueUrl has no URL")
 		}
 	}
+
 	d.Attributes, d.Tags, err = a.settings(ctx, a.handles[d.ID])
 	d.ResolveExtensions()
 	d.InactiveTags = slices.DeleteFunc(d.InactiveTags, a.lacks) // setting those again would change nothing
@@ -76,6 +78,7 @@ func (a *apiServer) getTopic(ctx context.Context, d *queuefile.Definition, withT
 	if err != nil {
 		return err
 	}
+
 	var tags map[string]string
 	if withTags {
 		tags, err = topicTags(ctx, a.sns, a.arnOf(d.Topic))
@@ -90,10 +93,12 @@ func (a *apiServer) getSubscription(ctx context.Context, d *queuefile.Definition
 			return err
 		}
 	}
+
 	arn := a.subscriptions[d.Topic][d.Queue]
 	if arn == nil {
 		return &snstypes.NotFoundException{}
 	}
+
 	got, err := a.sns.GetSubscriptionAttributes(ctx, &sns.GetSubscriptionAttributesInput{SubscriptionArn: arn})
 	if err == nil {
 		d.Attributes = pairsOf(got.Attributes)
@@ -103,6 +108,7 @@ func (a *apiServer) getSubscription(ctx context.Context, d *queuefile.Definition
 
 func (a *apiServer) Create(ctx context.Context, d *queuefile.Definition) (err error) {
 	attributes := mapOf(wire.SetAttributes(nil, d.Attributes...))
+
 	switch {
 	case d.IsQueue():
 		if err := a.confirmDeadLetterARN(ctx, attributes); err != nil {
@@ -135,6 +141,7 @@ func (a *apiServer) confirmDeadLetterARN(ctx context.Context, attributes map[str
 	if none != nil || !a.assumed || url == nil {
 		return nil
 	}
+
 	target, err := a.attributes(ctx, *url)
 	policy.TargetARN = target[wire.AttrQueueARN]
 	attributes[wire.AttrRedrivePolicy] = policy.String()
@@ -145,6 +152,7 @@ func (a *apiServer) Update(ctx context.Context, change *queuefile.Definition) (e
 	if change.IsQueue() {
 		return a.explain(a.updateQueue(ctx, change))
 	}
+
 	topic := a.arnOf(change.Topic)
 	for _, p := range change.Attributes {
 		if change.IsTopic() {
@@ -158,6 +166,7 @@ func (a *apiServer) Update(ctx context.Context, change *queuefile.Definition) (e
 			return err
 		}
 	}
+
 	if len(change.Tags) > 0 {
 		_, err = a.sns.TagResource(ctx, &sns.TagResourceInput{ResourceArn: topic, Tags: tagList(change.Tags)})
 	}
@@ -177,6 +186,7 @@ func (a *apiServer) allSubscriptions(ctx context.Context) (all []queuefile.ID, _
 	if isClientFault(err) && !hasCode(err, "AuthorizationError") { // the server has no topics
 		err = nil
 	}
+
 	for _, l := range links {
 		all = append(all, queuefile.ID{Topic: l.Topic, Queue: l.Queue})
 	}

@@ -19,7 +19,7 @@ import (
 
 const (
 	perPage = 100 // queues per page
-	atOnce  = 16  // concurrent requests for their counters
+	atOnce  = 16  // limit of concurrent requests for attributes
 )
 
 // count fetches the message counts of queues. A queue that is deleted meanwhile appears empty.
@@ -37,6 +37,7 @@ func (s *session) count(ctx context.Context, names []string) (queues []messageCo
 		})
 	}
 	err = calls.Wait()
+
 	var readable []messageCounts
 	for i := range queues {
 		if !isDenied[i] {
@@ -72,10 +73,12 @@ func (s *session) show() *cobra.Command {
 			if err != nil {
 				return err
 			}
+
 			_ = s.checkTags(cmd, name, tags.Tags) // it only warns
 			links, _ := s.linksTo(cmd.Context(), name)
 			counts := countsIn(name, attributes)
 			s.blockerChecker(cmd.Context())(&counts)
+
 			queue := struct {
 				Name       string            `json:"name"`
 				Attributes map[string]string `json:"attributes"`
@@ -91,6 +94,7 @@ func (s *session) show() *cobra.Command {
 				name, attributes, tags.Tags, namesOf(sources.QueueUrls), links, counts.BlockedBy, counts.Remedy, counts.WaitingTenantHolds,
 				s.deadLetterFault(cmd.Context(), name, attributes),
 			}
+
 			return s.output.Print(cmd, queue, func(w io.Writer) {
 				printSorted(w, "", queue.Attributes)
 				printSorted(w, "tag ", queue.Tags)
@@ -131,10 +135,12 @@ func (s *session) create() *cobra.Command {
 			if err := s.addRedrivePolicy(cmd, args[0], dead, attributes); err != nil {
 				return err
 			}
+
 			url, err := s.createQueue(cmd.Context(), args[0], attributes, tags, pairsOf(typed)...)
 			if err != nil {
 				return err
 			}
+
 			s.warnOfRetention(cmd, args[0], attributes)
 			if err := s.checkTags(cmd, args[0], tags); err != nil {
 				return err
@@ -144,6 +150,7 @@ func (s *session) create() *cobra.Command {
 			return s.printValue(cmd, "url", url)
 		},
 	}
+
 	flags := cmd.Flags()
 	flags.Var(resourceAttributes{attributes}, "set", "queue attributes, such as DelaySeconds=5 or MessageRetentionPeriod=7d")
 	flags.Var(tags, "tag", "queue tags, such as team=billing")
@@ -171,12 +178,14 @@ func (s *session) set() *cobra.Command {
 					return fmt.Errorf("cannot both set and remove the tag %q", key)
 				}
 			}
+
 			if err := s.addRedrivePolicy(cmd, args[0], dead, attributes); err != nil {
 				return err
 			}
 			if len(attributes)+len(tags)+len(untag) == 0 {
 				return errors.New("nothing to set: give ATTRIBUTE=VALUE, or a flag such as --tag, --delivery-rate or --dead-letter-queue")
 			}
+
 			s.warnOfRetention(cmd, args[0], attributes)
 			err = s.setQueue(cmd.Context(), s.queueURL(args[0]), attributes, tags, pairsOf(typed)...)
 			if err == nil && len(untag) > 0 {
@@ -185,6 +194,7 @@ func (s *session) set() *cobra.Command {
 			if err != nil {
 				return err
 			}
+
 			_, setsPolicy := attributes[wire.AttrPolicy]
 			changesLimit := tags[wire.SizeLimitTag] != "" || slices.Contains(untag, wire.SizeLimitTag)
 			if setsPolicy || changesLimit || attributes[wire.AttrMaximumMessageSize] != "" {
@@ -194,6 +204,7 @@ func (s *session) set() *cobra.Command {
 			return s.checkTags(cmd, args[0], tags)
 		},
 	}
+
 	cmd.Flags().Var(tags, "tag", "queue tags, such as team=billing")
 	cmd.Flags().StringSliceVar(&untag, "untag", nil, "`keys` of tags to remove, such as team or "+wire.SizeLimitTag)
 	dead.addFlags(s, cmd.Flags())
@@ -229,6 +240,7 @@ func (s *session) createQueue(ctx context.Context, name string, attributes, tags
 	if wire.IsFIFO(name) {
 		attributes["FifoQueue"] = "true"
 	}
+
 	input := &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes, Tags: tags}
 	made, err := s.sqs.CreateQueue(ctx, input, noWaitForUpgrade, withSpelling(typed))
 	if err != nil {
@@ -257,6 +269,7 @@ func (s *session) addRedrivePolicy(cmd *cobra.Command, queue string, d deadLette
 	if wire.IsFIFO(queue) != wire.IsFIFO(d.queue) {
 		return fmt.Errorf("%s and %s must be of the same type: either both names end in .fifo or neither does", queue, d.queue)
 	}
+
 	arn, err := s.ensureDeadLetterQueue(cmd, d.queue)
 	attributes["RedrivePolicy"] = wire.RedrivePolicy{TargetARN: arn, MaxReceiveCount: d.maxReceives}.String()
 	return err
@@ -309,9 +322,11 @@ func (s *session) irreversible(
 			if err != nil {
 				return err
 			}
+
 			return act(cmd.Context(), s.queueURL(args[0]))
 		},
 	}
+
 	cmd.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
 	return cmd
 }

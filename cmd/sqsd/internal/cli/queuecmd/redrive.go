@@ -44,6 +44,7 @@ arrive after the preview are not affected. The preview also lists matches that c
 			if err != nil {
 				return err
 			}
+
 			if !filter.IsEmpty() || o.approval.dryRun {
 				return s.redriveSelected(cmd, filter, &o, in)
 			}
@@ -53,6 +54,7 @@ arrive after the preview are not affected. The preview also lists matches that c
 			return s.followTask(cmd, in.SourceArn, 0)
 		},
 	}
+
 	s.references.NameVar(cmd.Flags(), wire.QueueKind, &o.to, "to", "move the messages to this `queue` instead of their source queues")
 	cmd.Flags().Int32Var(&o.rate, "rate", 0, fmt.Sprintf("maximum number of messages per second, up to the default of %d", wire.MaxMoveRate))
 	o.filter.add(cmd.Flags())
@@ -66,6 +68,7 @@ func (s *session) moveTaskInput(cmd *cobra.Command, queue string, o *redriveOpti
 	if err != nil {
 		return nil, err
 	}
+
 	in := &sqs.StartMessageMoveTaskInput{SourceArn: aws.String(source["QueueArn"])}
 	if o.to != "" {
 		target, err := s.attributes(cmd.Context(), o.to)
@@ -86,6 +89,7 @@ func (s *session) redriveSelected(cmd *cobra.Command, f triage.Filter, o *redriv
 	if o.rate > 0 {
 		req.MaxNumberOfMessagesPerSecond = wire.Int(o.rate)
 	}
+
 	// The server repeats these checks, but a preview must not show a redrive that cannot start.
 	if rejected := wire.Validate(req); rejected != nil {
 		return errors.New(rejected.Text)
@@ -93,6 +97,7 @@ func (s *session) redriveSelected(cmd *cobra.Command, f triage.Filter, o *redriv
 	if !s.mayBeDeadLetterQueue(cmd.Context(), req.Source) {
 		return fmt.Errorf("%s is not the dead-letter queue of any queue or subscription, so it cannot be redriven", req.Source)
 	}
+
 	source := s.inspect(cmd, req.Source)
 	plan, err := source.peeker().PlanRedrive(f, wire.IsFIFO(req.Source), req.Destination, func(queue string) bool {
 		_, err := s.attributes(cmd.Context(), queue)
@@ -101,12 +106,14 @@ func (s *session) redriveSelected(cmd *cobra.Command, f triage.Filter, o *redriv
 	if err != nil {
 		return err
 	}
+
 	if f.IsEmpty() {
 		cmdkit.Warn(cmd, "without --find or --id, a redrive also moves messages that are in flight now or that arrive before it starts")
 	}
 	if ok, err := source.approve(o.approval, plan, "moved"); !ok {
 		return err
 	}
+
 	if err := source.redrive(req, plan.Selection()); err != nil {
 		return err
 	}
@@ -119,6 +126,7 @@ func (s *session) mayBeDeadLetterQueue(ctx context.Context, queue string) bool {
 	if err != nil || len(sources.QueueUrls) > 0 {
 		return true
 	}
+
 	links, err := s.linksTo(ctx, queue)
 	return err != nil || slices.ContainsFunc(links, func(l topicLink) bool { return l.DeadLetterQueue == queue })
 }
@@ -143,6 +151,7 @@ func (s *session) followTask(cmd *cobra.Command, source *string, selected int) e
 		if len(all.Results) == 0 {
 			return fmt.Errorf("the server at %s does not list the move task: check that --endpoint belongs to the same cluster", s.Endpoint)
 		}
+
 		task := all.Results[0]
 		moved := int(task.ApproximateNumberOfMessagesMoved)
 		now := fmt.Sprintf("%d of %d moved", moved, max(selected, int(aws.ToInt64(task.ApproximateNumberOfMessagesToMove))))
@@ -156,6 +165,7 @@ func (s *session) followTask(cmd *cobra.Command, source *string, selected int) e
 			fmt.Fprint(out, "\n", now)
 		}
 		before = now
+
 		switch status := aws.ToString(task.Status); status {
 		case "RUNNING", "CANCELLING":
 		case "COMPLETED":
@@ -168,6 +178,7 @@ func (s *session) followTask(cmd *cobra.Command, source *string, selected int) e
 			reason := aws.ToString(task.FailureReason)
 			return fmt.Errorf("the move task ended with status %s: %s%s", status, reason, taskRemedies[reason])
 		}
+
 		if !cmdkit.Sleep(cmd.Context(), cmdkit.PollInterval) {
 			fmt.Fprintln(out, "; the move task continues in the background")
 			return nil

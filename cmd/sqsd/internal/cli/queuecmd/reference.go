@@ -28,6 +28,7 @@ func (s *session) resolveArguments(cmd *cobra.Command, args []string) (err error
 	if len(args) == 1 && strings.Contains(cmd.Use, "SUBSCRIPTION-ARN") {
 		return nil
 	}
+
 	for i := 0; i < len(args) && err == nil; i++ {
 		switch placeholder(cmd, i) {
 		case "QUEUE":
@@ -76,6 +77,7 @@ func (s *session) topicARN(ctx context.Context, name string) (*string, error) {
 	if ref, given := s.references[wire.Topic(name)]; given {
 		return &ref.ARN, nil
 	}
+
 	page, err := s.sns.ListTopics(ctx, &sns.ListTopicsInput{})
 	switch {
 	case hasCode(err, "AuthorizationError"):
@@ -85,6 +87,7 @@ func (s *session) topicARN(ctx context.Context, name string) (*string, error) {
 	case len(page.Topics) == 0 || !wire.IsTopicName(name):
 		return nil, errNoTopic
 	}
+
 	region, account, _, _ := wire.ParseTopicARN(aws.ToString(page.Topics[0].TopicArn))
 	return new(wire.TopicARN(region, account, name)), nil
 }

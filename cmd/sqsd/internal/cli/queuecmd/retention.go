@@ -28,12 +28,14 @@ func (s *session) warnOfRetention(cmd *cobra.Command, queue string, changed map[
 	if !setsRetention && changed[wire.AttrRedrivePolicy] == "" {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(cmd.Context(), cmdkit.AdviceTimeout)
 	defer cancel()
 	current, err := s.attributes(ctx, queue)
 	if isMissing(err) {
 		return
 	}
+
 	seconds := changed[wire.AttrMessageRetentionPeriod]
 	loss := provision.ExpiredMessages(&queuefile.Definition{Attributes: pairsOf(current)}, seconds)
 	if err != nil { // a policy can allow setting attributes, but not reading them
@@ -42,6 +44,7 @@ func (s *session) warnOfRetention(cmd *cobra.Command, queue string, changed map[
 	if setsRetention && loss != "" {
 		cmdkit.Warn(cmd, fmt.Sprintf("queue %s: this retention period deletes %s", queue, loss))
 	}
+
 	own := retention{queue, cmp.Or(retentionIn(changed), retentionIn(current))}
 	policy, invalid := wire.ParseRedrivePolicy(cmp.Or(changed[wire.AttrRedrivePolicy], current[wire.AttrRedrivePolicy]))
 	if invalid == nil && policy.TargetARN != "" {
@@ -69,6 +72,7 @@ func (s *session) longestSource(ctx context.Context, queue string) (longest rete
 	if err != nil {
 		return longest
 	}
+
 	for _, url := range sources.QueueUrls {
 		if source := s.retentionOf(ctx, path.Base(url)); source.queue != queue && source.seconds > longest.seconds {
 			longest = source

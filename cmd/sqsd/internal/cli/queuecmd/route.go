@@ -52,6 +52,7 @@ func (s *session) guard(endpoint *string) func(*middleware.Stack) error {
 		}
 		return next.HandleInitialize(ctx, in)
 	})
+
 	return func(stack *middleware.Stack) error { return stack.Initialize.Add(check, middleware.Before) }
 }
 

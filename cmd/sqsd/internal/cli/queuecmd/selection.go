@@ -39,6 +39,7 @@ func (f *filterFlags) parse(cmd *cobra.Command) (triage.Filter, error) {
 			return triage.Filter{}, fmt.Errorf("--%s is empty", flag[0])
 		}
 	}
+
 	filter, rejected := triage.NewFilter(f.find, ids, f.state)
 	if rejected != nil {
 		return filter, errors.New(rejected.Text)
@@ -77,12 +78,14 @@ func (i *inspection) approve(a approval, plan *triage.Plan, verb string) (bool, 
 	if len(plan.Missing) > 0 {
 		return false, fmt.Errorf("nothing was changed, because %s has no message with ID %s", queue, strings.Join(plan.Missing, ", "))
 	}
+
 	if err := i.output.Print(cmd, plan, func(w io.Writer) { printSelection(w, plan) }); err != nil {
 		return false, err
 	}
 	if i.output.IsJSON() {
 		cmd.SetOut(cmd.ErrOrStderr()) // standard output remains one JSON document
 	}
+
 	count := messageCount(len(plan.Selected))
 	switch {
 	case len(plan.Selected) == 0 && len(plan.Skipped) > 0:
@@ -92,6 +95,7 @@ func (i *inspection) approve(a approval, plan *triage.Plan, verb string) (bool, 
 	case plan.More:
 		cmdkit.Warn(cmd, fmt.Sprintf("only the oldest %s are selected; repeat the command afterwards to select the others", count))
 	}
+
 	switch {
 	case a.dryRun:
 		fmt.Fprintf(cmd.OutOrStdout(), "%s would be %s on %s.\n", count, verb, i.server())
@@ -110,6 +114,7 @@ func printSelection(w io.Writer, plan *triage.Plan) {
 		if i == 0 {
 			fmt.Fprintln(w, "POSITION\tID\tACTION\tCONTENT")
 		}
+
 		action, content := "delete ("+e.StateName()+")", highlight(e.Excerpt)
 		if e.Reason != "" {
 			action = "stays: " + e.Reason
@@ -143,14 +148,17 @@ after the preview are not affected.`,
 			if filter.IsEmpty() {
 				return errors.New("select messages with --find, --id or --state, or run sqsd queue purge to delete all")
 			}
+
 			queue := s.inspect(cmd, args[0])
 			plan, err := queue.peeker().PlanDelete(filter)
 			if err != nil {
 				return err
 			}
+
 			if ok, err := queue.approve(approval, plan, "deleted permanently"); !ok {
 				return err
 			}
+
 			deleted, err := queue.delete(plan.Selection())
 			if err != nil {
 				return err
@@ -162,6 +170,7 @@ after the preview are not affected.`,
 			return nil
 		},
 	}
+
 	flags.add(cmd.Flags())
 	flags.addState(cmd.Flags())
 	approval.add(cmd.Flags())

@@ -74,6 +74,7 @@ func (s *session) send() *cobra.Command {
 					DataType: &a.DataType, StringValue: optional(a.StringValue), BinaryValue: a.BinaryValue,
 				}
 			}
+
 			sent, err := s.sqs.SendMessage(cmd.Context(), in)
 			if err != nil {
 				return err
@@ -81,6 +82,7 @@ func (s *session) send() *cobra.Command {
 			return s.printValue(cmd, "messageId", *sent.MessageId)
 		},
 	}
+
 	m.addTo(cmd, "queues")
 	cmd.Flags().Var((*delaySeconds)(&delay), "delay",
 		"delivery delay in `seconds`, or a duration such as 2m or 7d; over 15m needs a queue with --max-delay")
@@ -112,9 +114,11 @@ permission to publish: see sqsd access test.`,
 			if in.Message, err = bodyOf(cmd, args); err != nil {
 				return err
 			}
+
 			if dryRun {
 				return s.predictPublish(cmd, in, m.attributes)
 			}
+
 			for name, a := range m.attributes {
 				in.MessageAttributes[name] = snstypes.MessageAttributeValue{
 					DataType: &a.DataType, StringValue: optional(a.StringValue), BinaryValue: a.BinaryValue,
@@ -127,6 +131,7 @@ permission to publish: see sqsd access test.`,
 			return s.printValue(cmd, "messageId", *published.MessageId)
 		},
 	}
+
 	m.addTo(cmd, "topics")
 	cmd.Flags().StringVar(&subject, "subject", "", "subject `text` in the envelope")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show which queues would get the message, and why the others would not")

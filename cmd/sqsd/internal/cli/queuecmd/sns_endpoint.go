@@ -28,6 +28,7 @@ func (s *session) openSNS(settings aws.Config, followsSQS bool) (err error) {
 		if own := aws.ToString(o.BaseEndpoint); !followsSQS && own != aws.ToString(settings.BaseEndpoint) {
 			s.snsEndpoint = adminclient.WithScheme(own)
 		}
+
 		o.BaseEndpoint, o.Credentials = &s.snsEndpoint, s.sqs.Options().Credentials
 		o.APIOptions = append(o.APIOptions, s.guard(&s.snsEndpoint))
 		o.HTTPClient = withDialer(o.HTTPClient)

@@ -60,6 +60,7 @@ settings stay. The command lets the topic send to the queue and the dead-letter 
 			return s.printValue(cmd, "arn", *arn)
 		},
 	}
+
 	flags := cmd.Flags()
 	flags.StringVar(&f.filter, "filter", "", "filter policy as `JSON`, such as '{\"kind\": [\"created\"]}'; '' removes it")
 	flags.Func("filter-scope", "`part` of a message that the filter matches: attributes (the default) or body", f.setScope)
@@ -80,6 +81,7 @@ func (f *subscriptionFlags) request(flags *pflag.FlagSet, topicARN, queue string
 			req.Attributes = req.Attributes.With(attribute, value)
 		}
 	}
+
 	var redrive string
 	if f.deadLetterQueue != "" {
 		redrive = wire.DeadLetterPolicy(wire.QueueARN(region, account, f.deadLetterQueue))
@@ -126,10 +128,12 @@ func (s *session) findSubscription(ctx context.Context, topic *string, queue str
 	if err := s.checkSubscriber(topic, queue); err != nil {
 		return nil, err
 	}
+
 	arns, err := subscriptionARNs(ctx, s.sns, topic)
 	if arns[queue] == nil {
 		return nil, err
 	}
+
 	found, err := s.readSubscriptions(ctx, arns[queue])
 	if len(found) == 0 {
 		return nil, err
@@ -143,6 +147,7 @@ func (s *session) putSubscription(cmd *cobra.Command, topic *string, queue strin
 	if err := s.checkSubscriber(topic, f.deadLetterQueue); err != nil {
 		return nil, fmt.Errorf("--dead-letter-queue: %w", err)
 	}
+
 	ctx := cmd.Context()
 	current, err := s.findSubscription(ctx, topic, queue)
 	if err != nil && !hasCode(err, "AuthorizationError") { // a new subscription needs only sns:Subscribe
@@ -152,6 +157,7 @@ func (s *session) putSubscription(cmd *cobra.Command, topic *string, queue strin
 	if err != nil {
 		return nil, err
 	}
+
 	if _, err := s.attributes(ctx, queue); isMissing(err) && current == nil {
 		return nil, fmt.Errorf("queue %s does not exist; create it with sqsd queue create %[1]s", queue)
 	}
@@ -160,11 +166,13 @@ func (s *session) putSubscription(cmd *cobra.Command, topic *string, queue strin
 			return nil, fmt.Errorf("--dead-letter-queue %s: %w", f.deadLetterQueue, s.explain(err))
 		}
 	}
+
 	wanted := subscription(mapOf(req.Attributes.With(wire.AttrEndpoint, req.Endpoint)))
 	granted := s.grant(cmd, topic, wanted.targets())
 	if f.filter != "" && filter.Equal(current[wire.AttrFilterPolicy], f.filter) {
 		delete(current, wire.AttrFilterPolicy) // setting it again accepts its current meaning; see delivery.ChangedFilterAdvice
 	}
+
 	arn, err := s.writeSubscription(ctx, topic, current, req)
 	if err != nil {
 		if current == nil && hasCode(err, "AuthorizationError") { // such a caller may be unable to list the subscriptions
@@ -174,6 +182,7 @@ func (s *session) putSubscription(cmd *cobra.Command, topic *string, queue strin
 		}
 		return nil, err
 	}
+
 	if former := current.deadLetterQueue(); former != "" && former != wanted.deadLetterQueue() {
 		s.revokeUnused(cmd, topic, []string{former})
 	}
@@ -193,6 +202,7 @@ func (s *session) writeSubscription(ctx context.Context, topic *string, current 
 		}
 		return created.SubscriptionArn, nil
 	}
+
 	arn, id := new(current.arn()), queuefile.ID{Topic: req.Name, Queue: current.queue()}
 	_, change := provision.Compare(
 		&queuefile.Definition{ID: id, Attributes: pairsOf(current)}, &queuefile.Definition{ID: id, Attributes: req.Attributes})
@@ -216,6 +226,7 @@ messages.`,
 			if err != nil {
 				return err
 			}
+
 			if _, err := s.sns.Unsubscribe(cmd.Context(), &sns.UnsubscribeInput{SubscriptionArn: new(current.arn())}); err != nil {
 				return err
 			}
@@ -237,10 +248,12 @@ func (s *session) subscriptionNamed(ctx context.Context, args []string) (subscri
 		}
 		return got.Attributes, nil
 	}
+
 	topic, err := s.topicARN(ctx, args[0])
 	if err != nil {
 		return nil, err
 	}
+
 	found, err := s.findSubscription(ctx, topic, args[1])
 	if err == nil && found == nil {
 		err = fmt.Errorf("queue %s is not subscribed to topic %s; run sqsd topic show %[2]s to see its subscriptions", args[1], args[0])

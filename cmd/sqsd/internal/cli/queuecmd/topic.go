@@ -53,6 +53,7 @@ func topicTags(ctx context.Context, client *sns.Client, topic *string) (map[stri
 	if err != nil {
 		return nil, err
 	}
+
 	tags := map[string]string{}
 	for _, tag := range tagged.Tags {
 		tags[aws.ToString(tag.Key)] = aws.ToString(tag.Value)
@@ -66,6 +67,7 @@ func (s *session) listTopics() *cobra.Command {
 		ARN           string   `json:"arn"`
 		Subscriptions []string `json:"subscriptions"`
 	}
+
 	return &cobra.Command{
 		Use: "list [PREFIX]", Short: "List topics and their subscribed queues", Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -73,6 +75,7 @@ func (s *session) listTopics() *cobra.Command {
 			if err != nil {
 				return err
 			}
+
 			var rows []row
 			denied := 0
 			for _, arn := range arns {
@@ -82,10 +85,11 @@ func (s *session) listTopics() *cobra.Command {
 					rows = append(rows, row{lastPart(arn), arn, slices.Sorted(maps.Keys(queues))})
 				case hasCode(err, "AuthorizationError"):
 					denied++
-				case !hasCode(err, wire.NotFound.Query()): // otherwise it was deleted meanwhile
+				case !hasCode(err, wire.NotFound.Query()): // NotFound: the topic was deleted meanwhile
 					return err
 				}
 			}
+
 			warnOfDenied(cmd, denied, wire.TopicKind)
 			return s.output.Print(cmd, rows, func(w io.Writer) {
 				const shownQueues = 5

@@ -21,6 +21,7 @@ func (s *session) createTopic() *cobra.Command {
 			if wire.IsFIFO(args[0]) {
 				attributes[wire.AttrFIFOTopic] = "true"
 			}
+
 			in := &sns.CreateTopicInput{Name: &args[0], Attributes: attributes, Tags: tagList(pairsOf(tags))}
 			created, err := s.sns.CreateTopic(cmd.Context(), in)
 			if err != nil {
@@ -29,6 +30,7 @@ func (s *session) createTopic() *cobra.Command {
 			return s.printValue(cmd, "arn", *created.TopicArn)
 		},
 	}
+
 	cmd.Flags().Var(resourceAttributes{attributes}, "set", "topic attributes, such as DisplayName=Orders or MaximumMessageSize=1MiB")
 	cmd.Flags().Var(tags, "tag", "topic tags, such as team=billing")
 	return cmd
@@ -51,6 +53,7 @@ func (s *session) setTopic() *cobra.Command {
 					return errors.New(rejected.Text)
 				}
 			}
+
 			topic, err := s.topicARN(cmd.Context(), args[0])
 			if err != nil {
 				return err
@@ -61,6 +64,7 @@ func (s *session) setTopic() *cobra.Command {
 					return err
 				}
 			}
+
 			if attributes[wire.AttrMaximumMessageSize] != "" {
 				subscriptions, _ := s.subscriptionsOf(cmd.Context(), topic) // the caller may lack the permission
 				s.warnOfRefusals(cmd, topic, subscriptions...)
@@ -79,6 +83,7 @@ func (s *session) deleteTopic() *cobra.Command {
 			if err != nil {
 				return err
 			}
+
 			subscriptions, err := s.subscriptionsOf(cmd.Context(), topic)
 			loss := plural.Count(len(subscriptions), "subscription")
 			if hasCode(err, "AuthorizationError") {
@@ -91,6 +96,7 @@ func (s *session) deleteTopic() *cobra.Command {
 			if err != nil {
 				return err
 			}
+
 			if _, err := s.sns.DeleteTopic(cmd.Context(), &sns.DeleteTopicInput{TopicArn: topic}); err != nil {
 				return err
 			}
@@ -98,6 +104,7 @@ func (s *session) deleteTopic() *cobra.Command {
 			return nil
 		},
 	}
+
 	cmd.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
 	return cmd
 }

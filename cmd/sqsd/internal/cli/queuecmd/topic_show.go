@@ -60,6 +60,7 @@ func (s *session) describeTopic(ctx context.Context, name string) (*shownTopic, 
 	if err != nil {
 		return nil, err
 	}
+
 	t := &shownTopic{Name: name, ARN: *arn, Subscriptions: map[string]subscription{}}
 	if t.Attributes, err = s.topicAttributes(ctx, arn); err != nil {
 		return nil, err
@@ -67,6 +68,7 @@ func (s *session) describeTopic(ctx context.Context, name string) (*shownTopic, 
 	if t.Tags, err = topicTags(ctx, s.sns, arn); err != nil {
 		return nil, err
 	}
+
 	arns, others, err := listSubscriptions(ctx, s.sns, arn)
 	if t.Others = others; err != nil {
 		return nil, err
@@ -78,6 +80,7 @@ func (s *session) describeTopic(ctx context.Context, name string) (*shownTopic, 
 	for _, a := range subscriptions {
 		t.Subscriptions[a.queue()] = a
 	}
+
 	t.Delivery, t.Complete, t.adminErr = s.deliveries(ctx, arn, subscriptions)
 	return t, nil
 }
@@ -85,6 +88,7 @@ func (s *session) describeTopic(ctx context.Context, name string) (*shownTopic, 
 func (t *shownTopic) write(w io.Writer) {
 	printSorted(w, "", t.Attributes)
 	printSorted(w, "tag ", t.Tags)
+
 	for _, each := range t.Delivery.Subscriptions {
 		fmt.Fprintf(w, "subscription %s\t%s\n", each.Queue, t.Subscriptions[each.Queue].arn())
 		printSorted(w, "  ", t.Subscriptions[each.Queue].settings())
@@ -92,11 +96,13 @@ func (t *shownTopic) write(w io.Writer) {
 	for _, other := range t.Others {
 		fmt.Fprintf(w, "other subscription\t%s\n", text.Escape(other))
 	}
+
 	if t.Complete {
 		printCopies(w, &t.Delivery)
 	} else {
 		fmt.Fprintln(w, "\nMessage counts need the admin endpoint of sqsd 0.4.0 or later. "+whyIncomplete(&t.Delivery))
 	}
+
 	if fault := t.Delivery.PolicyFault; fault != "" {
 		fmt.Fprintf(w, "\nProblem: the access policy does not work as written: %s\n", text.Escape(fault))
 	}
@@ -114,6 +120,7 @@ func printCopies(w io.Writer, t *delivery.Topic) {
 	if n := t.UnattributedDrops(); n > 0 && !t.OldFormat {
 		fmt.Fprintf(w, "%s dropped for former subscriptions, or before data format 5\n", plural.Count(n, "copy"))
 	}
+
 	if len(t.Subscriptions) == 0 {
 		fmt.Fprintln(w, noSubscribers(t.Name))
 		return
@@ -123,6 +130,7 @@ func printCopies(w io.Writer, t *delivery.Topic) {
 			t.Delivered, t.Filtered, t.DeadLettered, t.Dropped)
 		return
 	}
+
 	fmt.Fprintln(w, "\nQUEUE\tDELIVERED\tFILTERED\tDEAD-LETTERED\tDROPPED")
 	for _, s := range t.Subscriptions {
 		fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%d\n", s.Queue, s.Delivered, s.Filtered, s.DeadLettered, s.Dropped)
@@ -146,6 +154,7 @@ func printProblems(w io.Writer, s *delivery.Subscription) {
 	for _, p := range s.Problems {
 		fmt.Fprintf(w, "\nProblem: %s\n  %s\n", p.Text, p.Remedy)
 	}
+
 	for _, past := range s.PastCauses() {
 		if past.Remedy == "" {
 			fmt.Fprintf(w, "\nEarlier: %v\n", past)
@@ -153,6 +162,7 @@ func printProblems(w io.Writer, s *delivery.Subscription) {
 			fmt.Fprintf(w, "\nEarlier: %s\n  if it recurs, %s\n", past.Text, past.Remedy)
 		}
 	}
+
 	if s.DeadLettered > 0 && s.DeadLetterBacklog > 0 {
 		fmt.Fprintf(w, "\nDead letters of %s go to %s\n  return them with sqsd queue redrive %[2]s\n", s.Queue, s.DeadLetterQueue)
 	}

@@ -64,8 +64,10 @@ func (w *webIdentity) inspect(settings aws.Config) {
 	if !w.isSet() {
 		return
 	}
+
 	token, err := w.GetIdentityToken()
 	w.audience, w.unreadable = audienceOf(string(token)), err
+
 	own := aws.ToString(sts.NewFromConfig(settings).Options().BaseEndpoint)
 	if own != aws.ToString(settings.BaseEndpoint) || os.Getenv("AWS_ENDPOINT_URL_STS") != "" {
 		w.configured = own
@@ -115,6 +117,7 @@ func (s *session) openSTS(ctx context.Context, settings aws.Config) (err error) 
 	if !w.isSet() || s.keyless {
 		return nil
 	}
+
 	w.endpoint = adminclient.WithScheme(cmp.Or(w.configured, s.Endpoint))
 	isAWS := isAWSService(w.endpoint)
 	w.client = sts.NewFromConfig(settings, func(o *sts.Options) {
@@ -128,12 +131,14 @@ func (s *session) openSTS(ctx context.Context, settings aws.Config) (err error) 
 			o.HTTPClient = own.WithTransportOptions(adminclient.UseDialer, useCurrentSystemCAs)
 		}
 	})
+
 	if err := cmp.Or(err, w.checkAudience(w.audience)); err != nil {
 		return err
 	}
 	if s.forWorker { // it exchanges the token as part of a request, which it retries
 		return nil
 	}
+
 	// A command could mistake a later rejection by STS for a missing permission, and continue.
 	_, err = settings.Credentials.Retrieve(ctx)
 	if failed, ok := errors.AsType[*exchangeError](err); ok {
@@ -160,6 +165,7 @@ func (w *webIdentity) AssumeRoleWithWebIdentity(
 	if err := w.checkAudience(audienceOf(aws.ToString(in.WebIdentityToken))); err != nil { // the file may have changed
 		return nil, err
 	}
+
 	out, err := w.client.AssumeRoleWithWebIdentity(ctx, in, options...)
 	if err != nil {
 		return nil, &exchangeError{w, err}

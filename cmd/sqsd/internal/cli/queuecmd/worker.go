@@ -65,6 +65,7 @@ policy is sufficient.`,
 			})
 		},
 	}
+
 	flags := cmd.Flags()
 	flags.StringVar(&f.lambdaURL, "lambda", "", "`URL` of a function's Invoke API; the default path is "+lambda.InvokePath(emulatedFunction))
 	flags.IntVar(&f.BatchSize, "batch-size", lambda.MaxBatchSize, "with --lambda: maximum `number` of messages in an event")
@@ -72,11 +73,13 @@ policy is sufficient.`,
 		"with --lambda: retry only the messages that the response lists in batchItemFailures")
 	flags.BoolVar(&f.lambda.AllowEmptyResponse, "allow-empty-response", false,
 		"with --lambda: accept a response without a body, as serverless-offline sends")
+
 	flags.StringVar(&f.url, "url", "", "`URL` to post each message to")
 	flags.StringVar(&f.contentType, "content-type", "application/json", "with --url: media `type` of the bodies")
 	flags.Var(&f.success, "success-status", "with --url: HTTP `statuses` that delete a message, such as 200-299,404")
 	flags.BoolVar(&f.allowTaskPaths, "allow-task-paths", false,
 		"with --url: post a Beanstalk task to the path that it names; senders can then reach every path of the target")
+
 	flags.StringSliceVar(&f.rejections, "reject-status", strings.Split(worker.DefaultRejections, ","),
 		"HTTP `statuses` that blame the message: they count as a receive, until 50 messages in a row open the circuit breaker")
 	flags.IntVar(&f.Concurrency, "concurrency", 1, "`number` of concurrent calls")
@@ -85,6 +88,7 @@ policy is sufficient.`,
 		"delay before a failed message is retried (default: the queue's backoff or visibility timeout)")
 	cmdkit.DurationVar(flags, &f.MaxHold, "max-hold", worker.MaxTimeout,
 		"how long a failing or throttled message is kept from the dead-letter queue, at most")
+
 	f.service.add(flags)
 	s.AddEndpointFlag(flags)
 	s.AddCAFlag(flags)
@@ -98,9 +102,11 @@ func (s *session) runWorker(cmd *cobra.Command, args []string, f *workerFlags) (
 	if f.Headers, err = f.service.watchHeaders(cmd.Context(), f.Logger); err != nil {
 		return cmdkit.SeeHelp(cmd, err)
 	}
+
 	if err := s.openFor(cmd, args); err != nil {
 		return err
 	}
+
 	if cmd.Flags().Changed("retry-after") {
 		f.RetryAfter = &f.retryAfter
 	}
@@ -108,11 +114,13 @@ func (s *session) runWorker(cmd *cobra.Command, args []string, f *workerFlags) (
 	f.Reconnect = func(ctx context.Context) (*sqs.Client, error) { return s.reconnect(ctx, f.Concurrency) }
 	f.Explain, f.Dial = s.explain, (&dial.Dialer{Timeout: worker.ConnectTimeout}).DialContext
 	f.Metrics = worker.NewMetrics(f.Concurrency)
+
 	stopMetrics, err := f.service.serveMetrics(args[0], f.Metrics, f.Logger)
 	if err != nil {
 		return err
 	}
 	defer stopMetrics()
+
 	defer notifySystemd(cmd.Context(), f.Timeout+settleMargin, f.Logger)()
 	return s.explain(worker.Run(cmd.Context(), f.Config))
 }
@@ -133,6 +141,7 @@ func (f *workerFlags) checkLimits() error {
 	case f.MaxHold < 0 || f.MaxHold > worker.MaxTimeout:
 		return fmt.Errorf("--max-hold must be from 0s to %v, not %v", worker.MaxTimeout, f.MaxHold)
 	}
+
 	if _, _, err := mime.ParseMediaType(f.contentType); err != nil || !strings.Contains(f.contentType, "/") ||
 		!httpguts.ValidHeaderFieldValue(f.contentType) {
 		return fmt.Errorf("--content-type must be a media type such as text/plain, not %q", f.contentType)
@@ -144,6 +153,7 @@ func (f *workerFlags) chooseTarget(flags *pflag.FlagSet) (err error) {
 	if f.Rejections, err = worker.ParseRejections(strings.Join(f.rejections, ",")); err != nil {
 		return fmt.Errorf("--reject-status %w", err)
 	}
+
 	switch {
 	case (f.lambdaURL == "") == (f.url == ""):
 		return errors.New("pass either --lambda URL or --url URL")
@@ -164,6 +174,7 @@ func (f *workerFlags) chooseTarget(flags *pflag.FlagSet) (err error) {
 	case strings.Contains(f.url, "/2015-03-31/functions/"):
 		return errors.New("--url is Lambda's Invoke API, which responds with 200 even if the function fails: use --lambda")
 	}
+
 	if f.Target, err = parseTarget("--url", f.url); err != nil {
 		return err
 	}
@@ -178,6 +189,7 @@ func parseTarget(flag, text string) (*url.URL, error) {
 	if err == nil && u.Port() != "" {
 		_, err = strconv.ParseUint(u.Port(), 10, 16)
 	}
+
 	isName := !strings.ContainsAny(text, ":/.") && text != "localhost" // probably a function's
 	if err != nil || isName || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" {
 		return nil, fmt.Errorf("%s must be an HTTP or HTTPS URL, such as http://127.0.0.1:9000", flag)

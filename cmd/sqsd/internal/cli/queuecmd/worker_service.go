@@ -52,10 +52,12 @@ func (f *serviceFlags) watchHeaders(ctx context.Context, logger *slog.Logger) (_
 	if f.headerFile == "" {
 		return func() worker.Headers { return fixed }, nil
 	}
+
 	name, err := value.Path(f.headerFile)
 	if err != nil {
 		return nil, fmt.Errorf("--header-file %w", err)
 	}
+
 	var current atomic.Pointer[worker.Headers]
 	use := func(contents []string) error {
 		all, err := fixed.WithFile(name, contents[0])
@@ -64,6 +66,7 @@ func (f *serviceFlags) watchHeaders(ctx context.Context, logger *slog.Logger) (_
 		}
 		return err
 	}
+
 	if err := reload.Watch(ctx, logger, reload.All(use, reload.File{Name: name, Secret: true})); err != nil {
 		return nil, fmt.Errorf("--header-file: %w", err)
 	}
@@ -75,6 +78,7 @@ func (f *serviceFlags) serveMetrics(queue string, metrics *worker.Metrics, logge
 	if f.metricsListen == "" {
 		return func() {}, nil
 	}
+
 	if err := config.CheckListen("--metrics-listen", f.metricsListen); err != nil {
 		return nil, err
 	}
@@ -82,6 +86,7 @@ func (f *serviceFlags) serveMetrics(queue string, metrics *worker.Metrics, logge
 	if err != nil {
 		return nil, err
 	}
+
 	registry := prometheus.NewRegistry()
 	prometheus.WrapRegistererWith(prometheus.Labels{"queue": queue}, registry).MustRegister(metrics)
 	logger.Info("serving metrics and health checks", "address", port.Addr().String())
@@ -100,11 +105,13 @@ func notifySystemd(ctx context.Context, shutdown time.Duration, logger *slog.Log
 		}
 	}
 	report(systemd.NotifyReady())
+
 	notified := make(chan struct{})
 	cancel := context.AfterFunc(ctx, func() {
 		report(systemd.NotifyStopping(shutdown))
 		close(notified)
 	})
+
 	return func() {
 		if !cancel() {
 			<-notified
