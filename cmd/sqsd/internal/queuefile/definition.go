@@ -54,6 +54,7 @@ func (id ID) Canonical(name, value string) (string, *wire.Error) {
 	default:
 		err = wire.ValidateContent(&wire.SetSubscriptionAttributesRequest{SubscriptionChange: wire.SubscriptionChange{Attributes: one}})
 	}
+
 	return one[0].Value, err
 }
 
@@ -113,6 +114,7 @@ func (d *Definition) SubscribeRequest(account iam.Account) (*wire.SubscribeReque
 	if err := wire.Validate(s); err != nil {
 		return nil, err
 	}
+
 	effective := wire.SubscriptionChange{Attributes: wire.SetAttributes(nil, s.Attributes...), NestedFilter: s.NestedFilter}
 	return s, wire.CheckSubscription(d.Topic, s.Endpoint, effective)
 }

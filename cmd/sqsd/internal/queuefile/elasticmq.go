@@ -21,11 +21,13 @@ func (r *reader) readElasticMQ() error {
 	if err != nil {
 		return err
 	}
+
 	for key, v := range config.Root.Entries() {
 		if key.Name != "queues" {
 			r.warnAboutSetting(key, v, config.Referenced[key.Name])
 		}
 	}
+
 	queues := config.Root.Get("queues")
 	if !queues.IsSet() {
 		return nil
@@ -33,6 +35,7 @@ func (r *reader) readElasticMQ() error {
 	if err := queues.Expect(tree.Map, "queues"); err != nil {
 		return tree.Skip(err, "all queues")
 	}
+
 	for key, settings := range queues.Fields() {
 		if err := tree.Skip(r.readElasticQueue(key, settings), "queue "+key.Name); err != nil {
 			return err
@@ -73,6 +76,7 @@ func (r *reader) warnAboutSetting(key tree.Key, v *tree.Value, referenced bool) 
 		}
 		return
 	}
+
 	inEffect := map[string]string{
 		"rest-sqs.enabled": "true", "rest-sqs.sqs-limits": "strict", "aws.region": r.account.Region, "aws.accountId": r.account.ID,
 	}[key.Name]
@@ -101,6 +105,7 @@ func (r *reader) readElasticQueue(key tree.Key, settings *tree.Value) error {
 	if err := settings.Expect(tree.Map, "queue "+key.Name); err != nil {
 		return err
 	}
+
 	if settings.Get("fifo").Kind() == tree.Map {
 		return key.Errorf(`write "%s.fifo" in quotes: an unquoted dot nests fifo { } in the queue %s`, key.Name, key.Name)
 	}
@@ -108,10 +113,12 @@ func (r *reader) readElasticQueue(key tree.Key, settings *tree.Value) error {
 	if err != nil {
 		return err
 	}
+
 	q := newQueue(key.Pos, key.Name)
 	if fifo && !wire.IsFIFO(q.name) {
 		q.name += ".fifo" // as ElasticMQ does
 	}
+
 	for key, v := range settings.Fields() {
 		if v.IsSet() {
 			if err := tree.Skip(r.readQueueSetting(q, key, v), key.Name+" of queue "+q.name); err != nil {
@@ -168,6 +175,7 @@ func settingAdvice(name string, v *tree.Value) string {
 			return "the setting is called " + known[1]
 		}
 	}
+
 	if v.Kind() == tree.Map {
 		return "check the braces, and note that a queue name cannot contain a dot"
 	}
@@ -182,6 +190,7 @@ func (r *reader) readDeadLettersQueue(q *queue, v *tree.Value) error {
 	if err := cmp.Or(name.Expect(tree.Scalar, "name"), receives.Expect(tree.Scalar, "maxReceiveCount")); err != nil {
 		return err
 	}
+
 	warnAboutUnread(v, "the deadLettersQueue of "+q.name)
 	target := name.Text()
 	if wire.IsFIFO(q.name) && !wire.IsFIFO(target) {
@@ -207,17 +216,20 @@ func secondsOf(v *tree.Value, name string) (string, error) {
 	if err := v.Expect(tree.Scalar, name); err != nil {
 		return "", err
 	}
+
 	text := strings.TrimSpace(v.Text())
 	digits := strings.TrimRightFunc(text, unicode.IsLetter)
 	unitName := strings.ToLower(text[len(digits):])
 	if len(unitName) > 2 {
 		unitName = strings.TrimSuffix(unitName, "s")
 	}
+
 	number, err := strconv.ParseFloat(strings.TrimSpace(digits), 64)
 	unit, known := durationUnits[unitName]
 	if err != nil || !known || number < 0 {
 		return "", v.Errorf("%s: %q must be a duration, such as 10 seconds", name, text)
 	}
+
 	exact := math.Round(number*float64(unit)) / float64(time.Second)
 	seconds := strconv.FormatFloat(math.Floor(exact), 'f', 0, 64)
 	switch {

@@ -51,6 +51,7 @@ func foreignContent(content string, root *tree.Value) string {
 	case root.Peek("runtime") != nil && root.Peek("name") != nil:
 		return pulumiAdvice
 	}
+
 	for _, environment := range root.Fields() {
 		if environment.Peek("Queues").Kind() == tree.List || environment.Peek("Topics").Kind() == tree.List {
 			return goawsAdvice

@@ -16,6 +16,7 @@ func warnAboutUnread(declaration *tree.Value, what string, harmless ...string) {
 	for key := range declaration.Entries() {
 		skipped[key] = slices.Contains(harmless, key.Name)
 	}
+
 	declaration.Walk(func(key tree.Key, _ *tree.Value, unread bool) bool {
 		if skipped[key] {
 			return false
@@ -53,6 +54,7 @@ func isMessagingResource(v *tree.Value) bool {
 	if kind := v.Literal("Type"); !strings.HasPrefix(kind, "AWS::") || !messagingType.MatchString(kind) {
 		return false
 	}
+
 	plain := true
 	for key := range v.Entries() {
 		if key.Name == "Properties" {
@@ -69,6 +71,7 @@ func (t *template) warnAboutMisplaced(root *tree.Value, skipped ...string) {
 	for id := range root.Get("Resources").Entries() {
 		placed[id] = true
 	}
+
 	root.Walk(func(key tree.Key, v *tree.Value, _ bool) bool {
 		if !placed[key] && isMessagingResource(v) {
 			key.Warnf("skipping resource %s, which is not directly under Resources: check its indentation", key.Name)
@@ -108,6 +111,7 @@ func (t *template) warnAboutResource(id tree.Key, resource *tree.Value) {
 	default:
 		return // a service may override a resource that the framework generates
 	}
+
 	if created, err := t.isCreated(resource); created || err != nil {
 		id.Warnf("skipping resource %s: %s", id.Name, reason)
 	}

@@ -31,6 +31,7 @@ func (r *reader) stackOutput(at tree.Pos, args *tree.Value) *tree.Value {
 	if !stack.IsSet() || !output.IsSet() {
 		return at.Unresolvedf("Fn::GetStackOutput takes a mapping with StackName and OutputName")
 	}
+
 	name := at.Join([]*tree.Value{stack, output}, ".")
 	if name.Err() != nil {
 		return name
@@ -48,6 +49,7 @@ func (r *reader) resolveDynamic(v *tree.Value) *tree.Value {
 		parts = append(parts, v.NewString(text[end:m[0]]), r.imported(v.Pos, text[m[2]:m[3]], "a dynamic reference is stored in AWS"))
 		end = m[1]
 	}
+
 	if parts == nil {
 		return v
 	}

@@ -36,6 +36,7 @@ func (t *template) eval(v *tree.Value, l *loop) *tree.Value {
 	if !v.IsDeferred() && v.Kind() == tree.Scalar && !strings.Contains(v.Text(), "{") {
 		return t.scalar(v)
 	}
+
 	return v.Defer(func() *tree.Value {
 		switch v := v.Resolve(); v.Kind() {
 		case tree.Scalar:
@@ -82,11 +83,14 @@ func (t *template) integer(v *tree.Value) *tree.Value {
 	if !v.IsBare() || !yamlInteger.MatchString(text) || (t.service != nil && strings.Contains(text, ":")) {
 		return v
 	}
+
 	digits, _, isFloat := strings.Cut(strings.ReplaceAll(strings.TrimPrefix(text, "+"), "_", ""), ".")
 	base := 0
 	if !strings.ContainsAny(digits, "xbo") && (t.service != nil || isFloat || strings.ContainsAny(digits, ":89")) {
 		base = 10
 	}
+
+	// Colons separate digits in base 60: 1:30 is 90.
 	var n int64
 	for part := range strings.SplitSeq(digits, ":") {
 		digit, err := strconv.ParseInt(part, base, 32)
@@ -95,6 +99,7 @@ func (t *template) integer(v *tree.Value) *tree.Value {
 		}
 		n = 60*n + digit
 	}
+
 	if decimal, err := strconv.ParseInt(digits, 10, 64); err == nil && decimal != n {
 		v.Warnf("%s is the octal number %d in YAML 1.1: remove the leading zero if you mean %d", text, n, decimal)
 	}
@@ -121,6 +126,7 @@ func function(m *tree.Value) (name string, argument *tree.Value) {
 	if m.Len() != 1 {
 		return "", nil
 	}
+
 	for key, argument := range m.Entries() {
 		name, isCall := strings.CutPrefix(key.Name, "Fn::")
 		// A policy statement has a Condition too, but its value is a mapping.
@@ -142,6 +148,7 @@ func (t *template) evalEntries(m, from *tree.Value, l *loop) {
 			key.Name = replace(key.Pos, key.Name, "${"+l.name+"}", l.value.Text())
 			key.Name = replace(key.Pos, key.Name, "&{"+l.name+"}", notAlphanumeric.ReplaceAllString(l.value.Text(), ""))
 		}
+
 		switch {
 		case strings.HasPrefix(key.Name, forEachPrefix):
 			if unresolved := t.unroll(m, v, l); unresolved != nil {
@@ -164,6 +171,7 @@ func (t *template) unroll(m, args *tree.Value, l *loop) (unresolved *tree.Value)
 	if name == "" || collection.Kind() != tree.List || body.Kind() != tree.Map {
 		return args.Unresolvedf("Fn::ForEach takes an identifier, a list and a mapping")
 	}
+
 	for _, item := range collection.Items() {
 		if item.Kind() == tree.Scalar {
 			t.evalEntries(m, body, &loop{name, item, l})
@@ -194,10 +202,12 @@ func (t *template) call(at tree.Pos, name string, argument *tree.Value, l *loop)
 	if name == "Sub" && strings.Contains(argument.Text(), "{{resolve:") { // the reference's name may have variables
 		return t.resolveDynamic(t.substitute(argument, nil, l))
 	}
+
 	args := t.eval(argument, l).Resolve()
 	if args.Kind() == tree.Unresolved {
 		return args
 	}
+
 	switch first := args.Index(0); {
 	case name == "Ref" && args.Kind() == tree.Scalar:
 		return t.ref(at, args.Text(), l)
@@ -322,6 +332,7 @@ func (t *template) ref(at tree.Pos, name string, l *loop) *tree.Value {
 	case "AWS::NoValue":
 		return nil
 	}
+
 	if v := l.get(name); v != nil {
 		return v
 	}
@@ -344,6 +355,7 @@ func (t *template) parameter(at tree.Pos, name string) *tree.Value {
 	case !v.IsSet():
 		return at.Unresolvedf("parameter %s has no default: pass --%sparam %s=VALUE", name, t.FlagPrefix, name)
 	}
+
 	if v.Kind() != tree.Scalar {
 		return v
 	}
@@ -353,6 +365,7 @@ func (t *template) parameter(at tree.Pos, name string) *tree.Value {
 		}
 		return at.NewString(v.Text())
 	}
+
 	list := at.NewList()
 	for item := range strings.SplitSeq(v.Text(), ",") {
 		list.Append(at.NewString(strings.TrimSpace(item)))
@@ -376,6 +389,7 @@ func (t *template) attributeOf(at tree.Pos, id, attribute string) *tree.Value {
 			return function
 		}
 	}
+
 	resource := t.resources.Get(id)
 	switch kind := resource.Get("Type"); {
 	case resource == nil:
@@ -385,6 +399,7 @@ func (t *template) attributeOf(at tree.Pos, id, attribute string) *tree.Value {
 	case kind.Text() != queueType && kind.Text() != topicType:
 		return t.imported(at, strings.TrimSuffix(id+"."+attribute, "."), id+" is not a queue or topic, so it does not exist here")
 	}
+
 	if name := resource.Get("Condition"); name.IsSet() {
 		if holds := t.condition(at, name); holds.Err() != nil {
 			return holds
@@ -392,9 +407,11 @@ func (t *template) attributeOf(at tree.Pos, id, attribute string) *tree.Value {
 			return at.Unresolvedf("%s is not created, because the condition %s is false", id, name.Text())
 		}
 	}
+
 	if resource.Get("Type").Text() == topicType {
 		return t.topicAttribute(at, id, attribute, resource)
 	}
+
 	var prefix string
 	switch attribute {
 	case "Arn":
@@ -419,6 +436,7 @@ func (t *template) substitute(format, variables *tree.Value, l *loop) *tree.Valu
 			parts = append(parts, at.NewString(rest))
 			break
 		}
+
 		name = strings.TrimSpace(name)
 		v := variables.Get(name)
 		switch {
@@ -430,6 +448,7 @@ func (t *template) substitute(format, variables *tree.Value, l *loop) *tree.Valu
 		default:
 			v = t.ref(at, name, l)
 		}
+
 		parts, rest = append(parts, at.NewString(before)), after
 		if v.Kind() != tree.Absent {
 			parts = append(parts, v)
@@ -464,6 +483,7 @@ func (t *template) findInMap(at tree.Pos, args *tree.Value) *tree.Value {
 		if key.Err() != nil {
 			return key
 		}
+
 		next := found.Get(key.Text())
 		for _, spelling := range booleanKeys[key.Text()] {
 			if next == nil {
@@ -473,6 +493,7 @@ func (t *template) findInMap(at tree.Pos, args *tree.Value) *tree.Value {
 		if found = next; found != nil {
 			continue
 		}
+
 		if fallback := args.Index(3).Peek("DefaultValue"); fallback != nil {
 			return fallback
 		}

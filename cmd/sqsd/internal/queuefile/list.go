@@ -17,11 +17,13 @@ func (r *reader) readList(list *tree.Value) error {
 	if len(r.file.Duplicates) > 0 {
 		return r.file.Duplicates[0]
 	}
+
 	var subscribed []tree.Key
 	for _, item := range list.Items() {
 		if item.Kind() != tree.Map {
 			return cmp.Or(item.Err(), item.Errorf(`expected a queue, such as "name: jobs", with a space after the colon`))
 		}
+
 		var named []tree.Key
 		var err error
 		if item.Peek("topic") != nil {
@@ -33,6 +35,7 @@ func (r *reader) readList(list *tree.Value) error {
 			return err
 		}
 	}
+
 	for _, q := range subscribed {
 		if err := r.imply(q.Pos, q.Name); err != nil {
 			return err
@@ -62,6 +65,7 @@ func (r *reader) readListItem(item *tree.Value) error {
 			return err
 		}
 	}
+
 	target, receives := item.Get("deadLetters"), item.Get("maxReceives")
 	_, hasPolicy := q.attributes[wire.AttrRedrivePolicy]
 	switch {
@@ -77,6 +81,7 @@ func (r *reader) readListItem(item *tree.Value) error {
 			return err
 		}
 	}
+
 	return r.add(q)
 }
 
@@ -88,6 +93,7 @@ func eachField(m *tree.Value, name string, visit func(name string, v *tree.Value
 	if err := m.Expect(tree.Map, name); err != nil {
 		return err
 	}
+
 	for key, v := range m.Fields() {
 		if err := visit(key.Name, v); err != nil {
 			return err
@@ -101,6 +107,7 @@ func (q *queue) setWithUnits(name string, v *tree.Value) error {
 	if err := q.set(name, v); err != nil {
 		return err
 	}
+
 	plain, err := value.NormalizeAttribute(name, q.attributes[name])
 	if err != nil {
 		return v.Errorf("%s: %q %v", name, q.attributes[name], err)

@@ -50,6 +50,7 @@ func (p *Params) add(name *regexp.Regexp, text string) error {
 	if len(starts) == 0 || starts[0][0] != 0 || strings.HasPrefix(text, "ParameterKey=") {
 		return errors.New("must have the form NAME=VALUE")
 	}
+
 	if *p == nil {
 		*p = Params{}
 	}
@@ -105,19 +106,23 @@ type reader struct {
 
 func (r *reader) read(name, content string) (_ *File, err error) {
 	defer tree.Recover(&err)
+
 	var loader tree.Loader
 	if r.file, err = loader.Main(name, content); err != nil {
 		return nil, err
 	}
+
 	r.byName, r.defined, r.subscribers = map[string]*queue{}, map[ID]*Definition{}, map[string]int{}
 	r.grants, r.usedImports = map[string][]string{}, map[string]bool{}
 	if err := r.interpret(); err != nil {
 		return nil, err
 	}
+
 	ordered, err := r.order()
 	if err != nil {
 		return nil, err
 	}
+
 	if len(ordered)+len(r.topics) == 0 {
 		r.file.At(1).Warnf("found no queue to create")
 		for _, d := range r.disabled {
@@ -125,6 +130,7 @@ func (r *reader) read(name, content string) (_ *File, err error) {
 		}
 	}
 	r.warnAboutUnusedImports()
+
 	return &File{
 		Account: r.account, Queues: ordered, Topics: r.topics, Subscriptions: r.subscriptions, Grants: r.grants,
 		Triggers: r.triggers, Warnings: loader.Warnings, UsesAccount: r.usesAccount,
@@ -143,6 +149,7 @@ func (r *reader) interpret() error {
 	if advice := foreignExtensions[extension]; advice != "" {
 		return fmt.Errorf("%s: %s", r.file.Name, advice)
 	}
+
 	root, err := r.file.Parse()
 	switch {
 	case root.Kind() == tree.List:
@@ -154,6 +161,7 @@ func (r *reader) interpret() error {
 	case root.Peek("queues").Kind() == tree.Map && r.file.IsJSON(), hoconStart.MatchString(r.file.Content):
 		return r.readElasticMQ()
 	}
+
 	switch advice := foreignContent(r.file.Content, root); {
 	case advice != "":
 		return fmt.Errorf("%s: %s", r.file.Name, advice)

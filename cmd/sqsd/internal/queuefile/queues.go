@@ -50,6 +50,7 @@ func boolOf(v *tree.Value, name string) (bool, error) {
 	if err := v.Expect(tree.Scalar, name); err != nil {
 		return false, err
 	}
+
 	b, ok := parseBool(v.Text())
 	if !ok {
 		return false, v.Errorf("%s must be true or false, not %q", name, v.Text())
@@ -73,12 +74,14 @@ func (q *queue) set(name string, v *tree.Value) error {
 	case wire.AttrRedriveAllowPolicy:
 		warnAboutMembers(v, name, "redrivePermission", "sourceQueueArns")
 	}
+
 	text, err := textOf(v, name)
 	if err == nil && (name == wire.AttrFIFOQueue || name == wire.AttrContentBasedDedup || name == wire.AttrManagedSSE) {
 		var b bool
 		b, err = boolOf(v, name)
 		text = strconv.FormatBool(b)
 	}
+
 	if err == nil {
 		q.attributes[name] = text
 		q.origins = append(q.origins, tree.Key{Pos: v.Pos, Name: name})
@@ -108,6 +111,7 @@ func (r *reader) redriveTo(q *queue, at tree.Pos, target, maxReceives string) er
 	if !wire.IsQueueName(target) {
 		return at.Errorf("the dead-letter queue of %s must be a queue name, not %q", q.name, target)
 	}
+
 	count, err := strconv.Atoi(maxReceives)
 	if err != nil || count < 1 || count > wire.MaxReceiveCount {
 		return at.Errorf("the number of receives before dead-lettering must be from 1 to %d, not %q", wire.MaxReceiveCount, maxReceives)
@@ -124,6 +128,7 @@ func (r *reader) add(q *queue) error {
 	if len(r.queues) == maxQueues {
 		return q.Errorf("the file declares more than %d queues", maxQueues)
 	}
+
 	switch fifo := q.attributes[wire.AttrFIFOQueue]; {
 	case wire.IsFIFO(q.name):
 		if fifo == "false" {
@@ -133,6 +138,7 @@ func (r *reader) add(q *queue) error {
 	case fifo == "false":
 		delete(q.attributes, wire.AttrFIFOQueue)
 	}
+
 	request := &wire.CreateQueueRequest{QueueName: q.name, Attributes: pairsOf(q.attributes), Tags: pairsOf(q.tags)}
 	if err := wire.Validate(request); err != nil {
 		at := q.Pos
@@ -141,11 +147,13 @@ func (r *reader) add(q *queue) error {
 		}
 		return at.Errorf("queue %q: %v", q.name, err.Text)
 	}
+
 	for _, tag := range request.Tags {
 		if _, err := wire.CanonicalSetting(tag.Name, tag.Value); err != nil && wire.IsSettingTag(tag.Name) { // the API accepts a lenient one
 			q.Warnf("queue %q: the tag %s has no effect: %q is invalid (%v)", q.name, tag.Name, tag.Value, err)
 		}
 	}
+
 	q.attributes, q.tags, q.origins = nil, nil, nil
 	q.definition = &Definition{ID: ID{Queue: q.name}, Attributes: request.Attributes}
 	q.definition.Tags, q.definition.Spelling = wire.PortableTags(request.Tags)
@@ -180,6 +188,7 @@ func (r *reader) order() (ordered []*Definition, _ error) {
 			q.Warnf("the dead-letter queues of %s form a cycle, so a failing message keeps returning to it", q.name)
 			return nil
 		}
+
 		q.visiting = true
 		if target := r.localizeARNs(q.definition); target != "" {
 			if wire.IsFIFO(target) != wire.IsFIFO(q.name) {
@@ -199,6 +208,7 @@ func (r *reader) order() (ordered []*Definition, _ error) {
 		q.placed, ordered = true, append(ordered, q.definition)
 		return nil
 	}
+
 	for _, q := range r.queues {
 		if err := place(q); err != nil {
 			return nil, err
@@ -228,6 +238,7 @@ func (r *reader) localizeARNs(q *Definition) (target string) {
 			r.noteAccount(p.Value)
 		}
 	}
+
 	for _, p := range q.Tags {
 		r.noteAccount(p.Value)
 	}

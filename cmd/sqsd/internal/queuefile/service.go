@@ -23,10 +23,12 @@ func (r *reader) readService(root *tree.Value) error {
 	if syntax := root.Get("provider", "variableSyntax"); strings.HasPrefix(syntax.Text(), `\${{`) {
 		return syntax.Errorf("a custom variableSyntax is not supported: pass the output of serverless print instead")
 	}
+
 	service := serverless.Load(r.file, root, serverless.Inputs{
 		Stage: r.Stage, Params: r.Params, LookupEnv: r.lookupEnv, Region: r.account.Region, AccountID: r.accountID, FlagPrefix: r.FlagPrefix,
 		Import: r.imported,
 	})
+
 	t := &template{reader: r, service: service, stackName: service.StackName(), stackParameters: map[string]*tree.Value{}}
 	for _, p := range root.Get("provider", "stackParameters").Items() {
 		t.stackParameters[p.Get("ParameterKey").Text()] = p.Peek("ParameterValue")
@@ -34,22 +36,26 @@ func (r *reader) readService(root *tree.Value) error {
 	if r.StackName != "" {
 		t.stackName = root.NewString(r.StackName)
 	}
+
 	merged, err := mergeResources(root)
 	if err != nil {
 		return cmp.Or(service.Err(), err)
 	}
 	t.load(merged)
+
 	var queueEvents []*tree.Value
 	service.Leniently(func() { queueEvents = t.expandEvents(root) })
 	if err := cmp.Or(t.readResources(merged), t.readConstructs(root), service.Err()); err != nil {
 		return cmp.Or(service.Err(), err)
 	}
+
 	service.Leniently(func() {
 		for _, event := range queueEvents {
 			tree.Warn(t.readQueueEvent(event), "the queue of an sqs event")
 		}
 		t.link()
 	})
+
 	t.warnAboutMisplaced(root, "resources", "custom")
 	if tags := root.Get("provider").Peek("stackTags"); tags != nil {
 		tags.Warnf("ignoring stackTags: queues and topics get only their own Tags")
@@ -64,6 +70,7 @@ func mergeResources(root *tree.Value) (*tree.Value, error) {
 		if !fragment.IsSet() {
 			continue
 		}
+
 		err := fragment.Expect(tree.Map, "resources")
 		if section := fragment.Get("Resources"); err == nil && section.IsSet() {
 			if err = section.Expect(tree.Map, "Resources"); err == nil {
@@ -76,6 +83,7 @@ func mergeResources(root *tree.Value) (*tree.Value, error) {
 			return nil, err
 		}
 	}
+
 	merged := tree.MergeMaps(root.Pos, templates...)
 	if extensions := merged.Get("extensions"); extensions.Kind() == tree.Map {
 		sections = append(sections, extensions)
@@ -103,6 +111,7 @@ func (t *template) readQueueConstruct(id string, construct, functions *tree.Valu
 	if err = cmp.Or(err, t.stackName.Expect(tree.Scalar, "the stack name")); err != nil {
 		return err
 	}
+
 	base, suffix := t.stackName.Text()+"-"+id, ""
 	if fifo {
 		suffix = ".fifo"
@@ -112,6 +121,7 @@ func (t *template) readQueueConstruct(id string, construct, functions *tree.Valu
 	if fifo {
 		q.attributes[wire.AttrContentBasedDedup] = "true"
 	}
+
 	number := func(v *tree.Value, name string, byDefault int) int {
 		n, invalid := strconv.Atoi(v.Text())
 		if v.IsSet() && invalid != nil {
@@ -123,17 +133,20 @@ func (t *template) readQueueConstruct(id string, construct, functions *tree.Valu
 		}
 		return n
 	}
+
 	function, worker := id+"Worker", construct.Get("worker")
 	if worker.Kind() == tree.Scalar {
 		function, worker = worker.Text(), functions.Get(worker.Text())
 	}
 	t.deferTrigger(func() { t.addServiceTrigger(constructTrigger(q.name, construct), function, worker) })
+
 	timeout := 6*number(worker.Get("timeout"), "timeout", 6) + number(construct.Get("maxBatchingWindow"), "maxBatchingWindow", 0)
 	q.attributes[wire.AttrVisibilityTimeout] = strconv.Itoa(timeout)
 	if delay := construct.Get("delay"); delay.IsSet() {
 		q.attributes[wire.AttrDelaySeconds] = strconv.Itoa(number(delay, "delay", 0))
 	}
 	maxRetries := strconv.Itoa(number(construct.Get("maxRetries"), "maxRetries", 3))
+
 	for _, name := range []string{"encryption", "extensions", "alarm"} {
 		if v := construct.Get(name); v.IsSet() {
 			v.Warnf("ignoring %s of construct %s", name, id)

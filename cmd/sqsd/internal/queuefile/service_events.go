@@ -22,10 +22,12 @@ func readPlugins(root *tree.Value) (autoCreate bool) {
 			tree.Warn(root.Get("custom").Err(), "the settings of "+name)
 		}
 	}
+
 	for plugin, settings := range root.Get("custom").Entries() {
 		if !messagingPlugin.MatchString(plugin.Name) || !strings.Contains(strings.ToLower(plugin.Name), "offline") {
 			continue
 		}
+
 		enabled, err := boolOf(settings.Get("autoCreate"), "autoCreate")
 		tree.Warn(err, "autoCreate of "+plugin.Name)
 		autoCreate = autoCreate || enabled
@@ -63,6 +65,7 @@ func (t *template) expandEvents(root *tree.Value) (queueEvents []*tree.Value) {
 			}
 		}
 	}
+
 	return queueEvents
 }
 
@@ -72,12 +75,14 @@ func (t *template) expandTopicEvent(at tree.Pos, function string, event *tree.Va
 	if event.Peek("arn") != nil || strings.HasPrefix(event.Text(), "arn:") {
 		return
 	}
+
 	name := cmp.Or(event.Get("topicName"), event)
 	id := notAlphanumeric.ReplaceAllString(name.Text(), "")
 	if id == "" {
 		tree.Warn(cmp.Or(name.Err(), at.Errorf("the event needs topicName or arn")), "the topic of function "+function)
 		return
 	}
+
 	if id = "SNSTopic" + strings.ToUpper(id[:1]) + id[1:]; t.resources.Get(id, "Properties", "TopicName") == nil ||
 		t.resources.Get(id, "Type") == nil {
 		t.generate(tree.Key{Pos: at, Name: id}, topicType, property{"TopicName", name}, property{"DisplayName", event.Get("displayName")})
@@ -89,6 +94,7 @@ func (t *template) readQueueEvent(event *tree.Value) error {
 	if enabled, given := parseBool(event.Get("enabled").Text()); given && !enabled {
 		return nil
 	}
+
 	source := eventSource(event)
 	name := lastPart(source.Text()) // such an ARN often has placeholders for the region and the account
 	if !wire.IsQueueName(name) {

@@ -39,11 +39,13 @@ func (r *reader) readTemplate(root *tree.Value) error {
 	if r.Stage != "" {
 		root.Warnf("a CloudFormation template has no stage: pass --%sparam NAME=%s for its stage parameter", r.FlagPrefix, r.Stage)
 	}
+
 	t := &template{reader: r, stackName: r.stackNameOfFile(root.Pos)}
 	t.load(root)
 	if err := t.checkParams(root); err != nil {
 		return err
 	}
+
 	err := t.readResources(root)
 	t.link()
 	return err
@@ -57,6 +59,7 @@ func (r *reader) stackNameOfFile(at tree.Pos) *tree.Value {
 		if r.StackName != "" {
 			return at.NewString(r.StackName)
 		}
+
 		name := filepath.Base(r.file.Name)
 		name, fromCDK := strings.CutSuffix(strings.TrimSuffix(name, filepath.Ext(name)), ".template")
 		name = notInStackName.ReplaceAllString(strings.TrimSuffix(name, ".nested"), "-")
@@ -84,6 +87,7 @@ func (t *template) checkParams(root *tree.Value) error {
 			}
 			return root.Errorf("the template has no parameter %s; it has %s", name, cmp.Or(strings.Join(names, ", "), "none"))
 		}
+
 		var allowed []string
 		for _, v := range declared.Get("AllowedValues").Items() {
 			allowed = append(allowed, v.Text())
@@ -104,9 +108,11 @@ func (t *template) readResources(root *tree.Value) error {
 	if globals := root.Get("Globals", "Function"); generatesDestination(globals) {
 		globals.Warnf("skipping Globals: %s", undeclaredDestination)
 	}
+
 	if t.resources.IsSet() && t.resources.Kind() != tree.Map {
 		return tree.Skip(t.resources.Expect(tree.Map, "Resources"), "all resources")
 	}
+
 	for id, resource := range t.resources.Fields() {
 		t.expandSAM(id, resource)
 	}
@@ -115,6 +121,7 @@ func (t *template) readResources(root *tree.Value) error {
 			return err
 		}
 	}
+
 	t.warnAboutMisplaced(root, "Metadata", "extensions")
 	return nil
 }
@@ -133,6 +140,7 @@ func (t *template) readResource(id tree.Key, resource *tree.Value) error {
 		}
 		return err
 	}
+
 	kind := resource.Get("Type")
 	switch kind.Text() {
 	case queueType:
@@ -187,6 +195,7 @@ func resourceName(at tree.Pos, id string, resource *tree.Value, nameProperty, fi
 	if name := resource.Get("Properties", nameProperty); name.IsSet() && (name.Kind() != tree.Scalar || name.Text() != "") {
 		return name
 	}
+
 	fifo := resource.Get("Properties", fifoProperty)
 	if fifo.Err() != nil {
 		return fifo
@@ -195,6 +204,7 @@ func resourceName(at tree.Pos, id string, resource *tree.Value, nameProperty, fi
 	if is, _ := parseBool(fifo.Text()); is {
 		suffix = ".fifo"
 	}
+
 	const hash = 8 // CDK ends its long IDs with a hash that makes them unique
 	if room := wire.MaxQueueNameLength - len(suffix); len(id) > room {
 		id = id[:room-hash] + id[len(id)-hash:]
@@ -220,6 +230,7 @@ func (t *template) readQueue(id tree.Key, resource *tree.Value) error {
 	if err := name.Expect(tree.Scalar, "QueueName"); err != nil {
 		return err
 	}
+
 	q, what := newQueue(id.Pos, name.Text()), "queue "+name.Text()
 	err := t.eachProperty(resource.Get("Properties"), what, func(property string, v *tree.Value) error {
 		switch property {
@@ -244,12 +255,14 @@ func readTags(tags *tree.Value, what string, add func(key, value string) error) 
 		}
 		return add(key, v.Text())
 	}
+
 	if tags.Kind() == tree.Map {
 		if tags.Len() == 2 && tags.Peek("Key") != nil && tags.Peek("Value") != nil {
 			tags.Warnf(`%s gets two tags, named Key and Value: write "- Key:" for one tag`, what)
 		}
 		return eachField(tags, "Tags", set)
 	}
+
 	for _, tag := range tags.Items() {
 		var err error
 		if key, value := tag.Get("Key"), tag.Get("Value"); key == nil {

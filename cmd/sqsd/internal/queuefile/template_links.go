@@ -17,6 +17,7 @@ func (t *template) nameIn(at tree.Pos, kind wire.Kind, v *tree.Value) (string, e
 	if kind == wire.TopicKind {
 		parse, example = wire.ParseTopicARN, wire.TopicARN(t.account.Region, t.account.ID, "NAME")
 	}
+
 	r := wire.Resource{Kind: kind, Name: lastPart(text)}
 	region, account, _, isARN := parse(text)
 	isURL := kind == wire.QueueKind && strings.Contains(text, "://") && wire.IsQueueName(r.Name)
@@ -43,6 +44,7 @@ func (t *template) refer(at tree.Pos, r wire.Resource) (err error) {
 	default:
 		err = t.imply(at, r.Name)
 	}
+
 	if err == nil {
 		t.defined[idOf(r)].External = true
 	}
@@ -55,11 +57,13 @@ func (t *template) readPolicy(id tree.Key, resource *tree.Value) error {
 	if strings.HasPrefix(resource.Get("Type").Text(), topicType) {
 		kind, many, one = wire.TopicKind, "Topics", "TopicArn"
 	}
+
 	properties := resource.Get("Properties")
 	document, targets := properties.Get("PolicyDocument"), append(oneOrMore(properties.Get(many)), oneOrMore(properties.Get(one))...)
 	if !document.IsSet() || len(targets) == 0 {
 		return id.Errorf("it needs %s and PolicyDocument", many)
 	}
+
 	text, err := textOf(document, "PolicyDocument")
 	if err != nil {
 		return err
@@ -68,6 +72,7 @@ func (t *template) readPolicy(id tree.Key, resource *tree.Value) error {
 	if invalid != nil {
 		return document.Errorf("%s", invalid.Text)
 	}
+
 	for _, target := range targets {
 		r := wire.Resource{Kind: kind}
 		if r.Name, err = t.nameIn(target.Pos, kind, target); err == nil {
@@ -76,6 +81,7 @@ func (t *template) readPolicy(id tree.Key, resource *tree.Value) error {
 		if tree.Warn(err, "a "+kind.String()+" of policy "+id.Name); err != nil {
 			continue
 		}
+
 		d := t.defined[idOf(r)]
 		if earlier := d.Get(wire.AttrPolicy); earlier != "" && earlier != text {
 			id.Warnf("policy %s replaces an earlier policy of %s", id.Name, r)

@@ -24,6 +24,7 @@ func (t *template) generate(id tree.Key, kind string, properties ...property) {
 			values.Set(tree.Key{Pos: id.Pos, Name: p.name}, p.value)
 		}
 	}
+
 	resource.Set(tree.Key{Pos: id.Pos, Name: "Type"}, id.NewString(kind))
 	resource.Set(tree.Key{Pos: id.Pos, Name: "Properties"}, values)
 	if t.resources.Kind() == tree.Map {
@@ -69,6 +70,7 @@ func (t *template) expandSNSEvent(function, name tree.Key, resource, event *tree
 	if created, err := t.isCreated(resource); !created {
 		return err
 	}
+
 	properties, what := event.Get("Properties"), "event "+name.Name+" of "+function.Name
 	via := properties.Get("SqsSubscription")
 	endpoint := via.Get("QueueArn")
@@ -79,6 +81,7 @@ func (t *template) expandSNSEvent(function, name tree.Key, resource, event *tree
 	} else if via.Kind() != tree.Map {
 		return cmp.Or(via.Err(), name.Errorf("its Properties have no SqsSubscription, and "+onlyQueues))
 	}
+
 	t.links = append(t.links, func() {
 		s, err := t.readSubscription(name.Pos, properties.Get("Topic"), endpoint, properties, "Topic", "SqsSubscription")
 		if tree.Warn(err, what); err == nil {
@@ -112,10 +115,12 @@ func (t *template) readConnector(id tree.Key, owner, connector, source *tree.Val
 		if source == nil || destination == nil {
 			continue
 		}
+
 		created, err := t.isCreated(owner)
 		if created {
 			created, err = t.isCreated(connector)
 		}
+
 		if created {
 			topic, noTopic := t.nameIn(id.Pos, wire.TopicKind, source)
 			queue, noQueue := t.nameIn(id.Pos, wire.QueueKind, destination)
@@ -136,11 +141,13 @@ func generatesDestination(properties *tree.Value) bool {
 	isImplicit := func(target *tree.Value, arn string) bool {
 		return messagingType.MatchString(target.Get("Type").Text()) && target.Peek(arn) == nil
 	}
+
 	for _, event := range properties.Get("Events").Fields() {
 		if isImplicit(event.Get("Properties", "DeadLetterConfig"), "Arn") {
 			return true
 		}
 	}
+
 	destinations := properties.Get("EventInvokeConfig", "DestinationConfig")
 	return isImplicit(destinations.Get("OnSuccess"), "Destination") || isImplicit(destinations.Get("OnFailure"), "Destination")
 }

@@ -35,6 +35,7 @@ func (t *template) readTopic(id tree.Key, resource *tree.Value) error {
 	if err := name.Expect(tree.Scalar, "TopicName"); err != nil {
 		return err
 	}
+
 	topic := ID{Topic: name.Text()}
 	what := topic.String()
 	err := t.eachProperty(resource.Get("Properties"), what, func(property string, v *tree.Value) error {
@@ -64,9 +65,11 @@ func (t *template) readTopic(id tree.Key, resource *tree.Value) error {
 	if err != nil {
 		return err
 	}
+
 	if err := t.addTopic(id.Pos, topic.Topic, attributes, tags); err != nil {
 		return err
 	}
+
 	for _, s := range oneOrMore(resource.Get("Properties", "Subscription")) {
 		t.links = append(t.links, func() { tree.Warn(t.readProtocol(s.Pos, name, s), "a subscription of "+what) })
 	}
@@ -85,6 +88,7 @@ func (t *template) readProtocol(at tree.Pos, topic, properties *tree.Value) erro
 	case !strings.EqualFold(protocol.Text(), "sqs"):
 		return cmp.Or(protocol.Err(), at.Errorf("its protocol is %q, and %s", protocol.Text(), onlyQueues))
 	}
+
 	_, err := t.readSubscription(at, topic, properties.Get("Endpoint"), properties, "TopicArn", "Protocol", "Endpoint")
 	return err
 }
@@ -97,10 +101,12 @@ func (t *template) readSubscription(at tree.Pos, topicARN, queueARN, properties 
 	if err := cmp.Or(noTopic, noQueue); err != nil {
 		return nil, err
 	}
+
 	id, attributes := ID{Topic: topic, Queue: queue}, settings{}
 	if !strings.HasPrefix(queueARN.Text(), "arn:") {
 		return nil, at.Errorf("its endpoint must be the ARN of a queue, as GetAtt returns it, not %q", queueARN.Text())
 	}
+
 	err := t.eachProperty(properties, "the "+id.String(), func(name string, v *tree.Value) error {
 		switch {
 		case name == "Region", slices.Contains(read, name):
@@ -114,10 +120,12 @@ func (t *template) readSubscription(at tree.Pos, topicARN, queueARN, properties 
 	if err != nil {
 		return nil, err
 	}
+
 	s, err := t.subscribe(at, id, attributes)
 	if err != nil {
 		return nil, err
 	}
+
 	for _, name := range s.Targets() {
 		tree.Warn(t.refer(at, wire.Queue(name)), "queue "+name)
 	}

@@ -48,10 +48,12 @@ func (r *reader) addTopic(at tree.Pos, name string, attributes, tags settings) e
 		}
 		attributes[wire.AttrFIFOTopic] = "true"
 	}
+
 	id, request := ID{Topic: name}, &wire.CreateTopicRequest{Name: name, Attributes: pairsOf(attributes)}
 	for _, tag := range pairsOf(tags) {
 		request.Tags = request.Tags.With(composed(tag.Name), composed(tag.Value))
 	}
+
 	switch err := wire.Validate(request); {
 	case r.defined[id] != nil:
 		return at.Errorf("topic %s is already declared", name)
@@ -61,6 +63,7 @@ func (r *reader) addTopic(at tree.Pos, name string, attributes, tags settings) e
 	case len(r.topics) == maxQueues:
 		return at.Errorf("the file declares more than %d topics", maxQueues)
 	}
+
 	r.defined[id] = &Definition{ID: id, Attributes: request.Attributes, Tags: request.Tags}
 	r.topics = append(r.topics, r.defined[id])
 	return nil
@@ -71,6 +74,7 @@ func (r *reader) subscribe(at tree.Pos, id ID, attributes settings) (*Definition
 	if policy, given := attributes[wire.AttrRedrivePolicy]; given {
 		attributes[wire.AttrRedrivePolicy] = arnPrefix.ReplaceAllLiteralString(policy, r.arn(""))
 	}
+
 	s := &Definition{ID: id, Attributes: pairsOf(attributes)}
 	request, err := s.SubscribeRequest(r.account)
 	switch {
@@ -84,6 +88,7 @@ func (r *reader) subscribe(at tree.Pos, id ID, attributes settings) (*Definition
 	if excess := s.ExcessComplexity(); excess != nil {
 		at.Warnf("AWS would reject the subscription of %s to topic %s: %v", id.Queue, id.Topic, excess)
 	}
+
 	s.Attributes = request.Attributes
 	r.subscribers[id.Topic]++
 	r.subscriptions, r.defined[id], r.usesAccount = append(r.subscriptions, s), s, true
@@ -115,10 +120,12 @@ func (r *reader) readListTopic(item *tree.Value) (named []tree.Key, err error) {
 			return nil, err
 		}
 	}
+
 	topic := item.Get("topic").Text()
 	if err := r.addTopic(item.Pos, topic, attributes, tags); err != nil {
 		return nil, err
 	}
+
 	for _, entry := range item.Get("subscriptions").Items() {
 		s, granted, err := r.readListSubscription(topic, entry)
 		if err != nil {
@@ -152,6 +159,7 @@ func (r *reader) readListSubscription(topic string, item *tree.Value) (s *Defini
 			return nil, false, err
 		}
 	}
+
 	switch _, hasPolicy := attributes[wire.AttrRedrivePolicy]; {
 	case !wire.IsQueueName(queueName) || (deadLetters != "" && !wire.IsQueueName(deadLetters)):
 		return nil, false, item.Errorf(`a subscription needs valid queue names, as in "queue: jobs"`)
@@ -160,6 +168,7 @@ func (r *reader) readListSubscription(topic string, item *tree.Value) (s *Defini
 	case deadLetters != "":
 		attributes[wire.AttrRedrivePolicy] = wire.DeadLetterPolicy(r.arn(deadLetters))
 	}
+
 	s, err = r.subscribe(item.Pos, ID{Topic: topic, Queue: queueName}, attributes)
 	return s, granted, err
 }

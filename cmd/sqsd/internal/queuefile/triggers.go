@@ -72,6 +72,7 @@ func (t *template) addTrigger(d trigger) {
 		function = name
 	}
 	function, _, _ = strings.Cut(cmp.Or(function, "FUNCTION"), ":") // emulators have no aliases
+
 	what, queue := "the trigger of function "+function, lastPart(d.queue.Text())
 	switch enabled, given := parseBool(d.enabled.Text()); {
 	case given && !enabled:
@@ -83,12 +84,14 @@ func (t *template) addTrigger(d trigger) {
 	case t.defined[ID{Queue: queue}] == nil:
 		d.at.Warnf("%s reads queue %s, which this file does not create", what, queue)
 	}
+
 	if d.function.Text() == "" {
 		d.at.Warnf("cannot resolve the function that queue %s triggers: replace FUNCTION in its worker command", queue)
 	}
 	if strings.HasPrefix(queue, "-") {
 		queue = t.arn(queue) // not a flag
 	}
+
 	target := url.URL{Scheme: "http", Host: t.emulator(), Path: lambda.InvokePath(function)}
 	args := []string{text.ShellQuote(queue), "--lambda", text.ShellQuote(target.String())}
 	if t.service != nil {
@@ -117,6 +120,7 @@ func (d *trigger) flags(what string) (flags []string) {
 		}
 		return min(n, limit)
 	}
+
 	if n := number(d.batchSize, "the batch size", lambda.MaxBatchSize); n > 0 {
 		flags = append(flags, fmt.Sprint("--batch-size ", n))
 	}
@@ -128,14 +132,17 @@ func (d *trigger) flags(what string) (flags []string) {
 			tree.Warn(cmp.Or(v.Err(), v.Errorf("it must be ReportBatchItemFailures, not %q", v.Text())), "the response type of "+what)
 		}
 	}
+
 	if n := number(d.concurrency, "the concurrency", worker.MaxConcurrency); n > 0 {
 		flags = append(flags, fmt.Sprint("--concurrency ", n))
 	}
 	// The emulator enforces the function's timeout. The worker's must outlast that and a cold start.
 	const coldStart, byDefault, limit = 30, int(worker.DefaultTimeout / time.Second), int(worker.MaxTimeout / time.Second)
+
 	if n := number(d.timeout, "the timeout", limit-coldStart) + coldStart; n > byDefault {
 		flags = append(flags, fmt.Sprintf("--timeout %ds", n))
 	}
+
 	for key, v := range d.settings.Entries() {
 		if instead := unsupportedSettings[key.Name]; instead != "" && v.IsSet() && v.Text() != "0" {
 			key.Warnf("%s of %s is not supported: sqsd worker %s", key.Name, what, instead)

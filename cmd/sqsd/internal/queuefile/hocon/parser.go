@@ -98,6 +98,7 @@ func (p *parser) fields(o *object, braced bool) error {
 	start := p.at
 	start.Enter()
 	defer start.Leave()
+
 	for {
 		var err error
 		switch p.separators(); {
@@ -124,24 +125,29 @@ func (p *parser) field(o *object) error {
 	if err != nil {
 		return err
 	}
+
 	f := field{tree.Key{Pos: at, Name: path[0]}, o}
 	for _, name := range path[1:] {
 		at.Enter()
 		defer at.Leave()
 		f = field{tree.Key{Pos: at, Name: name}, p.open(f)}
 	}
+
 	p.blank()
 	appends := p.take("+=")
 	if !appends && !p.take("=") && !p.take(":") && !p.peek("{") {
 		return at.Errorf("%q must be followed by = or {; quote a key that contains punctuation", strings.Join(path, "."))
 	}
+
 	if p.blank(); !appends && p.take("{") {
 		return p.objectField(f)
 	}
+
 	v, err := p.value(f)
 	if err != nil {
 		return err
 	}
+
 	if appends {
 		list := at.NewList()
 		list.Append(v)
@@ -159,9 +165,11 @@ func (p *parser) objectField(f field) error {
 		}
 		p.spaces()
 	}
+
 	if !p.peek("${") {
 		return nil
 	}
+
 	// The literal is already merged into the field, so the earlier value is no longer available to a self-reference.
 	rest := field{f.Key, &object{fields: f.NewMap(), parent: f.in.parent, key: f.in.key}}
 	rest.define(f.Unresolvedf("%s refers to itself after an object: put the substitution first", f.Name))
@@ -196,12 +204,14 @@ func (p *parser) value(f field) (*tree.Value, error) {
 	at := p.at
 	at.Enter()
 	defer at.Leave()
+
 	var parts []part
 	for closed := false; ; {
 		space := p.spaces()
 		if p.rest == "" || p.atComment() || strings.ContainsAny(p.rest[:1], "\n,}]") || (closed && !strings.ContainsAny(p.rest[:1], "{[$")) {
 			break
 		}
+
 		closed = p.peek("{")
 		v, err := p.part(f)
 		if err != nil {
@@ -212,6 +222,7 @@ func (p *parser) value(f field) (*tree.Value, error) {
 			parts[len(parts)-1].space = at.NewString(space)
 		}
 	}
+
 	switch len(parts) {
 	case 0:
 		return nil, p.unexpected("a value")
@@ -235,6 +246,7 @@ func (p *parser) part(f field) (*tree.Value, error) {
 		text, err := p.quoted()
 		return at.NewString(text), err
 	}
+
 	switch text := p.unquoted(endsValue); {
 	case text == "" || strings.HasSuffix(text, ":"): // two fields on one line, or a URL whose // would start a comment
 		return nil, at.Errorf("unexpected %q in a value: quote the value, or separate fields with a comma", text+p.rest[:min(1, len(p.rest))])
@@ -249,6 +261,7 @@ func (p *parser) array() (*tree.Value, error) {
 	list := p.at.NewList()
 	// No path leads to an item, so no substitution in it is a self-reference.
 	nowhere := field{tree.Key{Pos: p.at, Name: "\x00"}, &object{}}
+
 	for p.separators(); !p.take("]"); p.separators() {
 		if p.rest == "" {
 			return nil, list.Errorf("missing ] for the [ on this line")
@@ -275,12 +288,14 @@ func (p *parser) atInclude() bool {
 func (p *parser) include(o *object) error {
 	at := p.at
 	p.take("include")
+
 	var wrappers []string
 	for _, wrapper := range []string{"required(", "file(", "classpath(", "url("} {
 		if p.blank(); p.take(wrapper) {
 			wrappers = append(wrappers, wrapper)
 		}
 	}
+
 	if p.blank(); !p.peek(`"`) {
 		return p.unexpected("a quoted file name after include")
 	}
@@ -288,6 +303,7 @@ func (p *parser) include(o *object) error {
 	if err != nil {
 		return err
 	}
+
 	for range wrappers {
 		if p.blank(); !p.take(")") {
 			return p.unexpected(")")
@@ -301,12 +317,14 @@ func (p *parser) includeFile(at tree.Pos, o *object, name string, wrappers []str
 		name += ".conf"
 	}
 	builtIn := slices.Contains([]string{"application.conf", "reference.conf"}, strings.TrimPrefix(name, "/")) // ElasticMQ's defaults
+
 	if slices.Contains(wrappers, "classpath(") || slices.Contains(wrappers, "url(") || strings.Contains(name, "://") {
 		if !builtIn {
 			at.Warnf("skipping the include of %s: only files are included, not URLs or classpath resources", name)
 		}
 		return nil
 	}
+
 	file, err := at.Include(p.file, name, ".conf", ".hocon", ".json")
 	switch {
 	case err == nil:

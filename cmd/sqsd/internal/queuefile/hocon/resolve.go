@@ -17,6 +17,7 @@ func (p *parser) substitution(f field) (*tree.Value, error) {
 	if !p.take("}") {
 		return nil, p.unexpected("} at the end of the substitution")
 	}
+
 	p.Referenced[path[0]] = true
 	v := p.lookup(f, path)
 	if p.base.parent != nil { // an included file looks below its own root first
@@ -28,10 +29,12 @@ func (p *parser) substitution(f field) (*tree.Value, error) {
 			return inner
 		})
 	}
+
 	return at.Defer(func() *tree.Value {
 		if v.Kind() != tree.Absent {
 			return v
 		}
+
 		name := strings.Join(path, ".")
 		if text, ok := p.lookupEnv(name); ok {
 			return at.NewString(text)
@@ -74,11 +77,13 @@ func concatenate(at tree.Pos, parts []part) *tree.Value {
 			case tree.Null:
 				p.value = at.NewString("null")
 			}
+
 			if len(values) > 0 && values[0].Kind() != p.value.Kind() {
 				return at.Unresolvedf("cannot concatenate %v and %v", values[0].Kind(), p.value.Kind())
 			}
 			values, texts = append(values, p.value), append(texts, p.value)
 		}
+
 		switch {
 		case len(values) == 0:
 			return nil
@@ -87,6 +92,7 @@ func concatenate(at tree.Pos, parts []part) *tree.Value {
 		case values[0].Kind() == tree.Map:
 			return tree.MergeMaps(at, values...)
 		}
+
 		list := at.NewList()
 		for _, v := range values {
 			for _, item := range v.Entries() {

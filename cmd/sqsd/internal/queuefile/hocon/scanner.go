@@ -103,6 +103,7 @@ func (s *scanner) quoted() (string, error) {
 		}
 		return s.advance(n + 3)[:n], nil
 	}
+
 	for n := 1; n < len(s.rest) && s.rest[n] != '\n'; n++ {
 		switch s.rest[n] {
 		case '\\':
@@ -144,6 +145,7 @@ func (s *scanner) key() (string, error) {
 		if found && s.peek(".") {
 			return key.String() + space, nil
 		}
+
 		part := s.unquoted(endsKey)
 		switch {
 		case part == "" && s.peek(`"`):
@@ -156,6 +158,7 @@ func (s *scanner) key() (string, error) {
 		case part == "":
 			return "", s.unexpected("a key")
 		}
+
 		if found {
 			key.WriteString(space)
 		}

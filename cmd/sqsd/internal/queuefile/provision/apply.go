@@ -69,7 +69,8 @@ func Apply(ctx context.Context, file *queuefile.File, server Server, report Repo
 		created: map[queuefile.ID]bool{}, skipped: map[queuefile.ID]bool{}, updated: map[queuefile.ID]bool{}, liftable: map[string]bool{},
 		withheld: map[queuefile.ID]bool{},
 	}
-	var failed error
+
+	var failed error // once it is set, all further steps are skipped
 	each := func(all []*queuefile.Definition, step func(context.Context, *queuefile.Definition) error) {
 		for _, d := range all {
 			if failed != nil || a.skipped[queuefile.ID{Topic: d.Topic}] {
@@ -82,6 +83,7 @@ func Apply(ctx context.Context, file *queuefile.File, server Server, report Repo
 			}
 		}
 	}
+
 	each(file.Queues, a.ensure)
 	each(a.redrives, a.setRedrive)
 	each(file.Topics, a.ensure)
@@ -101,10 +103,12 @@ func (a *applier) ensure(ctx context.Context, declared *queuefile.Definition) er
 	if err != nil {
 		return err
 	}
+
 	wanted := a.withGrants(declared, current)
 	if wanted.Get(wire.AttrRedriveAllowPolicy) != "" {
 		a.liftable[wanted.Queue] = current == nil || !a.KeepExisting
 	}
+
 	if current == nil {
 		isSubscription := !wanted.IsQueue() && !wanted.IsTopic()
 		if isSubscription && a.isProtected(queuefile.ID{Topic: wanted.Topic}) {
@@ -118,19 +122,23 @@ func (a *applier) ensure(ctx context.Context, declared *queuefile.Definition) er
 		}
 		return a.create(ctx, wanted)
 	}
+
 	a.state[current.ID] = current
 	differences, change := Compare(current, wanted)
 	for _, d := range differences {
 		a.report.Differs(d)
 	}
+
 	if a.KeepExisting || len(differences) == 0 {
 		return nil
 	}
+
 	for _, d := range differences {
 		if d.affectsDelivery() {
 			a.updated[d.Of], a.risks = true, append(a.risks, a.riskOf(d))
 		}
 	}
+
 	if err := a.postponeRedrive(change); err != nil {
 		return err
 	}
@@ -148,6 +156,7 @@ func (a *applier) create(ctx context.Context, d *queuefile.Definition) error {
 	if err != nil {
 		return err
 	}
+
 	a.state[d.ID], a.created[d.ID] = d, true
 	if a.report.Created(d.ID); d.External {
 		a.report.Warn(fmt.Sprintf("%s is neither declared nor on the server, so it gets default settings: apply its own stack to set them", d.ID))
@@ -161,6 +170,7 @@ func (a *applier) update(ctx context.Context, change *queuefile.Definition) erro
 			return err
 		}
 	}
+
 	d := a.state[change.ID]
 	d.Attributes = wire.SetAttributes(d.Attributes, change.Attributes...)
 	d.Tags, _ = wire.MergeTags(d.Tags, change.Tags) // the server checks the limit
@@ -177,6 +187,7 @@ func (a *applier) postponeRedrive(change *queuefile.Definition) error {
 	if !change.IsQueue() || name == "" {
 		return nil
 	}
+
 	switch target := a.state[queuefile.ID{Queue: name}]; {
 	case target == nil || name == change.Queue: // a cycle
 	case target.AllowsSource(a.queueARN(change.Queue)):
@@ -184,6 +195,7 @@ func (a *applier) postponeRedrive(change *queuefile.Definition) error {
 	case !a.liftable[name]:
 		return a.errExcluded(target, change.Queue)
 	}
+
 	a.redrives = append(a.redrives, setting(change.ID, wire.AttrRedrivePolicy, change.Get(wire.AttrRedrivePolicy)))
 	change.Attributes = change.Attributes.Without(wire.AttrRedrivePolicy)
 	return nil
@@ -204,12 +216,14 @@ func (a *applier) setRedrive(ctx context.Context, change *queuefile.Definition) 
 	case !a.liftable[target.Queue]:
 		return a.errExcluded(target, change.Queue)
 	}
+
 	restore := setting(target.ID, wire.AttrRedriveAllowPolicy, target.Get(wire.AttrRedriveAllowPolicy))
 	sources := a.sourcesWith(target, change.Queue)
 	err := a.update(ctx, setting(target.ID, wire.AttrRedriveAllowPolicy, allowing(sources[:min(len(sources), wire.MaxSourceQueueARNs)])))
 	if err == nil {
 		err = a.update(ctx, change)
 	}
+
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), restoreTimeout)
 	defer cancel()
 	failed := a.update(ctx, restore) // also after an error, whose request may have taken effect

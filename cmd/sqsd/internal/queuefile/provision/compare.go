@@ -57,11 +57,13 @@ func Compare(current, wanted *queuefile.Definition) (all []Difference, change *q
 		change.Attributes = change.Attributes.With(wire.AttrKMSReusePeriod, period)
 	}
 	orderFilter(current, wanted, change)
+
 	for _, p := range wanted.Tags {
 		is, found := current.Tags.Get(p.Name)
 		if slices.Contains(current.InactiveTags, p.Name) {
 			is += " (not in effect)"
 		}
+
 		if !found || wire.PortableTag(p.Name, is) != wire.PortableTag(p.Name, p.Value) {
 			typed, _ := wanted.Spelling.Get(p.Name)
 			all = append(all, Difference{wanted.ID, p.Name, true, is, cmp.Or(typed, p.Value), ""})

@@ -62,6 +62,7 @@ func (a *applier) grant(ctx context.Context) {
 			if obstacle != nil {
 				a.report.Warn(obstacle.Error())
 			}
+
 			for _, topic := range added {
 				if id := (queuefile.ID{Topic: topic, Queue: q.Queue}); a.isProtected(q.ID) || a.isProtected(queuefile.ID{Topic: topic}) {
 					a.withheld[id] = true
@@ -75,11 +76,13 @@ func (a *applier) grant(ctx context.Context) {
 			}
 		}
 	}
+
 	editor := delivery.Editor{Store: a, Exclusive: a.DryRun || a.Exclusive}
 	edits := editor.Apply(ctx, queues, func(queue, policy string) (string, error) {
 		policy, _, _ = a.granted(queue, policy) // an obstacle must not stop the other topics
 		return policy, nil
 	})
+
 	for _, e := range edits {
 		if e.Err != nil {
 			a.report.Warn(fmt.Sprintf("cannot allow topic %s in the policy of queue %s: %v", missing[e.Queue][0], e.Queue, e.Err))
@@ -127,9 +130,11 @@ func (a *applier) affectedSubscriptions(ctx context.Context) (all []*queuefile.D
 			all = append(all, s)
 		}
 	}
+
 	if len(a.updated) == 0 || a.AllSubscriptions == nil {
 		return all
 	}
+
 	isUpdated := func(name string) bool { return a.updated[queuefile.ID{Queue: name}] }
 	ids, err := a.AllSubscriptions(ctx)
 	isComplete := err == nil
@@ -143,6 +148,7 @@ func (a *applier) affectedSubscriptions(ctx context.Context) (all []*queuefile.D
 			all = append(all, s)
 		}
 	}
+
 	if !isComplete {
 		for _, risk := range a.risks {
 			a.report.Warn(risk)
@@ -159,6 +165,7 @@ func (a *applier) riskOf(d Difference) string {
 			lost = append(lost, "topic "+topic)
 		}
 	}
+
 	if len(lost) > 0 {
 		return fmt.Sprintf("the new Policy of %s no longer allows %s, whose copies it refuses under --access enforce; "+
 			"run sqsd topic subscribe again, and declare the subscription in the file", d.Of, strings.Join(lost, " and "))
@@ -173,6 +180,7 @@ func (a *applier) predictRefusals(ctx context.Context) {
 			_, _, _ = a.Policy(ctx, q.Queue) // refreshes the state, because a concurrent writer may have replaced a grant
 		}
 	}
+
 	find := func(name string) (*queue.Status, bool) {
 		q, isMissing := a.lookup(ctx, queuefile.ID{Queue: name})
 		if q == nil {
@@ -180,6 +188,7 @@ func (a *applier) predictRefusals(ctx context.Context) {
 		}
 		return delivery.QueueOf(q.Attributes, q.Tags), false
 	}
+
 	for _, s := range affected {
 		status := queue.TopicStatus{Name: s.Topic, MaximumSize: wire.DefaultTopicMessageSize}
 		if topic, _ := a.lookup(ctx, queuefile.ID{Topic: s.Topic}); topic != nil {

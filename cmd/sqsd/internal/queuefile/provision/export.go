@@ -28,6 +28,7 @@ func portable(d *queuefile.Definition, warn func(string)) *queuefile.Definition 
 	if d.IsQueue() {
 		defaults = wire.DefaultAttributes(true) // some servers report the FIFO defaults for every queue
 	}
+
 	for _, p := range d.Attributes {
 		if p.Value == "" || slices.Contains(defaults, p) || slices.Contains(derivedAttributes, p.Name) ||
 			strings.HasPrefix(p.Name, "Approximate") || (p.Name == wire.AttrPolicy && hasDefaultPolicy(d)) {
@@ -39,6 +40,7 @@ func portable(d *queuefile.Definition, warn func(string)) *queuefile.Definition 
 			kept.Attributes = append(kept.Attributes, wire.Pair{Name: p.Name, Value: value})
 		}
 	}
+
 	for _, tag := range d.Tags {
 		tags := kept.Tags.With(tag.Name, tag.Value)
 		if err := wire.Validate(&wire.TagQueueRequest{QueueRef: wire.QueueRef{Name: d.Queue}, Tags: tags}); err != nil {
@@ -78,11 +80,13 @@ func Export(ctx context.Context, server Server, account iam.Account, ids []queue
 			e.addSubscription(ctx, e.topics[len(e.topics)-1], d)
 		}
 	}
+
 	list := List{}
 	for _, q := range e.queues {
 		if dead := q.DeadLetterQueue(); dead != "" {
 			e.policyOfTarget(ctx, q.ID, dead)
 		}
+
 		// Leaving out what the subscriptions imply keeps the list free of ARNs, and valid for any account.
 		implied, _ := wire.GrantTopics("", e.queueARN(q.Queue), e.grants[q.Queue])
 		if wire.SamePolicyText(implied, q.Get(wire.AttrPolicy)) {
@@ -118,9 +122,11 @@ func (e *exporter) addQueue(q *queuefile.Definition) {
 	for _, tag := range q.InactiveTags {
 		e.warn(fmt.Sprintf("the tag %s of %s is not in effect, but applying the list activates it if it is valid", tag, q.ID))
 	}
+
 	e.policies[q.Queue] = q.Get(wire.AttrPolicy)
 	hasBothKeys := q.Get(wire.AttrKMSMasterKeyID) != "" && q.Get(wire.AttrManagedSSE) == "true"
 	q = e.settings(q)
+
 	omit := func(name, reason string) {
 		e.warn(fmt.Sprintf("omitting %s of %s: %s", name, q.ID, reason))
 		q.Attributes = q.Attributes.Without(name)
@@ -134,6 +140,7 @@ func (e *exporter) addQueue(q *queuefile.Definition) {
 	if err := wire.CheckAttributes(q.Attributes); err != nil {
 		omit(wire.AttrFIFOThroughputLimit, err.Text)
 	}
+
 	e.queues = append(e.queues, q)
 }
 
@@ -165,10 +172,12 @@ func (e *exporter) addSubscription(ctx context.Context, topic *entry, s *queuefi
 			err = fmt.Errorf("a topic can have %d subscriptions", wire.MaxSubscriptions)
 		}
 	}
+
 	if err != nil {
 		e.warn(fmt.Sprintf("omitting the %s, which sqsd would reject: %v", s.ID, err))
 		return
 	}
+
 	item, topicARN := newEntry(s), wire.TopicARN(e.account.Region, e.account.ID, s.Topic)
 	topic.Subscriptions = append(topic.Subscriptions, item)
 	for _, name := range s.Targets() {
@@ -177,6 +186,7 @@ func (e *exporter) addSubscription(ctx context.Context, topic *entry, s *queuefi
 			item.Grant = new(false) // applying the list must not widen access
 		}
 	}
+
 	if item.Grant == nil {
 		for _, name := range s.Targets() {
 			e.grants[name] = append(e.grants[name], topicARN)

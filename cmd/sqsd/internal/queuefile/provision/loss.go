@@ -37,9 +37,11 @@ func ExpiredMessages(current *queuefile.Definition, retention string) string {
 		n, _ := strconv.Atoi(text)
 		return n
 	}
+
 	if number(retention) >= number(current.Get(wire.AttrMessageRetentionPeriod)) {
 		return ""
 	}
+
 	stored := 0
 	for _, state := range []string{"", "NotVisible", "Delayed"} {
 		stored += number(current.Get("ApproximateNumberOfMessages" + state))
@@ -54,6 +56,7 @@ func lostStatements(is, wanted string) string {
 	if err != nil || invalid != nil {
 		return "its current " + wire.AttrPolicy
 	}
+
 	var lost []string
 	for i, s := range before.Statement {
 		isKept := slices.ContainsFunc(after.Statement, func(other wire.PolicyStatement) bool {
@@ -64,6 +67,7 @@ func lostStatements(is, wanted string) string {
 			lost = append(lost, s.Effect+" "+cmp.Or(s.Sid, "#"+strconv.Itoa(i+1)))
 		}
 	}
+
 	if len(lost) == 0 {
 		return ""
 	}

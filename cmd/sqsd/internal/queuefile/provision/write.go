@@ -38,6 +38,7 @@ func newEntry(d *queuefile.Definition) *entry {
 	default:
 		e.Queue = d.Queue
 	}
+
 	for _, p := range d.Attributes.Without(wire.AttrRedrivePolicy) {
 		e.Attributes[p.Name] = typed(p.Value)
 	}

@@ -103,6 +103,7 @@ func (s *Service) lookup(at tree.Pos, ref reference) *tree.Value {
 	case "aws:region":
 		return firstSet(s.option(at, "region"), s.Root.Get("provider", "region"), at.NewString(s.in.Region))
 	}
+
 	switch ref.source {
 	case "self":
 		return descend(s.Root, ref.address)
@@ -152,6 +153,7 @@ func (s *Service) param(at tree.Pos, name string) *tree.Value {
 	if text, ok := s.in.Params[name]; ok {
 		return at.NewString(text)
 	}
+
 	if s.stage.Kind() == tree.Unresolved {
 		return s.stage
 	}
@@ -181,11 +183,13 @@ func (s *Service) include(at tree.Pos, path string) *tree.Value {
 	if s.err != nil {
 		return at.Unresolvedf("%v", s.err) // the configuration is rejected anyway
 	}
+
 	var v *tree.Value
 	file, err := at.Include(s.file, path, ".yml", ".yaml", ".json")
 	if err == nil {
 		v, err = file.Parse()
 	}
+
 	if err == nil {
 		file.WarnDuplicates()
 		v.Interpolate("${", s.expand)
@@ -198,6 +202,7 @@ func (s *Service) include(at tree.Pos, path string) *tree.Value {
 			}
 		}
 	}
+
 	s.files[path] = v
 	return v
 }
@@ -218,6 +223,7 @@ func (s *Service) lastResort(at tree.Pos, written string, missing []reference, u
 				return at.NewString(s.in.Region)
 			}
 		}
+
 		switch ref.source {
 		case "opt", "param":
 			hint = ": pass --" + s.in.FlagPrefix + "param " + ref.address + "=VALUE"
@@ -225,6 +231,7 @@ func (s *Service) lastResort(at tree.Pos, written string, missing []reference, u
 			hint = ": set the environment variable " + ref.address
 		}
 	}
+
 	if unresolved != nil {
 		return unresolved
 	}

@@ -63,6 +63,7 @@ func (e *expander) text(ends string, needed bool) *tree.Value {
 			literal.Reset()
 		}
 	}
+
 	for e.rest != "" && strings.IndexByte(ends, e.rest[0]) < 0 {
 		switch {
 		case e.atVariable():
@@ -75,6 +76,7 @@ func (e *expander) text(ends string, needed bool) *tree.Value {
 		literal.WriteByte(e.rest[0])
 		e.rest = e.rest[1:]
 	}
+
 	if flush(); len(parts) == 1 {
 		return parts[0]
 	}
@@ -85,8 +87,10 @@ func (e *expander) text(ends string, needed bool) *tree.Value {
 func (e *expander) variable(needed bool) *tree.Value {
 	e.at.Enter()
 	defer e.at.Leave()
+
 	start := e.rest
 	e.take("${")
+
 	var found, unresolved *tree.Value
 	var missing []reference
 	for more := true; more; more = e.take(",") {
@@ -101,6 +105,7 @@ func (e *expander) variable(needed bool) *tree.Value {
 			missing = append(missing, ref)
 		}
 	}
+
 	e.malformed = !e.take("}") || e.malformed
 	written := start[:len(start)-len(e.rest)]
 	switch {
@@ -121,6 +126,7 @@ func (e *expander) alternative(needed bool) (*tree.Value, reference) {
 	if source == "" {
 		return e.operand(",}", needed), reference{}
 	}
+
 	e.take(source)
 	var argument, address *tree.Value
 	if e.take("(") {
@@ -130,12 +136,14 @@ func (e *expander) alternative(needed bool) (*tree.Value, reference) {
 	if e.take(":") {
 		address = e.operand(",}", needed)
 	}
+
 	ref := reference{source, argument.Text(), address.Text()}
 	for _, v := range []*tree.Value{argument, address} {
 		if v.Kind() == tree.Unresolved {
 			return v, ref
 		}
 	}
+
 	if !needed || e.malformed {
 		return nil, ref
 	}
@@ -150,6 +158,7 @@ func (e *expander) operand(ends string, needed bool) *tree.Value {
 		}
 		return e.at.NewString(text)
 	}
+
 	v := e.text(ends, needed)
 	if v.Kind() != tree.Scalar {
 		return v
@@ -167,9 +176,11 @@ func (e *expander) quoted() (text string, ok bool) {
 		e.malformed = !ok || e.malformed
 		return text, true
 	}
+
 	if !strings.HasPrefix(e.rest, `"`) {
 		return "", false
 	}
+
 	decoder := jsontext.NewDecoder(strings.NewReader(e.rest))
 	token, err := decoder.ReadToken()
 	if err != nil {

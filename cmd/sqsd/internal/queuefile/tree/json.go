@@ -25,9 +25,11 @@ func (f *File) checkJSON() *Error {
 		}
 		offset, err = len(f.Content)-len(rest), errors.New("unexpected text after the top-level value")
 	}
+
 	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 		offset, err = int(syntax.ByteOffset), syntax.Err
 	}
+
 	switch rest := f.Content[min(offset, len(f.Content)):]; {
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		err = errors.New("the file ends before a closing bracket or quotation mark")
@@ -83,6 +85,7 @@ func (r *jsonReader) value() (v *Value) {
 	default:
 		return r.at.NewBare(token.String())
 	}
+
 	r.token()
 	return v
 }
@@ -104,9 +107,11 @@ func (v *Value) plain() (_ any, err error) {
 	if v = v.Resolve(); !v.IsSet() {
 		return nil, nil
 	}
+
 	v.Enter()
 	defer v.Leave()
 	v.chargeNode()
+
 	switch v.kind {
 	case Scalar:
 		text := v.Text()

@@ -66,6 +66,7 @@ var ErrNotIncluded = errors.New("is not read")
 func (p Pos) Include(from *File, path string, extensions ...string) (*File, error) {
 	l := p.file.loader
 	p.charge(&l.used.includes, 1, maxIncludes, "includes")
+
 	name := filepath.FromSlash(strings.ReplaceAll(path, `\`, "/"))
 	if !filepath.IsAbs(name) {
 		name = filepath.Join(filepath.Dir(from.Name), name)
@@ -73,6 +74,7 @@ func (p Pos) Include(from *File, path string, extensions ...string) (*File, erro
 	if !slices.Contains(extensions, strings.ToLower(filepath.Ext(name))) {
 		return nil, fmt.Errorf("%w: its extension is not one of %s", ErrNotIncluded, strings.Join(extensions, ", "))
 	}
+
 	file, err := openInside(projectDir(l.main.Name), name)
 	if err != nil {
 		if cause, ok := errors.AsType[*fs.PathError](err); ok {
@@ -81,6 +83,7 @@ func (p Pos) Include(from *File, path string, extensions ...string) (*File, erro
 		return nil, fmt.Errorf("%w: %w", ErrNotIncluded, err)
 	}
 	defer file.Close()
+
 	content, err := text.Read(file, MaxSourceBytes)
 	if err != nil {
 		return nil, p.Errorf("%s %v", path, err)
@@ -107,6 +110,7 @@ func openInside(dir, name string) (*os.File, error) {
 	if name, err = filepath.Rel(dir, name); err != nil || !filepath.IsLocal(name) {
 		return nil, fmt.Errorf("it is outside the project directory %s", dir)
 	}
+
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return nil, err
@@ -124,10 +128,12 @@ func (f *File) Parse() (*Value, error) {
 	if notJSON == nil {
 		return f.parseJSON(), nil
 	}
+
 	v, err := f.parseYAML()
 	if start := strings.TrimSpace(f.Content); !strings.EqualFold(filepath.Ext(f.Name), ".json") || start == "" || start[0] == '-' {
 		return v, err
 	}
+
 	if err != nil || v.Kind() == Scalar {
 		return nil, notJSON
 	}

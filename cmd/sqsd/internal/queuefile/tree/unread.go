@@ -12,6 +12,7 @@ func (v *Value) Walk(visit func(key Key, value *Value, unread bool) (descend boo
 			continue
 		}
 		entered[v] = true
+
 		for _, e := range v.entries {
 			if value := e.value.known(); v.kind == List || visit(e.Key, value, v.searched && !e.read) {
 				queue = append(queue, value)

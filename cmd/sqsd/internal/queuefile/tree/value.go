@@ -101,6 +101,7 @@ func (v *Value) Resolve() *Value {
 	if !v.IsDeferred() {
 		return v
 	}
+
 	switch v.kind {
 	case computing:
 		return v.Unresolvedf("the value refers to itself")
@@ -220,6 +221,7 @@ func (v *Value) Set(key Key, value *Value) {
 		v.entries[i] = entry{Key: key, value: value}
 		return
 	}
+
 	v.entries = append(v.entries, entry{Key: key, value: value})
 	if v.index == nil && len(v.entries) > maxUnindexed {
 		v.index = make(map[string]int, cap(v.entries))
@@ -272,6 +274,7 @@ func (v *Value) Fields() iter.Seq2[Key, *Value] {
 		if v.Kind() != Map {
 			return
 		}
+
 		for i := range v.Len() {
 			v.Resolve().entries[i].read = true
 		}
@@ -322,6 +325,7 @@ func Merge(under, over *Value) *Value {
 	if under == nil || (!over.IsDeferred() && over.kind != Map) {
 		return over
 	}
+
 	return over.Defer(func() *Value {
 		switch {
 		case over.Kind() == Absent, over.Kind() == Map && under.Kind() == Unresolved:
@@ -352,6 +356,7 @@ func (v *Value) Interpolate(marker string, expand func(scalar *Value) *Value) {
 		if v == nil || visited[v] {
 			continue
 		}
+
 		visited[v] = true
 		for _, e := range v.entries {
 			stack = append(stack, e.value)

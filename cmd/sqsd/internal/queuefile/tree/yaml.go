@@ -13,12 +13,14 @@ import (
 // parseYAML reads a file with one YAML document. It applies merge keys, and expands CloudFormation's short forms: !Sub x is {Fn::Sub: x}.
 func (f *File) parseYAML() (*Value, error) {
 	f.chargeYAMLEntries()
+
 	// The library rejects the directive of YAML 1.2, although it reads such documents.
 	text := strings.Replace(f.Content, "%YAML 1.2\n", "%YAML 1.1\n", 1)
 	r := yamlReader{file: f, anchors: map[*yaml.Node]*Value{}}
 	if r.hasSlashCodes = strings.Contains(text, `\/`) && !strings.Contains(text, slashCode); r.hasSlashCodes {
 		text = strings.NewReplacer(`\\`, `\\`, `\/`, slashCode).Replace(text)
 	}
+
 	decoder := yaml.NewDecoder(strings.NewReader(text))
 	var root *yaml.Node
 	for {
@@ -36,6 +38,7 @@ func (f *File) parseYAML() (*Value, error) {
 			root = n
 		}
 	}
+
 	if root == nil {
 		return nil, nil
 	}
@@ -64,6 +67,7 @@ func (f *File) chargeYAMLEntries() {
 		case '[', '?', '#', '\xc2', '\xe2': // the last two start the Unicode line breaks, which are blanks too
 			counts = text[i] < 0x80 || (i > 0 && (text[i-1] == '-' || text[i-1] == ':'))
 		}
+
 		if counts {
 			at.charge(&f.loader.used.yamlEntries, 1, maxYAMLEntries, "YAML entries")
 		}
@@ -93,6 +97,7 @@ func (r *yamlReader) value(n *yaml.Node) (v *Value, err error) {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
 	}
+
 	if n.Anchor != "" {
 		if v, seen := r.anchors[n]; v != nil {
 			return v, nil
@@ -102,6 +107,7 @@ func (r *yamlReader) value(n *yaml.Node) (v *Value, err error) {
 		r.anchors[n] = nil
 		defer func() { r.anchors[n] = v }()
 	}
+
 	at.Enter()
 	defer at.Leave()
 	switch {
@@ -118,6 +124,7 @@ func (r *yamlReader) value(n *yaml.Node) (v *Value, err error) {
 	default:
 		v = at.NewString(r.text(n))
 	}
+
 	if name, tagged := strings.CutPrefix(n.Tag, "!"); tagged && !strings.HasPrefix(name, "!") {
 		if name != "Ref" && name != "Condition" {
 			name = "Fn::" + name
@@ -148,6 +155,7 @@ func (r *yamlReader) mapping(n *yaml.Node) (*Value, error) {
 	m := r.file.At(n.Line).NewMap()
 	m.entries = make([]entry, 0, len(n.Content)/2)
 	var merged []*Value
+
 	for i := 0; i < len(n.Content); i += 2 {
 		name := n.Content[i]
 		key := Key{Pos: r.file.At(name.Line)}
@@ -156,6 +164,7 @@ func (r *yamlReader) mapping(n *yaml.Node) (*Value, error) {
 			key.chargeBytes(len(name.Value))
 		}
 		key.Name = r.text(name)
+
 		value, err := r.value(n.Content[i+1])
 		switch {
 		case err != nil:
@@ -173,6 +182,7 @@ func (r *yamlReader) mapping(n *yaml.Node) (*Value, error) {
 		}
 		clear(n.Content[i : i+2])
 	}
+
 	for _, from := range merged {
 		if from.kind != Map {
 			return nil, from.Errorf("the merge key << takes a mapping or a list of mappings")
@@ -197,12 +207,14 @@ func (f *File) explainYAML(err error) error {
 	if parts == nil {
 		return f.At(1).Errorf("invalid YAML: %v", err)
 	}
+
 	line, _ := strconv.Atoi(parts[1])
 	problem := parts[2]
 	if anchor, ok := strings.CutPrefix(problem, "unknown anchor '"); ok { // reported without a line
 		alias := "*" + strings.TrimSuffix(anchor, "' referenced")
 		return f.lineOf(max(0, strings.Index(f.Content, alias))).Errorf("the alias %s has no anchor: quote a value that starts with *", alias)
 	}
+
 	switch strings.TrimPrefix(problem, "did not find expected ") {
 	case "key", "'-' indicator", "',' or ']'", "',' or '}'":
 		// The library reports where the enclosing collection starts, and counts these lines from 0.
@@ -218,6 +230,7 @@ func (f *File) explainYAML(err error) error {
 		problem = "unexpected key: check this line and the previous one for wrong indentation, a missing space after a colon, or a " +
 			"comment without #"
 	}
+
 	line = max(line, 1)
 	number := 0
 	for text := range strings.Lines(f.Content) { // the library may blame a neighbor of the culprit
