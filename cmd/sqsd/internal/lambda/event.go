@@ -44,6 +44,7 @@ type attribute struct {
 func Event(queueARN string, messages []wire.Message) (event []byte, n int) {
 	const start, end = `{"Records":[`, `]}`
 	event = []byte(start)
+
 	for ; n < len(messages); n++ {
 		next := encodeRecord(queueARN, &messages[n])
 		if n > 0 {
@@ -54,6 +55,7 @@ func Event(queueARN string, messages []wire.Message) (event []byte, n int) {
 		}
 		event = append(event, next...)
 	}
+
 	return append(event, end...), n
 }
 
@@ -67,6 +69,7 @@ func encodeRecord(queueARN string, m *wire.Message) []byte {
 	for _, a := range m.MessageAttributes {
 		r.MessageAttributes[a.Name] = attribute{StringValue: a.StringValue, BinaryValue: a.BinaryValue, DataType: a.DataType}
 	}
+
 	// These options rule out every error.
 	encoded, _ := json.Marshal(&r, json.Deterministic(true), jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true))
 	return encoded

@@ -48,6 +48,7 @@ func BatchResults(batch []wire.Message, response []byte) Results {
 	if err != nil {
 		return FailAll(batch, fmt.Errorf("%w: %w", ErrInvalidResponse, err))
 	}
+
 	results := make(Results, len(batch))
 	for _, id := range ids {
 		known := false
@@ -60,6 +61,7 @@ func BatchResults(batch []wire.Message, response []byte) Results {
 			return FailAll(batch, fmt.Errorf("%w: itemIdentifier %.100q is not a messageId of the batch", ErrInvalidResponse, id))
 		}
 	}
+
 	return results
 }
 
@@ -68,10 +70,12 @@ func failedIDs(response []byte) (ids []string, _ error) {
 	if len(bytes.TrimSpace(response)) > 0 && json.Unmarshal(response, &members, jsontext.AllowInvalidUTF8(true)) != nil {
 		return nil, fmt.Errorf("expected a JSON object, got %.100s", response)
 	}
+
 	for key, list := range members {
 		if !anySpelling.MatchString(key) || (key != failuresKey && list.Kind() != '[') {
 			continue
 		}
+
 		var failures []struct {
 			ID string `json:"itemIdentifier"`
 		}

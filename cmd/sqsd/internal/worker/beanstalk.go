@@ -39,12 +39,14 @@ func (b Beanstalk) request(queueARN string, messages []wire.Message) *request {
 		"X-Aws-Sqsd-First-Received-At": {timestamp(m, "ApproximateFirstReceiveTimestamp")},
 		"X-Aws-Sqsd-Receive-Count":     {attribute(m, "ApproximateReceiveCount")},
 	}}
+
 	set := func(name, value string) (ok bool) {
 		if ok = value != "" && httpguts.ValidHeaderFieldName(name) && httpguts.ValidHeaderFieldValue(value); ok {
 			req.header[name] = []string{value} // Set would change the case of the name
 		}
 		return ok
 	}
+
 	texts := map[string]string{}
 	for _, a := range m.MessageAttributes {
 		switch {
@@ -55,11 +57,13 @@ func (b Beanstalk) request(queueARN string, messages []wire.Message) *request {
 			b.Logger.Warn("omitting an attribute that is not a valid HTTP header", "id", m.MessageID, "attribute", a.Name)
 		}
 	}
+
 	set("X-Aws-Sqsd-Sender-Id", attribute(m, "SenderId"))
 	set("X-Amzn-Trace-Id", attribute(m, "AWSTraceHeader"))
 	for _, name := range []string{"traceparent", "tracestate", "baggage"} {
 		set(http.CanonicalHeaderKey(name), texts[name])
 	}
+
 	path := texts["beanstalk.sqsd.path"]
 	set("X-Aws-Sqsd-Path", path)
 	if scheduled := texts["beanstalk.sqsd.scheduled_time"]; scheduled != "" { // only this attribute makes a task, as in the daemon
@@ -97,12 +101,14 @@ func withPath(target url.URL, path string) string {
 	if path == "" {
 		return target.String()
 	}
+
 	path = "/" + strings.TrimLeft(path, "/")
 	task, err := url.Parse(path)
 	if err != nil {
 		task = &url.URL{Path: path}
 	}
 	target.Path, target.RawPath = task.Path, task.RawPath
+
 	added := task.Query()
 	for key := range target.Query() {
 		added.Del(key)

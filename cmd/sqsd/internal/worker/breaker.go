@@ -119,6 +119,7 @@ func (b *breaker) record(now time.Time, a attempt, r result) verdict {
 	case r.outcome == unsent: // the slots wait for a connection, which needs no message as a probe
 		return deferred
 	}
+
 	b.isFailing = true
 	b.bypass.recordFailure(a)
 	h, isFirst := b.suspects.recordFailure(now, a.ids)
@@ -129,6 +130,8 @@ func (b *breaker) record(now time.Time, a attempt, r result) verdict {
 		b.strike(now, h, r.outcome)
 		b.skipPause(now, isFirst && r.outcome != unavailable && !a.isOldServer)
 	}
+
+	// The verdict comes last, because it depends on whether this failure has opened the breaker.
 	return b.judge(now, a, h, r.outcome)
 }
 
@@ -137,6 +140,7 @@ func (b *breaker) strike(now time.Time, h *history, o outcome) {
 	if !b.isOpen() {
 		b.suspects.accuse(h)
 	}
+
 	switch {
 	case b.isOpen(), b.suspects.has(h):
 	case o == rejected && !slices.Contains(b.rejections, h.id):
@@ -144,11 +148,13 @@ func (b *breaker) strike(now time.Time, h *history, o outcome) {
 	case o == faulted && !slices.Contains(b.strikes, h.id), o == unavailable:
 		b.strikes = append(b.strikes, h.id)
 	}
+
 	if b.isOpen() || len(b.strikes) == maxStrikes || len(b.rejections) == maxRejections {
 		b.open(now)
 	}
 }
 
+// open opens the breaker or, if it is open, doubles the pause before the next probe.
 func (b *breaker) open(now time.Time) {
 	if !b.isOpen() || !now.Before(b.notBefore) { // concurrent failures double the pause only once
 		b.pause = min(max(2*b.pause, minPause), maxPause)
@@ -167,6 +173,7 @@ func (b *breaker) skipPause(now time.Time, mayBeInRun bool) {
 	}
 }
 
+// judge decides whether a failed call counts as a receive of its messages.
 func (b *breaker) judge(now time.Time, a attempt, h *history, o outcome) verdict {
 	failingFor, blamesMessage := now.Sub(h.since), o != unavailable || b.suspects.has(h)
 	switch {

@@ -31,6 +31,7 @@ func (q *queue) readDeadLetterQueue(ctx context.Context, arn string) deadLetterQ
 	if arn == "" || d.isDenied {
 		return d
 	}
+
 	url := q.QueueURL[:strings.LastIndexAny(strings.TrimRight(q.QueueURL, "/"), "/:")+1] + arn[strings.LastIndex(arn, ":")+1:]
 	out, err := (*q.client.Load()).GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
 		QueueUrl: &url, AttributeNames: []types.QueueAttributeName{wire.AttrMessageRetentionPeriod},
@@ -42,6 +43,7 @@ func (q *queue) readDeadLetterQueue(ctx context.Context, arn string) deadLetterQ
 		}
 		return d
 	}
+
 	d.retention, _ = time.ParseDuration(out.Attributes[wire.AttrMessageRetentionPeriod] + "s")
 	return d
 }
@@ -82,6 +84,7 @@ func (q *queue) slack(messages ...wire.Message) time.Duration {
 	if a.maxReceives == 0 || a.retention == 0 || !a.keepsDeadLettersLonger() {
 		return slack
 	}
+
 	for _, m := range messages {
 		start, isKnown := m.RetentionStart()
 		age := time.Since(time.UnixMilli(int64(start)))
@@ -102,8 +105,8 @@ const bypassLinger = time.Minute
 // bypass turns the worker into a plain consumer after the failure of a message that expires soon: every failure counts, and none causes a
 // pause. At the pace of probes, the backlog behind that message would expire untried.
 type bypass struct {
-	awaitsSuccess bool
-	until         time.Time
+	awaitsSuccess bool      // a message that expires soon has failed, and no call has succeeded since
+	until         time.Time // bypassLinger after the success that followed such a failure
 }
 
 func (b *bypass) isOn(now time.Time) bool { return b.awaitsSuccess || now.Before(b.until) }

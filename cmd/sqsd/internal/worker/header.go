@@ -48,6 +48,7 @@ func (h Headers) With(line string) (Headers, error) {
 	case h.header[name] != nil:
 		return h, errors.New("repeats a header that is already set: remove one, or join the values with a comma")
 	}
+
 	header := http.Header{name: {content}}
 	maps.Copy(header, h.header)
 	return Headers{header, h.secrets}, nil
@@ -66,6 +67,7 @@ func (h Headers) WithFile(name, content string) (Headers, error) {
 		if line == "" || line[0] == '#' || line[0] == ';' {
 			continue
 		}
+
 		m := fileLine.FindStringSubmatch(value.Unquote(line))
 		secret := m[2]
 		if unquoted := value.Unquote(secret); !strings.Contains(unquoted, `"`) { // otherwise a list of quoted strings
@@ -74,12 +76,14 @@ func (h Headers) WithFile(name, content string) (Headers, error) {
 		if strings.HasPrefix(secret, "# ") { // only a comment
 			secret = ""
 		}
+
 		var err error
 		if h, err = h.With(m[1] + secret); err != nil {
 			return Headers{}, fmt.Errorf("%s: line %d %w", name, number, err)
 		}
 		h.secrets = append(slices.Clip(h.secrets), secret, secret[strings.LastIndexByte(secret, ' ')+1:]) // also without "Bearer"
 	}
+
 	if len(h.header) == before { // probably truncated for a rotation
 		return Headers{}, fmt.Errorf(`%s has no headers: write each as "Name: value"`, name)
 	}

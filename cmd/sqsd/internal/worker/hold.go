@@ -21,11 +21,13 @@ func (w *worker) hold(ctx context.Context, j *job, r result) bool {
 	if w.queue.attributes.Load().readsModes {
 		return false // a release takes the receive back, and the breaker paces the retries
 	}
+
 	w.Logger.Info("holding a message on its last receive", "id", j.pending[0].MessageID, "reason", r.err())
 	j.lease.drop(j.handled...)
 	deleting, cancel := context.WithTimeout(context.Background(), settleTimeout)
 	w.deleteHandled(deleting, j)
 	cancel()
+
 	j.alone, j.isHeld = true, true
 	due := time.Now().Add(min(w.retryDelay(j.pending[0], r, false), deferDelay))
 	for time.Since(j.lease.received) < w.MaxHold && sleep(ctx, probeInterval) {

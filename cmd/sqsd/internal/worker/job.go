@@ -38,10 +38,11 @@ type job struct {
 	alone  bool // each message gets its own call
 	isHeld bool // see hold.go
 
-	pending []wire.Message
-	handled []wire.Message
+	// A message is in at most one of these lists. All start in pending.
+	pending []wire.Message // await a call, in this order
+	handled []wire.Message // await their deletion
 	failed  []failure
-	untried []wire.Message // behind a failure in their FIFO group
+	untried []wire.Message // get no call, because they are behind a failure in their FIFO group
 }
 
 // failure is a message that goes back to the queue, and whose receive counts.
@@ -92,6 +93,7 @@ func (j *job) advance(r result) (failed []failure) {
 			j.lease.markHandled(m)
 		}
 	}
+
 	j.pending = rest
 	return failed
 }

@@ -53,6 +53,7 @@ func (l *lease) confirm(functionRan bool) error {
 			return fmt.Errorf("cannot extend the visibility timeout of its batch: %w", err)
 		}
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.stop == nil {
@@ -80,6 +81,7 @@ func (l *lease) keep(ctx context.Context) {
 func (l *lease) extend(timeout time.Duration, givesUp func(error) bool) error {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
+
 	l.mu.Lock()
 	messages, length, now, done := slices.Clone(l.messages), l.extension, time.Now(), make(chan struct{})
 	l.extending = append(l.extending, done)
@@ -91,6 +93,7 @@ func (l *lease) extend(timeout time.Duration, givesUp func(error) bool) error {
 	defer l.mu.Unlock()
 	close(done)
 	l.extending = slices.DeleteFunc(l.extending, func(c chan struct{}) bool { return c == done })
+
 	for i, err := range errs {
 		if err != nil && hasHandle(l.messages, messages[i]) && !hasHandle(l.handled, messages[i]) {
 			return err
@@ -123,6 +126,7 @@ func (l *lease) end() (wait func()) {
 	if l.messages = nil; l.stop != nil {
 		l.stop()
 	}
+
 	extending := slices.Clone(l.extending)
 	return func() {
 		for _, done := range extending {

@@ -33,6 +33,7 @@ func NewMetrics(concurrency int) *Metrics {
 			Buckets: []float64{0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 180, 900, 3600},
 		}),
 	}
+
 	m.all = []prometheus.Collector{
 		m.messages, m.running, m.duration,
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "sqsd_worker_concurrency", Help: "Limit of the calls in progress."},
@@ -41,6 +42,7 @@ func NewMetrics(concurrency int) *Metrics {
 		flagGauge("sqsd_worker_target_up", "0 while the target accepts no connections or keeps failing its probes, otherwise 1.", &m.targetUp),
 		flagGauge("sqsd_worker_breaker_bypassed", "1 while every failure counts because messages may expire, otherwise 0.", &m.bypassed),
 	}
+
 	m.targetUp.Store(true)
 	m.settled(0, 0, 0) // increase() misses the first event of a series that does not start at 0
 	return m

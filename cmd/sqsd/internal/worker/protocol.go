@@ -79,9 +79,11 @@ func retryAfter(header http.Header, now time.Time) time.Duration {
 	if value == "" {
 		return 0
 	}
+
 	if seconds, _ := strconv.ParseFloat(value, 64); seconds > 0 {
 		return time.Duration(math.Ceil(min(seconds, maxRetryAfter.Seconds()))) * time.Second
 	}
+
 	at, err := http.ParseTime(value)
 	if err != nil {
 		return 0
@@ -127,6 +129,7 @@ func (l Lambda) result(batch []wire.Message, r *response) result {
 	case lambda.IsBatchResponse(r.body) && cmp.Or(lambda.BatchResults(batch, r.body)...) != nil:
 		err = errUnexpectedFailures
 	}
+
 	if err != nil {
 		return result{outcome: faulted, errs: lambda.FailAll(batch, err), functionRan: true}
 	}
@@ -140,12 +143,14 @@ func (l Lambda) result(batch []wire.Message, r *response) result {
 func functionError(r *response) error {
 	var body struct{ ErrorType, ErrorMessage any }
 	_ = json.Unmarshal(r.body, &body) // any other JSON is a result
+
 	var parts []string
 	for _, part := range []any{body.ErrorType, body.ErrorMessage} {
 		if part != nil && part != "" {
 			parts = append(parts, fmt.Sprint(part))
 		}
 	}
+
 	if parts == nil && r.header.Values("X-Amz-Function-Error") == nil {
 		return nil
 	}

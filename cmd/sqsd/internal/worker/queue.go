@@ -133,6 +133,7 @@ func (q *queue) withCurrentKeys(ctx context.Context, request func(sqsClient) err
 	if !isPermanent(err) {
 		return err
 	}
+
 	_, _, _ = q.reconnects.Do("", func() (any, error) {
 		if time.Since(q.reconnected) < reconnectInterval {
 			return nil, nil
@@ -143,6 +144,7 @@ func (q *queue) withCurrentKeys(ctx context.Context, request func(sqsClient) err
 		}
 		return nil, nil
 	})
+
 	if fresh := q.client.Load(); fresh != client {
 		return request(*fresh)
 	}
@@ -169,11 +171,13 @@ var errNoARN = errors.New("the endpoint did not return the queue's ARN: check th
 func (q *queue) readAttributes(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
+
 	get := func(names ...types.QueueAttributeName) (*sqs.GetQueueAttributesOutput, error) {
 		names = append(names, wire.AttrQueueARN, wire.AttrVisibilityTimeout, wire.AttrRedrivePolicy)
 		names = append(names, wire.AttrMessages, wire.AttrMessagesNotVisible, wire.AttrMessageRetentionPeriod)
 		return (*q.client.Load()).GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{QueueUrl: &q.QueueURL, AttributeNames: names})
 	}
+
 	out, err := get(wire.AttrRetryBackoff, wire.AttrPaused)
 	readsModes := err == nil
 	if isPermanent(err) { // AWS and older releases reject these names
@@ -182,6 +186,7 @@ func (q *queue) readAttributes(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	a := &queueAttributes{
 		arn: out.Attributes[wire.AttrQueueARN], hasBackoff: out.Attributes[wire.AttrRetryBackoff] != "",
 		readsModes: readsModes, isPaused: out.Attributes[wire.AttrPaused] != "",
@@ -190,6 +195,7 @@ func (q *queue) readAttributes(ctx context.Context) error {
 	if a.arn == "" {
 		return errNoARN
 	}
+
 	var redrive struct {
 		DeadLetterTargetARN string
 		MaxReceiveCount     json.Number // a number or a string
@@ -199,6 +205,7 @@ func (q *queue) readAttributes(ctx context.Context) error {
 	a.visibility, _ = time.ParseDuration(out.Attributes[wire.AttrVisibilityTimeout] + "s")
 	a.retention, _ = time.ParseDuration(out.Attributes[wire.AttrMessageRetentionPeriod] + "s")
 	a.deadLetters = q.readDeadLetterQueue(ctx, redrive.DeadLetterTargetARN)
+
 	previous := q.attributes.Swap(a)
 	if warning := a.expiryWarning(); warning != "" && warning != previous.expiryWarning() {
 		q.Logger.Warn(warning, "queue", a.deadLetters.arn, "source_retention", seconds(a.retention))
@@ -212,12 +219,15 @@ func seconds(d time.Duration) int32 { return int32(math.Ceil(d.Seconds())) }
 func (q *queue) receive(ctx context.Context, batchSize int, length time.Duration) (*lease, error) {
 	now := time.Now()
 	l := &lease{queue: q, received: now, set: now, length: length, extension: min(length, maxLease)}
+
 	attempt, cancel := context.WithTimeout(ctx, longPoll+requestTimeout)
 	defer cancel()
+
 	names := []types.MessageSystemAttributeName{wire.AllNames}
 	if q.attributes.Load().readsModes { // AWS documents only its own names
 		names = append(names, wire.AttrRetentionStart)
 	}
+
 	err := q.withCurrentKeys(attempt, func(client sqsClient) error {
 		out, err := client.ReceiveMessage(attempt, &sqs.ReceiveMessageInput{
 			QueueUrl: &q.QueueURL, MaxNumberOfMessages: int32(batchSize), WaitTimeSeconds: seconds(longPoll), VisibilityTimeout: seconds(length),
@@ -230,6 +240,7 @@ func (q *queue) receive(ctx context.Context, batchSize int, length time.Duration
 		}
 		return err
 	})
+
 	if ctx.Err() == nil {
 		q.observe(err)
 	}
@@ -241,6 +252,7 @@ func fromSDK(in types.Message) wire.Message {
 		MessageID: aws.ToString(in.MessageId), ReceiptHandle: aws.ToString(in.ReceiptHandle), Body: aws.ToString(in.Body),
 		MD5OfBody: aws.ToString(in.MD5OfBody), MD5OfMessageAttributes: aws.ToString(in.MD5OfMessageAttributes),
 	}
+
 	for name, value := range in.Attributes {
 		m.Attributes = m.Attributes.With(name, value)
 	}
@@ -270,6 +282,7 @@ func (q *queue) delete(ctx context.Context, messages []wire.Message) []error {
 		}
 		return out.Failed, nil
 	}
+
 	return q.retryBatch(ctx, messages, send, isFinal)
 }
 
@@ -286,9 +299,11 @@ func (q *queue) backOff(ctx context.Context, messages []wire.Message, delay time
 	if mode == wire.VisibilityFail {
 		isRejected = &q.lacksFail
 	}
+
 	if ok = q.canBackOff() && !isRejected.Load(); !ok {
 		return false
 	}
+
 	q.hide(ctx, messages, delay, func(err error) bool {
 		ok = !isFinal(err) && !NeedsUpgrade(err)
 		return !ok
@@ -315,6 +330,7 @@ func (q *queue) hide(
 		}
 		return out.Failed, nil
 	}
+
 	return q.retryBatch(ctx, messages, send, givesUp)
 }
 
@@ -325,6 +341,7 @@ func (q *queue) retryBatch(ctx context.Context, messages []wire.Message, send ba
 	for i := range messages {
 		pending = append(pending, entry{new(strconv.Itoa(i)), &messages[i].ReceiptHandle})
 	}
+
 	errs := make([]error, len(messages))
 	for attempts := new(backoff); len(pending) > 0; {
 		attempt, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -334,6 +351,7 @@ func (q *queue) retryBatch(ctx context.Context, messages []wire.Message, send ba
 			return err
 		})
 		cancel()
+
 		pending = slices.DeleteFunc(pending, func(e entry) (done bool) {
 			i, _ := strconv.Atoi(*e.id)
 			for _, f := range failed {
@@ -345,6 +363,7 @@ func (q *queue) retryBatch(ctx context.Context, messages []wire.Message, send ba
 			errs[i] = q.Explain(err)
 			return err == nil || givesUp(err)
 		})
+
 		if len(pending) > 0 && !attempts.wait(ctx) {
 			break
 		}

@@ -59,6 +59,7 @@ func (o *outage) observe(err error) {
 	} else if err != nil {
 		state = temporaryFailure
 	}
+
 	switch {
 	case o.state.Swap(state) == state:
 	case err == nil:

@@ -27,6 +27,7 @@ func (w *worker) retryDelay(m wire.Message, r result, counts bool) time.Duration
 	case !counts:
 		delay = deferDelay
 	}
+
 	delay = min(delay, w.queue.slack(m))
 	if isRedelivered(m) || !counts {
 		delay = max(delay, minRedeliveryDelay)
@@ -58,13 +59,16 @@ func (w *worker) deferral(j *job, r result, v verdict) (time.Duration, wire.Visi
 func (w *worker) deferCall(j *job, r result, v verdict) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), settleTimeout)
 	defer cancel()
+
 	messages := j.pending[:len(r.errs)]
 	delay, mode := w.deferral(j, r, v)
 	if !w.queue.backOff(ctx, messages, delay, mode) {
 		return false
 	}
+
 	j.lease.drop(messages...) // a late extension has no effect, because the handles are stale
 	w.Metrics.settled(0, 0, len(messages))
+
 	level := slog.LevelWarn
 	if w.failing.isOngoing() {
 		level = slog.LevelDebug
@@ -80,6 +84,7 @@ func (w *worker) deferCall(j *job, r result, v verdict) bool {
 func (w *worker) settle(j *job, pendingDelay time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), settleTimeout)
 	defer cancel()
+
 	delayed := map[time.Duration][]wire.Message{}
 	var expiring, leftAlone []wire.Message
 	for _, f := range j.failed {
@@ -94,12 +99,14 @@ func (w *worker) settle(j *job, pendingDelay time.Duration) {
 			delayed[delay] = append(delayed[delay], f.Message)
 		}
 	}
+
 	awaitExtensions := j.lease.end()
 	w.Metrics.settled(0, len(j.failed), len(j.untried)+len(j.pending))
 	w.deleteHandled(ctx, j)
 	if len(j.failed)+len(j.untried)+len(j.pending) == 0 {
 		return
 	}
+
 	// A late extension would replace a delay. If one of these requests fails, its messages return when the lease expires.
 	awaitExtensions()
 	for delay, messages := range delayed {
@@ -107,6 +114,7 @@ func (w *worker) settle(j *job, pendingDelay time.Duration) {
 			w.queue.hide(ctx, messages, delay, isFinal)
 		}
 	}
+
 	w.queue.hide(ctx, expiring, minRedeliveryDelay, isFinal, withMode(wire.VisibilityExact))
 	w.queue.hide(ctx, j.untried, 0, isFinal, withMode(wire.VisibilityRelease))
 	w.queue.hide(ctx, j.pending, j.lease.limit(pendingDelay), isFinal, withMode(wire.VisibilityRelease))

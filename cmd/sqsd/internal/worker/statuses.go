@@ -46,6 +46,7 @@ func (s *Statuses) add(list string, lowest, highest int, example string) error {
 				high, _ = strconv.Atoi(m[2])
 			}
 		}
+
 		if low < lowest || high < low || high > highest {
 			return fmt.Errorf("must list statuses and ascending ranges from %d to %d, such as %s", lowest, highest, example)
 		}
@@ -58,6 +59,7 @@ func (s Statuses) String() string {
 	if len(s) == 0 {
 		return strconv.Itoa(http.StatusOK)
 	}
+
 	var items []string
 	for _, r := range s {
 		item := strconv.Itoa(r[0])

@@ -57,6 +57,7 @@ func newTarget(c *Config, changed func()) *target {
 		Config: c, changed: changed,
 		down: outage{logger: c.Logger, start: "the target is down; not receiving until it is up", end: "the target is up"},
 	}
+
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return t.connect(ctx) }
 	t.client = &http.Client{
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -74,6 +75,7 @@ func (t *target) connect(ctx context.Context) (net.Conn, error) {
 	if err != nil || t.Target.Scheme != "https" {
 		return conn, err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, ConnectTimeout)
 	defer cancel()
 	secure := tls.Client(conn, &tls.Config{ServerName: t.Target.Hostname(), RootCAs: t.cas.Load()})
@@ -94,6 +96,7 @@ func (t *target) probe() error {
 		return err
 	}
 	defer conn.Close()
+
 	_ = conn.SetReadDeadline(time.Now().Add(probeLinger))
 	if _, err := conn.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
 		return fmt.Errorf("%s accepts connections, but does not wait for a request", t.Target.Host)
@@ -106,6 +109,7 @@ func (t *target) isUp() bool {
 	if seen := t.seen.Load(); seen != nil && time.Since(seen.at) < probeInterval {
 		return seen.up
 	}
+
 	_, err, _ := t.probes.Do("", func() (any, error) {
 		started, err := time.Now(), t.probe()
 		t.down.observe(err)
@@ -128,11 +132,13 @@ func (t *target) waitUntilUp(ctx context.Context) bool {
 func (t *target) post(req *request) result {
 	ctx, cancel := context.WithTimeoutCause(context.Background(), t.Timeout, fmt.Errorf("no response within %v", t.Timeout))
 	defer cancel()
+
 	var connected atomic.Bool
 	resp, err := t.exchange(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GetConn: func(string) { connected.Store(false) }, // the transport tries again only if it has written nothing
 		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
 	}), req)
+
 	switch {
 	case err == nil:
 		if t.isSilent.Store(false); !t.down.isOngoing() { // only a probe ends an outage
@@ -145,6 +151,7 @@ func (t *target) post(req *request) result {
 	case ctx.Err() != nil:
 		return result{outcome: faulted, timedOut: true, errs: lambda.FailAll(req.messages, context.Cause(ctx))}
 	}
+
 	// A probe takes probeLinger, which is too long to follow each bad message. Only a second failure without a response prompts one.
 	if t.isSilent.Swap(true) {
 		t.seen.Store(nil)
@@ -157,10 +164,12 @@ func (t *target) exchange(ctx context.Context, req *request) (*response, error) 
 	if err != nil {
 		return nil, err
 	}
+
 	defer t.Metrics.call()()
 	headers := t.Headers()
 	post.Header = req.header
 	headers.addTo(post)
+
 	resp, err := t.client.Do(post)
 	if err != nil {
 		return nil, errors.Unwrap(err) // without the URL, which may contain a secret

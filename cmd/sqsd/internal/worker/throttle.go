@@ -6,14 +6,14 @@ import "time"
 const maxExemptions = 5
 
 // throttle decides whether a Retry-After pauses the whole worker, or delays only its message. A response does not say which it means, so
-// the worker pauses unless the target has shown that it is selective, as with a quota for each tenant. It shows that in two steps:
+// the worker pauses unless the target has shown that it is selective, as with a rate limit per tenant. It shows that in two steps:
 //
 //  1. It singles out a message: it throttles it again after accepting another. That message causes no pause.
 //  2. It accepts a call while that message waits. The next maxExemptions others then cause none either.
 type throttle struct {
-	askedUntil  time.Time // the end of every Retry-After
-	pausedUntil time.Time // the end of those that pause the worker
-	exemptions  int
+	askedUntil  time.Time // when the last Retry-After ends
+	pausedUntil time.Time // when the last one ends that pauses the worker; never after askedUntil
+	exemptions  int       // how many more throttled calls cause no pause, from 0 to maxExemptions
 }
 
 func (t *throttle) recordSuccess(a attempt) {

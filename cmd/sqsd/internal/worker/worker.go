@@ -61,9 +61,9 @@ type worker struct {
 	mu        sync.Mutex
 	breaker   *breaker
 	isProbing bool          // a slot is receiving or calling for the open breaker
-	changed   chan struct{} // closed when these change; nil if no slot waits
+	changed   chan struct{} // closed by the next update; nil if no slot waits
 	failing   outage
-	// unisolated has the messages of failed batches that have had no call of their own yet. One of them may have crashed the target.
+	// unisolated has the IDs of the messages in failed batches that have had no call of their own yet. One may have crashed the target.
 	unisolated map[string]bool
 }
 
@@ -86,12 +86,14 @@ func (w *worker) run(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
+
 	w.Logger.Info("worker started", "queue", w.queue.attributes.Load().arn, "target", w.Target.Host) // the rest of the URL may be a secret
 	var running sync.WaitGroup
 	for range w.Concurrency {
 		running.Go(func() { w.runSlot(ctx) })
 	}
 	running.Go(func() { repeat(ctx, refreshInterval, func() { w.refresh(ctx) }) })
+
 	<-ctx.Done()
 	w.Logger.Info("stopping after the calls in progress")
 	running.Wait()
@@ -102,7 +104,8 @@ func (w *worker) refresh(ctx context.Context) {
 	if w.queue.readAttributes(ctx) != nil {
 		return
 	}
-	w.queue.isOldFormat.Store(false) // it may have been raised
+
+	w.queue.isOldFormat.Store(false) // the format may have been upgraded
 	w.queue.lacksFail.Store(false)
 	if a := w.queue.attributes.Load(); a.isEmpty || a.isPaused {
 		w.update(w.breaker.idle)
@@ -114,6 +117,7 @@ func (w *worker) update(change func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	change()
+
 	if !w.breaker.isDown() {
 		w.failing.observe(nil)
 	}
@@ -121,6 +125,7 @@ func (w *worker) update(change func()) {
 		close(w.changed)
 		w.changed = nil
 	}
+
 	w.Metrics.targetUp.Store(!w.target.down.isOngoing() && !w.failing.isOngoing())
 	w.reportBypass()
 }
@@ -143,12 +148,14 @@ func (w *worker) runSlot(ctx context.Context) {
 		if !ok {
 			continue
 		}
+
 		if l, err := w.receive(ctx, isProbe); err != nil {
 			failures.wait(ctx)
 		} else if failures = (backoff{}); len(l.messages) > 0 {
 			j := newJob(l, wire.IsFIFO(w.queue.attributes.Load().arn))
 			w.settle(j, w.process(ctx, j)) // last, so that a split batch needs only one delete
 		}
+
 		if isProbe {
 			w.update(func() { w.isProbing = false })
 		}
@@ -165,11 +172,13 @@ func (w *worker) admit(ctx context.Context) (isProbe, ok bool) {
 		w.mu.Unlock()
 		return isProbe, true
 	}
+
 	if w.changed == nil {
 		w.changed = make(chan struct{})
 	}
 	changed := w.changed
 	w.mu.Unlock()
+
 	var pauseEnded <-chan time.Time
 	if pause > 0 {
 		pauseEnded = time.After(pause)
@@ -192,11 +201,13 @@ func (w *worker) mayCall() bool {
 func (w *worker) receive(ctx context.Context, isProbe bool) (*lease, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	go repeat(ctx, probeInterval, func() {
 		if !w.target.isUp() {
 			cancel()
 		}
 	})
+
 	if isProbe {
 		return w.queue.receive(ctx, 1, w.firstLease())
 	}
@@ -222,12 +233,14 @@ func (w *worker) process(ctx context.Context, j *job) (pendingDelay time.Duratio
 			w.Logger.Warn("returning messages without a call", "id", j.pending[0].MessageID, "messages", len(j.pending), "reason", err)
 			return 0
 		}
+
 		if !w.mayCall() {
 			if w.risksDeadLetter(j) && w.hold(ctx, j, awaitsRetryAfter) {
 				continue
 			}
 			return w.retryDelay(j.pending[0], awaitsRetryAfter, true) // or the polls of other slots would use up their receives
 		}
+
 		r, v := w.call(j)
 		switch functionRan = false; {
 		case r.splitsBatch():
@@ -254,19 +267,23 @@ func (w *worker) call(j *job) (r result, v verdict) {
 	a := w.breaker.begin(time.Now())
 	j.alone = j.alone || slices.ContainsFunc(j.pending, func(m wire.Message) bool { return w.unisolated[m.MessageID] })
 	w.mu.Unlock()
+
 	attributes := w.queue.attributes.Load()
 	req := w.Protocol.request(attributes.arn, j.front())
 	for _, m := range req.messages {
 		a.ids = append(a.ids, m.MessageID)
 	}
+
 	r = w.target.post(req)
 	if j.lease.used(1) {
 		w.Logger.Warn("the visibility timeout of a batch expired during its call, so it may be handled twice", "id", a.ids[0])
 	}
+
 	r.retryAfter = min(r.retryAfter, w.queue.slack(req.messages...))
 	blocksGroup := j.fifo && attributes.maxReceives > 0
 	a.expiresSoon, a.blocksOthers, a.isOldServer = w.queue.expiresSoon(req.messages...), blocksGroup || j.isHeld, !w.queue.canBackOff()
 	a.isUninformed = attributes.hasUnknownDeadLetterQueue()
+
 	w.update(func() {
 		if r.splitsBatch() {
 			w.isolate(a.ids)
@@ -275,6 +292,7 @@ func (w *worker) call(j *job) (r result, v verdict) {
 		if r.outcome != unsent {
 			delete(w.unisolated, a.ids[0])
 		}
+
 		v = w.breaker.record(time.Now(), a, r)
 		if w.breaker.isDown() {
 			w.failing.observe(r.err())
@@ -283,6 +301,7 @@ func (w *worker) call(j *job) (r result, v verdict) {
 	return r, v
 }
 
+// isolate makes each message of a failed batch get a call of its own, in whichever slot receives it.
 func (w *worker) isolate(ids []string) {
 	if len(w.unisolated) >= maxRemembered { // other workers have taken these
 		clear(w.unisolated)
