@@ -63,6 +63,7 @@ func (s *Server) StartChaos(plan Plan) {
 	if err != nil {
 		s.t.Fatalf("sqsdtest: the plan %v", err)
 	}
+
 	rates := cmp.Or(chaos.Rates(plan.Rates), chaos.DefaultRates(by))
 	s.must(rates.Check())
 	s.queues.Faults().Start(chaos.Plan{Seed: plan.Seed, Rates: rates, By: by})

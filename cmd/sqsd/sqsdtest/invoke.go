@@ -37,19 +37,23 @@ func (s *Server) Invoke(queue string, handler any, options ...InvokeOption) int 
 	if _, ok := handler.(awslambda.Handler); !ok && reflect.ValueOf(handler).Kind() != reflect.Func {
 		s.t.Fatalf("sqsdtest: the handler must be a function or a lambda.Handler, not %T", handler)
 	}
+
 	t := trigger{batchSize: lambda.MaxBatchSize}
 	for _, change := range options {
 		change(&t)
 	}
+
 	v, err := s.queues.Invoke(context.Background(), queue, t.batchSize)
 	if s.must(err); v == nil {
 		return 0
 	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(v.Context.TimeoutSeconds)*time.Second)
 	defer cancel()
 	ctx = lambdacontext.NewContext(ctx, &lambdacontext.LambdaContext{
 		AwsRequestID: v.Context.RequestID, InvokedFunctionArn: v.Context.FunctionARN,
 	})
+
 	if response, err := awslambda.NewHandler(handler).Invoke(ctx, v.Event); err != nil {
 		s.t.Log("sqsd: the handler failed:", err)
 		v.Fail(context.Background(), err)

@@ -32,14 +32,17 @@ func (m *memoryTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	defer served.Body.Close()
 	served.Host, served.RemoteAddr, served.RequestURI = r.URL.Host, "127.0.0.1:0", r.URL.RequestURI()
+
 	if err := m.failure(r); err != nil {
 		return nil, err
 	}
+
 	w := httptest.NewRecorder()
 	m.handler.ServeHTTP(w, served)
 	if err := m.failure(r); err != nil {
 		return nil, err
 	}
+
 	resp := w.Result()
 	resp.Request = r
 	return resp, nil

@@ -48,6 +48,7 @@ func message(seen *wire.PeekedMessage) Message {
 		ID: seen.Message.MessageID, Body: seen.Message.Body, State: State(seen.State.String()), InBackoff: seen.InBackoff,
 		Attributes: map[string]string{}, MessageAttributes: attributeValues(seen.Message.MessageAttributes),
 	}
+
 	if seen.State != wire.Visible {
 		m.Until = time.UnixMilli(int64(seen.Until))
 	}

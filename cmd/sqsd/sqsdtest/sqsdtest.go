@@ -62,16 +62,20 @@ func Start(t testing.TB, options ...Option) *Server {
 	t.Helper()
 	s := &Server{t: t, level: &slog.LevelVar{}}
 	s.level.Set(slog.LevelWarn)
+
 	config := testserver.Config{Account: wire.DefaultAccount, Region: "us-east-1", Logger: logger(t, s.level)}
 	for _, change := range options {
 		change(&config)
 	}
+
 	queues, err := testserver.Start(config)
 	s.must(err)
 	s.queues, s.region = queues, config.Region
+
 	handler, err := httpapi.NewHandler(retry.New(queues), httpapi.Config{Account: config.Account, Region: config.Region})
 	s.must(err)
 	disconnect := s.serve(handler)
+
 	t.Cleanup(func() {
 		t.Helper()
 		disconnect()
@@ -101,6 +105,7 @@ func (s *Server) serve(handler http.Handler) (disconnect func()) {
 		s.url, s.client = memoryURL, &http.Client{Transport: transport}
 		return func() { transport.closed.Store(true) }
 	}
+
 	web, err := testserver.Listen(handler)
 	s.must(err)
 	s.url = web.URL
@@ -148,6 +153,7 @@ func (s *Server) Config() aws.Config {
 			return aws.Credentials{AccessKeyID: "test", SecretAccessKey: "test"}, nil
 		}),
 	}
+
 	config.APIOptions = append(config.APIOptions, sdkfix.KeepResponses)
 	if s.client != nil {
 		config.HTTPClient = s.client
@@ -197,6 +203,7 @@ func (s *Server) Messages(queue string) []Message {
 	if err != nil {
 		s.t.Fatalf("sqsdtest: cannot list the messages in queue %q: %v", queue, err)
 	}
+
 	all := make([]Message, len(seen))
 	for i := range seen {
 		all[i] = message(&seen[i])

@@ -23,6 +23,7 @@ func (in *instance) catalog() (c *catalog, err error) {
 			return
 		}
 		defer view.Close()
+
 		var m *queue.Machine
 		if m, err = view.Machine(); err == nil {
 			m.BackupQueues(func(q queue.BackupQueue) { c.queues = append(c.queues, q) })
@@ -44,9 +45,11 @@ func (c *catalog) createIn(ctx context.Context, to *instance) error {
 			policies = append(policies, &wire.SetQueueAttributesRequest{QueueRef: wire.QueueRef{Name: q.Name}, Attributes: set})
 		}
 	}
+
 	for _, t := range c.topics {
 		creations = append(creations, recreate(t)...)
 	}
+
 	for _, req := range creations {
 		if _, err := to.Do(ctx, req); err != nil {
 			return err

@@ -68,6 +68,7 @@ func (s *Server) Control() *http.ServeMux {
 			if err == nil {
 				result, err = route.do(s, r)
 			}
+
 			_, _ = io.Copy(io.Discard, r.Body) // most clients read no response until they have sent the body
 			respond(w, result, err)
 		})
@@ -83,6 +84,7 @@ func (route *route) check(r *http.Request) error {
 	if err := r.ParseForm(); err != nil {
 		return err
 	}
+
 	r.FormValue("") // adds the values of a multipart form
 	for _, name := range slices.Sorted(maps.Keys(r.Form)) {
 		if !slices.Contains(route.parameters, name) {
@@ -167,6 +169,7 @@ func timelines(s *Server, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	id := r.FormValue("message")
 	if id == "" {
 		return s.Timelines(of), nil
@@ -203,6 +206,7 @@ func startOrStopChaos(s *Server, r *http.Request) (any, error) {
 			options += "," + name + "=" + r.FormValue(name)
 		}
 	}
+
 	if seed+options == "" {
 		if body, _ := io.ReadAll(io.LimitReader(r.Body, 100)); !slices.Contains([]string{"", "{}", "null"}, strings.TrimSpace(string(body))) {
 			return nil, errors.New("the parameters belong in the query string, as in chaos?seed=7")
@@ -210,6 +214,7 @@ func startOrStopChaos(s *Server, r *http.Request) (any, error) {
 		s.Faults().Stop()
 		return nil, nil
 	}
+
 	plan, err := chaos.Parse(seed + options)
 	if err != nil {
 		return nil, fmt.Errorf("the fault plan %w", err)

@@ -37,6 +37,7 @@ type engine struct {
 func startEngine(account, region string, onEvent func(queue.Event), logger *slog.Logger) (*engine, error) {
 	// A new leader upgrades the shard to the newest format at its second tick, so the replica starts one tick in the past.
 	e := &engine{logger: logger, start: time.Now().Add(-tick)}
+
 	c := node.DefaultConfig()
 	c.Node, c.Incarnation, c.Shards, c.Peers = 1, 1, 1, []node.NodeID{1}
 	c.Account, c.Region = account, region
@@ -44,11 +45,13 @@ func startEngine(account, region string, onEvent func(queue.Event), logger *slog
 	c.Limits.DeletedQueueWindow, c.Limits.PurgeWindow = 0, 0
 	c.Limits.DueBatch = math.MaxInt32                           // a test that has advanced the clock expects exact counters at once
 	c.CheckpointBytes, c.KeepEntries, c.KeepBytes = 1<<20, 0, 0 // no follower needs the log
+
 	var err error
 	e.replica, err = node.Open(c, node.Env{Clock: e, Network: e, Host: e, Random: rand.Reader, Disk: memdisk.Open(e.post)})
 	if err != nil {
 		return nil, err
 	}
+
 	e.work()
 	e.passUntil(tick)
 	e.timer = time.AfterFunc(math.MaxInt64, func() { e.enter(func() {}) })
@@ -62,18 +65,20 @@ func (e *engine) enter(event func()) {
 	if e.stopped {
 		return
 	}
+
 	defer func() {
 		if p := recover(); p != nil {
 			crash(p) // an HTTP server would recover from the panic
 		}
 	}()
+
 	e.now = max(e.now, time.Since(e.start)+e.ahead)
 	event()
 	e.work()
 	e.timer.Reset(e.wakeAt - e.now)
 }
 
-// crash ends the process because the replica has found an invariant broken.
+// crash ends the process because the replica has found a violated invariant.
 func crash(why any) {
 	stack := debug.Stack()
 	go func() { panic(fmt.Sprintf("%v\n\n%s", why, stack)) }()

@@ -31,6 +31,7 @@ func startInstance(c Config) (_ *instance, err error) {
 	in.endPolls = sync.OnceFunc(func() { close(in.ending) })
 	in.timelines = timeline.NewRecorder(func() wire.Time { return in.engine.time() })
 	in.faults = chaos.New(in, in.timelines, c.Logger)
+
 	if in.engine, err = startEngine(c.Account, c.Region, in.timelines.Apply, c.Logger); err != nil {
 		return nil, err
 	}
@@ -50,11 +51,13 @@ func (in replicaBackend) Do(ctx context.Context, req wire.Request) (wire.Respons
 	result := make(chan node.Result, 1)
 	call := &node.Call{Request: req, Done: func(r node.Result) { result <- r }}
 	in.engine.enter(func() { in.engine.replica.Submit(call) })
+
 	select {
 	case r := <-result: // the common case
 		return r.Response, r.Err
 	default:
 	}
+
 	select {
 	case r := <-result:
 		return r.Response, r.Err

@@ -61,6 +61,7 @@ func (s *Server) Invoke(ctx context.Context, queue string, batchSize int) (*Invo
 	if batchSize < 1 || batchSize > lambda.MaxBatchSize {
 		return nil, fmt.Errorf("the batch size must be from 1 to %d, not %d", lambda.MaxBatchSize, batchSize)
 	}
+
 	v := &Invocation{Context: s.newContext(), instance: s.current.Load(), queue: wire.QueueRef{Name: of.Name}}
 	resp, err := v.instance.faults.DoAsTrigger(ctx, &wire.ReceiveMessageRequest{
 		QueueRef: v.queue, MaxNumberOfMessages: wire.Int(int32(batchSize)), WaitTimeSeconds: wire.Int(0),
@@ -68,14 +69,17 @@ func (s *Server) Invoke(ctx context.Context, queue string, batchSize int) (*Invo
 	if err != nil {
 		return nil, fmt.Errorf("cannot receive from queue %q: %s", of.Name, err.Text)
 	}
+
 	messages := resp.(*wire.ReceiveMessageResponse).Messages
 	if len(messages) == 0 {
 		return nil, nil
 	}
+
 	for i := range messages {
 		m := &messages[i]
 		m.MD5OfBody, m.MD5OfMessageAttributes = wire.BodyMD5(m.Body), wire.AttributesMD5(m.MessageAttributes)
 	}
+
 	v.Event, v.Size = lambda.Event(wire.QueueARN(s.cfg.Region, s.cfg.Account, of.Name), messages)
 	v.batch = messages[:v.Size]
 	for _, m := range messages[v.Size:] { // they did not fit the event, so they have not failed
@@ -109,6 +113,7 @@ func (v *Invocation) settle(ctx context.Context, results lambda.Results) {
 			timelines.Add(m, timeline.Event{Kind: timeline.HandlerFailed, Detail: fmt.Sprintf("%.200q", err)})
 		}
 	}
+
 	if len(handled.Entries) > 0 {
 		v.instance.faults.DoAsTrigger(ctx, handled) // as in Lambda, the only effect of a failed delete is another delivery
 	}
@@ -119,6 +124,7 @@ func startInvocation(s *Server, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the batch size must be an integer, not %q", r.FormValue("size"))
 	}
+
 	v, err := s.Invoke(r.Context(), r.FormValue("queue"), size)
 	if v == nil {
 		return nil, err
@@ -136,6 +142,7 @@ func finishInvocation(s *Server, r *http.Request) (any, error) {
 		}
 		reportsFailures = &partial
 	}
+
 	v, found := s.current.Load().invocations.LoadAndDelete(r.FormValue("id"))
 	switch {
 	case !found:

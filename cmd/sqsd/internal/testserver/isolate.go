@@ -14,6 +14,7 @@ func (s *Server) Isolate(ctx context.Context) (id int64, _ error) {
 	if err != nil {
 		return 0, err
 	}
+
 	id = s.lastIsolation.Add(1)
 	s.isolations.Store(id, before)
 	return id, s.replace(ctx, before)
@@ -25,10 +26,12 @@ func (s *Server) Restore(ctx context.Context, id int64) error {
 	if id < 1 || id > s.lastIsolation.Load() {
 		return fmt.Errorf("no isolation has the ID %d: pass the ID that isolate returned", id)
 	}
+
 	c, err := s.current.Load().catalog()
 	if err != nil {
 		return err
 	}
+
 	if saved, isOpen := s.isolations.LoadAndDelete(id); isOpen {
 		before, existed := saved.(*catalog), map[string]bool{}
 		for _, q := range before.queues {
@@ -37,5 +40,6 @@ func (s *Server) Restore(ctx context.Context, id int64) error {
 		c.queues = slices.DeleteFunc(c.queues, func(q queue.BackupQueue) bool { return !existed[q.Name] })
 		c.topics = before.topics
 	}
+
 	return s.replace(ctx, c)
 }

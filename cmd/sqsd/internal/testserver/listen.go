@@ -29,6 +29,7 @@ func Listen(h http.Handler) (*Web, error) {
 			w.ended.Done()
 		}
 	}}
+
 	w.ended.Go(func() { w.http.Serve(l) })
 	return w, nil
 }

@@ -73,6 +73,7 @@ func (s *Server) replace(ctx context.Context, kept *catalog) error {
 	if err != nil {
 		return err
 	}
+
 	if kept != nil {
 		if err := kept.createIn(ctx, fresh); err != nil {
 			fresh.stop()
@@ -84,6 +85,7 @@ func (s *Server) replace(ctx context.Context, kept *catalog) error {
 	if s.cfg.Chaos != nil {
 		fresh.faults.Start(*s.cfg.Chaos)
 	}
+
 	if old := s.current.Swap(fresh); old != nil {
 		old.stop()
 	}
@@ -126,6 +128,7 @@ func (s *Server) Messages(ctx context.Context, queue string) (all []wire.PeekedM
 	if of.Kind == wire.TopicKind {
 		return nil, fmt.Errorf("topic %s stores no messages: list those of a subscribed queue, or the topic's timelines", of.Name)
 	}
+
 	peek := &wire.PeekRequest{QueueRef: wire.QueueRef{Name: of.Name}, MaxResults: wire.Int(wire.MaxPeekResults)}
 	for in := s.current.Load(); ; {
 		resp, err := in.Do(ctx, peek)

@@ -34,6 +34,7 @@ func roundTrip(ctx context.Context) error {
 		return err
 	}
 	client := sqs.NewFromConfig(settings)
+
 	queue, dead, err := createQueues(ctx, client)
 	if err != nil {
 		return err
@@ -50,6 +51,7 @@ func createQueues(ctx context.Context, client *sqs.Client) (queue, dead string, 
 	if err != nil {
 		return "", "", err
 	}
+
 	policy := fmt.Sprintf(`{"deadLetterTargetArn":"arn:aws:sqs:%s:000000000000:%s-dead","maxReceiveCount":3}`,
 		os.Getenv("AWS_REGION"), prefix)
 	created, err := client.CreateQueue(ctx, &sqs.CreateQueueInput{
@@ -82,11 +84,13 @@ func process(ctx context.Context, client *sqs.Client, queue, dead string) error 
 			want[strconv.Itoa(n)] = 1
 		}
 	}
+
 	for !reflect.DeepEqual(runs, want) {
 		m, err := subscription.Receive(ctx)
 		if err != nil {
 			return fmt.Errorf("%w; runs: %v", err, runs)
 		}
+
 		name := string(m.Body)
 		if runs[name]++; runs[name] > want[name] || m.Metadata["kind"] != "job" {
 			return fmt.Errorf("job %q with metadata %v, runs: %v", name, m.Metadata, runs)
@@ -97,6 +101,7 @@ func process(ctx context.Context, client *sqs.Client, queue, dead string) error 
 			m.Ack()
 		}
 	}
+
 	// Only a receive moves a message that has reached maxReceiveCount, so a consumer keeps receiving.
 	again := make(chan error, 1)
 	go func() {
@@ -106,8 +111,10 @@ func process(ctx context.Context, client *sqs.Client, queue, dead string) error 
 		}
 		again <- err
 	}()
+
 	letter := make(chan error, 1)
 	go func() { letter <- expectDeadLetter(ctx, awssnssqs.OpenSubscription(ctx, client, dead, nil)) }()
+
 	select {
 	case err := <-again:
 		return err
@@ -121,6 +128,7 @@ func expectDeadLetter(ctx context.Context, subscription *pubsub.Subscription) er
 	if err != nil {
 		return err
 	}
+
 	m.Ack()
 	if string(m.Body) != "0" {
 		return fmt.Errorf("dead letter %q", m.Body)

@@ -103,6 +103,7 @@ func (p Packages) Ready(name string) (dir string, err error) {
 			return "", fmt.Errorf("%w: %s is not on this machine", ErrUnavailable, program)
 		}
 	}
+
 	print, err := p.fingerprint()
 	if err != nil {
 		return "", err
@@ -110,6 +111,7 @@ func (p Packages) Ready(name string) (dir string, err error) {
 	if dir, err = filepath.Abs(filepath.Join(Cache, name+"-"+print)); err != nil {
 		return "", err
 	}
+
 	once, _ := installs.LoadOrStore(dir, sync.OnceValue(func() error { return p.installIn(dir) }))
 	return dir, once.(func() error)()
 }
@@ -125,9 +127,11 @@ func (p Packages) installIn(dir string) error {
 	if _, err := os.Stat(done); err == nil {
 		return nil
 	}
+
 	if err := Copy(dir, p.pins...); err != nil {
 		return err
 	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), installTime)
 	defer cancel()
 	for _, words := range p.install {
@@ -142,6 +146,7 @@ func (p Packages) installIn(dir string) error {
 			return fmt.Errorf("%v: %w: %s", words, err, out)
 		}
 	}
+
 	return os.WriteFile(done, nil, 0o644)
 }
 
@@ -163,6 +168,7 @@ func Copy(dir string, files ...string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
+
 	for _, name := range files {
 		text, err := os.ReadFile(filepath.Join(source, name))
 		if err != nil {
@@ -181,6 +187,7 @@ func Command(ctx context.Context, dir string, words []string) *exec.Cmd {
 	if strings.Contains(name, "/") {
 		name = filepath.Join(dir, name)
 	}
+
 	cmd := exec.CommandContext(ctx, name, words[1:]...)
 	cmd.Dir = dir
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

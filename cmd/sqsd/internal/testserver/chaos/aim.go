@@ -77,9 +77,11 @@ func (in *Injector) addAim(a aim) error {
 		return fmt.Errorf("unknown action %q: the actions are %s, and for topics %s", a.Action,
 			strings.Join(wire.Actions(), ", "), strings.Join(wire.TopicActions(), ", "))
 	}
+
 	if a.Count < 1 {
 		return fmt.Errorf("the count is %d: it must be at least 1", a.Count)
 	}
+
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.aims = append(in.aims, &a)
@@ -98,6 +100,7 @@ func (in *Injector) takeAim(e effect, at place) *aim {
 	if i < 0 {
 		return nil
 	}
+
 	a := in.aims[i]
 	a.fired = true
 	if a.Count--; a.Count == 0 {
@@ -112,6 +115,7 @@ func (in *Injector) failIfAimed(req wire.Request) *wire.Error {
 	if a == nil {
 		return nil
 	}
+
 	messages := in.handledBy(req)
 	for _, body := range bodiesOf(req) {
 		messages = append(messages, in.timelines.Unsent(at.resource(), body))
@@ -124,15 +128,18 @@ func (in *Injector) failIfAimed(req wire.Request) *wire.Error {
 // already waiting.
 func (in *Injector) loseIfAimed(req wire.Request, do func() (wire.Response, *wire.Error)) (wire.Response, *wire.Error) {
 	at, messages := placeOf(req), in.handledBy(req)
+
 	in.mu.Lock()
 	if slices.ContainsFunc(in.aims, func(a *aim) bool { return a.matches(loseResponse, at) }) {
 		req.By().Attempt = wire.Attempt{} // sqsd would recognize the SDK's retry of a send, but SQS stores it again
 	}
 	in.mu.Unlock()
+
 	resp, err := do()
 	if got, ok := resp.(*wire.ReceiveMessageResponse); err != nil || (ok && len(got.Messages) == 0) || in.takeAim(loseResponse, at) == nil {
 		return resp, err
 	}
+
 	for _, id := range idsIn(resp) {
 		messages = append(messages, in.timelines.ByID(id))
 	}
@@ -148,6 +155,7 @@ func (in *Injector) DeliverTwice(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
+
 	for _, m := range messages {
 		state := in.timelines.State(m)
 		in.recordAimed(m, twice.name, place{queue: state.Queue, action: "ReceiveMessage"}, twiceDetail)
@@ -158,6 +166,7 @@ func (in *Injector) DeliverTwice(ctx context.Context, id string) error {
 			in.owe(m, 2)
 		}
 	}
+
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.duplicated[id] = messages
@@ -183,6 +192,7 @@ func (in *Injector) find(id string, suits func(timeline.State) bool, unsuited st
 	if !found {
 		return nil, fmt.Errorf("no message has the MessageId %q", id)
 	}
+
 	messages := slices.DeleteFunc(in.timelines.InQueues(id), func(m *timeline.Message) bool { return in.timelines.State(m).Queue == "" })
 	switch {
 	case len(messages) > 0:
@@ -191,6 +201,7 @@ func (in *Injector) find(id string, suits func(timeline.State) bool, unsuited st
 	default:
 		return nil, fmt.Errorf("message %s is no longer in a queue: %s", id, t.Summary())
 	}
+
 	if messages = slices.DeleteFunc(messages, func(m *timeline.Message) bool { return !suits(in.timelines.State(m)) }); len(messages) == 0 {
 		return nil, fmt.Errorf("message %s %s", id, unsuited)
 	}

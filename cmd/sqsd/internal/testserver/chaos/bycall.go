@@ -11,19 +11,22 @@ import (
 func (c call) receiveByCall(ctx context.Context, req *wire.ReceiveMessageRequest) ([]wire.Message, *wire.Error) {
 	isStandard := !wire.IsFIFO(c.queue)
 	holds := isStandard && c.draws(reordered, wholeCall)
-	if holds { // one more, unless that is too many
+	if holds { // fetch one more to replace the held message, within the limit of a receive
 		req.MaxNumberOfMessages = wire.Int(min(wire.MaxReceiveMessages, req.MaxNumberOfMessages.Or(1)+1))
 	}
+
 	got, err := c.fetch(ctx, req)
 	if err != nil {
 		return nil, err
 	}
+
 	areFirst := c.rememberFirst(got)
 	if holds && len(got) > 1 {
 		c.record(reordered, c.handled(got[0].ReceiptHandle, 0), heldDetail)
 		c.hold(got[0])
 		got = got[1:]
 	}
+
 	switch {
 	case !areFirst || len(got) == 0:
 	case c.draws(lost, wholeCall):
@@ -47,6 +50,7 @@ func (c call) receiveByCall(ctx context.Context, req *wire.ReceiveMessageRequest
 func (c call) rememberFirst(messages []wire.Message) (areFirst bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	areFirst = true
 	for i := range messages {
 		if count, _ := messages[i].Attributes.Get("ApproximateReceiveCount"); count != "1" {
@@ -67,6 +71,7 @@ func (c call) confirmDuplicate(m *timeline.Message) {
 		delete(c.released, m)
 	}
 	c.mu.Unlock()
+
 	if isReleased {
 		by.record(twice, c.stored(m, 0), "this delivery is a duplicate")
 	}

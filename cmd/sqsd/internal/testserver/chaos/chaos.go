@@ -102,13 +102,16 @@ func (in *Injector) doWithout(ctx context.Context, req wire.Request, spared ...s
 	if err := in.failIfAimed(req); err != nil {
 		return nil, err
 	}
+
 	resp, err := in.loseIfAimed(req, func() (wire.Response, *wire.Error) { return in.begin(req, spared).do(ctx, req) })
 	if err != nil {
 		return nil, err
 	}
+
 	in.mu.Lock()
 	in.succeeded[placeOf(req)] = true
 	in.mu.Unlock()
+
 	if got, ok := resp.(*wire.ReceiveMessageResponse); ok {
 		in.countDeliveries(ctx, got.Messages)
 	}
@@ -146,15 +149,18 @@ func (c call) count(ctx context.Context, req wire.Request) (wire.Response, *wire
 	if err := c.rejection(wholeCall); err != nil {
 		return nil, err
 	}
+
 	resp, err := c.node.Do(ctx, req)
 	if err != nil {
 		return nil, err
 	}
+
 	now := resp.(*wire.GetQueueAttributesResponse).Attributes
 	c.mu.Lock()
 	before := c.counts[c.queue]
 	c.counts[c.queue] = now
 	c.mu.Unlock()
+
 	if !c.inject(lagging, wholeCall, "") {
 		return resp, nil
 	}

@@ -18,11 +18,12 @@ func (c call) delete(ctx context.Context, req *wire.DeleteMessageRequest) (wire.
 	return c.node.Do(ctx, req)
 }
 
-// deleteBatch passes on the entries whose deletes are not ignored, and responds for all.
+// deleteBatch forwards the entries whose deletes are not ignored, and responds for all.
 func (c call) deleteBatch(ctx context.Context, req *wire.DeleteMessageBatchRequest) (wire.Response, *wire.Error) {
 	if err := c.rejection(wholeCall); err != nil {
 		return nil, err
 	}
+
 	rest, ignored := *req, map[string]bool{}
 	rest.Entries = nil
 	for i, e := range req.Entries {
@@ -31,10 +32,13 @@ func (c call) deleteBatch(ctx context.Context, req *wire.DeleteMessageBatchReque
 			rest.Entries = append(rest.Entries, e)
 		}
 	}
+
 	resp, err := c.node.Do(ctx, &rest)
 	if err != nil {
 		return nil, err
 	}
+
+	// The ignored entries are reported as deleted too, in the order of the request.
 	result := resp.(*wire.BatchResponse)
 	deleted := result.Successful
 	result.Successful = nil

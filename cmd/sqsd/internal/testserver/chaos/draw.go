@@ -59,6 +59,7 @@ func (c call) draws(k kind, t target) bool {
 	if k.perAction {
 		action = c.action
 	}
+
 	var text []byte
 	switch {
 	case rate == 0, slices.Contains(c.spared, k.name):
@@ -74,6 +75,7 @@ func (c call) draws(k kind, t target) bool {
 	default:
 		text = fmt.Appendf(nil, "%d order %d %s %s", c.plan.Seed, t.key.Order, action, k.name)
 	}
+
 	drawn := sha256.Sum256(text)
 	return float64(binary.BigEndian.Uint64(drawn[:]))/math.MaxUint64 < rate
 }
@@ -90,6 +92,7 @@ func (c call) record(k kind, t target, detail string) bool {
 	if t.message != nil {
 		m = t.message()
 	}
+
 	if m != nil && c.plan.By != ByCall {
 		if !c.timelines.AddOnce(m, fault(k.name, detail)) {
 			return false
@@ -97,6 +100,7 @@ func (c call) record(k kind, t target, detail string) bool {
 	} else {
 		c.note(m, c.action, k.name, detail)
 	}
+
 	c.log(m, k.name, c.place, "call", c.number, "seed", c.plan.Seed)
 	return true
 }

@@ -24,7 +24,7 @@ type kind struct {
 
 // The kinds, with where they can happen and what AWS says.
 var (
-	// On a standard queue a message that was received stays visible, so that another receive can have it as well. "More than one copy of a
+	// On a standard queue a received message stays visible, so that another receive can return it too. "More than one copy of a
 	// message might be delivered" (Developer Guide, Amazon SQS standard queues).
 	twice = kind{"twice", func(r *Rates) *float64 { return &r.Twice }, 0.1, false}
 	// On a standard queue a message is delivered again after it was deleted. "It is possible to receive a message even after you delete it"
@@ -33,21 +33,21 @@ var (
 	// On a standard queue a message comes one receive later than those behind it. "Messages may occasionally arrive out of order" (Developer
 	// Guide, Amazon SQS standard queues).
 	reordered = kind{"reordered", func(r *Rates) *float64 { return &r.Reordered }, 0.2, false}
-	// On a standard queue a receive that does not wait finds nothing, though there are messages. "You might not receive any messages in a
+	// On a standard queue a short poll returns nothing, although messages are available. "You might not receive any messages in a
 	// particular ReceiveMessage response" (API Reference, ReceiveMessage).
 	empty = kind{"empty", func(r *Rates) *float64 { return &r.Empty }, 0.1, false}
-	// Messages are received, and an error is the answer: they are in flight until their timeout ends. "It is possible for a consumer to not
+	// A receive takes effect, but returns an error: its messages stay in flight until their timeout. "It is possible for a consumer to not
 	// receive a message even when Amazon SQS marks the message as delivered" (Developer Guide, Avoiding inconsistent message processing).
 	lost = kind{"lost", func(r *Rates) *float64 { return &r.Lost }, 0.05, false}
 	// Single entries of a batch fail. "You should check for batch errors even when the call returns an HTTP status code of 200" (API
 	// Reference, SendMessageBatch).
 	partial = kind{"partial", func(r *Rates) *float64 { return &r.Partial }, 0.05, true}
-	// A call that works with messages is answered 503, and was not carried out. "Your system should be prepared to retry any request that
+	// A call that works with messages is rejected with 503, without being executed. "Your system should be prepared to retry any request that
 	// receives a 503 code" (API Reference of 2011-10-01, Common Errors).
 	unavailable = kind{"unavailable", func(r *Rates) *float64 { return &r.Unavailable }, 0.02, true}
-	// Such a call is refused as RequestThrottled. "The request was denied due to request throttling" (API Reference, DeleteMessage).
+	// Such a call fails with RequestThrottled. "The request was denied due to request throttling" (API Reference, DeleteMessage).
 	throttled = kind{"throttled", func(r *Rates) *float64 { return &r.Throttled }, 0.02, true}
-	// GetQueueAttributes has the counts of the time when it was called before. They "may not achieve consistency until at least 1 minute after
+	// GetQueueAttributes returns the counts as they were at the previous call. They "may not achieve consistency until at least 1 minute after
 	// the producers stop sending messages" (API Reference, GetQueueAttributes).
 	lagging = kind{"lagging", func(r *Rates) *float64 { return &r.Lagging }, 0.3, false}
 	// A standard queue or topic stores a send twice, under two message IDs. A producer "might introduce duplicates" if it "sends a message,
@@ -68,7 +68,7 @@ func DefaultRates(by Scheme) (r Rates) {
 	return r
 }
 
-// Scheme says what a seed's faults follow from. See the package comment.
+// Scheme selects the key from which a seed's faults are drawn. See the package comment.
 type Scheme int
 
 // The schemes.
@@ -119,6 +119,7 @@ func Parse(text string) (*Plan, error) {
 	if err != nil {
 		return nil, errors.New("must begin with a seed, a non-negative integer such as 7")
 	}
+
 	p, hasRates := &Plan{Seed: seed}, false
 	for _, option := range parts[1:] {
 		name, value, _ := strings.Cut(option, "=")
@@ -129,6 +130,7 @@ func Parse(text string) (*Plan, error) {
 			}
 			continue
 		}
+
 		at := slices.Index(Names(), name)
 		if at < 0 {
 			return nil, fmt.Errorf("names the unknown fault %q: the faults are %s", name, strings.Join(Names(), ", "))
@@ -138,6 +140,7 @@ func Parse(text string) (*Plan, error) {
 		}
 		hasRates = true
 	}
+
 	if !hasRates {
 		p.Rates = DefaultRates(p.By)
 	}

@@ -19,6 +19,7 @@ func (c call) receive(ctx context.Context, req *wire.ReceiveMessageRequest) (wir
 	if err := c.rejection(wholeCall); err != nil {
 		return nil, err
 	}
+
 	got, err := c.takeHeld(ctx, req), (*wire.Error)(nil)
 	switch {
 	case len(got) > 0:
@@ -32,6 +33,7 @@ func (c call) receive(ctx context.Context, req *wire.ReceiveMessageRequest) (wir
 	if err != nil {
 		return nil, err
 	}
+
 	for i := range got {
 		c.afterWait().duplicate(ctx, c.timelines.ByID(got[i].MessageID))
 	}
@@ -69,6 +71,7 @@ func (c call) receiveByMessage(ctx context.Context, req *wire.ReceiveMessageRequ
 		if err != nil {
 			return nil, err
 		}
+
 		switch got, anyLost := c.afterWait().withhold(ctx, found); {
 		case len(got) > 0:
 			return got, nil
@@ -113,6 +116,7 @@ func (c call) duplicate(ctx context.Context, m *timeline.Message) {
 
 const twiceDetail = "will be delivered again"
 
+// owe makes a message undeletable until clients have received it at least this many more times.
 func (in *Injector) owe(m *timeline.Message, deliveries int) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -126,6 +130,7 @@ func (c call) injectRedelivery(ctx context.Context, k kind, m *timeline.Message,
 	if first := slices.IndexFunc(costly, func(k kind) bool { return c.draws(k, t) }); first < 0 || costly[first].name != k.name {
 		return false
 	}
+
 	policy, err := wire.ParseRedrivePolicy(c.attribute(ctx, wire.AttrRedrivePolicy))
 	isLastReceive := err == nil && c.timelines.State(m).Receives >= int(policy.MaxReceiveCount)
 	return !isLastReceive && c.record(k, t, detail)
@@ -170,6 +175,7 @@ func (c call) takeHeld(ctx context.Context, req *wire.ReceiveMessageRequest) (go
 	if !holds || c.attribute(ctx, wire.AttrPaused) != "" {
 		return nil
 	}
+
 	for len(got) < int(req.MaxNumberOfMessages.Or(1)) {
 		c.mu.Lock()
 		held := c.held[c.queue]
@@ -180,6 +186,7 @@ func (c call) takeHeld(ctx context.Context, req *wire.ReceiveMessageRequest) (go
 		m := held[len(held)-1]
 		c.held[c.queue] = held[:len(held)-1]
 		c.mu.Unlock()
+
 		if c.hide(ctx, m.ReceiptHandle, c.seconds(ctx, req.VisibilityTimeout, wire.AttrVisibilityTimeout)) {
 			got = append(got, m)
 		}

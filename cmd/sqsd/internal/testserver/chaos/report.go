@@ -44,6 +44,7 @@ func (in *Injector) reportMessages(b *strings.Builder, all bool) {
 	total := len(timelines)
 	suspects := slices.DeleteFunc(timelines, func(t timeline.Timeline) bool { return suspicion(&t) == len(bySuspicion) })
 	sortBySuspicion(suspects)
+
 	in.mu.Lock()
 	plan, callFaults := in.seeded, maps.Clone(in.callFaults)
 	in.mu.Unlock()
@@ -51,10 +52,12 @@ func (in *Injector) reportMessages(b *strings.Builder, all bool) {
 		return
 	}
 
+	// before counts the suspects that rank above a kind of event in bySuspicion.
 	before := func(kind timeline.Kind) int {
 		return sort.Search(len(suspects), func(i int) bool { return suspicion(&suspects[i]) >= slices.Index(bySuspicion, string(kind)) })
 	}
 	touched, missed := before(timeline.HandlerFailed), len(suspects)-before(timeline.Refused)
+
 	fmt.Fprintf(b, "sqsd: faults touched %d of %s", touched, plural.Count(total, "message"))
 	if plan != nil {
 		fmt.Fprintf(b, " (seed %v)", plan)
@@ -66,6 +69,7 @@ func (in *Injector) reportMessages(b *strings.Builder, all bool) {
 		fmt.Fprintf(b, "; %s missed a queue", plural.Count(missed, "published message"))
 	}
 	b.WriteString("\n")
+
 	for _, line := range describe(suspects, all) {
 		fmt.Fprintf(b, "  %s\n", line)
 	}
@@ -82,6 +86,7 @@ func describe(timelines []timeline.Timeline, all bool) (lines []string) {
 		if more := len(t.Copies) - shortCopies; !all && more > 1 {
 			own = append(own[:1+shortCopies], fmt.Sprintf("  and %d more copies", more))
 		}
+
 		if !all && len(lines)+len(own) > shortReport {
 			omitted := map[string]int{}
 			for _, t := range timelines[i:] {
@@ -104,6 +109,7 @@ func suspicion(t *timeline.Timeline) int {
 	if t.HasNoSubscribers() {
 		lowest = slices.Index(bySuspicion, noSubscribers)
 	}
+
 	for _, e := range t.Events {
 		if i := slices.Index(bySuspicion, cmp.Or(e.Fault, string(e.Kind))); i >= 0 {
 			lowest = min(lowest, i)

@@ -23,6 +23,7 @@ func (c call) sendBatch(ctx context.Context, req *wire.SendMessageBatchRequest) 
 	if err := c.rejection(wholeCall); err != nil {
 		return nil, err
 	}
+
 	// A FIFO queue rejects a whole batch that has a failed entry, so the node gets only the others. Later entries of the same group fail too,
 	// because a retry would otherwise put the group out of order.
 	rest, failedGroups := *req, map[string]bool{}
@@ -37,10 +38,12 @@ func (c call) sendBatch(ctx context.Context, req *wire.SendMessageBatchRequest) 
 		failedGroups[e.MessageGroupID] = true
 		failed = append(failed, wire.BatchResultError{ID: e.ID, Code: errEntry().Code.Query(), Message: errEntry().Text})
 	}
+
 	resp, err := c.node.Do(ctx, &rest)
 	if err != nil {
 		return nil, err
 	}
+
 	result := resp.(*wire.SendMessageBatchResponse)
 	result.Failed = append(result.Failed, failed...)
 	for _, sent := range result.Successful {
@@ -58,6 +61,7 @@ func (c call) publish(ctx context.Context, req *wire.PublishRequest) (wire.Respo
 	if err := c.rejection(t); err != nil {
 		return nil, err
 	}
+
 	rest, failedGroups := *req, map[string]bool{}
 	rest.Entries = nil
 	var kept []int
@@ -69,10 +73,12 @@ func (c call) publish(ctx context.Context, req *wire.PublishRequest) (wire.Respo
 		}
 		rest.Entries, kept = append(rest.Entries, e), append(kept, i)
 	}
+
 	resp, err := c.node.Do(ctx, &rest)
 	if err != nil {
 		return nil, err
 	}
+
 	all := make([]wire.SendMessageResponse, len(req.Entries))
 	for n, m := range resp.(*wire.PublishResponse).Messages {
 		i := kept[n]
@@ -91,11 +97,13 @@ func (c call) resend(ctx context.Context, again wire.Request, id string, entry i
 	if wire.IsFIFO(c.queue) || original == nil {
 		return false
 	}
+
 	t := c.stored(original, entry)
 	aimed := c.takeAim(storeTwice, c.place) != nil
 	if !aimed && !c.draws(resent, t) {
 		return false
 	}
+
 	again.By().Attempt = wire.Attempt{} // or the node would recognize a retry
 	duplicate := c.timelines.Resend(c.resource(), bodiesOf(again)[0], fault(resent.name, "copy of "+timeline.ShortID(id)), func() {
 		c.node.Do(context.WithoutCancel(ctx), again)
@@ -104,6 +112,7 @@ func (c call) resend(ctx context.Context, again wire.Request, id string, entry i
 	if newID == "" { // the queue or topic was deleted
 		return false
 	}
+
 	if detail := "stored again as " + timeline.ShortID(newID); aimed {
 		c.recordAimed(original, resent.name, c.place, detail)
 	} else {
@@ -113,7 +122,7 @@ func (c call) resend(ctx context.Context, again wire.Request, id string, entry i
 }
 
 // resendCopies duplicates the copies of a published message whose queues are aimed at. A duplicate has the same envelope, as when SNS
-// repeats a delivery.
+// sends a copy twice.
 func (c call) resendCopies(ctx context.Context, content wire.NewMessage, publishedID string) {
 	if wire.IsFIFO(c.queue) {
 		t, _ := c.timelines.Timeline(publishedID)
@@ -122,7 +131,8 @@ func (c call) resendCopies(ctx context.Context, content wire.NewMessage, publish
 		}
 		content.MessageGroupID, content.MessageDeduplicationID = "", "" // a standard queue gets neither
 	}
-	c.run, c.kind = newRun(Plan{}), wire.QueueKind // the seed has had its turn with the published message
+
+	c.run, c.kind = newRun(Plan{}), wire.QueueKind // no seeded faults: the published message has drawn them
 	for _, m := range c.timelines.InQueues(publishedID) {
 		c.queue, content.MessageSystemAttributes = c.timelines.Delivery(m)
 		c.resend(ctx, &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: c.queue}, NewMessage: content}, c.timelines.State(m).ID, 0)

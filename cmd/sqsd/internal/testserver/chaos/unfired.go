@@ -20,11 +20,13 @@ func (in *Injector) Unfired() (lines []string) {
 	for at := range in.succeeded { // a test may have deleted its resources by now
 		known = append(known, at.resource())
 	}
+
 	for _, a := range in.aims {
 		if !a.fired {
 			lines = append(lines, fmt.Sprintf("%v never fired: %s", a, in.whyUnfired(a, known)))
 		}
 	}
+
 	for _, id := range slices.Sorted(maps.Keys(in.duplicated)) {
 		if !slices.ContainsFunc(in.duplicated[id], func(m *timeline.Message) bool { return in.owed[m] == 0 }) {
 			lines = append(lines, "deliver twice for message "+timeline.ShortID(id)+" never fired: no consumer received the duplicate")
@@ -51,6 +53,7 @@ func (in *Injector) whyUnfired(a *aim, known []wire.Resource) string {
 	if a.effect == storeTwice {
 		return "no message was sent or published afterwards"
 	}
+
 	sibling, isBatch := strings.CutSuffix(a.Action, "Batch")
 	if !isBatch {
 		sibling += "Batch"
@@ -60,6 +63,7 @@ func (in *Injector) whyUnfired(a *aim, known []wire.Resource) string {
 			return "no such call followed, but " + sibling + " was called"
 		}
 	}
+
 	if a.effect == loseResponse {
 		return "no such call took effect afterwards"
 	}
@@ -77,6 +81,7 @@ func whyUnknown(s Selector, known []wire.Resource) string {
 			names = append(names, r.Name)
 		}
 	}
+
 	slices.Sort(names)
 	return "no " + s.noun() + " has that name" + spelling.DidYouMean("", s.Name, slices.Compact(names))
 }

@@ -70,6 +70,7 @@ func (in *Injector) change(ctx context.Context, handle string, seconds int32, mo
 	if m == nil {
 		return false
 	}
+
 	req := mode.Request(wire.QueueRef{Name: in.timelines.State(m).Queue}, handle, seconds)
 	in.timelines.Muted(m, func() {
 		resp, err := in.node.Do(ctx, req)

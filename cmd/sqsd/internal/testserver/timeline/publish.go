@@ -22,6 +22,7 @@ func (r *Recorder) publish(e *queue.Event) {
 		original.add(Event{Time: e.At, Kind: Deduplicated})
 		return
 	}
+
 	m := r.accept(wire.Topic(e.Topic), e, Published)
 	m.MessageID, m.state.ID, r.byID[e.ID] = e.ID, e.ID, m
 	r.end(m) // a topic stores nothing
@@ -34,11 +35,13 @@ func (r *Recorder) deliver(q *resourceLog, m *Message, e *queue.Event) {
 	if published == nil {
 		return
 	}
+
 	if published.state.Key == (Key{}) && m.state.Key != (Key{}) { // a fault published it; see Recorder.Resend
 		q.sends--
 		q.bodies[m.state.Key.Body]--
 		m.state.Key = Key{}
 	}
+
 	if i := slices.IndexFunc(published.copies, func(c *Message) bool { return c.Queue == e.Target }); i >= 0 {
 		events := published.copies[i].Events
 		events[len(events)-1] = Event{Time: e.At, Kind: DeadLettered, Detail: "to " + e.Queue}
@@ -52,6 +55,7 @@ func (r *Recorder) withhold(e *queue.Event) {
 	if published == nil {
 		return
 	}
+
 	m := &Message{Timeline: Timeline{Queue: e.Queue, Body: published.Body}}
 	if e.Cause == queue.Filtered {
 		m.add(Event{Time: e.At, Kind: Filtered, Detail: mismatch(e.Filter)})
@@ -59,6 +63,7 @@ func (r *Recorder) withhold(e *queue.Event) {
 		m.add(Event{Time: e.At, Kind: Refused, Detail: "(the queue " + e.Cause.String() + ")"})
 		m.add(Event{Time: e.At, Kind: Dropped})
 	}
+
 	published.adopt(m)
 	r.end(m)
 }
@@ -73,6 +78,7 @@ func mismatch(f wire.Filter) string {
 		}
 		return unicode.ReplacementChar
 	}, abbreviate(string(policy), maxShownPolicy))
+
 	if f.OnBody {
 		return "(the body does not match " + shown + ")"
 	}

@@ -43,7 +43,7 @@ type Message struct {
 	state  State
 	number int  // in order of creation
 	muted  bool // visibility changes are not the client's
-	holds  int  // its own and one per copy, so that a published message is kept as long as any copy
+	holds  int  // reference count: 1, plus 1 per copy, so that a published message is kept as long as any copy
 
 	copies    []*Message             // of a published message
 	published *Message               // of a copy
@@ -100,6 +100,7 @@ func (r *Recorder) begin(to wire.Resource, body string) *Message {
 func (r *Recorder) Apply(e queue.Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	q, moved := r.log(wire.ResourceOf(e.Queue)), r.moving
 	r.moving = nil
 	switch m := q.stored[e.Position]; {
@@ -133,6 +134,7 @@ func (r *Recorder) store(q *resourceLog, e *queue.Event, moved *Message) {
 	default:
 		m = r.accept(wire.Queue(e.Queue), e, Sent)
 	}
+
 	m.MessageID, m.state.ID, m.state.Queue = e.ID, e.ID, e.Queue
 	q.stored[e.Position], r.byID[e.ID] = m, m
 }
@@ -144,10 +146,12 @@ func (r *Recorder) accept(to wire.Resource, e *queue.Event, kind Kind) (m *Messa
 		m, q.resent[body] = q.resent[body][0], q.resent[body][1:]
 		return m
 	}
+
 	if m = q.unsent[body]; m == nil {
 		m = r.begin(to, e.Body)
 	}
 	delete(q.unsent, body)
+
 	q.sends++
 	q.bodies[body]++
 	m.state.Key = Key{body, q.bodies[body], q.sends}
@@ -259,6 +263,7 @@ func (r *Recorder) History() []Timeline {
 func (r *Recorder) list(keep func(*Message) bool) []Timeline {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	messages := slices.Collect(maps.Values(r.byID))
 	for _, m := range r.ended {
 		if m.MessageID == "" && m.published == nil {
@@ -268,6 +273,7 @@ func (r *Recorder) list(keep func(*Message) bool) []Timeline {
 	for _, q := range r.logs {
 		messages = slices.AppendSeq(messages, maps.Values(q.unsent))
 	}
+
 	messages = slices.DeleteFunc(messages, func(m *Message) bool { return !keep(m) })
 	slices.SortFunc(messages, func(a, b *Message) int { return cmp.Compare(a.number, b.number) })
 	all := make([]Timeline, len(messages))

@@ -103,12 +103,14 @@ func (t *Timeline) Summary() string {
 			}
 			continue
 		}
+
 		step := e.String()
 		if pause := between(t.Events[max(0, i-1)].Time, e.Time); pause >= time.Second {
 			step = fmt.Sprintf("+%v %s", pause.Round(time.Second), step)
 		}
 		steps = append(steps, step)
 	}
+
 	if t.HasNoSubscribers() {
 		steps = append(steps, "the topic had no subscriptions")
 	}
