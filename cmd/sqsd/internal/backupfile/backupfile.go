@@ -28,6 +28,7 @@ func Unpack(file io.Reader) (io.Reader, error) {
 	if head, _ := r.Peek(2); string(head) != "\x1f\x8b" {
 		return lineEnds{text.NewReader(r)}, nil
 	}
+
 	packed, err := gzip.NewReader(r)
 	if err != nil {
 		return nil, err

@@ -47,6 +47,7 @@ func (d Directory) Update(ctx context.Context, waiting func(), f func() error) e
 		return fmt.Errorf("incremental backups need an existing, writable directory: %w", err)
 	}
 	defer file.Close()
+
 	if err := lock(ctx, file, true, waiting); err != nil {
 		return err
 	}
@@ -74,6 +75,7 @@ func (d Directory) Prune(keep repository.Retention) (done repository.Pruned, err
 	if err := repository.VerifyRetained(d, keep); err != nil {
 		return done, fmt.Errorf("%w; nothing was pruned: run sqsd backups verify, and delete the restore points that are broken", err)
 	}
+
 	err = d.withoutReaders(func() (err error) {
 		done, err = repository.Prune(d, keep)
 		return err
@@ -88,6 +90,7 @@ func (d Directory) withoutReaders(f func() error) error {
 		return err
 	}
 	defer file.Close()
+
 	if locked, err := system.TryLock(file, true); err != nil {
 		return err
 	} else if !locked {
@@ -153,6 +156,7 @@ func (d Directory) list(readDir func(string) ([]fs.DirEntry, error)) (sizes map[
 			}
 			entries = slices.Concat(entries, found)
 		}
+
 		if sizes, err = d.sizes(entries); !errors.Is(err, fs.ErrNotExist) {
 			return sizes, err
 		}
@@ -167,6 +171,7 @@ func (d Directory) sizes(entries []fs.DirEntry) (map[string]int64, error) {
 		if _, seen := sizes[e.Name()]; seen || strings.HasPrefix(e.Name(), ownPrefix) {
 			continue
 		}
+
 		info, err := os.Stat(d.Path(e.Name()))
 		if errors.Is(err, fs.ErrNotExist) {
 			info, err = os.Lstat(d.Path(e.Name())) // a dangling link has not vanished
@@ -174,6 +179,7 @@ func (d Directory) sizes(entries []fs.DirEntry) (map[string]int64, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		if info.Mode().IsRegular() {
 			sizes[e.Name()] = info.Size()
 		}
@@ -202,6 +208,7 @@ func (d Directory) Write(name string, data []byte) error {
 	if err != nil {
 		return err
 	}
+
 	_, err = file.Write(data)
 	if err = errors.Join(err, file.Sync(), file.Close()); err == nil {
 		err = os.Rename(partial, d.Path(name))
@@ -210,6 +217,7 @@ func (d Directory) Write(name string, data []byte) error {
 		os.Remove(partial)
 		return err
 	}
+
 	return pebbledisk.SyncDir(vfs.Default, string(d))
 }
 

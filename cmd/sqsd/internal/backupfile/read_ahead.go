@@ -8,6 +8,7 @@ func ReadAhead(in io.Reader) io.ReadCloser {
 	const buffers, size = 32, 64 << 10
 	// One buffer is being filled and one is being consumed; the others may wait in the channel.
 	r := &aheadReader{filled: make(chan []byte, buffers-2), closed: make(chan struct{})}
+
 	go func() {
 		defer close(r.filled)
 		ring := make([][size]byte, buffers)
@@ -22,6 +23,7 @@ func ReadAhead(in io.Reader) io.ReadCloser {
 			}
 		}
 	}()
+
 	return r
 }
 
@@ -39,6 +41,7 @@ func (r *aheadReader) Read(p []byte) (int, error) {
 			return 0, r.err
 		}
 	}
+
 	n := copy(p, r.rest)
 	r.rest = r.rest[n:]
 	return n, nil

@@ -52,10 +52,12 @@ func (p *Pair) watch(h *held) {
 	if p.latest.Load() != h {
 		return
 	}
+
 	if left := time.Until(h.Leaf.NotAfter); left > 0 {
 		time.AfterFunc(left, func() { p.watch(h) })
 		return
 	}
+
 	p.logger.Warn("this node's certificate has expired, so peers and clients reject it: "+RenewalAdvice, "file", p.file,
 		"name", h.Leaf.Subject.CommonName, "expired", h.Leaf.NotAfter)
 }

@@ -30,6 +30,7 @@ func (c *gatheringConn) Write(b []byte) (int, error) {
 	if err := c.Handshake(); err != nil { // its records must not wait
 		return 0, err
 	}
+
 	c.writing.Lock()
 	defer c.writing.Unlock()
 	c.socket.expected.Store(int64(len(b)))
@@ -49,6 +50,7 @@ func (g *gatherer) Write(record []byte) (n int, err error) {
 	if !more && len(g.held) == 0 {
 		return g.Conn.Write(record)
 	}
+
 	if g.held = append(g.held, record...); !more || len(g.held) >= gatherBytes {
 		_, err = g.Conn.Write(g.held)
 		g.held = g.held[:0]

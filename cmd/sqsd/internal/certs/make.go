@@ -59,6 +59,7 @@ func NewNode(dir string, hosts []string, now time.Time) (made string, err error)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", dir, err)
 	}
+
 	node := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: hosts[0]},
 		NotBefore: now.Add(-early), NotAfter: now.AddDate(nodeYears, 0, 0),
@@ -68,6 +69,7 @@ func NewNode(dir string, hosts []string, now time.Time) (made string, err error)
 	if node.NotAfter.After(authority.Leaf.NotAfter) {
 		node.NotAfter = authority.Leaf.NotAfter
 	}
+
 	for _, host := range hosts {
 		host = cluster.CanonicalHost(host)
 		if ip := net.ParseIP(host); ip != nil {
@@ -78,6 +80,7 @@ func NewNode(dir string, hosts []string, now time.Time) (made string, err error)
 			return "", fmt.Errorf("%q must be a host name or an IP address, without a port", host)
 		}
 	}
+
 	made = filepath.Join(dir, hosts[0])
 	if err := save(node, &authority, made, certificateFile, keyFile); err != nil {
 		return "", err
@@ -92,6 +95,7 @@ func save(c *x509.Certificate, by *tls.Certificate, dir, certificate, private st
 	if err != nil {
 		return err
 	}
+
 	if by == nil {
 		by = &tls.Certificate{Leaf: c, PrivateKey: key}
 	}
@@ -103,6 +107,7 @@ func save(c *x509.Certificate, by *tls.Certificate, dir, certificate, private st
 	if err != nil {
 		return err
 	}
+
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
@@ -117,6 +122,7 @@ func save(c *x509.Certificate, by *tls.Certificate, dir, certificate, private st
 	if err != nil {
 		return err
 	}
+
 	public := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: signed})
 	return os.WriteFile(filepath.Join(dir, certificate), public, 0o644)
 }

@@ -34,7 +34,7 @@ type Pair struct {
 // held is the last valid content of the files.
 type held struct {
 	tls.Certificate
-	authorities *x509.CertPool // of nodes; nil if clients need no certificate
+	authorities *x509.CertPool // the CAs that issue node certificates; nil if clients need no certificate
 }
 
 // Open loads a server certificate, and reloads it on changes until ctx ends.
@@ -72,10 +72,12 @@ func (p *Pair) use(contents []string) (err error) {
 	if h.Certificate, err = keyPair(contents[0], contents[1]); err != nil {
 		return fmt.Errorf("%s: %w", p.file, err)
 	}
+
 	if len(contents) > 2 {
 		if h.authorities, err = parseCAs(contents[2]); err != nil {
 			return fmt.Errorf("%s: %w", filepath.Join(filepath.Dir(p.file), caFile), err)
 		}
+
 		err := h.fits()
 		invalid, _ := errors.AsType[x509.CertificateInvalidError](err)
 		// A node may start with an expired certificate, and loads a new one when it appears.
@@ -83,6 +85,7 @@ func (p *Pair) use(contents []string) (err error) {
 			return err
 		}
 	}
+
 	p.latest.Store(h)
 	p.logger.Info("loaded certificate", "file", p.file, "expires", h.Leaf.NotAfter)
 	p.watch(h)
@@ -104,6 +107,7 @@ func verify(chain []*x509.Certificate, authorities *x509.CertPool) error {
 	for _, c := range chain[1:] {
 		between.AddCert(c)
 	}
+
 	_, err := chain[0].Verify(x509.VerifyOptions{
 		Roots: authorities, Intermediates: between, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
 	})

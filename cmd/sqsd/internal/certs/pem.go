@@ -27,6 +27,7 @@ func wholePEM(content string) ([]byte, error) {
 		part.Reset()
 		return nil
 	}
+
 	for number, joined := range text.Lines(content) {
 		for line := range strings.SplitSeq(strings.ReplaceAll(joined, "-----"+begin, "-----\n"+begin), "\n") {
 			line = strings.Trim(line, `"'`) // quotes left over from an environment variable
@@ -39,6 +40,7 @@ func wholePEM(content string) ([]byte, error) {
 			part.WriteString(line + "\n")
 		}
 	}
+
 	err := end()
 	return []byte(whole.String()), err
 }
@@ -53,6 +55,7 @@ func keyPair(certificate, key string) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, fmt.Errorf("private key: %w", err)
 	}
+
 	pair, err := tls.X509KeyPair(chain, secret)
 	switch {
 	case err == nil:
@@ -71,6 +74,7 @@ func parseCAs(content string) (*x509.CertPool, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	pool := x509.NewCertPool()
 	for block, rest := pem.Decode(rest); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type != "CERTIFICATE" {
@@ -83,6 +87,7 @@ func parseCAs(content string) (*x509.CertPool, error) {
 			return nil, err
 		}
 	}
+
 	if pool.Equal(x509.NewCertPool()) {
 		return nil, errors.New("the file contains no certificate")
 	}

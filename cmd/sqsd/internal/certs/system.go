@@ -18,6 +18,7 @@ func SystemCAs() *x509.CertPool {
 	if err != nil || runtime.GOOS == "darwin" || runtime.GOOS == "windows" {
 		return nil
 	}
+
 	files := slices.Clone(systemBundles)
 	if file := os.Getenv("SSL_CERT_FILE"); file != "" {
 		files = []string{file}
@@ -28,6 +29,7 @@ func SystemCAs() *x509.CertPool {
 			files = append(files, filepath.Join(dir, e.Name()))
 		}
 	}
+
 	for _, file := range files {
 		content, _ := os.ReadFile(file) // as Go does, skip what is missing or invalid
 		pool.AppendCertsFromPEM(content)

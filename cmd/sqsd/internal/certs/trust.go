@@ -25,6 +25,7 @@ func ClientConfig(file, host string) (*tls.Config, error) {
 			return nil, fmt.Errorf("%s: %w", file, err)
 		}
 	}
+
 	c := &tls.Config{RootCAs: authorities}
 	if cluster.IsLoopback(host) {
 		c.InsecureSkipVerify = true // skips only the name; the chain is verified here

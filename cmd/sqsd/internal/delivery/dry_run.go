@@ -45,6 +45,7 @@ func (t *Topic) DryRun(ctx context.Context, req *wire.PublishRequest, read Attri
 	if err := t.checkPublish(req, read); err != nil {
 		return nil, err
 	}
+
 	policies, parsed := make([]*filter.Policy, len(t.Subscriptions)), []*filter.Policy(nil)
 	for i, s := range t.Subscriptions {
 		if s.FilterPolicy != "" {
@@ -55,6 +56,7 @@ func (t *Topic) DryRun(ctx context.Context, req *wire.PublishRequest, read Attri
 			policies[i], parsed = p, append(parsed, p)
 		}
 	}
+
 	e, paths := &req.Entries[0], filter.PathsOf(parsed...)
 	values := map[bool]any{false: e.FilterInput(false), true: e.FilterInput(true)} // by whether the scope is the body
 	inputs := wire.FilterInputs{Entry: e, Paths: paths}
@@ -64,6 +66,7 @@ func (t *Topic) DryRun(ctx context.Context, req *wire.PublishRequest, read Attri
 		if v.Queue = s.Queue; policies[i] != nil {
 			v.FilterKeys = inputs.For(policies[i], s.FiltersBody).Mismatch(ctx, policies[i])
 		}
+
 		switch {
 		case len(v.FilterKeys) > 0:
 			v.Outcome, v.Reasons = Filtered, []Problem{route{t, s, false}.mismatch(v.FilterKeys, values)}
@@ -77,6 +80,7 @@ func (t *Topic) DryRun(ctx context.Context, req *wire.PublishRequest, read Attri
 			v.Outcome = Dropped
 		}
 	}
+
 	return verdicts, ctx.Err()
 }
 
@@ -114,6 +118,7 @@ func (v *Verdict) offer(to route, e *wire.PublishEntry, read Attributes) (accept
 			problems = append(problems, to.problem(queue.TooLarge, IfLarge, uint64(limit)))
 		}
 	}
+
 	for _, p := range problems {
 		if p.DeadLetter != to.deadLetter || p.When == IfFull || (p.When == IfLarge && size <= p.Limit) {
 			continue
@@ -131,11 +136,13 @@ func (r route) mismatch(keys []string, values map[bool]any) Problem {
 	onBody := r.FiltersBody
 	p := Problem{Cause: queue.Filtered, When: Always, Remedy: "change the message or the filter policy"}
 	scopes := map[bool]string{false: "attribute", true: "body key"}
+
 	object, isObject := values[onBody].(map[string]any)
 	if !isObject {
 		p.Text = "the filter policy applies to the body, which is not a JSON object"
 		return p
 	}
+
 	other, _ := values[!onBody].(map[string]any)
 	var clauses []string
 	for _, key := range keys {
@@ -153,8 +160,10 @@ func (r route) mismatch(keys []string, values map[bool]any) Problem {
 					scopes[!onBody], wire.Clip(key), r.topic.Name, r.Queue, map[bool]string{false: "body", true: "attributes"}[onBody])
 			}
 		}
+
 		clauses = append(clauses, clause)
 	}
+
 	p.Text = "the filter policy does not match " + strings.Join(clauses, " and ")
 	return p
 }

@@ -69,6 +69,8 @@ func (e Editor) Apply(ctx context.Context, queues []string, change Change) (edit
 			start := time.Now()
 			policy, wrote, err := e.step(ctx, queue, change)
 			slowest = max(slowest, time.Since(start))
+
+			// A policy is stable if it needs no change, and no other client has rewritten it since the last round.
 			isStable := !wrote && (round == 1 || policy == seen[queue] || wire.SamePolicyText(policy, seen[queue]))
 			if seen[queue] = policy; err == nil && !isStable && round == maxRounds {
 				err = errContended
@@ -78,6 +80,7 @@ func (e Editor) Apply(ctx context.Context, queues []string, change Change) (edit
 			}
 			return isStable || err != nil || e.Exclusive
 		})
+
 		if len(pending) > 0 {
 			pause := min(minPause+3*slowest, maxPause)
 			select {
@@ -86,6 +89,7 @@ func (e Editor) Apply(ctx context.Context, queues []string, change Change) (edit
 			}
 		}
 	}
+
 	for _, queue := range queues {
 		if err, found := results[queue]; found {
 			edits = append(edits, Edit{queue, err})
@@ -104,6 +108,7 @@ func (e Editor) step(ctx context.Context, queue string, change Change) (policy s
 	if err != nil || !exists {
 		return "", false, err
 	}
+
 	if policy, err = change(queue, before); err != nil || policy == before {
 		return before, false, err
 	}

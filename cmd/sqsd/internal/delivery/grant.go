@@ -17,6 +17,7 @@ func Grant(policy, queueARN, topicARN string) (string, error) {
 	if allows(policies, topic, name, policy) {
 		return policy, nil
 	}
+
 	granted, err := wire.GrantTopics(policy, queueARN, append(wire.GrantedTopics(policy), topicARN))
 	switch {
 	case err != nil || !allows(policies, topic, name, granted):
@@ -36,6 +37,7 @@ func Revoke(policy, queueARN, topicARN string) string {
 		_, _, name, _ := wire.ParseTopicARN(arn) // the ARN may have another client's region
 		return name == topic
 	})
+
 	if len(rest) < len(granted) {
 		policy, _ = wire.GrantTopics(policy, queueARN, rest) // GrantedTopics has parsed the policy
 	}

@@ -66,6 +66,7 @@ func (r route) explain(p Problem) Problem {
 	default:
 		p.Text = "dead-letter queue " + r.DeadLetterQueue
 	}
+
 	p.Text += " " + p.predicate()
 	return p
 }
@@ -83,6 +84,7 @@ func (p *Problem) predicate() string {
 	if p.Statement != "" {
 		cause = fmt.Sprintf("denies the topic in statement %q of its policy", p.Statement)
 	}
+
 	switch {
 	case p.When == Past:
 		return cmp.Or(pastTense[p.Cause], "refused a copy for a cause that was not recorded")
@@ -104,11 +106,13 @@ func (r route) remedy(p Problem) string {
 	if p.When == IfFull { // any other limit leaves the risk
 		limit = fmt.Sprintf("remove the limit with sqsd queue set %s --max-bytes off", r.queue())
 	}
+
 	create := "run sqsd queue create " + r.queue()
 	if r.topic.needsGrants {
 		create += ", then " + subscribe
 	}
 	keep := "keep refused copies with " + subscribe + " --dead-letter-queue NAME"
+
 	switch cause := p.Cause; {
 	case cause == queue.NoQueue && r.deadLetter:
 		return create

@@ -71,7 +71,7 @@ func (t Topic) Refusing() (n int) {
 	return n
 }
 
-// Enforcement is whether a server applies queue policies to deliveries.
+// Enforcement is whether a server applies queue policies to a topic's copies.
 type Enforcement int
 
 // The levels of enforcement.
@@ -81,7 +81,7 @@ const (
 	Enforced
 )
 
-// Rules are the server's settings that affect deliveries.
+// Rules are the server's settings that decide whether a queue accepts a copy.
 type Rules struct {
 	Policies      *iam.Cache
 	Enforcement   Enforcement
@@ -114,12 +114,14 @@ func maximumSizeIn(attributes wire.Pairs) int {
 func (r Rules) Describe(status queue.TopicStatus, find Lookup) Topic {
 	t := Topic{Name: status.Name, MaximumSize: status.MaximumSize, FanOut: status.FanOut, OldFormat: status.Format < codec.FormatRefusals}
 	t.Format, t.needsGrants = status.Format, r.Enforcement != Unenforced
+
 	for _, each := range status.Subscriptions {
 		s := Subscription{SubscriptionStatus: each}
 		s.FilterChange = FilterChange(&status, &each)
 		direct := route{&t, &s, false}
 		s.Problems = r.problems(direct, find)
 		s.Fault = faultOf(s.Problems)
+
 		if s.DeadLetterQueue != "" {
 			more := r.problems(route{&t, &s, true}, find)
 			s.Problems, s.DeadLetterFault = append(s.Problems, more...), faultOf(more)
@@ -127,6 +129,7 @@ func (r Rules) Describe(status queue.TopicStatus, find Lookup) Topic {
 				s.DeadLetterBacklog = q.Visible
 			}
 		}
+
 		if s.Refusal != queue.NoCause {
 			s.Refusals = append(s.Refusals, direct.refusal(s.Refusal, find))
 		}
@@ -135,6 +138,7 @@ func (r Rules) Describe(status queue.TopicStatus, find Lookup) Topic {
 		}
 		t.Subscriptions = append(t.Subscriptions, s)
 	}
+
 	slices.SortFunc(t.Subscriptions, func(a, b Subscription) int { return strings.Compare(a.Queue, b.Queue) })
 	return t
 }
@@ -160,6 +164,7 @@ func (r Rules) problems(to route, find Lookup) (all []Problem) {
 		}
 		return all
 	}
+
 	if r.Enforcement != Unenforced {
 		found := r.Policies.DecideDelivery(to.topic.Name, to.queue(), q.Policy, time.Now())
 		denied := Problem{Cause: queue.Denied, When: IfEnforced, Statement: found.Statement}
@@ -170,9 +175,11 @@ func (r Rules) problems(to route, find Lookup) (all []Problem) {
 			all = append(all, to.explain(denied))
 		}
 	}
+
 	if q.MaximumSize > 0 && q.MaximumSize < to.topic.MaximumSize {
 		all = append(all, to.problem(queue.TooLarge, IfLarge, uint64(q.MaximumSize)))
 	}
+
 	switch limit, _ := wire.SizeLimit(q.SizeLimit, r.MaxQueueBytes); {
 	case limit == 0:
 	case q.Bytes >= limit:
@@ -202,12 +209,14 @@ func SubscriptionIDs[E comparable](topic wire.TopicRef, do func(wire.Request) (w
 		if err != none {
 			return nil, err
 		}
+
 		page := resp.(*wire.Page)
 		for _, key := range page.Keys {
 			_, id, endpoint := wire.ParseSubscriptionKey(key)
 			_, _, name, _ := wire.ParseARN(endpoint)
 			ids[name] = id
 		}
+
 		if next.After = page.Next; page.Next == "" {
 			return ids, none
 		}
