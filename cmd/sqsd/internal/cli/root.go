@@ -88,7 +88,8 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	var unknown error // cobra shows the help before it checks the arguments, and a help function cannot fail
 	showHelp := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
-		if unknown = checkHelpTopic(cmd); unknown == nil {
+		unknown = checkHelpTopic(cmd)
+		if unknown == nil {
 			showHelp(cmd, args)
 		}
 	})

@@ -230,7 +230,8 @@ func explainFlag(cmd *cobra.Command, err error) error {
 	}
 
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
-		name, dashes := unknown.GetSpecifiedName(), "--"
+		name := unknown.GetSpecifiedName()
+		dashes := "--"
 		if letters := unknown.GetSpecifiedShortnames(); letters != "" {
 			name, _, _ = strings.Cut(letters, "=")
 			dashes = "-"

@@ -76,14 +76,16 @@ func (c *Client) connect(ctx context.Context) (aws.HTTPClient, error) {
 	case elsewhere != nil && os.Getenv(dataVariable) == "": // a configuration file does not override an endpoint
 		return c.reachTestServer(ctx, elsewhere)
 	case c.Route != Route{}: // the node that is checked must be the one that is used
-		if c.DataDir = c.FindNode(ctx); c.DataDir != "" {
+		c.DataDir = c.FindNode(ctx)
+		if c.DataDir != "" {
 			dirs = []string{c.DataDir}
 		} else if needsName {
 			return c.reachTestServer(ctx, elsewhere)
 		}
 	}
 
-	if c.URL = c.defaultURL; c.DataDir != "" {
+	c.URL = c.defaultURL
+	if c.DataDir != "" {
 		c.URL = socketURL
 	}
 
@@ -129,7 +131,9 @@ func (c *Client) reachTestServer(ctx context.Context, otherwise error) (aws.HTTP
 // UseTestServer reports whether the SQS endpoint is a local server in test mode. If so, admin requests go to it.
 func (c *Client) UseTestServer(ctx context.Context) bool {
 	if client, _ := c.reachTestServer(ctx, nil); client != nil {
-		c.http, c.DataDir, c.foreign = client, "", nil
+		c.http = client
+		c.DataDir = ""
+		c.foreign = nil
 	}
 	return strings.HasSuffix(c.URL, testserver.ControlPath)
 }
@@ -186,7 +190,8 @@ func (c *Client) Request(ctx context.Context, method, path string, body io.Reade
 		if err != nil {
 			return nil, err
 		}
-		if c.http = client; c.Route.CheckAdmin {
+		c.http = client
+		if c.Route.CheckAdmin {
 			c.match, c.foreign = c.Compare(ctx, c.Endpoint)
 		}
 	}
@@ -203,7 +208,9 @@ func (c *Client) Request(ctx context.Context, method, path string, body io.Reade
 	}
 
 	resp, err := c.http.Do(req)
-	switch interrupted, mayChange := errors.Is(ctx.Err(), context.Canceled), method != http.MethodGet && sent.Load(); {
+	interrupted := errors.Is(ctx.Err(), context.Canceled)
+	mayChange := method != http.MethodGet && sent.Load()
+	switch {
 	case err != nil && interrupted && mayChange:
 		return nil, UnknownOutcome{cmdkit.ErrInterrupted}
 	case err != nil && interrupted:

@@ -44,7 +44,8 @@ func (c *Client) dataDirs() (dirs []string, err error) {
 		return nil, fmt.Errorf("the data directory %w", err)
 	}
 
-	if dirs = []string{own}; c.DataDir == "" {
+	dirs = []string{own}
+	if c.DataDir == "" {
 		dirs = slices.Concat(dirs, []string{config.DataDirIn(os.Getenv(configVariable))}, c.Usual.DataDirs,
 			[]string{config.DataDirIn(c.Usual.Config)})
 	}
@@ -95,7 +96,8 @@ func (c *Client) FindNode(ctx context.Context) string {
 func (c *Client) UseLocalNode(ctx context.Context) (*admin.Endpoint, error) {
 	local := Client{Target: c.Target, DataDir: c.DataDir}
 	if local.DataDir == "" {
-		if local.DataDir = c.FindNode(ctx); local.DataDir == "" {
+		local.DataDir = c.FindNode(ctx)
+		if local.DataDir == "" {
 			return nil, nil
 		}
 	}
@@ -113,7 +115,10 @@ func (c *Client) UseLocalNode(ctx context.Context) (*admin.Endpoint, error) {
 		return nil, err
 	}
 
-	c.URL, c.DataDir, c.http, c.Route = local.URL, local.DataDir, local.http, Route{}
+	c.URL = local.URL
+	c.DataDir = local.DataDir
+	c.http = local.http
+	c.Route = Route{}
 	return &endpoint, nil
 }
 

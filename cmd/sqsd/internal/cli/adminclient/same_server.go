@@ -99,7 +99,8 @@ func (id *identity) learn(resp *http.Response, err error) {
 	defer resp.Body.Close()
 
 	body, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
-	if id.cluster = resp.Header.Get(admin.ClusterHeader); !sqsdResponse.Match(body) {
+	id.cluster = resp.Header.Get(admin.ClusterHeader)
+	if !sqsdResponse.Match(body) {
 		return
 	}
 

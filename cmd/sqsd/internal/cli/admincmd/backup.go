@@ -55,7 +55,8 @@ For periodic backups use --incremental, which writes only what a directory does 
 
 			var got backup.Summary
 			var found contents
-			out, shown := newOutput(cmd, args[0]), newProgress(cmd.ErrOrStderr(), "backed up")
+			out := newOutput(cmd, args[0])
+			shown := newProgress(cmd.ErrOrStderr(), "backed up")
 			err := writeBackup(out, func(w io.Writer) error {
 				resp, err := s.admin.Request(cmd.Context(), http.MethodGet, "/archive?"+query.Encode(), nil)
 				if err != nil {
@@ -251,7 +252,8 @@ func (s *session) checkBackup(cmd *cobra.Command, in io.Reader) error {
 
 	var found contents
 	failedKeys := map[string]bool{}
-	keys, v := map[string]int{}, found.visitor()
+	keys := map[string]int{}
+	v := found.visitor()
 	v.Message = func(m *queue.BackupMessage) error {
 		if m.Sealed == nil {
 			return nil
@@ -306,7 +308,8 @@ it finds no shard.
 ` + outputHelp,
 		Args: cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			dirs, out := args[:len(args)-1], newOutput(cmd, args[len(args)-1])
+			dirs := args[:len(args)-1]
+			out := newOutput(cmd, args[len(args)-1])
 			var got *repair.ExportResult
 			if err := writeBackup(out, func(w io.Writer) (err error) {
 				got, err = repair.Export(dirs, account, region, w)

@@ -71,7 +71,8 @@ func (s *session) addPoint(cmd *cobra.Command, dir backupfile.Directory, keep re
 	p, err := repository.Add(dir, repository.Options{Full: full, Warn: warn}, func(base *backup.Base) (io.ReadCloser, error) {
 		return s.fetchIncrement(cmd, base, shown)
 	})
-	if shown.end(); errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	shown.end()
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		_, failed := dir.Prune(keep) // expired points must not block every later backup
 		return errors.Join(err, failed)
 	} else if err != nil {

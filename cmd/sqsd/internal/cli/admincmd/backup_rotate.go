@@ -30,7 +30,8 @@ func rotating(cmd *cobra.Command) *cobra.Command {
 			return fmt.Errorf("invalid --keep %d: want 1 or more", *keep)
 		}
 
-		dir, name := args[0], time.Now().UTC().Format(rotatedName)
+		dir := args[0]
+		name := time.Now().UTC().Format(rotatedName)
 		older, err := os.ReadDir(dir)
 		if err != nil {
 			return fmt.Errorf("--keep needs an existing directory: %w", err)

@@ -85,7 +85,8 @@ type pointRow struct {
 
 func (s *session) listPoints(cmd *cobra.Command, dir backupfile.Directory, verify bool) error {
 	var rows []pointRow
-	broken, verifier := 0, repository.Verifier{Storage: dir}
+	broken := 0
+	verifier := repository.Verifier{Storage: dir}
 	if err := dir.View(cmd.Context(), func() error {
 		l, err := repository.List(dir)
 		if sizes := l.FullBackups(); !verify { // the image has no other way to list a directory
@@ -98,7 +99,11 @@ func (s *session) listPoints(cmd *cobra.Command, dir backupfile.Directory, verif
 			row := pointRow{File: dir.Path(name)}
 			p, err := l.Point(name)
 			if err == nil {
-				if row.Made, row.Queues, row.Messages, row.Added = p.Header.Made, p.Summary.Queues, p.Summary.Messages, p.Added; verify {
+				row.Made = p.Header.Made
+				row.Queues = p.Summary.Queues
+				row.Messages = p.Summary.Messages
+				row.Added = p.Added
+				if verify {
 					err = verifier.Verify(p)
 				} else {
 					err = verifier.VerifyPresent(p, l)
@@ -106,7 +111,8 @@ func (s *session) listPoints(cmd *cobra.Command, dir backupfile.Directory, verif
 			}
 
 			if err != nil {
-				row.Problem, broken = err.Error(), broken+1
+				row.Problem = err.Error()
+				broken++
 			}
 			rows = append(rows, row)
 		}
@@ -126,7 +132,8 @@ func (s *session) listPoints(cmd *cobra.Command, dir backupfile.Directory, verif
 			if r.Full {
 				counts = "-\t-"
 			}
-			if fmt.Fprintf(w, "%s\t%s\t%s", r.File, counts, backupSize(r.Added)); r.Problem != "" {
+			fmt.Fprintf(w, "%s\t%s\t%s", r.File, counts, backupSize(r.Added))
+			if r.Problem != "" {
 				fmt.Fprintf(w, "\t%s", r.Problem)
 			}
 			fmt.Fprintln(w)

@@ -63,7 +63,8 @@ func (s *session) doctor() *cobra.Command {
 // examineCluster reports only what the operator of the nodes is responsible for, so that no application's backlog can block maintenance.
 func (s *session) examineCluster(cmd *cobra.Command, f *doctor.Facts) error {
 	if f.IsShortOfSpace() && s.listAllQueues(cmd, f) == nil { // to name the largest
-		f.Sizes, f.QueueList = f.QueueList, nil
+		f.Sizes = f.QueueList
+		f.QueueList = nil
 	}
 
 	found := slices.DeleteFunc(doctor.Examine(f), func(found doctor.Finding) bool { return found.Problem == doctor.DroppedCopies })
@@ -82,9 +83,12 @@ func (s *session) testServerFacts(ctx context.Context) (*doctor.Facts, error) {
 		err = s.admin.GetJSON(ctx, "/topics", &f.TopicList)
 	}
 
-	f.Queues, f.Topics = len(f.QueueList), len(f.TopicList)
+	f.Queues = len(f.QueueList)
+	f.Topics = len(f.TopicList)
 	for _, q := range f.QueueList {
-		f.Visible, f.InFlight, f.Delayed = f.Visible+q.Visible, f.InFlight+q.InFlight, f.Delayed+q.Delayed
+		f.Visible += q.Visible
+		f.InFlight += q.InFlight
+		f.Delayed += q.Delayed
 		f.InBackoff += q.InBackoff
 	}
 	return f, err
@@ -103,7 +107,8 @@ func (s *session) examineTestServer(cmd *cobra.Command) error {
 
 	found := doctor.Examine(f)
 	return s.report(cmd, found, found, exitFindings, func(w io.Writer) {
-		if fmt.Fprintln(w, testModeNote); !hasProblems(found) {
+		fmt.Fprintln(w, testModeNote)
+		if !hasProblems(found) {
 			fmt.Fprintf(w, "no problems found in %s and %s\n", plural.Count(f.Queues, "queue"), plural.Count(f.Topics, "topic"))
 		}
 	})
@@ -190,7 +195,8 @@ func printFinding(w io.Writer, f doctor.Finding) {
 	first, separator := " ", "; "
 	var places []string
 	for _, place := range f.Shown() {
-		if places = append(places, text.Escape(place)); len(f.Where) > 1 && strings.Contains(place, "; ") {
+		places = append(places, text.Escape(place))
+		if len(f.Where) > 1 && strings.Contains(place, "; ") {
 			first, separator = "\n    ", "\n    "
 		}
 	}

@@ -88,7 +88,8 @@ func (s *session) importFile() *cobra.Command {
 				choice.Again = rand.Text()[:8]
 			}
 
-			i.cmd, i.name = cmd, inputName(args[0])
+			i.cmd = cmd
+			i.name = inputName(args[0])
 			if isPoint(args[0]) || hasPoints(args[0]) {
 				return openPoint(cmd, args[0], i.run)
 			}
@@ -153,7 +154,9 @@ func (s *session) importableShards(cmd *cobra.Command, values []string) (shards 
 
 // verify checks that a backup is intact and contains the selected queues and topics. It warns if the backup is partial.
 func (i *importCommand) verify(in io.Reader) error {
-	queues, topics, v := slices.Clone(i.choice.Queues), slices.Clone(i.choice.Topics), i.lacks.visitor()
+	queues := slices.Clone(i.choice.Queues)
+	topics := slices.Clone(i.choice.Topics)
+	v := i.lacks.visitor()
 	found := func(absent *[]string, name string) error {
 		*absent = slices.DeleteFunc(*absent, func(other string) bool { return other == name })
 		return nil
@@ -166,7 +169,8 @@ func (i *importCommand) verify(in io.Reader) error {
 		return fmt.Errorf("%s: %w; nothing was imported", i.name, err)
 	}
 
-	switch i.lacks.print(i.cmd.ErrOrStderr()); {
+	i.lacks.print(i.cmd.ErrOrStderr())
+	switch {
 	case len(queues) > 0:
 		return fmt.Errorf("%s has no queue %s; nothing was imported", i.name, strings.Join(queues, ", "))
 	case len(topics) > 0:
@@ -177,8 +181,10 @@ func (i *importCommand) verify(in io.Reader) error {
 
 func (i *importCommand) query() string {
 	query := shardQuery(i.choice.Shards)
-	query["queue"], query["again"] = i.choice.Queues, []string{i.choice.Again}
-	if query["topic"] = i.choice.Topics; i.hasOnlyTopics() {
+	query["queue"] = i.choice.Queues
+	query["again"] = []string{i.choice.Again}
+	query["topic"] = i.choice.Topics
+	if i.hasOnlyTopics() {
 		query.Set("queue", "") // a node that ignores topic then restores nothing, instead of everything
 	}
 
@@ -195,14 +201,16 @@ func (i *importCommand) hasOnlyTopics() bool {
 
 // run checks the backup and imports it. The node's plan verifies the file too, so the command parses it only to explain what is wrong.
 func (i *importCommand) run(file rereadable) (err error) {
-	if i.legacy = !i.hasRoute(restoreRoute); i.legacy {
+	i.legacy = !i.hasRoute(restoreRoute)
+	if i.legacy {
 		if err := i.checkLegacy(file); err != nil {
 			return err
 		}
 	}
 
 	var plan backup.Restored
-	if i.planned = !i.legacy || i.hasRoute("/archive/plan"); i.planned {
+	i.planned = !i.legacy || i.hasRoute("/archive/plan")
+	if i.planned {
 		err = i.planWhenPossible(file, &plan)
 	}
 
@@ -285,7 +293,8 @@ func (i *importCommand) review(plan *backup.Restored) error {
 		i.printResult(plan)
 	}
 
-	if i.printNotes(i.cmd.ErrOrStderr(), "problem", plan.Problems); len(plan.Problems) > 0 && !i.force {
+	i.printNotes(i.cmd.ErrOrStderr(), "problem", plan.Problems)
+	if len(plan.Problems) > 0 && !i.force {
 		return errors.New("nothing was imported: solve these problems, avoid them with --queue or --shard, or accept them with --force")
 	}
 	return nil
@@ -309,7 +318,8 @@ func (i *importCommand) restore(in io.Reader) error {
 		return err
 	}
 
-	if i.printResult(&got); got.Orphaned > 0 {
+	i.printResult(&got)
+	if got.Orphaned > 0 {
 		return fmt.Errorf("%s could not be restored, because queues were deleted during the import", plural.Count(got.Orphaned, "message"))
 	}
 	return nil

@@ -125,7 +125,8 @@ func (i *importCommand) expiryAdvice(got *backup.Restored) string {
 	others := 0
 	for _, q := range got.ByQueue {
 		if q.Expired > 0 {
-			queues, others = append(queues, text.Escape(q.Queue)), others+q.Messages+q.Skipped
+			queues = append(queues, text.Escape(q.Queue))
+			others += q.Messages + q.Skipped
 		}
 	}
 
@@ -141,7 +142,9 @@ func (i *importCommand) expiryAdvice(got *backup.Restored) string {
 
 // againAdvice says how to restore skipped messages, where that can help. A waiting shard still has them.
 func (i *importCommand) againAdvice(got *backup.Restored) string {
-	switch waited, again := len(got.Resumed)+len(got.Waiting) > 0, i.choice.Again != ""; {
+	waited := len(got.Resumed)+len(got.Waiting) > 0
+	again := i.choice.Again != ""
+	switch {
 	case waited && again:
 		return "; --again does not apply to a waiting shard, which still has them"
 	case waited, again:

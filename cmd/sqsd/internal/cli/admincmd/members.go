@@ -146,10 +146,12 @@ func (s *session) confirmLoss(cmd *cobra.Command, id node.NodeID) error {
 		return err
 	}
 
-	stay, known, votes := 0, false, false
+	stay := 0 // the other nodes that are voters
+	var known, votes bool
 	for _, n := range now.Nodes {
 		if n.ID == id {
-			known, votes = true, n.Voter > 0
+			known = true
+			votes = n.Voter > 0
 		} else if n.Voter > 0 {
 			stay++
 		}

@@ -27,9 +27,11 @@ func newProgress(out io.Writer, verb string) *progress {
 func (p *progress) Write(b []byte) (int, error) {
 	p.bytes += uint64(len(b))
 
-	interval, format := logInterval, "%s %s\n"
+	interval := logInterval
+	format := "%s %s\n"
 	if p.terminal {
-		interval, format = terminalInterval, "\r%s %s\x1b[K"
+		interval = terminalInterval
+		format = "\r%s %s\x1b[K"
 	}
 	if time.Since(p.shown) > interval {
 		p.shown = time.Now()

@@ -250,7 +250,8 @@ func printPlan(w io.Writer, plan *admin.RecoveryPlan) {
 
 	fmt.Fprintln(w, "LOST NODE\tADDRESS\tZONE\tUNREACHABLE SINCE")
 	for _, n := range plan.Nodes {
-		address, zone := text.Escape(cmp.Or(n.Address, "-")), text.Escape(cmp.Or(n.Zone, "-"))
+		address := text.Escape(cmp.Or(n.Address, "-"))
+		zone := text.Escape(cmp.Or(n.Zone, "-"))
 		fmt.Fprintf(w, "%d\t%s\t%s\t%s\n", n.ID, address, zone, downtime(n.UnreachableSince))
 	}
 	if len(plan.Fenced) > 0 {

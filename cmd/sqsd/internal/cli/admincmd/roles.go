@@ -61,7 +61,8 @@ New policies apply at once. Another issuer or audience, or a removed subject, en
 			}
 
 			c.Trust.Subjects = append(c.Trust.Subjects, subjects...)
-			c.Role, c.SetsPolicies = roleName(args[0]), len(policies) > 0
+			c.Role = roleName(args[0])
+			c.SetsPolicies = len(policies) > 0
 			if c.Policies, err = readPolicies(cmd, slices.DeleteFunc(policies, func(p string) bool { return p == "" })); err != nil {
 				return err
 			}

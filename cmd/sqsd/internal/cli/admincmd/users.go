@@ -190,7 +190,10 @@ cluster has lost quorum.
 					return err
 				}
 				saved := userFile{Warning: "this file contains secret keys: anyone who can read it can act as these users"}
-				saved.All, saved.Quotas, saved.Issuers, saved.Roles = now.All, now.Quotas, now.Issuers, now.Roles
+				saved.All = now.All
+				saved.Quotas = now.Quotas
+				saved.Issuers = now.Issuers
+				saved.Roles = now.Roles
 				return json.MarshalWrite(w, saved, jsontext.Multiline(true))
 			})
 			if err != nil {

@@ -105,7 +105,8 @@ func printUserPlan(w io.Writer, saved, current []*users.User) {
 	for _, u := range saved {
 		var outcome string
 		if existing[u.Name] == nil {
-			existing[u.Name], outcome = u, "new, with "+plural.Count(len(validKeys(u)), "access key")
+			existing[u.Name] = u
+			outcome = "new, with " + plural.Count(len(validKeys(u)), "access key")
 		} else {
 			outcome = leftUnchanged(notImported(u, existing[u.Name])...)
 		}

@@ -91,9 +91,12 @@ func printClients(w io.Writer, report *clients.Report, withNames bool) {
 	fmt.Fprintf(w, "USER\tADDRESS\tSDK\tROLE\tREQUESTS/S\tERRORS\tWAITING\t%sLAST REQUEST\tLAST ERROR\n", namesHead)
 
 	for _, c := range report.Clients {
-		names, last, failure := "", span(report.Now.Sub(c.LastRequest))+" ago: "+c.LastAction, "-"
+		names := ""
+		last := span(report.Now.Sub(c.LastRequest)) + " ago: " + c.LastAction
+		failure := "-"
 		if withNames {
-			names, last = fmt.Sprintf("%d\t", c.Names), last+" "+c.LastName
+			names = fmt.Sprintf("%d\t", c.Names)
+			last += " " + c.LastName
 		}
 		if c.LastError != "" {
 			failure = span(report.Now.Sub(c.LastErrorAt)) + " ago: " + c.LastError

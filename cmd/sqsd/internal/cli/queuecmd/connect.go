@@ -25,11 +25,13 @@ import (
 
 // openFor makes the clients for a command, and replaces the URLs and ARNs among its arguments with names.
 func (s *session) openFor(cmd *cobra.Command, args []string) error {
-	s.forExport, s.forWorker = cmd.Name() == "export", cmd.Name() == "worker"
+	s.forExport = cmd.Name() == "export"
+	s.forWorker = cmd.Name() == "worker"
 	s.admin.URLFromFlag = cmd.Flags().Changed("admin") && s.admin.URL != ""
 	s.namesAdmin = s.admin.URL != "" || s.admin.DataDir != ""
 
-	if s.forTopics = cmd.Parent().Name() == "topic"; s.forTopics {
+	s.forTopics = cmd.Parent().Name() == "topic"
+	if s.forTopics {
 		arn := first(args)
 		if topic, ok := cmdkit.TopicOfSubscription(arn); ok {
 			arn = topic
@@ -104,7 +106,8 @@ func (s *session) openEndpoints(ctx context.Context, settings aws.Config) (err e
 			o.HTTPClient, err = s.Reach(&s.Endpoint)
 		}
 
-		if s.keyless = s.lacksCredentials(ctx, settings); s.keyless {
+		s.keyless = s.lacksCredentials(ctx, settings)
+		if s.keyless {
 			o.Credentials = placeholderKey
 		}
 	})
@@ -157,11 +160,13 @@ func (s *session) openLocal(ctx context.Context, settings aws.Config, configured
 	}
 
 	s.viaSocket = true
-	s.Endpoint, s.snsEndpoint = endpoint.URL, endpoint.URL
+	s.Endpoint = endpoint.URL
+	s.snsEndpoint = endpoint.URL
 
 	settings.Region = cmp.Or(s.region, endpoint.Region, settings.Region)
 	client, base := s.admin.SocketAPI() // base is not in settings, where a variable for one service would override it
-	settings.HTTPClient, settings.Credentials = client, placeholderKey
+	settings.HTTPClient = client
+	settings.Credentials = placeholderKey
 	s.sqs = sqs.NewFromConfig(settings, func(o *sqs.Options) { o.BaseEndpoint = &base })
 	s.sns = sns.NewFromConfig(settings, func(o *sns.Options) { o.BaseEndpoint = &base })
 	return true, nil

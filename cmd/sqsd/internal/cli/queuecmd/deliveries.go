@@ -37,7 +37,8 @@ func (a subscription) settings() map[string]string {
 	settings := map[string]string{}
 	for name, value := range a {
 		set := &wire.SetSubscriptionAttributesRequest{}
-		if set.Attributes = (wire.Pairs{{Name: name, Value: value}}); wire.ValidateContent(set) == nil && set.Attributes[0].Value != "" {
+		set.Attributes = wire.Pairs{{Name: name, Value: value}}
+		if wire.ValidateContent(set) == nil && set.Attributes[0].Value != "" {
 			settings[name] = value
 		}
 	}
@@ -53,7 +54,8 @@ func (a subscription) status() queue.SubscriptionStatus {
 
 // readSubscriptions reads the subscriptions with the given ARNs, and omits those that have ended meanwhile.
 func (s *session) readSubscriptions(ctx context.Context, arns ...*string) ([]subscription, error) {
-	all, client := make([]subscription, len(arns)), s.sns
+	all := make([]subscription, len(arns))
+	client := s.sns
 	calls, ctx := errgroup.WithContext(ctx)
 	calls.SetLimit(atOnce)
 	for i, arn := range arns {
@@ -113,7 +115,8 @@ func (s *session) deliveries(
 				selected = append(selected, reported)
 			}
 		}
-		if t.Subscriptions = selected; t.Name == lastPart(*topic) && len(selected) == len(byID) {
+		t.Subscriptions = selected
+		if t.Name == lastPart(*topic) && len(selected) == len(byID) {
 			return t, true, nil
 		}
 	}

@@ -35,10 +35,14 @@ func countsIn(name string, attributes map[string]string) messageCounts {
 		return n
 	}
 
-	q, pause := &node.QueueStatus{}, pauseIn(attributes)
-	q.Visible, q.InFlight = number(wire.AttrMessages), number(wire.AttrMessagesNotVisible)
-	q.InBackoff, q.MaxInFlight = number(wire.AttrMessagesInBackoff), number(wire.AttrMaxInFlight)
-	q.Name, q.AtQuota = name, q.InFlight >= queue.DefaultLimits().MaxInFlight
+	q := &node.QueueStatus{}
+	pause := pauseIn(attributes)
+	q.Visible = number(wire.AttrMessages)
+	q.InFlight = number(wire.AttrMessagesNotVisible)
+	q.InBackoff = number(wire.AttrMessagesInBackoff)
+	q.MaxInFlight = number(wire.AttrMaxInFlight)
+	q.Name = name
+	q.AtQuota = q.InFlight >= queue.DefaultLimits().MaxInFlight
 	q.Settings = &[]queue.SettingStatus{{Name: wire.VisibilityChangeTag, InEffect: attributes[wire.VisibilityChangeTag]}}
 	q.Backoff, _ = wire.ParseBackoff(attributes[wire.AttrRetryBackoff])
 	q.Rate, _ = wire.ParseRate(attributes[wire.AttrDeliveryRate])
@@ -66,7 +70,8 @@ func (s *session) blockerChecker(ctx context.Context) func(*messageCounts) {
 
 		if i := slices.IndexFunc(waiting(), func(q admin.Queue) bool { return q.Name == c.Name }); i >= 0 {
 			q := &waiting()[i]
-			c.BlockedBy, c.Remedy = q.BlockedBy, q.Remedy
+			c.BlockedBy = q.BlockedBy
+			c.Remedy = q.Remedy
 			c.WaitingTenantHolds = q.WaitingTenantHolds
 		}
 	}
@@ -147,9 +152,11 @@ func (s *session) retryNow(cmd *cobra.Command, queue string) error {
 		cmdkit.Warn(cmd, fmt.Sprintf("%s is %s: run sqsd queue resume %[1]s", queue, before.describe()))
 	}
 
-	result, said := map[string]int{"retried": before.InBackoff}, fmt.Sprintf("ended the backoff of %s", messageCount(before.InBackoff))
+	result := map[string]int{"retried": before.InBackoff}
+	said := fmt.Sprintf("ended the backoff of %s", messageCount(before.InBackoff))
 	if unreadable != nil {
-		result, said = map[string]int{}, "ended the backoff of all waiting messages"
+		result = map[string]int{}
+		said = "ended the backoff of all waiting messages"
 	} else if before.InBackoff == 0 {
 		said = "no messages are in backoff; to retry dead letters, use sqsd queue redrive"
 	}

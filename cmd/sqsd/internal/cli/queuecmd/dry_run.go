@@ -65,7 +65,8 @@ func (s *session) predictPublish(cmd *cobra.Command, in *sns.PublishInput, attri
 // publishRequest validates a message as the server would.
 func publishRequest(in *sns.PublishInput, attributes messageAttributes) (*wire.PublishRequest, *wire.Error) {
 	var e wire.PublishEntry
-	e.MessageBody, e.MessageGroupID = *in.Message, aws.ToString(in.MessageGroupId)
+	e.MessageBody = *in.Message
+	e.MessageGroupID = aws.ToString(in.MessageGroupId)
 	e.MessageDeduplicationID = aws.ToString(in.MessageDeduplicationId)
 	e.SetSubject(aws.ToString(in.Subject))
 	for _, name := range slices.Sorted(maps.Keys(attributes)) {
@@ -112,7 +113,8 @@ func dependsOnAccess(p delivery.Problem) bool { return p.When == delivery.IfEnfo
 func details(v *delivery.Verdict, s *delivery.Subscription) (lines []string) {
 	const shownFilterBytes = 300
 	for _, reason := range v.Reasons {
-		if lines = append(lines, text.Escape(reason.Text)); v.Outcome == delivery.Filtered {
+		lines = append(lines, text.Escape(reason.Text))
+		if v.Outcome == delivery.Filtered {
 			policy := jsontext.Value(s.FilterPolicy)
 			_ = policy.Compact() // on failure it stays as it is
 			lines = append(lines, "  filter: "+text.Escape(wire.Truncate(string(policy), shownFilterBytes)))

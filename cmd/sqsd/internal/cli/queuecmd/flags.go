@@ -29,7 +29,8 @@ func (p pairs) Set(text string) error {
 
 	for _, pair := range list {
 		name, value, found := strings.Cut(pair, "=")
-		if name = strings.TrimSpace(name); name == "" || !found {
+		name = strings.TrimSpace(name)
+		if name == "" || !found {
 			return fmt.Errorf("%q must have the form name=value, such as kind=order", pair)
 		}
 		p[name] = value

@@ -40,7 +40,8 @@ func (s *session) inspect(cmd *cobra.Command, queue string) *inspection {
 }
 
 func (i *inspection) peeker() triage.Peek {
-	viaAdmin, isFirst := i.adminPeeker(i.cmd, i.queue), true
+	viaAdmin := i.adminPeeker(i.cmd, i.queue)
+	isFirst := true
 	return func(after uint64, limit int32) (*wire.PeekResponse, error) {
 		peek := func() (*wire.PeekResponse, error) {
 			if i.viaSQS {
@@ -52,7 +53,8 @@ func (i *inspection) peeker() triage.Peek {
 		if !isFirst {
 			return peek()
 		}
-		if isFirst = false; i.admin.Route.EndpointFirst && !i.admin.UseTestServer(i.cmd.Context()) {
+		isFirst = false
+		if i.admin.Route.EndpointFirst && !i.admin.UseTestServer(i.cmd.Context()) {
 			return i.startAtEndpoint(peek)
 		}
 		return i.startAtAdmin(peek)
@@ -83,7 +85,8 @@ func (i *inspection) noteFallback(failure error) {
 		return
 	}
 
-	endpoint, node := i.serverName(i.Endpoint), i.admin.Name()
+	endpoint := i.serverName(i.Endpoint)
+	node := i.admin.Name()
 	cmdkit.Warn(i.cmd, fmt.Sprintf("using %s, which may be another server than %s, where the request failed: %v", node, endpoint, failure))
 	if i.admin.Match() == adminclient.Unknown {
 		i.doubt = fmt.Errorf("nothing was changed, because %s did not report its cluster ID: to use %s, name it with --admin or --data-dir",
@@ -97,13 +100,16 @@ func (i *inspection) startAtAdmin(peek func() (*wire.PeekResponse, error)) (*wir
 	isNamed := i.admin.IsChosen()
 	rejected, isRejected := errors.AsType[adminclient.Rejection](err)
 	_, isUnavailable := errors.AsType[adminclient.UnknownOutcome](err)
-	isForbidden, isUnreachable := isRejected && rejected.Status == http.StatusForbidden, err != nil && !isRejected && !isUnavailable
-	if i.viaSQS = (isForbidden || (isUnreachable && !isNamed)) && i.cmd.Context().Err() == nil; !i.viaSQS {
+	isForbidden := isRejected && rejected.Status == http.StatusForbidden
+	isUnreachable := err != nil && !isRejected && !isUnavailable
+	i.viaSQS = (isForbidden || (isUnreachable && !isNamed)) && i.cmd.Context().Err() == nil
+	if !i.viaSQS {
 		return page, err
 	}
 
 	page, failed := peek()
-	if _, isUnavailable = errors.AsType[adminclient.UnknownOutcome](failed); isUnavailable || errors.Is(failed, errNoExtensions) ||
+	_, isUnavailable = errors.AsType[adminclient.UnknownOutcome](failed)
+	if isUnavailable || errors.Is(failed, errNoExtensions) ||
 		(failed != nil && i.keyless && !errors.Is(failed, errNoQueue)) {
 		failed = fmt.Errorf("%w; at the SQS endpoint: %v", err, failed)
 	}
@@ -119,7 +125,8 @@ func (i *inspection) server() string {
 }
 
 func (i *inspection) peekViaSQS(after uint64, limit int32) (*wire.PeekResponse, error) {
-	page, req := &wire.PeekResponse{}, &wire.PeekRequest{After: after, MaxResults: wire.Int(limit)}
+	page := &wire.PeekResponse{}
+	req := &wire.PeekRequest{After: after, MaxResults: wire.Int(limit)}
 	req.QueueURL = *i.queueURL(i.queue)
 	return page, i.callExtension(i.cmd.Context(), req.Action(), req, page)
 }
@@ -164,7 +171,8 @@ func (i *inspection) do(req wire.Request) (resp wire.Response, _ *wire.Error) {
 	case *wire.DiscardRequest:
 		resp = &wire.BatchResponse{}
 	case *wire.StartMessageMoveTaskRequest:
-		body, resp = httpapi.SelectedMove{StartMessageMoveTaskRequest: req, Positions: req.Positions}, &wire.StartMessageMoveTaskResponse{}
+		body = httpapi.SelectedMove{StartMessageMoveTaskRequest: req, Positions: req.Positions}
+		resp = &wire.StartMessageMoveTaskResponse{}
 	}
 
 	if err := i.callExtension(i.cmd.Context(), req.Action(), body, resp); err != nil {

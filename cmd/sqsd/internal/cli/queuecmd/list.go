@@ -72,7 +72,8 @@ func (s *session) listQueues(cmd *cobra.Command, prefix string) error {
 			checkRate(&c)
 			rows[i].messageCounts = c
 			if q := sizes[c.Name]; q != nil {
-				rows[i].Bytes, rows[i].MaxBytes = &q.Bytes, q.MaxBytes
+				rows[i].Bytes = &q.Bytes
+				rows[i].MaxBytes = q.MaxBytes
 			}
 		}
 
@@ -116,7 +117,9 @@ func printQueues(w io.Writer, queues []listedQueue, withHeading, withSizes bool)
 			continue
 		}
 
-		size, limit, notes := "-", "-", q.notes()
+		size := "-"
+		limit := "-"
+		notes := q.notes()
 		if q.Bytes != nil {
 			size = sizeCell(*q.Bytes)
 		}

@@ -71,7 +71,8 @@ func (s *session) setPause(cmd *cobra.Command, queue, value string, length time.
 	state := pauseIn(attributes)
 	switch {
 	case err != nil: // the caller may not be allowed to read them, and the change has succeeded
-		if state.Paused = value != "false"; length > 0 {
+		state.Paused = value != "false"
+		if length > 0 {
 			state.Until = time.Now().Add(length).UTC().Round(time.Second)
 		}
 	case s.lacks(wire.AttrPaused): // some emulators accept any attribute
@@ -91,7 +92,8 @@ func (s *session) setPause(cmd *cobra.Command, queue, value string, length time.
 
 // warnOfExpiry warns if the retention period of a queue can end for a message during its pause.
 func (s *session) warnOfExpiry(cmd *cobra.Command, queue string, attributes map[string]string, length time.Duration) {
-	retention, end := time.Duration(retentionIn(attributes))*time.Second, pauseIn(attributes).Until
+	retention := time.Duration(retentionIn(attributes)) * time.Second
+	end := pauseIn(attributes).Until
 	advice := fmt.Sprintf("resume the queue in time, or run sqsd queue set %s MessageRetentionPeriod=DURATION (up to 14d)", queue)
 
 	sent, err := s.firstRetentionStart(cmd, queue)
@@ -108,7 +110,8 @@ func (s *session) firstRetentionStart(cmd *cobra.Command, queue string) (time.Ti
 	ctx, cancel := context.WithTimeout(cmd.Context(), cmdkit.AdviceTimeout)
 	defer cancel()
 
-	page, req := &wire.PeekResponse{}, &wire.PeekRequest{QueueRef: wire.QueueRef{QueueURL: *s.queueURL(queue)}, MaxResults: wire.Int(1)}
+	page := &wire.PeekResponse{}
+	req := &wire.PeekRequest{QueueRef: wire.QueueRef{QueueURL: *s.queueURL(queue)}, MaxResults: wire.Int(1)}
 	if err := s.callExtension(ctx, req.Action(), req, page); err != nil || len(page.Messages) == 0 {
 		return time.Time{}, err
 	}

@@ -127,7 +127,8 @@ func (s *session) follow(cmd *cobra.Command, queue string, filter triage.Filter,
 			cmdkit.Warn(cmd, "retrying: "+err.Error())
 		}
 
-		if wasUnavailable = unavailable; !found.More && !cmdkit.Sleep(cmd.Context(), cmdkit.PollInterval) {
+		wasUnavailable = unavailable
+		if !found.More && !cmdkit.Sleep(cmd.Context(), cmdkit.PollInterval) {
 			return nil
 		}
 	}

@@ -75,7 +75,8 @@ func (s *session) listLinks(ctx context.Context) (all []topicLink, _ error) {
 }
 
 func (s *session) addDeadLetterQueues(ctx context.Context, links []topicLink) error {
-	arns, byARN := make([]*string, len(links)), map[string]subscription{}
+	arns := make([]*string, len(links))
+	byARN := map[string]subscription{}
 	for i := range links {
 		arns[i] = &links[i].arn
 	}

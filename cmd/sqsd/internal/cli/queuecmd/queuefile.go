@@ -61,7 +61,8 @@ file, or an ElasticMQ configuration.`,
 				fmt.Fprintln(cmd.ErrOrStderr(), text.Escape(warning))
 			}
 
-			server, report := s.apiServer(account, !fromQueue), &applyReport{session: s, cmd: cmd, warned: map[string]bool{}}
+			server := s.apiServer(account, !fromQueue)
+			report := &applyReport{session: s, cmd: cmd, warned: map[string]bool{}}
 			err = provision.Apply(cmd.Context(), file, server, report, provision.Options{
 				DryRun: dryRun, AllSubscriptions: server.allSubscriptions,
 				Rules: delivery.Rules{Policies: iam.NewCache(account), Enforcement: delivery.Possible},
@@ -108,7 +109,8 @@ func (s *session) warnOfIgnoredTags(cmd *cobra.Command, file *queuefile.File) {
 			if !found || tag.Value == "" {
 				tags[tag.Name] = tag.Value
 			} else if needsAttribute && !checked[tag.Name] {
-				checked[tag.Name], tags[tag.Name] = true, tag.Value
+				checked[tag.Name] = true
+				tags[tag.Name] = tag.Value
 			}
 		}
 		_ = s.checkTags(cmd, q.Queue, tags) // it only warns
@@ -177,7 +179,8 @@ func (r *applyReport) summary(dryRun bool) string {
 func (r *applyReport) Created(id queuefile.ID) { r.line(id, "new") }
 
 func (r *applyReport) Differs(d provision.Difference) {
-	if r.line(d.Of, d.String()); d.Deletes != "" {
+	r.line(d.Of, d.String())
+	if d.Deletes != "" {
 		r.Warn(fmt.Sprintf("%s: applying the file deletes %s", d.Of, d.Deletes))
 	}
 }
@@ -193,7 +196,8 @@ func (r *applyReport) Warn(text string) {
 func (r *applyReport) warnOfPolicies(file *queuefile.File) {
 	policies := iam.NewCache(file.Account)
 	for _, d := range slices.Concat(file.Queues, file.Topics) {
-		policy, resource := d.Get(wire.AttrPolicy), wire.Queue(d.Queue)
+		policy := d.Get(wire.AttrPolicy)
+		resource := wire.Queue(d.Queue)
 		if d.IsTopic() {
 			resource = wire.Topic(d.Topic)
 		}

@@ -28,7 +28,8 @@ func (s *session) exportQueues() *cobra.Command {
 		Example: "  sqsd queue export > queues.yaml",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			ctx, omit := cmd.Context(), func(text string) { cmdkit.Warn(cmd, text) }
+			ctx := cmd.Context()
+			omit := func(text string) { cmdkit.Warn(cmd, text) }
 			server := s.apiServer(iam.Account{ID: wire.DefaultAccount, Region: s.sqs.Options().Region}, true)
 
 			queues, err := server.queueIDs(ctx, first(args))
@@ -82,7 +83,8 @@ func (a *apiServer) queueIDs(ctx context.Context, prefix string) (ids []queuefil
 		}
 		for i, name := range namesOf(page.QueueUrls) {
 			id := queuefile.ID{Queue: name}
-			ids, a.handles[id] = append(ids, id), &page.QueueUrls[i]
+			ids = append(ids, id)
+			a.handles[id] = &page.QueueUrls[i]
 		}
 	}
 	return ids, nil
@@ -116,7 +118,10 @@ func (a *apiServer) topicIDs(ctx context.Context, prefix string, omit func(strin
 		}
 
 		id := queuefile.ID{Topic: topic}
-		ids, a.handles[id], a.subscriptions[topic], a.account = append(ids, id), &arn, queues, iam.Account{ID: account, Region: region}
+		ids = append(ids, id)
+		a.handles[id] = &arn
+		a.subscriptions[topic] = queues
+		a.account = iam.Account{ID: account, Region: region}
 		for _, queue := range slices.Sorted(maps.Keys(queues)) {
 			ids = append(ids, queuefile.ID{Topic: topic, Queue: queue})
 		}
@@ -146,7 +151,9 @@ func listSubscriptions(ctx context.Context, client *sns.Client, topic *string) (
 			queueRegion, _, name, _ := wire.ParseARN(*s.Endpoint)
 			displaced := *s.Endpoint
 			if arns[name] == nil || queueRegion == region {
-				displaced, endpoints[name], arns[name] = endpoints[name], *s.Endpoint, s.SubscriptionArn
+				displaced = endpoints[name]
+				endpoints[name] = *s.Endpoint
+				arns[name] = s.SubscriptionArn
 			}
 			if displaced != "" {
 				others = append(others, displaced+" is in another region")
@@ -158,7 +165,8 @@ func listSubscriptions(ctx context.Context, client *sns.Client, topic *string) (
 
 // whyForeign explains why sqsd could not have a subscription of another server, or returns "".
 func whyForeign(topicARN string, s snstypes.Subscription) string {
-	endpoint, protocol := aws.ToString(s.Endpoint), aws.ToString(s.Protocol)
+	endpoint := aws.ToString(s.Endpoint)
+	protocol := aws.ToString(s.Protocol)
 	_, owner, _, _ := wire.ParseTopicARN(topicARN)
 	switch _, account, _, isQueue := wire.ParseARN(endpoint); {
 	case !strings.EqualFold(protocol, "sqs"):

@@ -62,7 +62,8 @@ func (a *apiServer) getQueue(ctx context.Context, d *queuefile.Definition) (err 
 		if err != nil {
 			return err
 		}
-		if a.handles[d.ID] = found.QueueUrl; found.QueueUrl == nil {
+		a.handles[d.ID] = found.QueueUrl
+		if found.QueueUrl == nil {
 			return errors.New("the server's response to GetQueueUrl has no URL")
 		}
 	}
@@ -83,7 +84,8 @@ func (a *apiServer) getTopic(ctx context.Context, d *queuefile.Definition, withT
 	if withTags {
 		tags, err = topicTags(ctx, a.sns, a.arnOf(d.Topic))
 	}
-	d.Attributes, d.Tags = pairsOf(got.Attributes), pairsOf(tags)
+	d.Attributes = pairsOf(got.Attributes)
+	d.Tags = pairsOf(tags)
 	return err
 }
 

@@ -24,13 +24,15 @@ const (
 
 // count fetches the message counts of queues. A queue that is deleted meanwhile appears empty.
 func (s *session) count(ctx context.Context, names []string) (queues []messageCounts, denied int, err error) {
-	queues, isDenied := make([]messageCounts, len(names)), make([]bool, len(names))
+	queues = make([]messageCounts, len(names))
+	isDenied := make([]bool, len(names))
 	calls, ctx := errgroup.WithContext(ctx)
 	calls.SetLimit(atOnce)
 	for i, name := range names {
 		calls.Go(func() (err error) {
 			queues[i], err = s.queueCounts(ctx, name)
-			if isDenied[i] = hasCode(err, wire.AccessDenied.Query()); isDenied[i] || isMissing(err) {
+			isDenied[i] = hasCode(err, wire.AccessDenied.Query())
+			if isDenied[i] || isMissing(err) {
 				return nil
 			}
 			return err
@@ -125,7 +127,9 @@ func (s *session) deadLetterFault(ctx context.Context, name string, attributes m
 }
 
 func (s *session) create() *cobra.Command {
-	attributes, tags, typed := pairs{}, pairs{}, pairs{}
+	attributes := pairs{}
+	tags := pairs{}
+	typed := pairs{}
 	var dead deadLetters
 	cmd := &cobra.Command{
 		Use: "create QUEUE", Short: "Create a queue; a name that ends in .fifo creates a FIFO queue",

@@ -169,7 +169,8 @@ func (s *session) followTask(cmd *cobra.Command, source *string, selected int) e
 		switch status := aws.ToString(task.Status); status {
 		case "RUNNING", "CANCELLING":
 		case "COMPLETED":
-			if fmt.Fprintln(out); moved < selected {
+			fmt.Fprintln(out)
+			if moved < selected {
 				cmdkit.Warn(cmd, messageCount(selected-moved)+" had already left the queue, or waited behind another message of the same group")
 			}
 			return nil

@@ -74,7 +74,8 @@ func (a *approval) add(flags *pflag.FlagSet) {
 
 // approve prints a plan and reports whether to carry it out. verb says what happens to the selected messages.
 func (i *inspection) approve(a approval, plan *triage.Plan, verb string) (bool, error) {
-	cmd, queue := i.cmd, i.queue
+	cmd := i.cmd
+	queue := i.queue
 	if len(plan.Missing) > 0 {
 		return false, fmt.Errorf("nothing was changed, because %s has no message with ID %s", queue, strings.Join(plan.Missing, ", "))
 	}
@@ -115,7 +116,8 @@ func printSelection(w io.Writer, plan *triage.Plan) {
 			fmt.Fprintln(w, "POSITION\tID\tACTION\tCONTENT")
 		}
 
-		action, content := "delete ("+e.StateName()+")", highlight(e.Excerpt)
+		action := "delete (" + e.StateName() + ")"
+		content := highlight(e.Excerpt)
 		if e.Reason != "" {
 			action = "stays: " + e.Reason
 		} else if e.Destination != "" {

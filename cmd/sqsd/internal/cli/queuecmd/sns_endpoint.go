@@ -29,7 +29,8 @@ func (s *session) openSNS(settings aws.Config, followsSQS bool) (err error) {
 			s.snsEndpoint = adminclient.WithScheme(own)
 		}
 
-		o.BaseEndpoint, o.Credentials = &s.snsEndpoint, s.sqs.Options().Credentials
+		o.BaseEndpoint = &s.snsEndpoint
+		o.Credentials = s.sqs.Options().Credentials
 		o.APIOptions = append(o.APIOptions, s.guard(&s.snsEndpoint))
 		o.HTTPClient = withDialer(o.HTTPClient)
 		if s.CA != "" {

@@ -31,7 +31,8 @@ type subscriptionFlags struct {
 
 func (f *subscriptionFlags) setScope(given string) error {
 	scopes := map[string]string{"attributes": scopeAttributes, "body": scopeBody}
-	if f.scope = scopes[strings.TrimPrefix(strings.ToLower(given), "message")]; f.scope == "" {
+	f.scope = scopes[strings.TrimPrefix(strings.ToLower(given), "message")]
+	if f.scope == "" {
 		return errors.New("must be attributes or body")
 	}
 	return nil
@@ -94,7 +95,8 @@ func (f *subscriptionFlags) request(flags *pflag.FlagSet, topicARN, queue string
 	rejected := wire.ValidateContent(req)
 	stored := wire.SubscriptionChange{Attributes: wire.SetAttributes(nil, req.Attributes...), NestedFilter: req.NestedFilter}
 	_, hasFilter := stored.Attributes.Get(wire.AttrFilterPolicy)
-	switch rejected = cmp.Or(rejected, wire.CheckSubscription(topic, req.Endpoint, stored)); {
+	rejected = cmp.Or(rejected, wire.CheckSubscription(topic, req.Endpoint, stored))
+	switch {
 	case rejected != nil:
 		return nil, errors.New(rejected.Text)
 	case f.scope == scopeBody && !hasFilter:
@@ -203,7 +205,8 @@ func (s *session) writeSubscription(ctx context.Context, topic *string, current 
 		return created.SubscriptionArn, nil
 	}
 
-	arn, id := new(current.arn()), queuefile.ID{Topic: req.Name, Queue: current.queue()}
+	arn := new(current.arn())
+	id := queuefile.ID{Topic: req.Name, Queue: current.queue()}
 	_, change := provision.Compare(
 		&queuefile.Definition{ID: id, Attributes: pairsOf(current)}, &queuefile.Definition{ID: id, Attributes: req.Attributes})
 	for _, p := range change.Attributes {

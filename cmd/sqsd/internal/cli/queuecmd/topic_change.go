@@ -12,7 +12,8 @@ import (
 )
 
 func (s *session) createTopic() *cobra.Command {
-	attributes, tags := pairs{}, pairs{}
+	attributes := pairs{}
+	tags := pairs{}
 	cmd := &cobra.Command{
 		Use: "create TOPIC", Short: "Create a topic; a name that ends in .fifo creates a FIFO topic",
 		Example: "  sqsd topic create orders --tag team=shop\n  sqsd topic create orders.fifo --set ContentBasedDeduplication=true",
@@ -88,7 +89,8 @@ func (s *session) deleteTopic() *cobra.Command {
 			loss := plural.Count(len(subscriptions), "subscription")
 			if hasCode(err, "AuthorizationError") {
 				cmdkit.Warn(cmd, "you may not read the topic's subscriptions, so the policies of their queues will still allow it")
-				loss, err = "subscriptions", nil
+				loss = "subscriptions"
+				err = nil
 			}
 			if err == nil && !yes {
 				err = cmdkit.Confirm(cmd, args[0], "The topic and its "+loss+" will be deleted permanently on "+s.serverName(s.snsEndpoint)+".")

@@ -70,7 +70,8 @@ func (s *session) describeTopic(ctx context.Context, name string) (*shownTopic, 
 	}
 
 	arns, others, err := listSubscriptions(ctx, s.sns, arn)
-	if t.Others = others; err != nil {
+	t.Others = others
+	if err != nil {
 		return nil, err
 	}
 	subscriptions, err := s.readSubscriptions(ctx, slices.Collect(maps.Values(arns))...)

@@ -45,7 +45,10 @@ type webIdentity struct {
 // attach is an option of the SDK's provider. The SDK applies it only if no other credentials take precedence.
 func (w *webIdentity) attach(o *stscreds.WebIdentityRoleOptions) {
 	file, _ := o.TokenRetriever.(stscreds.IdentityTokenFile) // the SDK configures no other kind
-	w.arn, w.file, o.TokenRetriever, o.Client = o.RoleARN, string(file), w, w
+	w.arn = o.RoleARN
+	w.file = string(file)
+	o.TokenRetriever = w
+	o.Client = w
 }
 
 func (w *webIdentity) isSet() bool { return w.file != "" }
@@ -66,7 +69,8 @@ func (w *webIdentity) inspect(settings aws.Config) {
 	}
 
 	token, err := w.GetIdentityToken()
-	w.audience, w.unreadable = audienceOf(string(token)), err
+	w.audience = audienceOf(string(token))
+	w.unreadable = err
 
 	own := aws.ToString(sts.NewFromConfig(settings).Options().BaseEndpoint)
 	if own != aws.ToString(settings.BaseEndpoint) || os.Getenv("AWS_ENDPOINT_URL_STS") != "" {
@@ -121,7 +125,8 @@ func (s *session) openSTS(ctx context.Context, settings aws.Config) (err error) 
 	w.endpoint = adminclient.WithScheme(cmp.Or(w.configured, s.Endpoint))
 	isAWS := isAWSService(w.endpoint)
 	w.client = sts.NewFromConfig(settings, func(o *sts.Options) {
-		o.BaseEndpoint, o.HTTPClient = &w.endpoint, withDialer(o.HTTPClient)
+		o.BaseEndpoint = &w.endpoint
+		o.HTTPClient = withDialer(o.HTTPClient)
 		if isAWS && w.configured == "" {
 			o.BaseEndpoint = nil // the SDK knows the region's STS
 		}

@@ -110,9 +110,11 @@ func (s *session) runWorker(cmd *cobra.Command, args []string, f *workerFlags) (
 	if cmd.Flags().Changed("retry-after") {
 		f.RetryAfter = &f.retryAfter
 	}
-	f.SQS, f.QueueURL = withConnections(s.sqs, f.Concurrency), *s.queueURL(args[0])
+	f.SQS = withConnections(s.sqs, f.Concurrency)
+	f.QueueURL = *s.queueURL(args[0])
 	f.Reconnect = func(ctx context.Context) (*sqs.Client, error) { return s.reconnect(ctx, f.Concurrency) }
-	f.Explain, f.Dial = s.explain, (&dial.Dialer{Timeout: worker.ConnectTimeout}).DialContext
+	f.Explain = s.explain
+	f.Dial = (&dial.Dialer{Timeout: worker.ConnectTimeout}).DialContext
 	f.Metrics = worker.NewMetrics(f.Concurrency)
 
 	stopMetrics, err := f.service.serveMetrics(args[0], f.Metrics, f.Logger)
