@@ -110,7 +110,9 @@ func (d *Definition) AllowsSource(arn string) bool {
 // SubscribeRequest validates a subscription and returns the request that creates it.
 func (d *Definition) SubscribeRequest(account iam.Account) (*wire.SubscribeRequest, *wire.Error) {
 	s := &wire.SubscribeRequest{Protocol: "sqs", Endpoint: wire.QueueARN(account.Region, account.ID, d.Queue)}
-	s.Name, s.Attributes, s.AnyComplexity = d.Topic, slices.Clone(d.Attributes), true
+	s.Name = d.Topic
+	s.Attributes = slices.Clone(d.Attributes)
+	s.AnyComplexity = true
 	if err := wire.Validate(s); err != nil {
 		return nil, err
 	}

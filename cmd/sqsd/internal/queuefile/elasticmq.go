@@ -183,7 +183,8 @@ func settingAdvice(name string, v *tree.Value) string {
 }
 
 func (r *reader) readDeadLettersQueue(q *queue, v *tree.Value) error {
-	name, receives := v.Get("name"), v.Get("maxReceiveCount")
+	name := v.Get("name")
+	receives := v.Get("maxReceiveCount")
 	if name == nil || receives == nil {
 		return v.Errorf("deadLettersQueue needs name and maxReceiveCount")
 	}

@@ -27,7 +27,8 @@ func (r *reader) imported(at tree.Pos, name, why string) *tree.Value {
 
 // stackOutput evaluates Fn::GetStackOutput. sqsd has one account and region, so Region and RoleArn do not matter.
 func (r *reader) stackOutput(at tree.Pos, args *tree.Value) *tree.Value {
-	stack, output := args.Get("StackName"), args.Get("OutputName")
+	stack := args.Get("StackName")
+	output := args.Get("OutputName")
 	if !stack.IsSet() || !output.IsSet() {
 		return at.Unresolvedf("Fn::GetStackOutput takes a mapping with StackName and OutputName")
 	}
@@ -44,7 +45,8 @@ var dynamicReference = regexp.MustCompile(`\{\{resolve:(.*?)(?:\}\}|$)`)
 // resolveDynamic replaces the dynamic references in a string. Any other value is returned unchanged.
 func (r *reader) resolveDynamic(v *tree.Value) *tree.Value {
 	var parts []*tree.Value
-	text, end := v.Text(), 0
+	text := v.Text()
+	end := 0
 	for _, m := range dynamicReference.FindAllStringSubmatchIndex(text, -1) {
 		parts = append(parts, v.NewString(text[end:m[0]]), r.imported(v.Pos, text[m[2]:m[3]], "a dynamic reference is stored in AWS"))
 		end = m[1]

@@ -164,7 +164,9 @@ func (t *template) evalEntries(m, from *tree.Value, l *loop) {
 
 // unroll adds the entries of an Fn::ForEach to m. If it cannot add all of them, it returns an unresolved value with the reason.
 func (t *template) unroll(m, args *tree.Value, l *loop) (unresolved *tree.Value) {
-	name, collection, body := args.Index(0).Text(), t.eval(args.Index(1), l), args.Index(2)
+	name := args.Index(0).Text()
+	collection := t.eval(args.Index(1), l)
+	body := args.Index(2)
 	if collection.Err() != nil {
 		return collection
 	}
@@ -344,7 +346,8 @@ func (t *template) ref(at tree.Pos, name string, l *loop) *tree.Value {
 
 // parameter returns the value of a declared parameter.
 func (t *template) parameter(at tree.Pos, name string) *tree.Value {
-	kind, v := t.parameters.Get(name, "Type").Text(), t.parameters.Get(name, "Default")
+	kind := t.parameters.Get(name, "Type").Text()
+	v := t.parameters.Get(name, "Default")
 	switch given, ok := t.Params[name]; {
 	case ok:
 		v = at.NewString(given)
@@ -449,7 +452,8 @@ func (t *template) substitute(format, variables *tree.Value, l *loop) *tree.Valu
 			v = t.ref(at, name, l)
 		}
 
-		parts, rest = append(parts, at.NewString(before)), after
+		parts = append(parts, at.NewString(before))
+		rest = after
 		if v.Kind() != tree.Absent {
 			parts = append(parts, v)
 		}
@@ -490,7 +494,8 @@ func (t *template) findInMap(at tree.Pos, args *tree.Value) *tree.Value {
 				next = found.Get(spelling)
 			}
 		}
-		if found = next; found != nil {
+		found = next
+		if found != nil {
 			continue
 		}
 

@@ -31,7 +31,8 @@ func (r *reader) readList(list *tree.Value) error {
 		} else {
 			err = r.readListItem(item)
 		}
-		if subscribed = append(subscribed, named...); err != nil {
+		subscribed = append(subscribed, named...)
+		if err != nil {
 			return err
 		}
 	}
@@ -66,7 +67,8 @@ func (r *reader) readListItem(item *tree.Value) error {
 		}
 	}
 
-	target, receives := item.Get("deadLetters"), item.Get("maxReceives")
+	target := item.Get("deadLetters")
+	receives := item.Get("maxReceives")
 	_, hasPolicy := q.attributes[wire.AttrRedrivePolicy]
 	switch {
 	case q.name == "":

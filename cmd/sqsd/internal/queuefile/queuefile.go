@@ -112,8 +112,11 @@ func (r *reader) read(name, content string) (_ *File, err error) {
 		return nil, err
 	}
 
-	r.byName, r.defined, r.subscribers = map[string]*queue{}, map[ID]*Definition{}, map[string]int{}
-	r.grants, r.usedImports = map[string][]string{}, map[string]bool{}
+	r.byName = map[string]*queue{}
+	r.defined = map[ID]*Definition{}
+	r.subscribers = map[string]int{}
+	r.grants = map[string][]string{}
+	r.usedImports = map[string]bool{}
 	if err := r.interpret(); err != nil {
 		return nil, err
 	}

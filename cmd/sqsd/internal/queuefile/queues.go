@@ -91,7 +91,8 @@ func (q *queue) set(name string, v *tree.Value) error {
 
 // tag sets a tag. It stops at the limit, so that a file with very many tags is rejected early.
 func (q *queue) tag(key, value string) error {
-	if q.tags[composed(key)] = composed(value); len(q.tags) > wire.MaxTags {
+	q.tags[composed(key)] = composed(value)
+	if len(q.tags) > wire.MaxTags {
 		return q.Errorf("queue %q has more than %d tags", q.name, wire.MaxTags)
 	}
 	return nil
@@ -154,10 +155,13 @@ func (r *reader) add(q *queue) error {
 		}
 	}
 
-	q.attributes, q.tags, q.origins = nil, nil, nil
+	q.attributes = nil
+	q.tags = nil
+	q.origins = nil
 	q.definition = &Definition{ID: ID{Queue: q.name}, Attributes: request.Attributes}
 	q.definition.Tags, q.definition.Spelling = wire.PortableTags(request.Tags)
-	r.byName[q.name], r.defined[q.definition.ID] = q, q.definition
+	r.byName[q.name] = q
+	r.defined[q.definition.ID] = q.definition
 	r.queues = append(r.queues, q)
 	return nil
 }
@@ -205,7 +209,8 @@ func (r *reader) order() (ordered []*Definition, _ error) {
 				q.Warnf("the RedriveAllowPolicy of %[2]s excludes its source %[1]s, so failing messages stay in %[1]s", q.name, target)
 			}
 		}
-		q.placed, ordered = true, append(ordered, q.definition)
+		q.placed = true
+		ordered = append(ordered, q.definition)
 		return nil
 	}
 

@@ -116,7 +116,8 @@ func (t *template) readQueueConstruct(id string, construct, functions *tree.Valu
 	if fifo {
 		suffix = ".fifo"
 	}
-	q, dlq := newQueue(construct.Pos, base+suffix), newQueue(construct.Pos, base+"-dlq"+suffix)
+	q := newQueue(construct.Pos, base+suffix)
+	dlq := newQueue(construct.Pos, base+"-dlq"+suffix)
 	dlq.attributes[wire.AttrMessageRetentionPeriod] = strconv.Itoa(wire.MaxRetentionSeconds)
 	if fifo {
 		q.attributes[wire.AttrContentBasedDedup] = "true"

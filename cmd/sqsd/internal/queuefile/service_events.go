@@ -83,8 +83,8 @@ func (t *template) expandTopicEvent(at tree.Pos, function string, event *tree.Va
 		return
 	}
 
-	if id = "SNSTopic" + strings.ToUpper(id[:1]) + id[1:]; t.resources.Get(id, "Properties", "TopicName") == nil ||
-		t.resources.Get(id, "Type") == nil {
+	id = "SNSTopic" + strings.ToUpper(id[:1]) + id[1:]
+	if t.resources.Get(id, "Properties", "TopicName") == nil || t.resources.Get(id, "Type") == nil {
 		t.generate(tree.Key{Pos: at, Name: id}, topicType, property{"TopicName", name}, property{"DisplayName", event.Get("displayName")})
 	}
 }

@@ -71,9 +71,12 @@ func (r *reader) stackNameOfFile(at tree.Pos) *tree.Value {
 }
 
 func (t *template) load(root *tree.Value) {
-	t.events, t.globals = map[tree.Key]bool{}, t.eval(root.Get("Globals"), nil)
-	t.parameters, t.mappings = t.eval(root.Get("Parameters"), nil), t.eval(root.Get("Mappings"), nil)
-	t.conditions, t.resources = t.eval(root.Get("Conditions"), nil), t.eval(root.Get("Resources"), nil)
+	t.events = map[tree.Key]bool{}
+	t.globals = t.eval(root.Get("Globals"), nil)
+	t.parameters = t.eval(root.Get("Parameters"), nil)
+	t.mappings = t.eval(root.Get("Mappings"), nil)
+	t.conditions = t.eval(root.Get("Conditions"), nil)
+	t.resources = t.eval(root.Get("Resources"), nil)
 }
 
 // checkParams rejects the parameters that CloudFormation would reject, because a typo would silently leave a default in effect.
@@ -231,7 +234,8 @@ func (t *template) readQueue(id tree.Key, resource *tree.Value) error {
 		return err
 	}
 
-	q, what := newQueue(id.Pos, name.Text()), "queue "+name.Text()
+	q := newQueue(id.Pos, name.Text())
+	what := "queue " + name.Text()
 	err := t.eachProperty(resource.Get("Properties"), what, func(property string, v *tree.Value) error {
 		switch property {
 		case "QueueName":

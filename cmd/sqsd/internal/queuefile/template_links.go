@@ -13,9 +13,12 @@ func lastPart(text string) string { return text[strings.LastIndexAny(text, ":/")
 
 // nameIn returns the name of the queue or topic that an ARN or a queue URL refers to. It may belong to another stack.
 func (t *template) nameIn(at tree.Pos, kind wire.Kind, v *tree.Value) (string, error) {
-	text, parse, example := v.Text(), wire.ParseARN, t.arn("NAME")
+	text := v.Text()
+	parse := wire.ParseARN
+	example := t.arn("NAME")
 	if kind == wire.TopicKind {
-		parse, example = wire.ParseTopicARN, wire.TopicARN(t.account.Region, t.account.ID, "NAME")
+		parse = wire.ParseTopicARN
+		example = wire.TopicARN(t.account.Region, t.account.ID, "NAME")
 	}
 
 	r := wire.Resource{Kind: kind, Name: lastPart(text)}
@@ -53,13 +56,16 @@ func (t *template) refer(at tree.Pos, r wire.Resource) (err error) {
 
 // readPolicy attaches a policy resource to its queues or topics.
 func (t *template) readPolicy(id tree.Key, resource *tree.Value) error {
-	kind, many, one := wire.QueueKind, "Queues", "Queue"
+	kind := wire.QueueKind
+	many, one := "Queues", "Queue"
 	if strings.HasPrefix(resource.Get("Type").Text(), topicType) {
-		kind, many, one = wire.TopicKind, "Topics", "TopicArn"
+		kind = wire.TopicKind
+		many, one = "Topics", "TopicArn"
 	}
 
 	properties := resource.Get("Properties")
-	document, targets := properties.Get("PolicyDocument"), append(oneOrMore(properties.Get(many)), oneOrMore(properties.Get(one))...)
+	document := properties.Get("PolicyDocument")
+	targets := append(oneOrMore(properties.Get(many)), oneOrMore(properties.Get(one))...)
 	if !document.IsSet() || len(targets) == 0 {
 		return id.Errorf("it needs %s and PolicyDocument", many)
 	}
@@ -78,7 +84,8 @@ func (t *template) readPolicy(id tree.Key, resource *tree.Value) error {
 		if r.Name, err = t.nameIn(target.Pos, kind, target); err == nil {
 			err = t.refer(target.Pos, r)
 		}
-		if tree.Warn(err, "a "+kind.String()+" of policy "+id.Name); err != nil {
+		tree.Warn(err, "a "+kind.String()+" of policy "+id.Name)
+		if err != nil {
 			continue
 		}
 

@@ -18,7 +18,8 @@ const (
 
 // generate adds a resource that a framework would add, so that other resources can refer to it. The file's own entry overrides it.
 func (t *template) generate(id tree.Key, kind string, properties ...property) {
-	values, resource := id.NewMap(), id.NewMap()
+	values := id.NewMap()
+	resource := id.NewMap()
 	for _, p := range properties {
 		if p.value.IsSet() {
 			values.Set(tree.Key{Pos: id.Pos, Name: p.name}, p.value)
@@ -71,7 +72,8 @@ func (t *template) expandSNSEvent(function, name tree.Key, resource, event *tree
 		return err
 	}
 
-	properties, what := event.Get("Properties"), "event "+name.Name+" of "+function.Name
+	properties := event.Get("Properties")
+	what := "event " + name.Name + " of " + function.Name
 	via := properties.Get("SqsSubscription")
 	endpoint := via.Get("QueueArn")
 	if generated, _ := parseBool(via.Text()); generated {
@@ -84,7 +86,8 @@ func (t *template) expandSNSEvent(function, name tree.Key, resource, event *tree
 
 	t.links = append(t.links, func() {
 		s, err := t.readSubscription(name.Pos, properties.Get("Topic"), endpoint, properties, "Topic", "SqsSubscription")
-		if tree.Warn(err, what); err == nil {
+		tree.Warn(err, what)
+		if err == nil {
 			t.grant(s.Topic, s.Queue)
 			warnAboutUnread(event, what, "Properties")
 			warnAboutUnread(via, what, "QueueUrl", "QueuePolicyLogicalId", "BatchSize", "Enabled")
@@ -124,7 +127,8 @@ func (t *template) readConnector(id tree.Key, owner, connector, source *tree.Val
 		if created {
 			topic, noTopic := t.nameIn(id.Pos, wire.TopicKind, source)
 			queue, noQueue := t.nameIn(id.Pos, wire.QueueKind, destination)
-			if err = cmp.Or(noTopic, noQueue); !slices.ContainsFunc(oneOrMore(connector.Get("Properties", "Permissions")), isWrite) {
+			err = cmp.Or(noTopic, noQueue)
+			if !slices.ContainsFunc(oneOrMore(connector.Get("Properties", "Permissions")), isWrite) {
 				err = id.Errorf("its Permissions lack Write")
 			}
 			if err == nil {

@@ -31,7 +31,9 @@ func (t *template) topicAttribute(at tree.Pos, id, attribute string, resource *t
 
 // readTopic reads a topic. A property or tag that sqsd would reject skips only itself.
 func (t *template) readTopic(id tree.Key, resource *tree.Value) error {
-	name, attributes, tags := t.topicName(id.Pos, id.Name, resource), settings{}, settings{}
+	name := t.topicName(id.Pos, id.Name, resource)
+	attributes := settings{}
+	tags := settings{}
 	if err := name.Expect(tree.Scalar, "TopicName"); err != nil {
 		return err
 	}
@@ -56,7 +58,8 @@ func (t *template) readTopic(id tree.Key, resource *tree.Value) error {
 			if _, invalid := topic.Canonical(property, attributes[property]); invalid != nil && property != wire.AttrFIFOTopic {
 				err = cmp.Or(err, v.Errorf("%s", invalid.Text))
 			}
-			if tree.Warn(err, property+" of "+what); err != nil {
+			tree.Warn(err, property+" of "+what)
+			if err != nil {
 				delete(attributes, property)
 			}
 		}
@@ -102,7 +105,8 @@ func (t *template) readSubscription(at tree.Pos, topicARN, queueARN, properties 
 		return nil, err
 	}
 
-	id, attributes := ID{Topic: topic, Queue: queue}, settings{}
+	id := ID{Topic: topic, Queue: queue}
+	attributes := settings{}
 	if !strings.HasPrefix(queueARN.Text(), "arn:") {
 		return nil, at.Errorf("its endpoint must be the ARN of a queue, as GetAtt returns it, not %q", queueARN.Text())
 	}

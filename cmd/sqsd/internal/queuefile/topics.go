@@ -49,7 +49,8 @@ func (r *reader) addTopic(at tree.Pos, name string, attributes, tags settings) e
 		attributes[wire.AttrFIFOTopic] = "true"
 	}
 
-	id, request := ID{Topic: name}, &wire.CreateTopicRequest{Name: name, Attributes: pairsOf(attributes)}
+	id := ID{Topic: name}
+	request := &wire.CreateTopicRequest{Name: name, Attributes: pairsOf(attributes)}
 	for _, tag := range pairsOf(tags) {
 		request.Tags = request.Tags.With(composed(tag.Name), composed(tag.Value))
 	}
@@ -91,7 +92,9 @@ func (r *reader) subscribe(at tree.Pos, id ID, attributes settings) (*Definition
 
 	s.Attributes = request.Attributes
 	r.subscribers[id.Topic]++
-	r.subscriptions, r.defined[id], r.usesAccount = append(r.subscriptions, s), s, true
+	r.subscriptions = append(r.subscriptions, s)
+	r.defined[id] = s
+	r.usesAccount = true
 	return s, nil
 }
 
@@ -100,7 +103,8 @@ func (r *reader) grant(topic, queue string) { r.grants[queue] = append(r.grants[
 
 // readListTopic reads a topic in a queue list. It returns the queues that the topic names.
 func (r *reader) readListTopic(item *tree.Value) (named []tree.Key, err error) {
-	attributes, tags := settings{}, settings{}
+	attributes := settings{}
+	tags := settings{}
 	for key, v := range item.Fields() {
 		switch key.Name {
 		case "topic":
@@ -132,7 +136,8 @@ func (r *reader) readListTopic(item *tree.Value) (named []tree.Key, err error) {
 			return nil, err
 		}
 		for _, name := range s.Targets() {
-			if named = append(named, tree.Key{Pos: entry.Pos, Name: name}); granted {
+			named = append(named, tree.Key{Pos: entry.Pos, Name: name})
+			if granted {
 				r.grant(topic, name)
 			}
 		}
@@ -141,8 +146,10 @@ func (r *reader) readListTopic(item *tree.Value) (named []tree.Key, err error) {
 }
 
 func (r *reader) readListSubscription(topic string, item *tree.Value) (s *Definition, granted bool, err error) {
-	queueName, deadLetters := cmp.Or(item.Text(), item.Get("queue").Text()), item.Get("deadLetters").Text()
-	attributes, granted := settings{}, true
+	queueName := cmp.Or(item.Text(), item.Get("queue").Text())
+	deadLetters := item.Get("deadLetters").Text()
+	attributes := settings{}
+	granted = true
 	for key, v := range item.Fields() {
 		switch key.Name {
 		case "queue", "deadLetters":

@@ -73,7 +73,8 @@ func (t *template) addTrigger(d trigger) {
 	}
 	function, _, _ = strings.Cut(cmp.Or(function, "FUNCTION"), ":") // emulators have no aliases
 
-	what, queue := "the trigger of function "+function, lastPart(d.queue.Text())
+	what := "the trigger of function " + function
+	queue := lastPart(d.queue.Text())
 	switch enabled, given := parseBool(d.enabled.Text()); {
 	case given && !enabled:
 		d.at.Warnf("skipping %s: it is disabled", what)
@@ -167,7 +168,8 @@ func (t *template) readMapping(id tree.Key, resource *tree.Value) {
 // addMapping adds a trigger with the properties of a mapping, which SAM's events share. owner is the resource that declares it.
 func (t *template) addMapping(at tree.Pos, owner, function, queue, properties *tree.Value, known []string) {
 	created, err := t.isCreated(owner)
-	if tree.Warn(err, "a trigger"); created {
+	tree.Warn(err, "a trigger")
+	if created {
 		t.addTrigger(trigger{
 			at: at, function: function, queue: queue, settings: properties, known: known, enabled: properties.Get("Enabled"),
 			batchSize: properties.Get("BatchSize"), responseTypes: properties.Get("FunctionResponseTypes"),

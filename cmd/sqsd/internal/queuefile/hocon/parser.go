@@ -87,7 +87,8 @@ func (c *Config) parseFile(file *tree.File, into *object) error {
 	if err := p.fields(into, p.take("{")); err != nil {
 		return err
 	}
-	if p.blank(); p.rest != "" {
+	p.blank()
+	if p.rest != "" {
 		return p.unexpected("the end of the file after the last }")
 	}
 	return nil
@@ -101,7 +102,8 @@ func (p *parser) fields(o *object, braced bool) error {
 
 	for {
 		var err error
-		switch p.separators(); {
+		p.separators()
+		switch {
 		case braced && p.take("}"), !braced && p.rest == "":
 			return nil
 		case p.rest == "":
@@ -139,7 +141,8 @@ func (p *parser) field(o *object) error {
 		return at.Errorf("%q must be followed by = or {; quote a key that contains punctuation", strings.Join(path, "."))
 	}
 
-	if p.blank(); !appends && p.take("{") {
+	p.blank()
+	if !appends && p.take("{") {
 		return p.objectField(f)
 	}
 
@@ -291,12 +294,14 @@ func (p *parser) include(o *object) error {
 
 	var wrappers []string
 	for _, wrapper := range []string{"required(", "file(", "classpath(", "url("} {
-		if p.blank(); p.take(wrapper) {
+		p.blank()
+		if p.take(wrapper) {
 			wrappers = append(wrappers, wrapper)
 		}
 	}
 
-	if p.blank(); !p.peek(`"`) {
+	p.blank()
+	if !p.peek(`"`) {
 		return p.unexpected("a quoted file name after include")
 	}
 	name, err := p.quoted()
@@ -305,7 +310,8 @@ func (p *parser) include(o *object) error {
 	}
 
 	for range wrappers {
-		if p.blank(); !p.take(")") {
+		p.blank()
+		if !p.take(")") {
 			return p.unexpected(")")
 		}
 	}

@@ -9,7 +9,8 @@ import (
 
 // substitution reads ${path} or ${?path} in the value of f, after the opening brace.
 func (p *parser) substitution(f field) (*tree.Value, error) {
-	at, optional := p.at, p.take("?")
+	at := p.at
+	optional := p.take("?")
 	path, err := p.path()
 	if err != nil {
 		return nil, err
@@ -21,7 +22,8 @@ func (p *parser) substitution(f field) (*tree.Value, error) {
 	p.Referenced[path[0]] = true
 	v := p.lookup(f, path)
 	if p.base.parent != nil { // an included file looks below its own root first
-		inner, outer := p.lookup(f, append(p.base.path(), path...)), v
+		inner := p.lookup(f, append(p.base.path(), path...))
+		outer := v
 		v = at.Defer(func() *tree.Value {
 			if inner.Kind() == tree.Absent {
 				return outer
@@ -50,7 +52,8 @@ func (p *parser) substitution(f field) (*tree.Value, error) {
 func (p *parser) lookup(f field, path []string) *tree.Value {
 	from := p.Root
 	if own := append(f.in.path(), f.Name); len(path) >= len(own) && slices.Equal(path[:len(own)], own) {
-		from, path = f.current(), path[len(own):]
+		from = f.current()
+		path = path[len(own):]
 	}
 	return f.Defer(func() *tree.Value { return from.Get(path...) })
 }
@@ -81,7 +84,8 @@ func concatenate(at tree.Pos, parts []part) *tree.Value {
 			if len(values) > 0 && values[0].Kind() != p.value.Kind() {
 				return at.Unresolvedf("cannot concatenate %v and %v", values[0].Kind(), p.value.Kind())
 			}
-			values, texts = append(values, p.value), append(texts, p.value)
+			values = append(values, p.value)
+			texts = append(texts, p.value)
 		}
 
 		switch {

@@ -79,7 +79,8 @@ func Apply(ctx context.Context, file *queuefile.File, server Server, report Repo
 			if err := step(ctx, d); ctx.Err() != nil {
 				failed = ctx.Err()
 			} else if err != nil {
-				a.skipped[d.ID], failed = !d.External, report.Failed(d, err) // a caller may subscribe to a topic that it cannot read
+				a.skipped[d.ID] = !d.External // a caller may subscribe to a topic that it cannot read
+				failed = report.Failed(d, err)
 			}
 		}
 	}
@@ -135,7 +136,8 @@ func (a *applier) ensure(ctx context.Context, declared *queuefile.Definition) er
 
 	for _, d := range differences {
 		if d.affectsDelivery() {
-			a.updated[d.Of], a.risks = true, append(a.risks, a.riskOf(d))
+			a.updated[d.Of] = true
+			a.risks = append(a.risks, a.riskOf(d))
 		}
 	}
 
@@ -157,8 +159,10 @@ func (a *applier) create(ctx context.Context, d *queuefile.Definition) error {
 		return err
 	}
 
-	a.state[d.ID], a.created[d.ID] = d, true
-	if a.report.Created(d.ID); d.External {
+	a.state[d.ID] = d
+	a.created[d.ID] = true
+	a.report.Created(d.ID)
+	if d.External {
 		a.report.Warn(fmt.Sprintf("%s is neither declared nor on the server, so it gets default settings: apply its own stack to set them", d.ID))
 	}
 	return nil

@@ -48,7 +48,8 @@ func Compare(current, wanted *queuefile.Definition) (all []Difference, change *q
 	change = &queuefile.Definition{ID: wanted.ID, Spelling: wanted.Spelling}
 	for _, p := range withDependents(current, wanted) {
 		is := cmp.Or(current.Get(p.Name), snsDefaults[p.Name])
-		if p.Value = cmp.Or(p.Value, snsDefaults[p.Name]); !agrees(current, is, p) {
+		p.Value = cmp.Or(p.Value, snsDefaults[p.Name])
+		if !agrees(current, is, p) {
 			all = append(all, Difference{wanted.ID, p.Name, false, is, p.Value, lossOf(current, p)})
 			change.Attributes = append(change.Attributes, p)
 		}

@@ -21,8 +21,10 @@ func (a *applier) granted(queueName, policy string) (_ string, added []string, o
 			continue
 		}
 		wider, err := delivery.Grant(policy, a.queueARN(queueName), wire.TopicARN(a.file.Account.Region, a.file.Account.ID, topic))
-		if obstacle = cmp.Or(obstacle, err); wider != policy {
-			policy, added = wider, append(added, topic)
+		obstacle = cmp.Or(obstacle, err)
+		if wider != policy {
+			policy = wider
+			added = append(added, topic)
 		}
 	}
 	return policy, added, obstacle

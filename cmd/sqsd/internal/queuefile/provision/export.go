@@ -30,8 +30,7 @@ func portable(d *queuefile.Definition, warn func(string)) *queuefile.Definition 
 	}
 
 	for _, p := range d.Attributes {
-		if p.Value == "" || slices.Contains(defaults, p) || slices.Contains(derivedAttributes, p.Name) ||
-			strings.HasPrefix(p.Name, "Approximate") || (p.Name == wire.AttrPolicy && hasDefaultPolicy(d)) {
+		if isImplied(d, p, defaults) {
 			continue
 		}
 		if value, err := d.Canonical(p.Name, p.Value); err != nil {
@@ -50,6 +49,17 @@ func portable(d *queuefile.Definition, warn func(string)) *queuefile.Definition 
 		}
 	}
 	return kept
+}
+
+// isImplied reports whether an attribute of d need not be written to a queue list.
+func isImplied(d *queuefile.Definition, p wire.Pair, defaults wire.Pairs) bool {
+	switch {
+	case p.Value == "", slices.Contains(defaults, p): // unset, or at its default
+		return true
+	case slices.Contains(derivedAttributes, p.Name), strings.HasPrefix(p.Name, "Approximate"): // not a setting
+		return true
+	}
+	return p.Name == wire.AttrPolicy && hasDefaultPolicy(d)
 }
 
 type exporter struct {
@@ -178,7 +188,8 @@ func (e *exporter) addSubscription(ctx context.Context, topic *entry, s *queuefi
 		return
 	}
 
-	item, topicARN := newEntry(s), wire.TopicARN(e.account.Region, e.account.ID, s.Topic)
+	item := newEntry(s)
+	topicARN := wire.TopicARN(e.account.Region, e.account.ID, s.Topic)
 	topic.Subscriptions = append(topic.Subscriptions, item)
 	for _, name := range s.Targets() {
 		policy := e.policyOfTarget(ctx, s.ID, name)

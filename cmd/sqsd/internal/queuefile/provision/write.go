@@ -32,7 +32,8 @@ func newEntry(d *queuefile.Definition) *entry {
 	switch {
 	case d.IsQueue():
 		redrive, _ := wire.ParseRedrivePolicy(d.Get(wire.AttrRedrivePolicy)) // zero without a policy
-		e.Name, e.MaxReceives = d.Queue, redrive.MaxReceiveCount
+		e.Name = d.Queue
+		e.MaxReceives = redrive.MaxReceiveCount
 	case d.IsTopic():
 		e.Topic = d.Topic
 	default:

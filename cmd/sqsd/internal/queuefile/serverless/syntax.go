@@ -77,7 +77,8 @@ func (e *expander) text(ends string, needed bool) *tree.Value {
 		e.rest = e.rest[1:]
 	}
 
-	if flush(); len(parts) == 1 {
+	flush()
+	if len(parts) == 1 {
 		return parts[0]
 	}
 	return e.at.Join(parts, "")
@@ -98,7 +99,8 @@ func (e *expander) variable(needed bool) *tree.Value {
 		switch v, ref := e.alternative(wanted); {
 		case !wanted:
 		case v.Kind() == tree.Unresolved:
-			unresolved, missing = v, append(missing, ref)
+			unresolved = v
+			missing = append(missing, ref)
 		case v.IsSet(), ref.source == "":
 			found = v
 		default:
@@ -184,7 +186,8 @@ func (e *expander) quoted() (text string, ok bool) {
 	decoder := jsontext.NewDecoder(strings.NewReader(e.rest))
 	token, err := decoder.ReadToken()
 	if err != nil {
-		e.malformed, e.rest = true, ""
+		e.malformed = true
+		e.rest = ""
 		return "", true
 	}
 	e.rest = e.rest[decoder.InputOffset():]

@@ -36,7 +36,8 @@ func Recover(err *error) {
 }
 
 func (p Pos) charge(used *int, amount, limit int, what string) {
-	if *used += amount; *used > limit {
+	*used += amount
+	if *used > limit {
 		panic(limitExceeded{p.Errorf("the file exceeds the limit of %d %s", limit, what)})
 	}
 }

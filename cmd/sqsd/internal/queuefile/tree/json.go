@@ -104,7 +104,8 @@ func (v *Value) JSON() (string, error) {
 }
 
 func (v *Value) plain() (_ any, err error) {
-	if v = v.Resolve(); !v.IsSet() {
+	v = v.Resolve()
+	if !v.IsSet() {
 		return nil, nil
 	}
 

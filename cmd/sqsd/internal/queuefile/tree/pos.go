@@ -32,7 +32,8 @@ func (p Pos) Errorf(format string, args ...any) error {
 
 // Warnf records a warning at p.
 func (p Pos) Warnf(format string, args ...any) {
-	l, warning := p.file.loader, p.Errorf(format, args...).Error()
+	l := p.file.loader
+	warning := p.Errorf(format, args...).Error()
 	p.chargeBytes(2 * len(warning)) // formatted here and printed later
 	if !l.warned[warning] {
 		l.warned[warning] = true

@@ -31,7 +31,8 @@ func (v *Value) known() *Value {
 
 // Literal returns the text under a key if it is known without computing anything. It does not count as reading the key.
 func (v *Value) Literal(name string) string {
-	if v = v.known(); v.Kind() == Map {
+	v = v.known()
+	if v.Kind() == Map {
 		if i := v.find(name); i >= 0 {
 			return v.entries[i].value.known().Text()
 		}

@@ -109,7 +109,8 @@ func (v *Value) Resolve() *Value {
 		v.Enter()
 		v.kind = computing
 		v.result = v.compute().Resolve()
-		v.kind, v.compute = computed, nil
+		v.kind = computed
+		v.compute = nil
 		v.Leave()
 	}
 	return v.result
@@ -117,7 +118,8 @@ func (v *Value) Resolve() *Value {
 
 // Kind returns the type of v.
 func (v *Value) Kind() Kind {
-	if v = v.Resolve(); v == nil {
+	v = v.Resolve()
+	if v == nil {
 		return Absent
 	}
 	return v.kind
@@ -131,7 +133,8 @@ func (v *Value) IsBare() bool { return v.Kind() == Scalar && v.Resolve().bare }
 
 // Text returns the text of a scalar, and "" for any other value.
 func (v *Value) Text() string {
-	if v = v.Resolve(); v.Kind() != Scalar {
+	v = v.Resolve()
+	if v.Kind() != Scalar {
 		return ""
 	}
 	v.chargeBytes(len(v.text))
@@ -140,7 +143,8 @@ func (v *Value) Text() string {
 
 // Err returns the reason why v is unresolved, or nil. [Skip] turns that error into a warning.
 func (v *Value) Err() error {
-	if v = v.Resolve(); v.Kind() != Unresolved {
+	v = v.Resolve()
+	if v.Kind() != Unresolved {
 		return nil
 	}
 	return &Error{at: v.Pos, text: v.text, unresolved: true}
@@ -181,7 +185,8 @@ func (v *Value) tagError() error {
 // Get follows a path of keys. It returns nil if the path does not exist, and an unresolved value if it leads through one.
 func (v *Value) Get(path ...string) *Value {
 	for _, name := range path {
-		if v = v.Resolve(); v.Kind() == Unresolved {
+		v = v.Resolve()
+		if v.Kind() == Unresolved {
 			break
 		}
 		v = v.Peek(name)
@@ -191,7 +196,8 @@ func (v *Value) Get(path ...string) *Value {
 
 // Peek returns the value of a key without computing that value.
 func (v *Value) Peek(name string) *Value {
-	if v = v.Resolve(); v.Kind() == Map {
+	v = v.Resolve()
+	if v.Kind() == Map {
 		v.searched = true
 		if i := v.find(name); i >= 0 {
 			v.entries[i].read = true
@@ -240,7 +246,8 @@ func (v *Value) Append(item *Value) {
 
 // Len returns the number of entries of a list or mapping, including deferred ones that may turn out to be absent.
 func (v *Value) Len() int {
-	if v = v.Resolve(); v == nil {
+	v = v.Resolve()
+	if v == nil {
 		return 0
 	}
 	return len(v.entries)
@@ -279,7 +286,8 @@ func (v *Value) Fields() iter.Seq2[Key, *Value] {
 			v.Resolve().entries[i].read = true
 		}
 		for key, value := range v.Entries() {
-			if value = value.Resolve(); value != nil && !yield(key, value) {
+			value = value.Resolve()
+			if value != nil && !yield(key, value) {
 				return
 			}
 		}
@@ -292,7 +300,8 @@ func (v *Value) Items() (items []*Value) {
 		return nil
 	}
 	for _, item := range v.Entries() {
-		if item = item.Resolve(); item != nil {
+		item = item.Resolve()
+		if item != nil {
 			items = append(items, item)
 		}
 	}

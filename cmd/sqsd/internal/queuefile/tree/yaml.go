@@ -17,7 +17,8 @@ func (f *File) parseYAML() (*Value, error) {
 	// The library rejects the directive of YAML 1.2, although it reads such documents.
 	text := strings.Replace(f.Content, "%YAML 1.2\n", "%YAML 1.1\n", 1)
 	r := yamlReader{file: f, anchors: map[*yaml.Node]*Value{}}
-	if r.hasSlashCodes = strings.Contains(text, `\/`) && !strings.Contains(text, slashCode); r.hasSlashCodes {
+	r.hasSlashCodes = strings.Contains(text, `\/`) && !strings.Contains(text, slashCode)
+	if r.hasSlashCodes {
 		text = strings.NewReplacer(`\\`, `\\`, `\/`, slashCode).Replace(text)
 	}
 
@@ -48,7 +49,9 @@ func (f *File) parseYAML() (*Value, error) {
 // chargeYAMLEntries counts the indicators that can start an entry, a collection or a comment, each of which costs the library at most a few
 // nodes. It does not parse, so it also counts the indicators inside strings.
 func (f *File) chargeYAMLEntries() {
-	at, text, afterKey := f.At(1), f.Content, false
+	at := f.At(1)
+	text := f.Content
+	afterKey := false
 	for i := range len(text) {
 		beforeBlank := i+1 == len(text) || text[i+1] <= ' '
 		counts := false
@@ -59,7 +62,8 @@ func (f *File) chargeYAMLEntries() {
 			counts = beforeBlank || (i > 0 && strings.IndexByte("\"']} \t\n", text[i-1]) >= 0)
 			afterKey = afterKey || counts
 		case ',':
-			counts, afterKey = !afterKey, false
+			counts = !afterKey
+			afterKey = false
 		case '-':
 			counts = beforeBlank
 		case '{':
@@ -234,7 +238,8 @@ func (f *File) explainYAML(err error) error {
 	line = max(line, 1)
 	number := 0
 	for text := range strings.Lines(f.Content) { // the library may blame a neighbor of the culprit
-		if number++; number >= line-1 && number <= line+1 {
+		number++
+		if number >= line-1 && number <= line+1 {
 			if cause := suspect(text); cause != "" {
 				return f.At(number).Errorf("invalid YAML: %s", cause)
 			}
@@ -245,7 +250,8 @@ func (f *File) explainYAML(err error) error {
 
 // suspect names a well-known mistake in a line near a syntax error, or returns "".
 func suspect(line string) string {
-	switch line = strings.TrimLeft(line, " "); {
+	line = strings.TrimLeft(line, " ")
+	switch {
 	case strings.HasPrefix(line, "#"), strings.TrimSpace(line) == "" && !strings.Contains(line, "\t"):
 		return ""
 	case strings.HasPrefix(line, "\t"):
