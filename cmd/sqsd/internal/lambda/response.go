@@ -54,7 +54,8 @@ func BatchResults(batch []wire.Message, response []byte) Results {
 		known := false
 		for i := range batch { // SQS may deliver a message twice in one batch
 			if batch[i].MessageID == id {
-				results[i], known = errListed, true
+				results[i] = errListed
+				known = true
 			}
 		}
 		if !known {

@@ -41,7 +41,8 @@ func (b Beanstalk) request(queueARN string, messages []wire.Message) *request {
 	}}
 
 	set := func(name, value string) (ok bool) {
-		if ok = value != "" && httpguts.ValidHeaderFieldName(name) && httpguts.ValidHeaderFieldValue(value); ok {
+		ok = value != "" && httpguts.ValidHeaderFieldName(name) && httpguts.ValidHeaderFieldValue(value)
+		if ok {
 			req.header[name] = []string{value} // Set would change the case of the name
 		}
 		return ok

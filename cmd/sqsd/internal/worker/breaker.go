@@ -95,7 +95,8 @@ func (b *breaker) mayCall(now time.Time) bool {
 
 // idle records that no message waits for the target. That proves nothing about the target, so an open breaker stays open.
 func (b *breaker) idle() {
-	b.isFailing, b.bypass = false, bypass{}
+	b.isFailing = false
+	b.bypass = bypass{}
 	clear(b.suspects.failed)
 }
 
@@ -109,7 +110,10 @@ func (b *breaker) record(now time.Time, a attempt, r result) verdict {
 	countsRejections := a.isOldServer || a.isUninformed
 	switch {
 	case r.outcome == succeeded:
-		b.strikes, b.rejections, b.pause, b.isFailing = nil, nil, 0, false
+		b.strikes = nil
+		b.rejections = nil
+		b.pause = 0
+		b.isFailing = false
 		b.suspects.recordSuccess(a, r)
 		b.throttle.recordSuccess(a)
 		b.bypass.recordSuccess(now)
@@ -175,7 +179,8 @@ func (b *breaker) skipPause(now time.Time, mayBeInRun bool) {
 
 // judge decides whether a failed call counts as a receive of its messages.
 func (b *breaker) judge(now time.Time, a attempt, h *history, o outcome) verdict {
-	failingFor, blamesMessage := now.Sub(h.since), o != unavailable || b.suspects.has(h)
+	failingFor := now.Sub(h.since)
+	blamesMessage := o != unavailable || b.suspects.has(h)
 	switch {
 	case b.bypass.isOn(now), failingFor >= b.maxHold:
 		return counted

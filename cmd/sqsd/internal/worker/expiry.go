@@ -80,7 +80,8 @@ const overdueMargin = 10 * time.Second
 // slack returns the time until the first of some messages expires soon. Without a dead-letter queue that would keep them longer,
 // it is unlimited.
 func (q *queue) slack(messages ...wire.Message) time.Duration {
-	a, slack := q.attributes.Load(), time.Duration(math.MaxInt64)
+	a := q.attributes.Load()
+	slack := time.Duration(math.MaxInt64)
 	if a.maxReceives == 0 || a.retention == 0 || !a.keepsDeadLettersLonger() {
 		return slack
 	}

@@ -28,7 +28,8 @@ func (w *worker) hold(ctx context.Context, j *job, r result) bool {
 	w.deleteHandled(deleting, j)
 	cancel()
 
-	j.alone, j.isHeld = true, true
+	j.alone = true
+	j.isHeld = true
 	due := time.Now().Add(min(w.retryDelay(j.pending[0], r, false), deferDelay))
 	for time.Since(j.lease.received) < w.MaxHold && sleep(ctx, probeInterval) {
 		if !time.Now().Before(due) && !w.isPausing() && w.target.isUp() {

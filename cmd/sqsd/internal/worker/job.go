@@ -87,7 +87,8 @@ func (j *job) advance(r result) (failed []failure) {
 		case i >= len(r.errs):
 			rest = append(rest, m)
 		case r.errs[i] != nil || isBehind:
-			failed, failedGroups = append(failed, failure{m, cmp.Or(r.errs[i], errBehindFailure), r}), append(failedGroups, group)
+			failed = append(failed, failure{m, cmp.Or(r.errs[i], errBehindFailure), r})
+			failedGroups = append(failedGroups, group)
 		default:
 			j.handled = append(j.handled, m)
 			j.lease.markHandled(m)

@@ -69,7 +69,8 @@ func (l *lease) confirm(functionRan bool) error {
 func (l *lease) keep(ctx context.Context) {
 	for pause := time.Duration(0); sleep(ctx, pause); {
 		l.mu.Lock()
-		if pause = time.Until(l.set.Add(l.length / 3)); pause <= 0 {
+		pause = time.Until(l.set.Add(l.length / 3))
+		if pause <= 0 {
 			pause = max(l.length, minLease) / 5
 			// Failures show in the lease's age. The next extension tries new keys, so that many leases do not flood the server.
 			go l.extend(requestTimeout, isPermanent)
@@ -83,7 +84,10 @@ func (l *lease) extend(timeout time.Duration, givesUp func(error) bool) error {
 	defer cancel()
 
 	l.mu.Lock()
-	messages, length, now, done := slices.Clone(l.messages), l.extension, time.Now(), make(chan struct{})
+	messages := slices.Clone(l.messages)
+	length := l.extension
+	now := time.Now()
+	done := make(chan struct{})
 	l.extending = append(l.extending, done)
 	l.mu.Unlock()
 
@@ -123,7 +127,8 @@ func (l *lease) drop(messages ...wire.Message) {
 func (l *lease) end() (wait func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.messages = nil; l.stop != nil {
+	l.messages = nil
+	if l.stop != nil {
 		l.stop()
 	}
 

@@ -47,7 +47,10 @@ func (r *response) asError() error {
 	if r.status < http.StatusMultipleChoices { // a redirect, as to a login page, has not handled the message
 		status += " (with --url, --success-status can accept it)"
 	} else if to, err := url.Parse(r.sent.redact(r.header.Get("Location"))); err == nil && to.Host+to.Path != "" {
-		to.User, to.RawQuery, to.Fragment = nil, "", "" // these and the target's own path may be secrets
+		// These parts and the target's own path may be secrets.
+		to.User = nil
+		to.RawQuery = ""
+		to.Fragment = ""
 		if own := strings.TrimRight(r.config.Target.Path, "/"); own != "" {
 			to.Path = strings.ReplaceAll(to.Path, own, "/...")
 		}
@@ -112,7 +115,9 @@ var errUnexpectedFailures = errors.New("the response lists failures, so the whol
 	"(without ReportBatchItemFailures, AWS would delete the batch)")
 
 func (l Lambda) result(batch []wire.Message, r *response) result {
-	err, isEmpty, errs := functionError(r), len(bytes.TrimSpace(r.body)) == 0, make(lambda.Results, len(batch))
+	err := functionError(r)
+	isEmpty := len(bytes.TrimSpace(r.body)) == 0
+	errs := make(lambda.Results, len(batch))
 	switch {
 	case err != nil: // with any status: the emulator reports a function that exits as 502
 	case r.status != http.StatusOK:
@@ -122,7 +127,8 @@ func (l Lambda) result(batch []wire.Message, r *response) result {
 	case !isEmpty && !json.Valid(r.body): // the emulator reports a timeout as 200 with plain text
 		err = fmt.Errorf("the response is not JSON: %s", r.sent.quote(string(r.body)))
 	case l.ReportBatchItemFailures:
-		if errs = lambda.BatchResults(batch, r.body); errors.Is(errs[0], lambda.ErrInvalidResponse) {
+		errs = lambda.BatchResults(batch, r.body)
+		if errors.Is(errs[0], lambda.ErrInvalidResponse) {
 			// The error quotes and truncates the body, so the secrets must be removed first.
 			err = cmp.Or(lambda.BatchResults(batch, []byte(r.sent.redact(string(r.body))))[0], lambda.ErrInvalidResponse)
 		}

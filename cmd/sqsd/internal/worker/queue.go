@@ -159,7 +159,8 @@ func (q *queue) open(ctx context.Context) error {
 		if isPermanent(err) || err == errNoARN || ctx.Err() != nil {
 			return err
 		}
-		if q.observe(err); err == nil {
+		q.observe(err)
+		if err == nil {
 			return nil
 		}
 		attempts.wait(ctx)
@@ -300,7 +301,8 @@ func (q *queue) backOff(ctx context.Context, messages []wire.Message, delay time
 		isRejected = &q.lacksFail
 	}
 
-	if ok = q.canBackOff() && !isRejected.Load(); !ok {
+	ok = q.canBackOff() && !isRejected.Load()
+	if !ok {
 		return false
 	}
 

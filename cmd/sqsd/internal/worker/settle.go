@@ -110,7 +110,8 @@ func (w *worker) settle(j *job, pendingDelay time.Duration) {
 	// A late extension would replace a delay. If one of these requests fails, its messages return when the lease expires.
 	awaitExtensions()
 	for delay, messages := range delayed {
-		if delay = j.lease.limit(delay); !w.queue.backOff(ctx, messages, delay, wire.VisibilityRetry) {
+		delay = j.lease.limit(delay)
+		if !w.queue.backOff(ctx, messages, delay, wire.VisibilityRetry) {
 			w.queue.hide(ctx, messages, delay, isFinal)
 		}
 	}

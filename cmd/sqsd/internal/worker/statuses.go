@@ -42,7 +42,8 @@ func (s *Statuses) add(list string, lowest, highest int, example string) error {
 			high = low + 99
 		default:
 			low, _ = strconv.Atoi(m[1])
-			if high = low; m[2] != "" {
+			high = low
+			if m[2] != "" {
 				high, _ = strconv.Atoi(m[2])
 			}
 		}

@@ -111,7 +111,8 @@ func (t *target) isUp() bool {
 	}
 
 	_, err, _ := t.probes.Do("", func() (any, error) {
-		started, err := time.Now(), t.probe()
+		started := time.Now()
+		err := t.probe()
 		t.down.observe(err)
 		t.seen.Store(&observation{started, err == nil})
 		t.changed() // last, or the slots that it wakes would probe again
@@ -141,7 +142,8 @@ func (t *target) post(req *request) result {
 
 	switch {
 	case err == nil:
-		if t.isSilent.Store(false); !t.down.isOngoing() { // only a probe ends an outage
+		t.isSilent.Store(false)
+		if !t.down.isOngoing() { // only a probe ends an outage
 			t.seen.Store(&observation{time.Now(), true})
 		}
 		return t.Protocol.result(req.messages, resp)

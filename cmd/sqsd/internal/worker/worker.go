@@ -151,9 +151,12 @@ func (w *worker) runSlot(ctx context.Context) {
 
 		if l, err := w.receive(ctx, isProbe); err != nil {
 			failures.wait(ctx)
-		} else if failures = (backoff{}); len(l.messages) > 0 {
-			j := newJob(l, wire.IsFIFO(w.queue.attributes.Load().arn))
-			w.settle(j, w.process(ctx, j)) // last, so that a split batch needs only one delete
+		} else {
+			failures = backoff{}
+			if len(l.messages) > 0 {
+				j := newJob(l, wire.IsFIFO(w.queue.attributes.Load().arn))
+				w.settle(j, w.process(ctx, j)) // last, so that a split batch needs only one delete
+			}
 		}
 
 		if isProbe {
@@ -227,7 +230,8 @@ var awaitsRetryAfter = result{outcome: unsent, errs: []error{errors.New("the tar
 
 // process calls the target until no message of a job is pending, or the rest must go back to the queue. It returns their delay for settle.
 func (w *worker) process(ctx context.Context, j *job) (pendingDelay time.Duration) {
-	for isFirst, functionRan := true, false; len(j.pending) > 0 && (isFirst || ctx.Err() == nil); isFirst = false {
+	functionRan := false // a function has had the receipt handles of the pending messages
+	for isFirst := true; len(j.pending) > 0 && (isFirst || ctx.Err() == nil); isFirst = false {
 		if err := j.lease.confirm(functionRan); err != nil {
 			// The cause may be another message of the batch, so it is no evidence against these.
 			w.Logger.Warn("returning messages without a call", "id", j.pending[0].MessageID, "messages", len(j.pending), "reason", err)
@@ -242,18 +246,21 @@ func (w *worker) process(ctx context.Context, j *job) (pendingDelay time.Duratio
 		}
 
 		r, v := w.call(j)
-		switch functionRan = false; {
+		functionRan = false
+		switch {
 		case r.splitsBatch():
 			j.alone = true
 		case v != counted && w.deferCall(j, r, v):
 		case v != counted && w.risksDeadLetter(j):
-			if functionRan = r.functionRan; !w.hold(ctx, j, r) {
+			functionRan = r.functionRan
+			if !w.hold(ctx, j, r) {
 				return 0
 			}
 		default:
 			for _, f := range j.advance(r) {
-				if j.failed = append(j.failed, f); w.leavesAlone(f) { // also by the extensions for the rest of the batch
-					j.lease.drop(f.Message)
+				j.failed = append(j.failed, f)
+				if w.leavesAlone(f) {
+					j.lease.drop(f.Message) // or extensions for the rest of the batch would change its timeout
 				}
 			}
 		}
@@ -281,7 +288,9 @@ func (w *worker) call(j *job) (r result, v verdict) {
 
 	r.retryAfter = min(r.retryAfter, w.queue.slack(req.messages...))
 	blocksGroup := j.fifo && attributes.maxReceives > 0
-	a.expiresSoon, a.blocksOthers, a.isOldServer = w.queue.expiresSoon(req.messages...), blocksGroup || j.isHeld, !w.queue.canBackOff()
+	a.expiresSoon = w.queue.expiresSoon(req.messages...)
+	a.blocksOthers = blocksGroup || j.isHeld
+	a.isOldServer = !w.queue.canBackOff()
 	a.isUninformed = attributes.hasUnknownDeadLetterQueue()
 
 	w.update(func() {
