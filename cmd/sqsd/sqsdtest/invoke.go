@@ -44,7 +44,8 @@ func (s *Server) Invoke(queue string, handler any, options ...InvokeOption) int 
 	}
 
 	v, err := s.queues.Invoke(context.Background(), queue, t.batchSize)
-	if s.must(err); v == nil {
+	s.must(err)
+	if v == nil {
 		return 0
 	}
 

@@ -31,7 +31,9 @@ func (m *memoryTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		served.Body = http.NoBody
 	}
 	defer served.Body.Close()
-	served.Host, served.RemoteAddr, served.RequestURI = r.URL.Host, "127.0.0.1:0", r.URL.RequestURI()
+	served.Host = r.URL.Host
+	served.RemoteAddr = "127.0.0.1:0"
+	served.RequestURI = r.URL.RequestURI()
 
 	if err := m.failure(r); err != nil {
 		return nil, err

@@ -70,7 +70,8 @@ func Start(t testing.TB, options ...Option) *Server {
 
 	queues, err := testserver.Start(config)
 	s.must(err)
-	s.queues, s.region = queues, config.Region
+	s.queues = queues
+	s.region = config.Region
 
 	handler, err := httpapi.NewHandler(retry.New(queues), httpapi.Config{Account: config.Account, Region: config.Region})
 	s.must(err)
@@ -102,7 +103,8 @@ func (s *Server) serve(handler http.Handler) (disconnect func()) {
 	s.t.Helper()
 	if inBubble() {
 		transport := &memoryTransport{handler: handler}
-		s.url, s.client = memoryURL, &http.Client{Transport: transport}
+		s.url = memoryURL
+		s.client = &http.Client{Transport: transport}
 		return func() { transport.closed.Store(true) }
 	}
 

@@ -200,7 +200,8 @@ func report(s *Server, r *http.Request) (any, error) {
 }
 
 func startOrStopChaos(s *Server, r *http.Request) (any, error) {
-	seed, options := r.FormValue("seed"), ""
+	seed := r.FormValue("seed")
+	options := ""
 	for _, name := range slices.Sorted(maps.Keys(r.Form)) {
 		if name != "seed" {
 			options += "," + name + "=" + r.FormValue(name)

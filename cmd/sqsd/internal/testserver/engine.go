@@ -39,12 +39,23 @@ func startEngine(account, region string, onEvent func(queue.Event), logger *slog
 	e := &engine{logger: logger, start: time.Now().Add(-tick)}
 
 	c := node.DefaultConfig()
-	c.Node, c.Incarnation, c.Shards, c.Peers = 1, 1, 1, []node.NodeID{1}
-	c.Account, c.Region = account, region
-	c.Tick, c.OnEvent = tick, onEvent
-	c.Limits.DeletedQueueWindow, c.Limits.PurgeWindow = 0, 0
-	c.Limits.DueBatch = math.MaxInt32                           // a test that has advanced the clock expects exact counters at once
-	c.CheckpointBytes, c.KeepEntries, c.KeepBytes = 1<<20, 0, 0 // no follower needs the log
+	c.Node = 1
+	c.Incarnation = 1
+	c.Shards = 1
+	c.Peers = []node.NodeID{1}
+	c.Account = account
+	c.Region = region
+	c.Tick = tick
+	c.OnEvent = onEvent
+
+	c.Limits.DeletedQueueWindow = 0
+	c.Limits.PurgeWindow = 0
+	c.Limits.DueBatch = math.MaxInt32 // a test that has advanced the clock expects exact counters at once
+
+	// No follower needs the log.
+	c.CheckpointBytes = 1 << 20
+	c.KeepEntries = 0
+	c.KeepBytes = 0
 
 	var err error
 	e.replica, err = node.Open(c, node.Env{Clock: e, Network: e, Host: e, Random: rand.Reader, Disk: memdisk.Open(e.post)})

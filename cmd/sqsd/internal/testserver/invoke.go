@@ -77,7 +77,8 @@ func (s *Server) Invoke(ctx context.Context, queue string, batchSize int) (*Invo
 
 	for i := range messages {
 		m := &messages[i]
-		m.MD5OfBody, m.MD5OfMessageAttributes = wire.BodyMD5(m.Body), wire.AttributesMD5(m.MessageAttributes)
+		m.MD5OfBody = wire.BodyMD5(m.Body)
+		m.MD5OfMessageAttributes = wire.AttributesMD5(m.MessageAttributes)
 	}
 
 	v.Event, v.Size = lambda.Event(wire.QueueARN(s.cfg.Region, s.cfg.Account, of.Name), messages)
@@ -105,7 +106,8 @@ func (v *Invocation) Fail(ctx context.Context, err error) {
 }
 
 func (v *Invocation) settle(ctx context.Context, results lambda.Results) {
-	handled, timelines := &wire.DeleteMessageBatchRequest{QueueRef: v.queue}, v.instance.timelines
+	handled := &wire.DeleteMessageBatchRequest{QueueRef: v.queue}
+	timelines := v.instance.timelines
 	for i, err := range results {
 		if err == nil {
 			handled.Entries = append(handled.Entries, wire.DeleteMessageBatchEntry{ID: strconv.Itoa(i), ReceiptHandle: v.batch[i].ReceiptHandle})

@@ -33,7 +33,8 @@ func (s *Server) Restore(ctx context.Context, id int64) error {
 	}
 
 	if saved, isOpen := s.isolations.LoadAndDelete(id); isOpen {
-		before, existed := saved.(*catalog), map[string]bool{}
+		before := saved.(*catalog)
+		existed := map[string]bool{}
 		for _, q := range before.queues {
 			existed[q.Name] = true
 		}

@@ -92,7 +92,8 @@ func process(ctx context.Context, client *sqs.Client, queue, dead string) error 
 		}
 
 		name := string(m.Body)
-		if runs[name]++; runs[name] > want[name] || m.Metadata["kind"] != "job" {
+		runs[name]++
+		if runs[name] > want[name] || m.Metadata["kind"] != "job" {
 			return fmt.Errorf("job %q with metadata %v, runs: %v", name, m.Metadata, runs)
 		}
 		if name == "0" || (name == "1" && runs[name] == 1) {

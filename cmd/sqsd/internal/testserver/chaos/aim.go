@@ -103,7 +103,8 @@ func (in *Injector) takeAim(e effect, at place) *aim {
 
 	a := in.aims[i]
 	a.fired = true
-	if a.Count--; a.Count == 0 {
+	a.Count--
+	if a.Count == 0 {
 		in.aims = slices.Delete(in.aims, i, i+1)
 	}
 	return a
@@ -127,7 +128,8 @@ func (in *Injector) failIfAimed(req wire.Request) *wire.Error {
 // loseIfAimed calls do, and replaces its response if that is aimed at. It decides afterwards, so that it also hits a long poll that was
 // already waiting.
 func (in *Injector) loseIfAimed(req wire.Request, do func() (wire.Response, *wire.Error)) (wire.Response, *wire.Error) {
-	at, messages := placeOf(req), in.handledBy(req)
+	at := placeOf(req)
+	messages := in.handledBy(req)
 
 	in.mu.Lock()
 	if slices.ContainsFunc(in.aims, func(a *aim) bool { return a.matches(loseResponse, at) }) {
@@ -202,7 +204,8 @@ func (in *Injector) find(id string, suits func(timeline.State) bool, unsuited st
 		return nil, fmt.Errorf("message %s is no longer in a queue: %s", id, t.Summary())
 	}
 
-	if messages = slices.DeleteFunc(messages, func(m *timeline.Message) bool { return !suits(in.timelines.State(m)) }); len(messages) == 0 {
+	messages = slices.DeleteFunc(messages, func(m *timeline.Message) bool { return !suits(in.timelines.State(m)) })
+	if len(messages) == 0 {
 		return nil, fmt.Errorf("message %s %s", id, unsuited)
 	}
 	return messages, nil

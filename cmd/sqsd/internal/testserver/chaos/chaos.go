@@ -77,7 +77,8 @@ func (in *Injector) Start(plan Plan) {
 	in.logger.Info("fault injection is on", "seed", plan.Seed, "rates", plan.Rates, "by", plan.By.String())
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.run, in.seeded = newRun(plan), &plan
+	in.run = newRun(plan)
+	in.seeded = &plan
 }
 
 // Stop ends the plan. Aimed faults are not affected.

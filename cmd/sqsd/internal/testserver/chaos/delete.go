@@ -24,11 +24,13 @@ func (c call) deleteBatch(ctx context.Context, req *wire.DeleteMessageBatchReque
 		return nil, err
 	}
 
-	rest, ignored := *req, map[string]bool{}
+	rest := *req
 	rest.Entries = nil
+	ignored := map[string]bool{}
 	for i, e := range req.Entries {
 		c.failEntry(&e.Err, c.handled(e.ReceiptHandle, i))
-		if ignored[e.ID] = e.Err == nil && c.ignoresDelete(ctx, e.ReceiptHandle, i); !ignored[e.ID] {
+		ignored[e.ID] = e.Err == nil && c.ignoresDelete(ctx, e.ReceiptHandle, i)
+		if !ignored[e.ID] {
 			rest.Entries = append(rest.Entries, e)
 		}
 	}
@@ -54,7 +56,8 @@ func (c call) deleteBatch(ctx context.Context, req *wire.DeleteMessageBatchReque
 func (c call) ignoresDelete(ctx context.Context, handle string, entry int) bool {
 	m := c.timelines.ByHandle(handle)
 	c.mu.Lock()
-	isFirst, isOwed := c.first[handle], c.owed[m] > 0
+	isFirst := c.first[handle]
+	isOwed := c.owed[m] > 0
 	delete(c.first, handle)
 	c.mu.Unlock()
 

@@ -120,7 +120,8 @@ func Parse(text string) (*Plan, error) {
 		return nil, errors.New("must begin with a seed, a non-negative integer such as 7")
 	}
 
-	p, hasRates := &Plan{Seed: seed}, false
+	p := &Plan{Seed: seed}
+	hasRates := false
 	for _, option := range parts[1:] {
 		name, value, _ := strings.Cut(option, "=")
 		name, value = strings.TrimSpace(name), strings.TrimSpace(value)

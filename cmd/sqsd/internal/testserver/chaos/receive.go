@@ -20,7 +20,8 @@ func (c call) receive(ctx context.Context, req *wire.ReceiveMessageRequest) (wir
 		return nil, err
 	}
 
-	got, err := c.takeHeld(ctx, req), (*wire.Error)(nil)
+	got := c.takeHeld(ctx, req)
+	var err *wire.Error
 	switch {
 	case len(got) > 0:
 	case !wire.IsFIFO(c.queue) && c.draws(empty, wholeCall) && !c.waits(ctx, req):
@@ -88,13 +89,15 @@ func (c call) receiveByMessage(ctx context.Context, req *wire.ReceiveMessageRequ
 // withhold injects the faults lost and reordered, and returns the remaining messages. In a FIFO queue, a lost message takes the rest of its
 // group with it.
 func (c call) withhold(ctx context.Context, found []wire.Message) (got []wire.Message, anyLost bool) {
-	isFIFO, lostGroups := wire.IsFIFO(c.queue), map[string]bool{}
+	isFIFO := wire.IsFIFO(c.queue)
+	lostGroups := map[string]bool{}
 	for _, message := range found {
 		m := c.timelines.ByID(message.MessageID)
 		group, _ := message.Attributes.Get("MessageGroupId")
 		switch {
 		case c.injectRedelivery(ctx, lost, m, lostDetail):
-			anyLost, lostGroups[group] = true, isFIFO
+			anyLost = true
+			lostGroups[group] = isFIFO
 		case lostGroups[group]:
 		case !isFIFO && c.inject(reordered, c.stored(m, 0), heldDetail):
 			c.hold(message)
@@ -126,7 +129,8 @@ func (in *Injector) owe(m *timeline.Message, deliveries int) {
 // injectRedelivery is inject for the faults that cost a message a delivery. A message gets only the first of them that it draws, and none
 // that would move it to the dead-letter queue.
 func (c call) injectRedelivery(ctx context.Context, k kind, m *timeline.Message, detail string) bool {
-	t, costly := c.stored(m, 0), []kind{lost, twice, undeleted}
+	t := c.stored(m, 0)
+	costly := []kind{lost, twice, undeleted}
 	if first := slices.IndexFunc(costly, func(k kind) bool { return c.draws(k, t) }); first < 0 || costly[first].name != k.name {
 		return false
 	}

@@ -46,7 +46,8 @@ func (in *Injector) reportMessages(b *strings.Builder, all bool) {
 	sortBySuspicion(suspects)
 
 	in.mu.Lock()
-	plan, callFaults := in.seeded, maps.Clone(in.callFaults)
+	plan := in.seeded
+	callFaults := maps.Clone(in.callFaults)
 	in.mu.Unlock()
 	if plan == nil && len(suspects) == 0 && len(callFaults) == 0 {
 		return
@@ -56,7 +57,8 @@ func (in *Injector) reportMessages(b *strings.Builder, all bool) {
 	before := func(kind timeline.Kind) int {
 		return sort.Search(len(suspects), func(i int) bool { return suspicion(&suspects[i]) >= slices.Index(bySuspicion, string(kind)) })
 	}
-	touched, missed := before(timeline.HandlerFailed), len(suspects)-before(timeline.Refused)
+	touched := before(timeline.HandlerFailed)
+	missed := len(suspects) - before(timeline.Refused)
 
 	fmt.Fprintf(b, "sqsd: faults touched %d of %s", touched, plural.Count(total, "message"))
 	if plan != nil {

@@ -26,8 +26,9 @@ func (c call) sendBatch(ctx context.Context, req *wire.SendMessageBatchRequest) 
 
 	// A FIFO queue rejects a whole batch that has a failed entry, so the node gets only the others. Later entries of the same group fail too,
 	// because a retry would otherwise put the group out of order.
-	rest, failedGroups := *req, map[string]bool{}
+	rest := *req
 	rest.Entries = nil
+	failedGroups := map[string]bool{}
 	var failed []wire.BatchResultError
 	for i, e := range req.Entries {
 		fails := c.failEntry(&e.Err, c.unsent(e.MessageBody, i))
@@ -62,8 +63,9 @@ func (c call) publish(ctx context.Context, req *wire.PublishRequest) (wire.Respo
 		return nil, err
 	}
 
-	rest, failedGroups := *req, map[string]bool{}
+	rest := *req
 	rest.Entries = nil
+	failedGroups := map[string]bool{}
 	var kept []int
 	for i, e := range req.Entries {
 		var err *wire.Error
@@ -71,7 +73,8 @@ func (c call) publish(ctx context.Context, req *wire.PublishRequest) (wire.Respo
 			failedGroups[e.MessageGroupID] = true // as in sendBatch
 			continue
 		}
-		rest.Entries, kept = append(rest.Entries, e), append(kept, i)
+		rest.Entries = append(rest.Entries, e)
+		kept = append(kept, i)
 	}
 
 	resp, err := c.node.Do(ctx, &rest)
@@ -132,7 +135,8 @@ func (c call) resendCopies(ctx context.Context, content wire.NewMessage, publish
 		content.MessageGroupID, content.MessageDeduplicationID = "", "" // a standard queue gets neither
 	}
 
-	c.run, c.kind = newRun(Plan{}), wire.QueueKind // no seeded faults: the published message has drawn them
+	c.run = newRun(Plan{}) // no seeded faults: the published message has drawn them
+	c.kind = wire.QueueKind
 	for _, m := range c.timelines.InQueues(publishedID) {
 		c.queue, content.MessageSystemAttributes = c.timelines.Delivery(m)
 		c.resend(ctx, &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: c.queue}, NewMessage: content}, c.timelines.State(m).ID, 0)

@@ -31,7 +31,8 @@ func (in *Injector) countDeliveries(ctx context.Context, messages []wire.Message
 	for i := range messages {
 		m := in.timelines.ByID(messages[i].MessageID)
 		in.mu.Lock()
-		if in.owed[m]--; in.owed[m] <= 0 {
+		in.owed[m]--
+		if in.owed[m] <= 0 {
 			delete(in.owed, m)
 		}
 		in.mu.Unlock()

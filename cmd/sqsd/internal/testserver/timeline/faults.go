@@ -59,7 +59,8 @@ func (r *Recorder) Resend(to wire.Resource, body string, first Event, store func
 	sum := hash(body)
 	first.Time = r.now()
 	r.mu.Lock()
-	q, m := r.log(to), r.begin(to, body)
+	q := r.log(to)
+	m := r.begin(to, body)
 	m.add(first)
 	q.resent[sum] = append(q.resent[sum], m)
 	r.mu.Unlock()
@@ -68,7 +69,8 @@ func (r *Recorder) Resend(to wire.Resource, body string, first Event, store func
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if q.resent[sum] = slices.DeleteFunc(q.resent[sum], func(c *Message) bool { return c == m }); len(q.resent[sum]) == 0 {
+	q.resent[sum] = slices.DeleteFunc(q.resent[sum], func(c *Message) bool { return c == m })
+	if len(q.resent[sum]) == 0 {
 		delete(q.resent, sum)
 	}
 	return m

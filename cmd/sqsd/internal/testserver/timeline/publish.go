@@ -24,13 +24,16 @@ func (r *Recorder) publish(e *queue.Event) {
 	}
 
 	m := r.accept(wire.Topic(e.Topic), e, Published)
-	m.MessageID, m.state.ID, r.byID[e.ID] = e.ID, e.ID, m
+	m.MessageID = e.ID
+	m.state.ID = e.ID
+	r.byID[e.ID] = m
 	r.end(m) // a topic stores nothing
 }
 
 // deliver links a message that a queue has just stored to the published message of which it is a copy.
 func (r *Recorder) deliver(q *resourceLog, m *Message, e *queue.Event) {
-	m.Events[len(m.Events)-1].Detail, m.system = "by topic "+e.Topic, *e.System
+	m.Events[len(m.Events)-1].Detail = "by topic " + e.Topic
+	m.system = *e.System
 	published := r.byID[e.ID]
 	if published == nil {
 		return
@@ -86,7 +89,8 @@ func mismatch(f wire.Filter) string {
 }
 
 func (m *Message) adopt(c *Message) {
-	c.published, m.copies = m, append(m.copies, c)
+	c.published = m
+	m.copies = append(m.copies, c)
 	m.holds++
 }
 

@@ -91,7 +91,8 @@ func (r *Recorder) begin(to wire.Resource, body string) *Message {
 	r.begun++
 	m := &Message{Timeline: Timeline{Queue: to.Name, Body: truncate(body, maxBody)}, number: r.begun, holds: 1}
 	if to.Kind == wire.TopicKind {
-		m.Queue, m.Topic = "", to.Name
+		m.Queue = ""
+		m.Topic = to.Name
 	}
 	return m
 }
@@ -101,7 +102,8 @@ func (r *Recorder) Apply(e queue.Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	q, moved := r.log(wire.ResourceOf(e.Queue)), r.moving
+	q := r.log(wire.ResourceOf(e.Queue))
+	moved := r.moving
 	r.moving = nil
 	switch m := q.stored[e.Position]; {
 	case e.Kind == queue.Stored:
@@ -135,19 +137,24 @@ func (r *Recorder) store(q *resourceLog, e *queue.Event, moved *Message) {
 		m = r.accept(wire.Queue(e.Queue), e, Sent)
 	}
 
-	m.MessageID, m.state.ID, m.state.Queue = e.ID, e.ID, e.Queue
-	q.stored[e.Position], r.byID[e.ID] = m, m
+	m.MessageID = e.ID
+	m.state.ID = e.ID
+	m.state.Queue = e.Queue
+	q.stored[e.Position] = m
+	r.byID[e.ID] = m
 }
 
 // accept returns the timeline of a message that was sent or published. A fault may have started it already.
 func (r *Recorder) accept(to wire.Resource, e *queue.Event, kind Kind) (m *Message) {
-	q, body := r.log(to), hash(e.Body)
+	q := r.log(to)
+	body := hash(e.Body)
 	if len(q.resent[body]) > 0 {
 		m, q.resent[body] = q.resent[body][0], q.resent[body][1:]
 		return m
 	}
 
-	if m = q.unsent[body]; m == nil {
+	m = q.unsent[body]
+	if m == nil {
 		m = r.begin(to, e.Body)
 	}
 	delete(q.unsent, body)
@@ -166,12 +173,14 @@ func (r *Recorder) change(q *resourceLog, m *Message, e *queue.Event) {
 	case queue.Received:
 		delete(r.byHandle, m.state.Handle)
 		r.byHandle[e.Handle] = m
-		m.state.Handle, m.state.InFlight = e.Handle, e.Until > e.At
+		m.state.Handle = e.Handle
+		m.state.InFlight = e.Until > e.At
 		m.state.Receives++
 		m.add(Event{Time: e.At, Kind: Received})
 	case queue.Released:
 		delete(r.byHandle, m.state.Handle)
-		m.state.Handle, m.state.InFlight = "", false
+		m.state.Handle = ""
+		m.state.InFlight = false
 		m.state.Receives--
 		detail := "(response not delivered)"
 		if e.ByConsumer {
@@ -179,7 +188,8 @@ func (r *Recorder) change(q *resourceLog, m *Message, e *queue.Event) {
 		}
 		m.add(Event{Time: e.At, Kind: Released, Detail: detail + backoffAfter(e)})
 	case queue.VisibilityChanged:
-		if m.state.InFlight = e.Until > e.At; !m.muted {
+		m.state.InFlight = e.Until > e.At
+		if !m.muted {
 			m.add(Event{Time: e.At, Kind: VisibilityChanged, Detail: newTimeout(e)})
 		}
 	case queue.VisibilityExpired:
@@ -234,7 +244,8 @@ func (r *Recorder) remove(q *resourceLog, position uint64, why Event) *Message {
 
 // end keeps the timeline of a message that is gone, and forgets the oldest such timeline if there are too many.
 func (r *Recorder) end(m *Message) {
-	if r.ended = append(r.ended, m); len(r.ended) > maxEnded {
+	r.ended = append(r.ended, m)
+	if len(r.ended) > maxEnded {
 		r.forget(r.ended[0])
 		r.ended = r.ended[1:]
 	}
@@ -242,7 +253,8 @@ func (r *Recorder) end(m *Message) {
 
 // forget releases one hold on a timeline.
 func (r *Recorder) forget(m *Message) {
-	if m.holds--; m.holds <= 0 {
+	m.holds--
+	if m.holds <= 0 {
 		delete(r.byID, m.MessageID)
 	}
 	if m.published != nil {
