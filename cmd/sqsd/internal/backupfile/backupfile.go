@@ -46,6 +46,7 @@ func (l lineEnds) Read(p []byte) (int, error) {
 		if at < 0 {
 			return n, err
 		}
-		rest[at], rest = '\n', rest[at+1:]
+		rest[at] = '\n'
+		rest = rest[at+1:]
 	}
 }

@@ -51,7 +51,8 @@ func (g *gatherer) Write(record []byte) (n int, err error) {
 		return g.Conn.Write(record)
 	}
 
-	if g.held = append(g.held, record...); !more || len(g.held) >= gatherBytes {
+	g.held = append(g.held, record...)
+	if !more || len(g.held) >= gatherBytes {
 		_, err = g.Conn.Write(g.held)
 		g.held = g.held[:0]
 	}

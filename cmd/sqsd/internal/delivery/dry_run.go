@@ -46,36 +46,44 @@ func (t *Topic) DryRun(ctx context.Context, req *wire.PublishRequest, read Attri
 		return nil, err
 	}
 
-	policies, parsed := make([]*filter.Policy, len(t.Subscriptions)), []*filter.Policy(nil)
+	policies := make([]*filter.Policy, len(t.Subscriptions))
+	var parsed []*filter.Policy
 	for i, s := range t.Subscriptions {
 		if s.FilterPolicy != "" {
 			p, err := t.filterRules().Parse(s.FilterPolicy)
 			if err != nil {
 				return nil, fmt.Errorf("cannot evaluate the filter policy of queue %s: %w", s.Queue, err)
 			}
-			policies[i], parsed = p, append(parsed, p)
+			policies[i] = p
+			parsed = append(parsed, p)
 		}
 	}
 
-	e, paths := &req.Entries[0], filter.PathsOf(parsed...)
+	e := &req.Entries[0]
+	paths := filter.PathsOf(parsed...)
 	values := map[bool]any{false: e.FilterInput(false), true: e.FilterInput(true)} // by whether the scope is the body
 	inputs := wire.FilterInputs{Entry: e, Paths: paths}
 	verdicts := make([]Verdict, len(t.Subscriptions))
 	for i := range t.Subscriptions {
-		s, v := &t.Subscriptions[i], &verdicts[i]
-		if v.Queue = s.Queue; policies[i] != nil {
+		s := &t.Subscriptions[i]
+		v := &verdicts[i]
+		v.Queue = s.Queue
+		if policies[i] != nil {
 			v.FilterKeys = inputs.For(policies[i], s.FiltersBody).Mismatch(ctx, policies[i])
 		}
 
 		switch {
 		case len(v.FilterKeys) > 0:
-			v.Outcome, v.Reasons = Filtered, []Problem{route{t, s, false}.mismatch(v.FilterKeys, values)}
+			v.Outcome = Filtered
+			v.Reasons = []Problem{route{t, s, false}.mismatch(v.FilterKeys, values)}
 		case s.Raw && e.EnvelopeOnly:
-			v.Outcome, v.Reasons = Dropped, []Problem{route{t, s, false}.problem(queue.TooManyAttributes, Always, 0)}
+			v.Outcome = Dropped
+			v.Reasons = []Problem{route{t, s, false}.problem(queue.TooManyAttributes, Always, 0)}
 		case v.offer(route{t, s, false}, e, read):
 			v.Outcome = Delivered
 		case s.DeadLetterQueue != "" && v.offer(route{t, s, true}, e, read):
-			v.Outcome, v.DeadLetterQueue = DeadLettered, s.DeadLetterQueue
+			v.Outcome = DeadLettered
+			v.DeadLetterQueue = s.DeadLetterQueue
 		default:
 			v.Outcome = Dropped
 		}
@@ -94,7 +102,8 @@ func (t *Topic) filterRules() filter.Rules {
 
 // checkPublish returns the error with which the topic's shard would reject a request.
 func (t *Topic) checkPublish(req *wire.PublishRequest, read Attributes) *wire.Error {
-	limit, lacksID := t.MaximumSize, wire.IsFIFO(t.Name) && req.Entries[0].MessageDeduplicationID == ""
+	limit := t.MaximumSize
+	lacksID := wire.IsFIFO(t.Name) && req.Entries[0].MessageDeduplicationID == ""
 	if limit == 0 || lacksID {
 		if attributes := read(wire.Topic(t.Name)); attributes != nil {
 			if byContent, _ := attributes.Get(wire.AttrContentBasedDedup); lacksID && byContent != "true" {
@@ -108,7 +117,9 @@ func (t *Topic) checkPublish(req *wire.PublishRequest, read Attributes) *wire.Er
 
 // offer reports whether a subscription's queue or dead-letter queue accepts a message, and adds the problems that concern the message.
 func (v *Verdict) offer(to route, e *wire.PublishEntry, read Attributes) (accepted bool) {
-	size, problems, accepted := uint64(wire.ContentSize(&e.NewMessage)), to.Problems, true
+	size := uint64(wire.ContentSize(&e.NewMessage))
+	problems := to.Problems
+	accepted = true
 	if to.topic.OldFormat {
 		size = uint64(wire.MessageSize(&e.NewMessage))
 	}
@@ -126,7 +137,8 @@ func (v *Verdict) offer(to route, e *wire.PublishEntry, read Attributes) (accept
 		if p.When == IfLarge {
 			p.Text += fmt.Sprintf(", and this one has %d", size)
 		}
-		v.Reasons, accepted = append(v.Reasons, p), accepted && p.When == IfEnforced
+		v.Reasons = append(v.Reasons, p)
+		accepted = accepted && p.When == IfEnforced
 	}
 	return accepted
 }
@@ -155,7 +167,8 @@ func (r route) mismatch(keys []string, values map[bool]any) Problem {
 				p.Remedy = "publish a number as a Number, if the filter policy expects one"
 			}
 		} else if !found && (!onBody || !strings.Contains(key, ".")) {
-			if clause += " (missing)"; inOther {
+			clause += " (missing)"
+			if inOther {
 				p.Remedy = fmt.Sprintf("if the filter means the %s %q, set FilterPolicyScope with sqsd topic subscribe %s %s --filter-scope %s",
 					scopes[!onBody], wire.Clip(key), r.topic.Name, r.Queue, map[bool]string{false: "body", true: "attributes"}[onBody])
 			}

@@ -62,8 +62,10 @@ type Change func(queue, policy string) (string, error)
 
 // Apply changes the policies of some queues. It skips missing queues and empty names.
 func (e Editor) Apply(ctx context.Context, queues []string, change Change) (edits []Edit) {
-	seen, results := map[string]string{}, map[string]error{}
-	for round, pending := 1, slices.Clone(queues); len(pending) > 0; round++ {
+	seen := map[string]string{}
+	results := map[string]error{}
+	pending := slices.Clone(queues)
+	for round := 1; len(pending) > 0; round++ {
 		var slowest time.Duration
 		pending = slices.DeleteFunc(pending, func(queue string) (isDone bool) {
 			start := time.Now()
@@ -72,7 +74,8 @@ func (e Editor) Apply(ctx context.Context, queues []string, change Change) (edit
 
 			// A policy is stable if it needs no change, and no other client has rewritten it since the last round.
 			isStable := !wrote && (round == 1 || policy == seen[queue] || wire.SamePolicyText(policy, seen[queue]))
-			if seen[queue] = policy; err == nil && !isStable && round == maxRounds {
+			seen[queue] = policy
+			if err == nil && !isStable && round == maxRounds {
 				err = errContended
 			}
 			if wrote || err != nil {

@@ -57,12 +57,14 @@ func (r route) problem(cause queue.Cause, when When, limit uint64) Problem {
 
 // explain adds the text and the remedy to a problem.
 func (r route) explain(p Problem) Problem {
-	p.DeadLetter, p.Remedy = r.deadLetter, r.remedy(p)
+	p.DeadLetter = r.deadLetter
+	p.Remedy = r.remedy(p)
 	switch {
 	case !r.deadLetter:
 		p.Text = "queue " + r.Queue
 	case r.DeadLetterQueue == "":
-		p.Text, p.Remedy = "the former dead-letter queue", r.remedy(Problem{Cause: queue.UnknownCause})
+		p.Text = "the former dead-letter queue"
+		p.Remedy = r.remedy(Problem{Cause: queue.UnknownCause})
 	default:
 		p.Text = "dead-letter queue " + r.DeadLetterQueue
 	}

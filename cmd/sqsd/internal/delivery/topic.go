@@ -113,7 +113,8 @@ func maximumSizeIn(attributes wire.Pairs) int {
 // Describe compares the subscriptions of a topic with their queues.
 func (r Rules) Describe(status queue.TopicStatus, find Lookup) Topic {
 	t := Topic{Name: status.Name, MaximumSize: status.MaximumSize, FanOut: status.FanOut, OldFormat: status.Format < codec.FormatRefusals}
-	t.Format, t.needsGrants = status.Format, r.Enforcement != Unenforced
+	t.Format = status.Format
+	t.needsGrants = r.Enforcement != Unenforced
 
 	for _, each := range status.Subscriptions {
 		s := Subscription{SubscriptionStatus: each}
@@ -124,7 +125,8 @@ func (r Rules) Describe(status queue.TopicStatus, find Lookup) Topic {
 
 		if s.DeadLetterQueue != "" {
 			more := r.problems(route{&t, &s, true}, find)
-			s.Problems, s.DeadLetterFault = append(s.Problems, more...), faultOf(more)
+			s.Problems = append(s.Problems, more...)
+			s.DeadLetterFault = faultOf(more)
 			if q, _ := find(s.DeadLetterQueue); q != nil {
 				s.DeadLetterBacklog = q.Visible
 			}
@@ -217,7 +219,8 @@ func SubscriptionIDs[E comparable](topic wire.TopicRef, do func(wire.Request) (w
 			ids[name] = id
 		}
 
-		if next.After = page.Next; page.Next == "" {
+		next.After = page.Next
+		if page.Next == "" {
 			return ids, none
 		}
 	}
