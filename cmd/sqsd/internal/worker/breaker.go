@@ -36,22 +36,22 @@ const (
 type attempt struct {
 	ids []string
 	// At its start:
-	failuresBefore uint64
-	isEarly        bool // another message was waiting for its Retry-After
+	failuresBefore   uint64 // suspects.lastFailure
+	duringRetryAfter bool   // another message was waiting for its Retry-After
 	// At its end:
-	expiresSoon  bool // see expiry.go
-	blocksOthers bool // the messages keep others from their calls until they succeed or become dead letters
-	isOldServer  bool // the server cannot defer a message, so the rules that cost extra receives do not apply
-	isUninformed bool // the dead-letter queue may keep messages longer, but no bypass can take them there
+	expiresSoon               bool // see expiry.go
+	blocksOthers              bool // the messages keep others from their calls until they succeed or become dead letters
+	isOldServer               bool // the server cannot defer a message, so the rules that cost extra receives do not apply
+	hasUnknownDeadLetterQueue bool // the dead-letter queue may keep messages longer, but no bypass can take them there
 }
 
 // verdict says what becomes of the failed messages of a call.
 type verdict int
 
 const (
-	counted  verdict = iota // their receives count
-	deferred                // their receives do not count
-	passedOn                // as deferred, and they need no delay: the breaker paces this worker, and another may have a healthy target
+	counted        verdict = iota // their receives count
+	deferred                      // their receives do not count
+	deferredAtOnce                // as deferred, and they need no delay: the breaker paces this worker, and another may have a healthy target
 )
 
 // breaker is the circuit breaker of a worker. It also decides whether a failure counts as a receive. It has no clock, goroutines or I/O.
@@ -63,12 +63,22 @@ type breaker struct {
 	throttle throttle
 	bypass   bypass
 
-	strikes, rejections []string      // the messages of failed calls since the last success
-	pause               time.Duration // between probes; 0 while the breaker is closed
-	notBefore           time.Time     // of the next receive
-	quickProbesLeft     int
-	unblocked           time.Time // see unblockInterval
-	isFailing           bool      // false after a success, or if no message waits
+	// strikes has the message ID of each faulted or unavailable call since the last success that is blamed on the target. A faulted call
+	// adds no ID twice. It stops growing at maxStrikes, which opens the breaker.
+	strikes []string
+	// rejections has the different messages that were rejected since the last success, except suspects. It stops growing at maxRejections,
+	// which opens the breaker.
+	rejections []string
+	// pause is the time between probes. It is 0 while the breaker is closed, and otherwise from minPause to maxPause.
+	pause time.Duration
+	// notBefore is the earliest time of the next receive.
+	notBefore time.Time
+	// quickProbesLeft is how many more failures are followed by no pause, from 0 to quickProbes.
+	quickProbesLeft int
+	// lastUnblockedAt is when a failure last counted only because its message blocked others. See unblockInterval.
+	lastUnblockedAt time.Time
+	// isFailing is set by a failure that the breaker tracks, and cleared by a success or when no message waits.
+	isFailing bool
 }
 
 func newBreaker(maxHold time.Duration) *breaker {
@@ -102,12 +112,12 @@ func (b *breaker) idle() {
 
 // begin describes a call that starts now.
 func (b *breaker) begin(now time.Time) attempt {
-	return attempt{failuresBefore: b.suspects.failures, isEarly: now.Before(b.throttle.askedUntil)}
+	return attempt{failuresBefore: b.suspects.lastFailure, duringRetryAfter: now.Before(b.throttle.askedUntil)}
 }
 
 // record takes the result of a call.
 func (b *breaker) record(now time.Time, a attempt, r result) verdict {
-	countsRejections := a.isOldServer || a.isUninformed
+	countsRejections := a.isOldServer || a.hasUnknownDeadLetterQueue
 	switch {
 	case r.outcome == succeeded:
 		b.strikes = nil
@@ -142,7 +152,7 @@ func (b *breaker) record(now time.Time, a attempt, r result) verdict {
 // strike holds a failure against the target, unless the message is a suspect.
 func (b *breaker) strike(now time.Time, h *history, o outcome) {
 	if !b.isOpen() {
-		b.suspects.accuse(h)
+		b.suspects.recordWhileClosed(h)
 	}
 
 	switch {
@@ -179,7 +189,7 @@ func (b *breaker) skipPause(now time.Time, mayBeInRun bool) {
 
 // judge decides whether a failed call counts as a receive of its messages.
 func (b *breaker) judge(now time.Time, a attempt, h *history, o outcome) verdict {
-	failingFor := now.Sub(h.since)
+	failingFor := now.Sub(h.firstFailedAt)
 	blamesMessage := o != unavailable || b.suspects.has(h)
 	switch {
 	case b.bypass.isOn(now), failingFor >= b.maxHold:
@@ -188,11 +198,11 @@ func (b *breaker) judge(now time.Time, a attempt, h *history, o outcome) verdict
 		return deferred
 	case !b.isOpen() && blamesMessage:
 		return counted
-	case a.blocksOthers && min(failingFor, now.Sub(b.unblocked)) >= unblockInterval:
-		b.unblocked = now
+	case a.blocksOthers && min(failingFor, now.Sub(b.lastUnblockedAt)) >= unblockInterval:
+		b.lastUnblockedAt = now
 		return counted
 	case b.isOpen():
-		return passedOn
+		return deferredAtOnce
 	}
 	return deferred
 }

@@ -28,20 +28,20 @@ type lease struct {
 	received time.Time
 
 	mu        sync.Mutex
-	messages  []wire.Message
-	handled   []wire.Message // those that only await their deletion
-	set       time.Time      // when the visibility timeout was last set
-	length    time.Duration  // to what
-	extension time.Duration  // the length of the next extension
-	extending []chan struct{}
-	stop      func() // ends the extensions; nil before they start
+	messages  []wire.Message  // those that are kept hidden; nil after end
+	handled   []wire.Message  // those that only await their deletion
+	renewedAt time.Time       // when the receive or the latest successful extension was sent; never decreases
+	length    time.Duration   // the visibility timeout that it has set
+	extension time.Duration   // the length of the next extension
+	extending []chan struct{} // one per extension in progress, which closes it when it ends
+	stop      func()          // ends the extensions; nil before they start
 }
 
 // used reports whether more than the nth part of the lease has passed.
 func (l *lease) used(n time.Duration) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return time.Since(l.set) > l.length/n
+	return time.Since(l.renewedAt) > l.length/n
 }
 
 // confirm precedes each call. It fails unless the messages are still hidden: another consumer may be past them otherwise, and a call would
@@ -69,7 +69,7 @@ func (l *lease) confirm(functionRan bool) error {
 func (l *lease) keep(ctx context.Context) {
 	for pause := time.Duration(0); sleep(ctx, pause); {
 		l.mu.Lock()
-		pause = time.Until(l.set.Add(l.length / 3))
+		pause = time.Until(l.renewedAt.Add(l.length / 3))
 		if pause <= 0 {
 			pause = max(l.length, minLease) / 5
 			// Failures show in the lease's age. The next extension tries new keys, so that many leases do not flood the server.
@@ -103,8 +103,8 @@ func (l *lease) extend(timeout time.Duration, givesUp func(error) bool) error {
 			return err
 		}
 	}
-	if now.After(l.set) {
-		l.set, l.length = now, length
+	if now.After(l.renewedAt) {
+		l.renewedAt, l.length = now, length
 	}
 	return nil
 }

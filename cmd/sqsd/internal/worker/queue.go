@@ -219,7 +219,7 @@ func seconds(d time.Duration) int32 { return int32(math.Ceil(d.Seconds())) }
 // receive makes one long poll. After an error, the lease is empty.
 func (q *queue) receive(ctx context.Context, batchSize int, length time.Duration) (*lease, error) {
 	now := time.Now()
-	l := &lease{queue: q, received: now, set: now, length: length, extension: min(length, maxLease)}
+	l := &lease{queue: q, received: now, renewedAt: now, length: length, extension: min(length, maxLease)}
 
 	attempt, cancel := context.WithTimeout(ctx, longPoll+requestTimeout)
 	defer cancel()

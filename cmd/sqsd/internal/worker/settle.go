@@ -47,7 +47,7 @@ func (w *worker) deferral(j *job, r result, v verdict) (time.Duration, wire.Visi
 	// In a fair queue, a group's redeliveries go oldest first. Without a delay, one bad message would be every probe.
 	isInFairQueue := !j.fifo && attribute(&m, "MessageGroupId") != ""
 	switch {
-	case v != passedOn, hasExplicitDelay, isInFairQueue:
+	case v != deferredAtOnce, hasExplicitDelay, isInFairQueue:
 		return j.lease.limit(w.retryDelay(m, r, false)), wire.VisibilityDefer
 	case w.queue.attributes.Load().hasBackoff:
 		return 0, wire.VisibilityRelease

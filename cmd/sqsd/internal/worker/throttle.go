@@ -18,7 +18,7 @@ type throttle struct {
 
 func (t *throttle) recordSuccess(a attempt) {
 	t.exemptions = 0
-	if a.isEarly {
+	if a.duringRetryAfter {
 		t.exemptions = maxExemptions
 	}
 }

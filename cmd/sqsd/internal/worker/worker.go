@@ -291,7 +291,7 @@ func (w *worker) call(j *job) (r result, v verdict) {
 	a.expiresSoon = w.queue.expiresSoon(req.messages...)
 	a.blocksOthers = blocksGroup || j.isHeld
 	a.isOldServer = !w.queue.canBackOff()
-	a.isUninformed = attributes.hasUnknownDeadLetterQueue()
+	a.hasUnknownDeadLetterQueue = attributes.hasUnknownDeadLetterQueue()
 
 	w.update(func() {
 		if r.splitsBatch() {
