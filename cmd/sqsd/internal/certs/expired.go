@@ -37,18 +37,18 @@ func asExpired(err error) error {
 
 // Explain replaces a peer's TLS alert, which gives no details, with a clear error if this node's own certificate has expired.
 func (p *Pair) Explain(err error) error {
-	said, _ := errors.AsType[*net.OpError](err)
-	if p == nil || said == nil || said.Op != "remote error" {
+	alert, _ := errors.AsType[*net.OpError](err)
+	if p == nil || alert == nil || alert.Op != "remote error" {
 		return err
 	}
-	if own, ok := errors.AsType[*ExpiredError](p.latest.Load().fits()); ok {
+	if own, ok := errors.AsType[*ExpiredError](p.latest.Load().verifyAsPeer()); ok {
 		return fmt.Errorf("the peer rejects this node, whose certificate expired at %s", own.At().Format(time.RFC3339))
 	}
 	return err
 }
 
 // watch warns once the certificate has expired, unless it has been replaced by then.
-func (p *Pair) watch(h *held) {
+func (p *Pair) watch(h *keyMaterial) {
 	if p.latest.Load() != h {
 		return
 	}

@@ -28,11 +28,11 @@ type Pair struct {
 	file   string
 	logger *slog.Logger
 	config *tls.Config
-	latest atomic.Pointer[held]
+	latest atomic.Pointer[keyMaterial]
 }
 
-// held is the last valid content of the files.
-type held struct {
+// keyMaterial is the last valid content of the files.
+type keyMaterial struct {
 	tls.Certificate
 	authorities *x509.CertPool // the CAs that issue node certificates; nil if clients need no certificate
 }
@@ -68,7 +68,7 @@ func (p *Pair) toServer(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 
 // use replaces the current certificates with those in the files.
 func (p *Pair) use(contents []string) (err error) {
-	h := &held{}
+	h := &keyMaterial{}
 	if h.Certificate, err = keyPair(contents[0], contents[1]); err != nil {
 		return fmt.Errorf("%s: %w", p.file, err)
 	}
@@ -78,7 +78,7 @@ func (p *Pair) use(contents []string) (err error) {
 			return fmt.Errorf("%s: %w", filepath.Join(filepath.Dir(p.file), caFile), err)
 		}
 
-		err := h.fits()
+		err := h.verifyAsPeer()
 		invalid, _ := errors.AsType[x509.CertificateInvalidError](err)
 		// A node may start with an expired certificate, and loads a new one when it appears.
 		if starts := p.latest.Load() == nil; err != nil && !(starts && invalid.Reason == x509.Expired) {
@@ -92,8 +92,8 @@ func (p *Pair) use(contents []string) (err error) {
 	return nil
 }
 
-// fits returns the error with which a peer that trusts the same CAs would reject this certificate.
-func (h *held) fits() error {
+// verifyAsPeer returns the error with which a peer that trusts the same CAs would reject this certificate.
+func (h *keyMaterial) verifyAsPeer() error {
 	chain, err := x509.ParseCertificates(bytes.Join(h.Certificate.Certificate, nil))
 	if err != nil {
 		return err
@@ -103,13 +103,13 @@ func (h *held) fits() error {
 
 // verify checks that a certificate chain is currently valid, ignoring names and key usages.
 func verify(chain []*x509.Certificate, authorities *x509.CertPool) error {
-	between := x509.NewCertPool()
+	intermediates := x509.NewCertPool()
 	for _, c := range chain[1:] {
-		between.AddCert(c)
+		intermediates.AddCert(c)
 	}
 
 	_, err := chain[0].Verify(x509.VerifyOptions{
-		Roots: authorities, Intermediates: between, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
+		Roots: authorities, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
 	})
 	return asExpired(err)
 }
