@@ -38,6 +38,7 @@ func (c *Cluster) adapt(s Selection) {
 	if c.TakesSends {
 		format = codec.FormatDedupImport
 	}
+
 	c.Survey = func(context.Context) ([]node.Status, error) {
 		all := make([]node.Status, c.Settled)
 		for i := range node.ShardID(c.Settled) {
@@ -45,13 +46,16 @@ func (c *Cluster) adapt(s Selection) {
 		}
 		return all, nil
 	}
+
 	c.Topics = func(context.Context) ([]queue.TopicStatus, error) { return nil, nil }
 	c.BlockedNames = func(context.Context) map[string]wire.Time { return nil }
+
 	c.Execute = func(ctx context.Context, req wire.Request) (res node.Result) {
 		res.Response, res.Err = c.Do(ctx, req)
 		res.At.Shard = node.OwnerOf(req.Resource().Key(), c.Shards, c.Settled)
 		return res
 	}
+
 	c.DoIn = func(ctx context.Context, shard node.ShardID, cmd wire.Request) (wire.Response, *wire.Error) {
 		if _, resumes := cmd.(*queue.ResumeCommand); !resumes {
 			return c.DoWithRetry(ctx, shard, cmd)

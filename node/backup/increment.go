@@ -54,11 +54,13 @@ func (w *writer) increment(name string, v *queue.Inventory) error {
 	reused, added := live.Split(known.Ordinals, w.trustedBelow(v, known.Anchors))
 	w.delta(delta.Line{Series: &delta.Series{Name: name, Known: delta.Known{Ordinals: live, Anchors: w.anchors(v, live)}, Reused: reused}})
 	w.end.Messages += int(reused.Len())
+
 	for first, end := range added.Runs() {
 		if w.err == nil {
 			v.Read(first, end, w.message)
 		}
 	}
+
 	if got := w.end.Messages - before; got != want || live.Len() != uint64(want) {
 		return fmt.Errorf("queue %s counts %d messages, but indexes %d and stores %d: run sqsd doctor", name, want, live.Len(), got)
 	}
@@ -78,6 +80,7 @@ func (w *writer) list(v *queue.Inventory) delta.Set {
 		}
 		histories = histories[:0]
 	}
+
 	v.List(live.Add, func(ordinal uint64, first wire.Time, receives uint32) {
 		live.Add(ordinal, ordinal+1)
 		if first == 0 && receives == 0 {
@@ -89,6 +92,7 @@ func (w *writer) list(v *queue.Inventory) delta.Set {
 		}
 	})
 	flush()
+
 	return live.Set()
 }
 
@@ -109,6 +113,7 @@ func (w *writer) anchors(v *queue.Inventory, live delta.Set) (all []delta.Anchor
 	for d := uint64(1); d <= left; d = 2*d + uint64(len(distances))%3 { // irregular, because groups often alternate
 		distances = append(distances, d)
 	}
+
 	for first, end := range live.Runs() {
 		left -= end - first
 		for ; len(distances) > 0 && distances[len(distances)-1] > left; distances = distances[:len(distances)-1] {
@@ -131,12 +136,14 @@ func (w *writer) sendBlock(b *queue.SendBlock) (more bool) {
 	if w.base == nil {
 		return b.Read(w.send)
 	}
+
 	var all delta.Builder
 	all.Add(0, uint64(b.Len()))
 	s := &delta.Series{Name: "sends/" + w.fingerprint(b.Fingerprint()), Known: delta.Known{Ordinals: all.Set()}}
 	if slices.Equal(w.base.Series[s.Name].Ordinals, s.Ordinals) {
 		s.Reused = s.Ordinals
 	}
+
 	w.delta(delta.Line{Series: s})
 	return w.err == nil && (s.Reused != nil || b.Read(w.send))
 }

@@ -49,6 +49,7 @@ func read(in io.Reader, v Visitor, sum io.Writer) (Summary, error) {
 	lines := bufio.NewReaderSize(in, 64<<10)
 	counted, last := Summary{}, 0
 	var raw []byte
+
 	for n := 1; ; n++ {
 		var err error
 		if raw, err = readLine(lines, raw[:0]); err == io.EOF {
@@ -58,6 +59,7 @@ func read(in io.Reader, v Visitor, sum io.Writer) (Summary, error) {
 			return counted, errors.New("the file does not begin with a backup header: it is not an sqsd backup, " +
 				"or another program has reformatted it")
 		}
+
 		var l line
 		if err == nil {
 			err = json.Unmarshal(raw, &l, json.RejectUnknownMembers(true))
@@ -65,22 +67,26 @@ func read(in io.Reader, v Visitor, sum io.Writer) (Summary, error) {
 		if err != nil && len(raw) > 0 && !bytes.HasSuffix(raw, []byte("\n")) { // the backup is truncated within this line
 			return counted, errIncomplete
 		}
+
 		kind := l.kind()
 		if err == nil && (kind == 0 || kind < last || (kind == isHeader) != (n == 1)) {
 			err = errors.New("the record is invalid or out of order")
 		}
+
 		if err == nil && l.End != nil {
 			if err := checkEnd(lines, n); err != nil {
 				return counted, err
 			}
 			return *l.End, l.End.check(counted)
 		}
+
 		if err == nil {
 			err = v.visit(&l, &counted)
 		}
 		if err != nil {
 			return counted, fmt.Errorf("line %d of the backup: %w", n, err)
 		}
+
 		sum.Write(raw)
 		last = kind
 	}
@@ -114,6 +120,7 @@ func readLine(r *bufio.Reader, raw []byte) ([]byte, error) {
 		case err == bufio.ErrBufferFull:
 			continue
 		}
+
 		raw = bytes.TrimRight(raw, " \t\r\n")
 		switch {
 		case len(raw) > 0 && err == nil:
@@ -202,6 +209,7 @@ func check(a *queue.BackupMessage) error {
 		}
 		send.MessageBody = "sealed" // the plaintext was validated when it was sent
 	}
+
 	if err := wire.ValidateStored(send); err != nil {
 		return fmt.Errorf("message %s: %s", a.ID, err.Text)
 	}

@@ -57,6 +57,7 @@ func (p *remote) messages(w *writer, otherShards []queue.ShardSummary) []queue.T
 		}
 		w.fail(p.out.Close())
 	}
+
 	s := p.copy(w)
 	w.end.Messages += s.Lines
 	return s.Sources
@@ -87,6 +88,7 @@ func (p *remote) copy(w *writer) section {
 			}
 			return *l.Part
 		}
+
 		if err == nil {
 			err = copyLine(&w.out, p.in)
 		}
@@ -125,8 +127,12 @@ func SendPart(out io.Writer, in io.Reader, all []*queue.Machine, o Options) erro
 		w.line(line{Part: &s})
 		w.flush()
 	}
+
+	// The first section: the queues.
 	arrivals := p.queues(w)
 	end(section{Arrivals: arrivals, Lines: w.end.Queues, Increments: delta.Format})
+
+	// The reply: the summaries of the other shards, and optionally a base.
 	var otherShards []queue.ShardSummary
 	reply := jsontext.NewDecoder(in)
 	if err := json.UnmarshalDecode(reply, &otherShards); errors.Is(err, io.EOF) {
@@ -134,14 +140,19 @@ func SendPart(out io.Writer, in io.Reader, all []*queue.Machine, o Options) erro
 	} else if err != nil {
 		return err
 	}
+
 	if reply.PeekKind() == '{' {
 		w.fail(json.UnmarshalDecode(reply, &w.base))
 	}
 	if _, err := reply.ReadToken(); w.err != nil || !errors.Is(err, io.EOF) {
 		return cmp.Or(w.err, err, errors.New("unexpected data after the backup request"))
 	}
+
+	// The second section: the stored messages.
 	sources := p.messages(w, otherShards)
 	end(section{Lines: w.end.Messages, Sources: sources})
+
+	// The third section: the messages in transfer.
 	before := w.end.Messages
 	p.inTransfer(w)
 	end(section{Lines: w.end.Messages - before})

@@ -55,12 +55,14 @@ func Restore(ctx context.Context, c Cluster, selection Selection, in io.Reader) 
 		c.adapt(selection)
 	}
 	c.WindowBytes = cmp.Or(c.WindowBytes, defaultWindowBytes)
+
 	ctx, cancel := c.Runtime.WithCancel(ctx)
 	defer cancel(nil)
 	r := &restorer{
 		Cluster: c, selection: selection, ctx: ctx, abort: cancel, byName: map[string]*target{}, sending: task.NewGroup(c.Runtime),
 		touched: map[node.ShardID]bool{},
 	}
+
 	err := r.run(in)
 	r.tally()
 	return r.report, err
@@ -105,11 +107,14 @@ func (r *restorer) run(in io.Reader) (err error) {
 	if err == nil {
 		err = cmp.Or(r.define(), r.flushSends())
 	}
+
+	// Wait for the last window even after an error, because its tasks update the counts of the report.
 	r.flush()
 	r.sending.Wait()
 	if err = cmp.Or(context.Cause(r.ctx), err); err != nil {
 		return err
 	}
+
 	if err = forEach(r.Runtime, r.queues, r.finishQueue); err != nil {
 		return err
 	}
@@ -121,15 +126,18 @@ func (r *restorer) begin(h Header) error {
 	if r.selection.Replace {
 		format = max(format, codec.FormatImportReset)
 	}
+
 	if err := r.survey(format); err != nil {
 		return err
 	}
 	r.format = slices.MinFunc(r.shards, func(a, b node.Status) int { return cmp.Compare(a.Format, b.Format) }).Format
+
 	if r.selection.Replace {
 		if err := r.replace(); err != nil {
 			return err
 		}
 	}
+
 	r.blocked = r.BlockedNames(r.ctx)
 	ns := r.namespace()
 	r.header = h
@@ -139,6 +147,7 @@ func (r *restorer) begin(h Header) error {
 		r.warn("the backup is from account %s in %s: queue and topic ARNs in attributes change to %s in %s, but principals and messages do not",
 			h.Account, h.Region, ns.Account, ns.Region)
 	}
+
 	if err := r.announce(); err != nil {
 		return err
 	}
@@ -159,6 +168,7 @@ func (r *restorer) define() error {
 	if r.defined {
 		return nil
 	}
+
 	r.defined = true
 	if err := r.defineQueues(slices.DeleteFunc(slices.Clone(r.queues), func(q *target) bool { return !q.selected })); err != nil {
 		return err
@@ -172,9 +182,11 @@ func (r *restorer) resume() error {
 	if err := r.defineSubscribers(complete); err != nil {
 		return err
 	}
+
 	if err := forEach(r.Runtime, complete, r.checkNotReplaced); err != nil {
 		return err
 	}
+
 	err := r.retry(func() error {
 		now, err := r.Survey(r.ctx)
 		if err != nil {
@@ -185,6 +197,7 @@ func (r *restorer) resume() error {
 				return fmt.Errorf("shard %d was recovered during the import, and may have lost part of it: run the import again", s.Shard)
 			}
 		}
+
 		for _, shard := range complete {
 			if r.selection.DryRun {
 				break
@@ -195,6 +208,7 @@ func (r *restorer) resume() error {
 		}
 		return nil
 	})
+
 	if err == nil {
 		r.report.Resumed = complete
 	}
@@ -225,9 +239,11 @@ func (r *restorer) lackOf(shard node.ShardID) string {
 		return (q == nil || !q.listed) && node.OwnerOf(name, r.Shards, len(r.shards)) == shard
 	}
 	isMissing := func(m MissingShard) bool { return m.Shard == source || slices.ContainsFunc(m.Queues, lacksQueue) }
+
 	for int(source) >= max(h.Shards, r.Shards) && !slices.ContainsFunc(r.missing, isMissing) { // a later split may have added the shard
 		source = node.ParentOf(source, r.Shards)
 	}
+
 	switch isExtended := h.Format >= extendedFormat; {
 	case slices.ContainsFunc(r.missing, isMissing):
 		return "it is partial"

@@ -37,10 +37,12 @@ func (r *restorer) restartRetention(q *target, m *queue.BackupMessage) {
 	if wire.IsFIFO(q.Name) && q.retention() >= 2*dedupInterval {
 		start = start.Add(-dedupInterval) // otherwise the queue would drop a new send that reuses the old deduplication ID
 	}
+
 	sent := wire.Time(start.UnixMilli())
 	if m.IsScheduled() && m.Due > sent { // its retention period has not begun
 		return
 	}
+
 	if sent > m.Sent && r.shards[node.ShardOf(q.Name, r.Shards)].Format >= codec.FormatOriginalSentTime {
 		m.FirstSent = cmp.Or(m.FirstSent, m.Sent)
 	}

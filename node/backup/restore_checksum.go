@@ -25,6 +25,7 @@ func (r *restorer) readVerified(in io.Reader, v Visitor) (err error) {
 	if err != nil {
 		return err
 	}
+
 	if r.report.Checksum = hex.EncodeToString(crc.Sum(nil)); r.selection.Verified != "" && r.selection.Verified != r.report.Checksum {
 		return errors.New("the backup has changed since it was verified, and its messages may have been imported")
 	}

@@ -79,6 +79,7 @@ func (r *restorer) survey(format codec.Format) error {
 		if err != nil || !slices.ContainsFunc(r.shards[:r.Shards], isOlder) || r.Runtime.Elapsed() > until {
 			return err
 		}
+
 		if err := task.Sleep(r.ctx, r.Runtime, retryPause); err != nil {
 			return err
 		}
@@ -187,6 +188,7 @@ func forEach[T any](rt task.Runtime, all []T, f func(T) error) error {
 		for i := range some {
 			group.Go(func() { errs[i] = f(some[i]) })
 		}
+
 		group.Wait()
 		if err := cmp.Or(errs...); err != nil {
 			return err

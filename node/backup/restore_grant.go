@@ -31,12 +31,14 @@ func (r *restorer) restoreGrants() error {
 		}
 		topics = append(topics, status)
 	}
+
 	var all []*grantee
 	for _, s := range Subscribers(topics) {
 		if q := r.byName[s.Queue]; q == nil || !q.takesSettings() {
 			all = append(all, &grantee{Subscriber: s})
 		}
 	}
+
 	err := forEach(r.Runtime, all, r.restoreGrant)
 	for _, g := range all {
 		if len(g.granted) > 0 {
@@ -55,10 +57,12 @@ func (r *restorer) restoreGrant(g *grantee) error {
 	if err != nil || !current.exists() {
 		return err
 	}
+
 	var saved string
 	if q := r.byName[g.Queue]; q != nil {
 		saved, _ = q.Attributes.Get(wire.AttrPolicy)
 	}
+
 	ns := r.namespace()
 	policy, _ := current.attributes.Get(wire.AttrPolicy)
 	arns, before := wire.GrantedTopics(policy), wire.GrantedTopics(saved)
@@ -68,6 +72,7 @@ func (r *restorer) restoreGrant(g *grantee) error {
 			arns, added = append(arns, wire.TopicARN(ns.Region, ns.Account, topic)), append(added, topic)
 		}
 	}
+
 	if merged, invalid := wire.GrantTopics(policy, ns.ARN(g.Queue), arns); len(added) > 0 && invalid == nil && wire.IsStoredPolicy(merged) {
 		ref := wire.QueueRef{QueueURL: g.Queue, Name: g.Queue}
 		if err := r.change(&wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: wire.Pairs{}.With(wire.AttrPolicy, merged)}); err != nil {
@@ -75,6 +80,7 @@ func (r *restorer) restoreGrant(g *grantee) error {
 		}
 		policy, g.granted = merged, added
 	}
+
 	for _, topic := range g.Topics {
 		if r.AuthorizeDelivery != nil && !r.AuthorizeDelivery(topic, g.Queue, policy) {
 			g.denied = append(g.denied, topic)

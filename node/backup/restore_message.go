@@ -43,6 +43,7 @@ func (w *window) add(q *target, s *stream, t queue.Transfer, maxTransfers, maxBy
 	if len(all) == 0 {
 		w.queues = append(w.queues, q)
 	}
+
 	if n := len(all) - 1; n < 0 || all[n].stream != s || len(all[n].transfers) == maxTransfers || all[n].bytes+t.Size() > maxBytes {
 		all = append(all, &batch{stream: s, first: s.length})
 		w.batches[q] = all
@@ -50,6 +51,7 @@ func (w *window) add(q *target, s *stream, t queue.Transfer, maxTransfers, maxBy
 			all[n+1].transfers = make([]queue.Transfer, 0, len(all[n].transfers))
 		}
 	}
+
 	b := all[len(all)-1]
 	b.transfers, b.bytes, w.bytes = append(b.transfers, t), b.bytes+t.Size(), w.bytes+t.Size()
 	s.length++
@@ -60,6 +62,7 @@ func (r *restorer) add(a *queue.BackupMessage) error {
 	if err := cmp.Or(r.define(), r.flushSends()); err != nil {
 		return err
 	}
+
 	q := r.target(a.Queue)
 	s := r.stream(q, a.From)
 	switch {
@@ -70,25 +73,30 @@ func (r *restorer) add(a *queue.BackupMessage) error {
 		q.deferred++
 		return nil
 	}
+
 	if !q.located {
 		if err := r.defineQueues([]*target{q}); err != nil {
 			return err
 		}
 	}
+
 	survived := q.survived && (a.From == "" || !r.wasRecovered(a.From))
 	hasNoTarget := !q.selected && !q.current.exists()
 	if survived || hasNoTarget {
 		s.length++
 		return nil
 	}
+
 	t, err := r.transfer(q, a)
 	if err != nil {
 		return err
 	}
+
 	if q.waits && s.length == begun {
 		route := r.route(q.Name)
 		r.touched[route[slices.IndexFunc(route, r.waits)]] = true
 	}
+
 	r.window.add(q, s, t, r.maxTransfers(), batchBytes(r.WindowBytes))
 	if r.window.bytes >= r.WindowBytes {
 		r.flush()
@@ -104,6 +112,7 @@ func (r *restorer) transfer(q *target, a *queue.BackupMessage) (queue.Transfer, 
 			return filler, nil
 		}
 	}
+
 	switch {
 	case r.Keys == nil:
 	case a.Sealed == nil:
@@ -112,9 +121,11 @@ func (r *restorer) transfer(q *target, a *queue.BackupMessage) (queue.Transfer, 
 	case q.unreadable == nil:
 		q.unreadable = r.Keys.Verify(string(a.Sealed))
 	}
+
 	if r.selection.RestartRetention {
 		r.restartRetention(q, a)
 	}
+
 	if a.IsScheduled() && r.shards[node.ShardOf(q.Name, r.Shards)].Format < codec.FormatLongDelays {
 		return queue.Transfer{}, fmt.Errorf("queue %s has messages with a delay of over 15 minutes, which would expire early before data "+
 			"format %d: finish the upgrade, and run the import again", q.Name, codec.FormatLongDelays)
@@ -129,16 +140,19 @@ func (r *restorer) flush() {
 		stored[q] = q.streams[0] // the reader goes on appending to q.streams
 	}
 	r.window = window{}
+
 	r.sending.Wait()
 	if r.ctx.Err() != nil {
 		return
 	}
+
 	r.sending.Go(func() {
 		if err := forEach(r.Runtime, w.queues, func(q *target) (err error) {
 			if wasLost := q.waits && !q.survived; wasLost || q.isRestored() {
 				err = r.open(q, stored[q]) // even if it is empty: it tells a later import whose messages the queue holds
 				q.entry = stored[q].shard
 			}
+
 			for _, b := range w.batches[q] {
 				if err == nil {
 					err = r.send(q, b)
@@ -161,6 +175,7 @@ func (r *restorer) send(q *target, b *batch) error {
 	if err != nil {
 		return err
 	}
+
 	now := r.Runtime.Now()
 	expired, expiredInBackup := wire.Time(now.Add(-q.retention()).UnixMilli()), wire.Time(now.Add(-q.savedRetention()).UnixMilli())
 	for i := range b.transfers {

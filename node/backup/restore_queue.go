@@ -98,9 +98,11 @@ func (r *restorer) locate(q *target) (err error) {
 	if q.current, err = r.readQueue(q.Name); err != nil {
 		return err
 	}
+
 	route := r.route(q.Name)
 	q.located, q.keeps = true, r.keepsSettings(q)
 	q.waits = slices.ContainsFunc(route, func(shard node.ShardID) bool { return shard <= q.current.shard && r.waits(shard) })
+
 	switch hasMoved := q.current.shard != route[0]; {
 	case !q.waits:
 		if q.survived = q.current.exists() && r.mayWait(q.Name); q.current.exists() && !q.survived {
@@ -124,6 +126,7 @@ func (r *restorer) identifyMessages(q *target, hasMoved bool) error {
 	if err != nil || next >= begun {
 		return err
 	}
+
 	if hasMoved {
 		next, err = r.fill(r.claimSession(q), q.current.shard, probed)
 		q.survived = next < begun
@@ -136,6 +139,7 @@ func (r *restorer) defineQueues(all []*target) error {
 	if err := forEach(r.Runtime, all, r.locate); err != nil {
 		return err
 	}
+
 	if err := r.checkNames(all); err != nil {
 		return err
 	}
@@ -145,6 +149,7 @@ func (r *restorer) defineQueues(all []*target) error {
 	if err := r.checkDeletedSubscribers(all); err != nil {
 		return err
 	}
+
 	r.protectSubscriptions(all)
 	return forEach(r.Runtime, all, r.defineQueue)
 }
@@ -173,9 +178,11 @@ func (r *restorer) finishQueue(q *target) error {
 	if !q.located || r.selection.DryRun {
 		return nil
 	}
+
 	if err := r.markRestored(q); err != nil {
 		return err
 	}
+
 	for before := -1; q.counts.Messages > 0; before = q.counts.Stored {
 		now, err := r.readQueue(q.Name)
 		if q.counts.Stored = now.messages(); err != nil || q.counts.Stored >= expected || q.counts.Stored <= before ||
@@ -192,16 +199,19 @@ func (r *restorer) remember(s *queue.BackupSend) error {
 	if err := r.define(); err != nil {
 		return err
 	}
+
 	q := r.byName[s.Queue]
 	if survived := q != nil && q.survived; survived || !r.selects(s.Queue) {
 		return nil
 	}
+
 	if r.sends == nil || r.sends.QueueName != s.Queue || r.sends.Len() == queue.MaxRemembered {
 		if err := r.flushSends(); err != nil {
 			return err
 		}
 		r.sends = &queue.RememberCommand{QueueName: s.Queue}
 	}
+
 	return r.sends.Add(s)
 }
 

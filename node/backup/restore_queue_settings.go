@@ -23,6 +23,7 @@ func (r *restorer) defineQueue(q *target) error {
 	if !q.isRestored() {
 		return nil
 	}
+
 	if !q.current.exists() {
 		first, second := splitEncryption(r.restorableAttributes(q))
 		err := r.change(&wire.CreateQueueRequest{QueueName: q.Name, Attributes: first, Tags: q.Tags})
@@ -31,11 +32,13 @@ func (r *restorer) defineQueue(q *target) error {
 		} else if !hasCode(err, wire.QueueNameExists) {
 			return err
 		}
+
 		if q.current, err = r.readQueue(q.Name); err != nil { // a client has just created it
 			return err
 		}
 		q.keeps = r.keepsSettings(q)
 	}
+
 	if !q.listed {
 		return nil
 	}
@@ -50,6 +53,7 @@ func (r *restorer) restorableAttributes(q *target) wire.Pairs {
 	if !q.listed {
 		return impliedAttributes(q.Name)
 	}
+
 	attributes := slices.DeleteFunc(slices.Clone(q.Attributes), func(a wire.Pair) bool { return r.lackingFormat(q, a.Name) != 0 })
 	if q.unlinked != nil {
 		attributes = attributes.Without(wire.AttrRedrivePolicy)
@@ -101,6 +105,7 @@ func (r *restorer) reconcileAttributes(q *target) error {
 			wanted = wanted.With(name, "")
 		}
 	}
+
 	if !q.keeps && wire.DifferingAttribute(after, wanted) != "" {
 		first, second := splitEncryption(wanted.Without(wire.AttrFIFOQueue))
 		req := &wire.SetQueueAttributesRequest{QueueRef: q.ref(), Attributes: first}
@@ -112,6 +117,7 @@ func (r *restorer) reconcileAttributes(q *target) error {
 		}
 		after = wire.MergeAttributes(wire.MergeAttributes(after, req.Attributes), second)
 	}
+
 	saved := wire.SetAttributes(wire.DefaultAttributes(wire.IsFIFO(q.Name)), q.Attributes...)
 	q.compare(wire.Queue(q.Name), "", r.settingsOf(q.current.attributes), r.settingsOf(saved), r.settingsOf(after))
 	return nil
@@ -125,6 +131,7 @@ func (r *restorer) reconcileTags(q *target) error {
 	} else if err != nil {
 		return err
 	}
+
 	var set wire.Pairs
 	if set, q.Tags = q.compareTags(wire.Queue(q.Name), res.Response.(*wire.ListQueueTagsResponse).Tags, q.Tags, q.keeps); len(set) == 0 {
 		return nil
@@ -147,6 +154,7 @@ func (r *restorer) checkRedrive(q *target) error {
 	if text == "" || !q.takesSettings() {
 		return nil
 	}
+
 	policy, invalid := wire.ParseRedrivePolicy(text)
 	if invalid == nil {
 		_, _, name, _ := wire.ParseARN(policy.TargetARN)
@@ -156,9 +164,11 @@ func (r *restorer) checkRedrive(q *target) error {
 		}
 		invalid = queue.CheckRedriveTarget(policy, r.namespace().ARN(q.Name), attributes)
 	}
+
 	if invalid == nil {
 		return nil
 	}
+
 	err := fmt.Errorf("queue %s: %w", q.Name, invalid)
 	if invalid.Code == wire.InvalidParameterValue {
 		q.unlinked, err = err, nil

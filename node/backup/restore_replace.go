@@ -16,6 +16,7 @@ func (r *restorer) replace() error {
 	if len(r.selection.Shards) == 0 || r.selection.isByName() {
 		return errors.New("--replace restarts the import of whole shards: use it with --shard, and without --queue and --topic")
 	}
+
 	for _, s := range r.shards {
 		switch {
 		case !s.AwaitsImport || !slices.Contains(r.selection.Shards, s.Shard):
@@ -28,6 +29,7 @@ func (r *restorer) replace() error {
 			r.report.Replaced = append(r.report.Replaced, s.Shard)
 		}
 	}
+
 	if r.selection.DryRun {
 		return nil
 	}
@@ -53,6 +55,7 @@ func (r *restorer) checkNotReplaced(shard node.ShardID) error {
 	if r.selection.DryRun {
 		return nil
 	}
+
 	next, err := r.fill(r.backupSession(), shard, probed)
 	if err == nil && next < begun {
 		return fmt.Errorf("shard %d was emptied during the import, by a recovery or by --replace: import the right file again", shard)

@@ -79,21 +79,26 @@ func (r *restorer) tally() {
 	}
 	report.Complete = !r.header.QueuesOnly && len(r.missing) == 0 && !r.hasLosses &&
 		!slices.ContainsFunc(r.selection.Queues, lacksQueue) && !slices.ContainsFunc(r.selection.Topics, lacksTopic)
+
 	for _, q := range r.queues {
 		if q.located && q.isRestored() {
 			report.Queues++
 		}
+
 		report.Add(q.counts)
 		if q.counts != (Counts{Stored: q.counts.Stored}) {
 			report.ByQueue = append(report.ByQueue, QueueCounts{q.Name, q.counts})
 		}
+
 		r.reviewQueue(q)
 		if q.located && q.takesSettings() {
 			r.reviewExtensions(q)
 			r.reviewRetention(q)
 		}
 	}
+
 	report.Warnings = slices.Concat(r.keptWarning(), r.orderWarning(), report.Warnings) // the CLI prints only the first ones
+
 	for _, s := range r.shards {
 		if s.AwaitsImport && !slices.Contains(report.Resumed, s.Shard) {
 			report.Waiting = append(report.Waiting, s.Shard)
@@ -109,6 +114,7 @@ func (r *restorer) keptWarning() []string {
 			kept++
 		}
 	}
+
 	if kept == 0 || r.selection.OverwriteSettings {
 		return nil
 	}
@@ -125,6 +131,7 @@ func (r *restorer) orderWarning() []string {
 	if len(serving) == 0 {
 		return nil
 	}
+
 	which := "queue " + serving[0].Name
 	if len(serving) > 1 {
 		which += " and " + plural.Count(len(serving)-1, "other FIFO queue")
@@ -154,6 +161,7 @@ func (r *restorer) reviewExtensions(q *target) {
 	default:
 		r.warn("queue %s is paused until %s, as in the backup: to end that early, run sqsd queue resume %[1]s", q.Name, text)
 	}
+
 	for _, a := range q.Attributes {
 		if format := r.lackingFormat(q, a.Name); format != 0 && wire.IsSettingTag(a.Name) {
 			r.warn("queue %s loses its setting %s, which needs format %d: after the upgrade, set that tag again", q.Name, a.Name, format)
@@ -167,6 +175,7 @@ func (r *restorer) reviewQueue(q *target) {
 		r.report.Unlinked = append(r.report.Unlinked, q.unlinked.Error())
 	}
 	r.reportComparison(wire.Queue(q.Name), &q.comparison)
+
 	if q.unreadable != nil {
 		r.problem("queue %s: a message cannot be decrypted: %v", q.Name, q.unreadable)
 	}
@@ -175,6 +184,7 @@ func (r *restorer) reviewQueue(q *target) {
 			"raise its MessageRetentionPeriod, or add --restart-retention or --overwrite-settings",
 			q.Name, plural.Count(q.cutShort, "message"), q.retention()/time.Second, q.savedRetention()/time.Second)
 	}
+
 	switch held := q.current.messages(); {
 	case q.survived:
 		r.warn("queue %s keeps its messages and attributes: a split was moving it, so it survived in another shard", q.Name)
@@ -197,6 +207,7 @@ func (r *restorer) reviewQueue(q *target) {
 	case held > 0 && q.counts.Skipped == 0 && !q.waits:
 		r.warn("queue %s already held %s: restored messages follow, and may be duplicates", q.Name, plural.Count(held, "message"))
 	}
+
 	attributes := q.Attributes
 	if q.keeps {
 		attributes = q.current.attributes

@@ -45,6 +45,7 @@ func (c *comparison) compare(of wire.Resource, prefix string, current, saved, af
 		names = append(names, p.Name)
 	}
 	slices.Sort(names)
+
 	for _, name := range slices.Compact(names) {
 		if !agree(current, saved, name) {
 			c.differences = append(c.differences,
@@ -59,6 +60,7 @@ func agree(a, b wire.Pairs, name string) bool {
 	if inA != inB {
 		return false
 	}
+
 	if x == y {
 		return true
 	}

@@ -36,6 +36,7 @@ func (r *restorer) stream(q *target, source string) *stream {
 	if i := slices.IndexFunc(q.streams, func(s *stream) bool { return s.source == source }); i >= 0 {
 		return q.streams[i]
 	}
+
 	r.streams++
 	s := &stream{source: source, index: r.streams, length: begun}
 	q.streams = append(q.streams, s)
@@ -58,15 +59,18 @@ func (r *restorer) open(q *target, s *stream) (err error) {
 	if s.session != 0 {
 		return nil
 	}
+
 	s.session, s.shard = r.session(s, r.selection.Again), q.current.shard
 	if q.waits {
 		s.session = r.session(s, "")
 	} else if q.isRestored() {
 		s.shard = max(q.entry, node.ShardOf(q.Name, r.Shards)) // on another route it could overtake the queue's first stream
 	}
+
 	if r.selection.DryRun && !r.known {
 		return nil
 	}
+
 	for _, at := range r.lineage(q.current.shard) {
 		if q.waits || at == s.shard {
 			continue
@@ -76,6 +80,7 @@ func (r *restorer) open(q *target, s *stream) (err error) {
 			return err
 		}
 	}
+
 	if s.source == "" && !q.waits && q.isRestored() && !r.selection.DryRun {
 		return r.startInChain(q.Name, s)
 	}
@@ -91,6 +96,7 @@ func (r *restorer) startInChain(name string, s *stream) error {
 		if err != nil {
 			return err
 		}
+
 		got := resp.(*queue.AcceptResponse)
 		if s.next = got.First + uint64(len(got.Outcomes)); s.next >= begun {
 			return nil
@@ -148,6 +154,7 @@ func (r *restorer) isMarkedAsSurvivor(q *target) (bool, error) {
 	if !r.known || len(chain) == 1 || !slices.ContainsFunc(chain, func(shard node.ShardID) bool { return r.shards[shard].Epoch > 0 }) {
 		return false, nil
 	}
+
 	next, err := r.fill(r.survivorSession(q), node.ShardOf(q.Name, r.Shards), probed)
 	return next >= begun, err
 }
@@ -162,6 +169,7 @@ func (r *restorer) markRestored(q *target) (err error) {
 			}
 		}
 	}
+
 	if q.survived && q.selected {
 		_, err = r.fill(r.survivorSession(q), node.ShardOf(q.Name, r.Shards), begun)
 	}
@@ -175,11 +183,13 @@ func (r *restorer) readLegacyProgress() error {
 	if r.header.Format >= extendedFormat {
 		return nil
 	}
+
 	id := fnv.New32a()
 	fmt.Fprintf(id, "%s %s %q", r.header.ID, r.selection.Again, slices.Compact(slices.Sorted(slices.Values(r.selection.Queues))))
 	if shards := r.selection.Shards; len(shards) > 0 {
 		fmt.Fprintf(id, " %d of %d", slices.Compact(slices.Sorted(slices.Values(shards))), len(r.shards))
 	}
+
 	session := uint32(queue.ImportRoute(id.Sum32()))
 	return forEach(r.Runtime, r.shards[:r.Shards], func(s node.Status) error {
 		next, err := r.fill(session, s.Shard, probed)

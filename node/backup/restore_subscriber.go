@@ -30,6 +30,7 @@ func Subscribers(topics []queue.TopicStatus) (all []Subscriber) {
 			}
 		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(byQueue)) {
 		all = append(all, Subscriber{name, slices.Compact(byQueue[name])})
 	}
@@ -55,10 +56,12 @@ func (r *restorer) checkDeletedSubscribers(all []*target) error {
 	if !hasTopics || r.selection.isByName() || r.selection.OverwriteSettings || !slices.ContainsFunc(all, returns) {
 		return nil
 	}
+
 	topics, err := r.servingTopics()
 	if err != nil {
 		return err
 	}
+
 	for _, s := range Subscribers(topics) {
 		if !returns(r.byName[s.Queue]) {
 			continue
@@ -84,13 +87,16 @@ func (r *restorer) protectSubscriptions(all []*target) {
 			changed[q.Name] = q
 		}
 	}
+
 	if len(changed) == 0 {
 		return
 	}
+
 	topics, err := r.Topics(r.ctx)
 	if err != nil {
 		r.warn("some subscriptions were not compared with the restored queues (%v): run sqsd doctor afterwards", err)
 	}
+
 	for _, t := range topics {
 		for _, s := range Subscribers([]queue.TopicStatus{t}) {
 			if q := changed[s.Queue]; q != nil {
@@ -124,6 +130,7 @@ func (r *restorer) warnOfRefusals(t *queue.TopicStatus, q *target) {
 		r.warn("the restored policy of queue %s does not allow topic %s, so the queue refuses its copies: run sqsd topic show %[2]s",
 			q.Name, t.Name)
 	}
+
 	if size := number(q.Attributes, wire.AttrMaximumMessageSize); q.changes(wire.AttrMaximumMessageSize) && size < t.MaximumSize {
 		r.warn("with its restored MaximumMessageSize, queue %s refuses copies from topic %s above %d bytes", q.Name, t.Name, size)
 	}
@@ -141,16 +148,19 @@ func (r *restorer) defineSubscribers(resuming []node.ShardID) error {
 	if len(resuming) == 0 {
 		return nil
 	}
+
 	topics, err := r.servingTopics()
 	if err != nil {
 		return err
 	}
+
 	var all []*subscriber
 	for _, s := range Subscribers(topics) {
 		if slices.ContainsFunc(r.route(s.Queue), func(shard node.ShardID) bool { return slices.Contains(resuming, shard) }) {
 			all = append(all, &subscriber{Subscriber: s})
 		}
 	}
+
 	err = forEach(r.Runtime, all, r.defineSubscriber)
 	for _, s := range all {
 		if s.created {
@@ -175,10 +185,12 @@ func (r *restorer) defineSubscriber(s *subscriber) error {
 		}
 		return nil
 	}
+
 	current, err := r.readQueue(s.Queue)
 	if err != nil || current.exists() {
 		return err
 	}
+
 	attributes := impliedAttributes(s.Queue).With(wire.AttrPolicy, r.deliveryPolicy(s.Queue, s.Topics))
 	err = r.change(&wire.CreateQueueRequest{QueueName: s.Queue, Attributes: attributes})
 	s.created = err == nil
@@ -194,6 +206,7 @@ func (r *restorer) deliveryPolicy(name string, topics []string) string {
 	for i, topic := range topics {
 		arns[i] = wire.TopicARN(ns.Region, ns.Account, topic)
 	}
+
 	policy, _ := wire.GrantTopics("", ns.ARN(name), arns) // only an existing policy can be invalid
 	if len(policy) > wire.MaxPolicyBytes && len(topics) > 1 {
 		return r.deliveryPolicy(name, []string{"*"})

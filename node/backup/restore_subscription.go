@@ -24,6 +24,7 @@ func (r *restorer) compareSubscriptions(t *restoredTopic, keep bool) error {
 	if err != nil {
 		return err
 	}
+
 	of, addsMissing := wire.Topic(t.Name), t.isUnfinished() || len(r.selection.Topics) > 0
 	for _, s := range t.Subscriptions {
 		name := queueOf(s.Endpoint)
@@ -35,9 +36,11 @@ func (r *restorer) compareSubscriptions(t *restoredTopic, keep bool) error {
 		} else if current != nil && agree(current, saved, " "+wire.AttrFilterPolicy) {
 			t.matching = append(t.matching, s)
 		}
+
 		t.compare(of, "subscription "+name, current, saved, after)
 		delete(existing, name)
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(existing)) {
 		t.compare(of, "subscription "+name, existing[name], nil, existing[name])
 	}
@@ -66,6 +69,7 @@ func (r *restorer) readSubscriptions(ref wire.TopicRef) (map[string]wire.Pairs, 
 		if err != nil {
 			return nil, err
 		}
+
 		page := listed.Response.(*wire.Page)
 		for _, key := range page.Keys {
 			_, id, endpoint := wire.ParseSubscriptionKey(key)
@@ -77,6 +81,7 @@ func (r *restorer) readSubscriptions(ref wire.TopicRef) (map[string]wire.Pairs, 
 			}
 			all[queueOf(endpoint)] = subscriptionSettings(id, got.Response.(*wire.PairsResponse).Pairs.Without(wire.AttrEndpoint))
 		}
+
 		next.After = page.Next
 		if page.Next == "" {
 			return all, nil
@@ -95,6 +100,7 @@ func (r *restorer) subscribe(s *subscription) error {
 			}
 		}
 	}
+
 	return r.change(&wire.SubscribeRequest{
 		TopicRef: wire.TopicRef{Name: s.Topic}, ID: s.ID, Protocol: "sqs", Endpoint: r.arns.Replace(s.Endpoint),
 		SubscriptionChange: wire.SubscriptionChange{Attributes: r.withClusterARNs(s.Attributes)},
@@ -106,6 +112,7 @@ func (r *restorer) warnOfChangedFilter(s queue.BackupSubscription) {
 	if r.header.Format >= extendedFormat {
 		return
 	}
+
 	policy, _ := s.Attributes.Get(wire.AttrFilterPolicy)
 	_, onBody := s.Attributes.Get(wire.AttrFilterPolicyScope)
 	if change := filter.Change(policy, onBody); change != "" {

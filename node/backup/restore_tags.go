@@ -19,6 +19,7 @@ func (c *comparison) compareTags(of wire.Resource, current, saved wire.Pairs, ke
 			}
 		}
 	}
+
 	c.compare(of, "tag ", current, saved, after)
 	return set, after
 }
@@ -37,6 +38,7 @@ func excessTags(current, added wire.Pairs) (keys []string) {
 			}
 		}
 	}
+
 	slices.Sort(keys)
 	return keys
 }

@@ -73,9 +73,11 @@ func (r *restorer) defineTopics() error {
 		return err
 	}
 	r.report.Topics = len(r.topics)
+
 	if err := r.restoreGrants(); err != nil {
 		return err
 	}
+
 	var all []*subscription
 	for _, t := range r.topics {
 		r.reportComparison(wire.Topic(t.Name), &t.comparison)
@@ -89,12 +91,14 @@ func (r *restorer) defineTopics() error {
 			r.warn("topic %s restarts its sequence numbers: keeping them needs format 5", t.Name)
 		}
 	}
+
 	if err := forEach(r.Runtime, all, r.subscribe); err != nil {
 		return err
 	}
 	for _, s := range all {
 		r.warnOfAbsentQueues(s)
 	}
+
 	return forEach(r.Runtime, r.topics, func(t *restoredTopic) error { return r.setUnfinished(t, false) })
 }
 
@@ -105,12 +109,14 @@ func (r *restorer) defineTopic(t *restoredTopic) (err error) {
 			return err
 		}
 	}
+
 	if r.assumesEmpty(r.shardOf(t)) {
 		return r.createTopic(t)
 	}
 	if err = r.reconcileTopic(t); hasCode(err, wire.NotFound) || hasCode(err, wire.ResourceNotFound) {
 		err = r.createTopic(t)
 	}
+
 	if cmd := t.Sequence(); err == nil && cmd != nil && r.supports(cmd) && !r.selection.DryRun {
 		_, err = r.call(cmd)
 	}
@@ -126,6 +132,7 @@ func (r *restorer) createTopic(t *restoredTopic) error {
 	if invalid := wire.ValidateStored(req); invalid != nil {
 		return fmt.Errorf("%s: %w", req.Resource(), invalid)
 	}
+
 	if err := r.setUnfinished(t, true); err != nil {
 		return err
 	}
@@ -134,10 +141,12 @@ func (r *restorer) createTopic(t *restoredTopic) error {
 	if !r.selection.DryRun {
 		_, err = r.call(req)
 	}
+
 	if !hasCode(err, wire.InvalidParameterValue) {
 		t.pending = t.Subscriptions
 		return err
 	}
+
 	if err := r.setUnfinished(t, false); err != nil { // a client has just created it with other settings
 		return err
 	}
@@ -151,6 +160,7 @@ func (r *restorer) reconcileTopic(t *restoredTopic) error {
 	if err != nil {
 		return err
 	}
+
 	current := res.Response.(*wire.PairsResponse).Pairs.Without("SubscriptionsConfirmed")
 	saved, after := r.withClusterARNs(t.Attributes), current
 	for _, a := range saved {
@@ -163,6 +173,7 @@ func (r *restorer) reconcileTopic(t *restoredTopic) error {
 		after = wire.SetAttributes(after, a)
 	}
 	t.compare(of, "", current, saved, after)
+
 	if res, err = r.call(&wire.ListTopicTagsRequest{TopicRef: t.ref()}); err != nil {
 		return err
 	}
@@ -171,6 +182,7 @@ func (r *restorer) reconcileTopic(t *restoredTopic) error {
 			return err
 		}
 	}
+
 	return r.compareSubscriptions(t, keep)
 }
 

@@ -57,13 +57,16 @@ func Write(out io.Writer, h Header, parts []Part, o Options) (Summary, error) {
 	if o.Extended {
 		h.Format, h.Origin, h.QueuesOnly = extendedFormat, o.Origin, o.QueuesOnly
 	}
+
 	w.out.Reset(io.MultiWriter(out, w.sum))
 	w.line(line{Archive: &h})
+
 	arrivals := make([][]queue.ShardSummary, len(parts))
 	for i, p := range parts {
 		arrivals[i] = p.queues(w)
 		w.fail(o.checkEmptied(arrivals[i]))
 	}
+
 	if !o.QueuesOnly {
 		var sources []partSource
 		for i, p := range parts {
@@ -76,12 +79,14 @@ func Write(out io.Writer, h Header, parts []Part, o Options) (Summary, error) {
 					otherShards = append(otherShards, a...)
 				}
 			}
+
 			for _, s := range p.messages(w, otherShards) {
 				sources = append(sources, partSource{p, s})
 			}
 		}
 		w.inTransfer(parts, sources) // they must follow the stored messages of their target queues
 	}
+
 	for _, m := range o.Missing {
 		w.end.Missing++
 		if !w.extended {
@@ -93,6 +98,7 @@ func Write(out io.Writer, h Header, parts []Part, o Options) (Summary, error) {
 		w.end.Lost += l.Messages
 		w.line(line{Lost: &l})
 	}
+
 	w.flush()
 	w.end.SHA256 = hex.EncodeToString(w.sum.Sum(nil))
 	w.line(line{End: &w.end})
@@ -194,6 +200,7 @@ func (p *local) queues(w *writer) (arrivals []queue.ShardSummary) {
 			record.Queue.LongDelays = m.HasScheduled(q.Name)
 			w.line(record)
 		})
+
 		m.BackupTopics(func(t *queue.BackupTopic) {
 			if !w.extended {
 				t.Published = 0
@@ -203,6 +210,7 @@ func (p *local) queues(w *writer) (arrivals []queue.ShardSummary) {
 				w.line(line{Subscription: &t.Subscriptions[i]})
 			}
 		})
+
 		a := m.Summary()
 		p.names, arrivals = append(p.names, a.Queues), append(arrivals, a)
 		w.fail(m.Err())
@@ -218,6 +226,7 @@ func (p *local) messages(w *writer, otherShards []queue.ShardSummary) []queue.Tr
 	} else {
 		w.fail(err)
 	}
+
 	for i, m := range p.all {
 		if w.base != nil {
 			w.delta(delta.Line{Time: new(m.Now())})
@@ -225,6 +234,7 @@ func (p *local) messages(w *writer, otherShards []queue.ShardSummary) []queue.Tr
 		if w.sends && w.extended {
 			p.archive.TopicSendBlocks(m, w.sendBlock)
 		}
+
 		for _, name := range p.names[i] {
 			if w.sends {
 				p.archive.SendBlocks(m, name, w.sendBlock)
@@ -238,6 +248,7 @@ func (p *local) messages(w *writer, otherShards []queue.ShardSummary) []queue.Tr
 		}
 		w.fail(m.Err())
 	}
+
 	return p.archive.Sources()
 }
 

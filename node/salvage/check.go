@@ -23,16 +23,19 @@ func CheckState(cfg node.Config, log, state disk.Reader) ([]queue.Corruption, er
 	if err != nil || !found {
 		return nil, err
 	}
+
 	s := store.NewReadOnlyState(state, cfg.Shard, l.Meta().Generation)
 	a, err := s.LoadApplied(cfg.Format)
 	if errors.Is(err, disk.ErrNotFound) {
 		a, err = l.Meta().FirstApplied(), nil
 	}
+
 	if err == nil && a.Index < l.Meta().Index {
 		err = fmt.Errorf("%w: the state is at entry %d, and the log has entries %d to %d", disk.ErrCorrupt, a.Index, l.Meta().Index+1, l.Last())
 	}
 	if err = cmp.Or(err, checkLogReaches(l, a.Index)); err != nil {
 		return nil, err
 	}
+
 	return queue.Examine(s, cfg.Machine(nil))
 }

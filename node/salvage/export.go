@@ -80,6 +80,7 @@ func Export(cfg node.Config, copies []Copy) (*Exported, error) {
 		if err != nil {
 			return nil, fmt.Errorf("shard %d: %w", cfg.Shard, err)
 		}
+
 		e.Shards = append(e.Shards, s)
 		for _, v := range s.views {
 			shards = max(shards, node.ShardID(v.machine.Summary().Shards)) // the copies may hold none of the shards that splits have added
@@ -87,6 +88,7 @@ func Export(cfg node.Config, copies []Copy) (*Exported, error) {
 			e.Format = max(e.Format, saved.Format)
 		}
 	}
+
 	return e, e.rescue()
 }
 
@@ -110,6 +112,7 @@ func readShard(cfg node.Config, copies []Copy, hasShard func(Copy) bool) (s Shar
 			s.replicas = append(s.replicas, r)
 		}
 	}
+
 	for _, r := range s.replicas {
 		views, err := r.views(s.replicas)
 		if err != nil {
@@ -117,6 +120,7 @@ func readShard(cfg node.Config, copies []Copy, hasShard func(Copy) bool) (s Shar
 		}
 		s.views = append(s.views, views...)
 	}
+
 	if len(s.views) > 0 {
 		v := slices.MaxFunc(s.views, compareViews)
 		s.newest, s.Machine, s.Affected, s.Err, s.IsStale = v, v.machine, v.Corrupt, v.err, v.isStale()
@@ -142,6 +146,7 @@ func compareViews(a, b *view) int {
 		}
 		return n
 	}
+
 	x, y := a.history.last(), b.history.last()
 	return cmp.Or(CompareCopies(a.machine, b.machine), cmp.Compare(x.term, y.term), cmp.Compare(x.index, y.index), flaws(b)-flaws(a))
 }
@@ -157,6 +162,7 @@ func (e *Exported) rescue() (err error) {
 			err = cmp.Or(err, s.rescueEntries(r, lost))
 		}
 	}
+
 	e.Rescued, e.Recreated = r.Finish()
 	for _, m := range e.Machines() {
 		e.Format, err = max(e.Format, m.Format()), cmp.Or(err, m.Err())
@@ -178,6 +184,7 @@ func (s *Shard) rescueStates(r *queue.Rescue, lost func(string) bool) {
 		} else if s.Err != nil {
 			r.AddArrival(from)
 		}
+
 		for _, stray := range v.aside {
 			r.AddStray(from, stray)
 		}
@@ -188,6 +195,7 @@ func (s *Shard) rescueStates(r *queue.Rescue, lost func(string) bool) {
 func (s *Shard) rescueEntries(r *queue.Rescue, lost func(string) bool) error {
 	var all history
 	since := map[entry]wire.Time{}
+
 	for _, replica := range s.replicas {
 		unapplied, uncertain := replica.entries, replica.entries
 		for _, v := range s.views {
@@ -198,11 +206,13 @@ func (s *Shard) rescueEntries(r *queue.Rescue, lost func(string) bool) error {
 				uncertain = uncertain.after(v.history)
 			}
 		}
+
 		all = append(all, uncertain...)
 		for _, e := range uncertain[:len(uncertain)-len(unapplied)] {
 			since[e] = endOfTime
 		}
 	}
+
 	slices.SortStableFunc(all, func(a, b entry) int { return cmp.Or(cmp.Compare(a.term, b.term), cmp.Compare(a.index, b.index)) })
 	for _, e := range slices.CompactFunc(all, func(a, b entry) bool { return a.index == b.index && a.sum == b.sum }) {
 		if e.time == 0 {
@@ -212,6 +222,7 @@ func (s *Shard) rescueEntries(r *queue.Rescue, lost func(string) bool) error {
 		if err != nil {
 			return err
 		}
+
 		at, commands := decode(stored, e.log.cfg.Format)
 		r.AddEntry(queue.Source{Number: e.log.number, Shard: s.Machine, Since: since[e], Lost: lost}, at, commands)
 	}
@@ -223,12 +234,14 @@ func decode(e *raftpb.Entry, newest codec.Format) (at queue.Stamp, commands []wi
 	if store.EntryFormat(e) == 0 {
 		return at, nil
 	}
+
 	h, encoded, _ := store.ReadEntry(e.GetData(), newest)
 	for _, data := range encoded {
 		if cmd, err := queue.DecodeCommand(data); err == nil {
 			commands = append(commands, cmd)
 		}
 	}
+
 	h.Stamp.Format = byte(h.Format)
 	return h.Stamp, commands
 }

@@ -68,6 +68,7 @@ func (h history) divergesAt(other history) wire.Time {
 	if len(own) == len(h) || h[len(h)-len(own)-1].index+uint64(len(own)) != h.last().index {
 		return 0
 	}
+
 	for _, e := range own {
 		if e.log == nil || e.time > 0 {
 			since = min(since, e.time)
@@ -114,6 +115,7 @@ func openReplica(cfg node.Config, copies []Copy, number int) (*replica, error) {
 	c := copies[number]
 	cfg.Node = c.Node
 	r := &replica{Copy: c, number: number, copies: copies, cfg: cfg}
+
 	_, found, err := store.OpenLog(cfg.Shard, c.Log, 0, cfg.Format)
 	if isFatal(err) {
 		return nil, err
@@ -122,9 +124,11 @@ func openReplica(cfg node.Config, copies []Copy, number int) (*replica, error) {
 		err = fmt.Errorf("%w: the log store has no meta record for the shard", disk.ErrCorrupt)
 	}
 	r.err = cmp.Or(c.LogErr, err)
+
 	if meta, err := store.ReadLogMeta(c.Log, cfg.Shard, cfg.Format); err == nil {
 		r.meta, r.entries = meta, history{{index: meta.Index, term: meta.Term}}
 	}
+
 	err = store.ScanReadable(c.Log, cfg.Shard, r.meta.Index+1, math.MaxUint64, cfg.Format, func(e *raftpb.Entry) bool {
 		next := entry{index: e.GetIndex(), term: e.GetTerm(), log: r, sum: crc32.ChecksumIEEE(e.GetData())}
 		if store.EntryFormat(e) != 0 {
@@ -147,6 +151,7 @@ func (r *replica) successor(at entry, isOwn bool) (next entry, ok bool) {
 	if len(rest) == 0 || rest[0].index != at.index+1 || rest[0].log == nil || rest[0].term < at.term {
 		return next, false
 	}
+
 	// A term begins with an empty entry. Otherwise at is obsolete, and the write that replaced it is lost.
 	if next = rest[0]; r.err != nil && next.term > at.term && next.time > 0 {
 		return next, false
@@ -165,6 +170,7 @@ func (r *replica) extend(h history, all []*replica) history {
 				next, ok = e, true
 			}
 		}
+
 		if !ok {
 			return h
 		}

@@ -49,9 +49,11 @@ func HasData(cfg node.Config, log, state disk.Reader) (found bool) {
 	if found || failed != nil {
 		return true
 	}
+
 	if !errors.Is(err, disk.ErrNotFound) {
 		return err != nil || meta.Index > 0
 	}
+
 	lo, hi := store.StateRange(cfg.Shard)
 	err = state.Scan(lo, hi, func(_, _ []byte) bool { found = true; return false })
 	return found || err != nil
@@ -67,6 +69,7 @@ func HasLeft(cfg node.Config, log, state disk.Reader) bool {
 	if meta.Index == 0 {
 		return true
 	}
+
 	members, err := store.NewReadOnlyState(state, cfg.Shard, meta.Generation).LoadMembers(meta.Voters, cfg.Format)
 	// Only an older member ID proves a removal. A newer one comes from a recovery that no checkpoint includes yet.
 	return err == nil && max(meta.Member, node.MemberID(cfg.Node)) < members.ID(cfg.Node)
@@ -111,6 +114,7 @@ func (r *redo) findSkipped(l logReader, after uint64, newest codec.Format) error
 	r.skipped, r.unconfirmed = skipped, map[uint64]bool{}
 	var term uint64
 	var pipeline []uint64 // the entries since the leader last had none in flight
+
 	for next := after + 1; next <= l.Last(); {
 		entries, err := l.Read(next, l.Last()+1, copyBytes)
 		if err != nil {
@@ -124,6 +128,7 @@ func (r *redo) findSkipped(l logReader, after uint64, newest codec.Format) error
 				}
 				term, pipeline = e.GetTerm(), nil
 			}
+
 			if store.EntryFormat(e) == 0 {
 				continue
 			}
@@ -131,10 +136,12 @@ func (r *redo) findSkipped(l logReader, after uint64, newest codec.Format) error
 			if err != nil {
 				return store.Corrupt(err)
 			}
+
 			if h.After == 0 {
 				pipeline = nil
 			}
 			pipeline = append(pipeline, e.GetIndex())
+
 			ran := latest[h.Boot]
 			for ; len(ran) > 0 && ran[len(ran)-1].seq >= h.Seq; ran = ran[:len(ran)-1] {
 				skipped[ran[len(ran)-1].index] = true
@@ -153,10 +160,12 @@ func (r *redo) replay(m *queue.Machine, e *raftpb.Entry, newest codec.Format) er
 	if store.EntryFormat(e) == 0 {
 		return nil
 	}
+
 	h, commands, err := store.ReadEntry(e.GetData(), newest)
 	if err != nil {
 		return store.Corrupt(err)
 	}
+
 	if r.skipped[e.GetIndex()] {
 		commands = nil
 	}
@@ -164,6 +173,7 @@ func (r *redo) replay(m *queue.Machine, e *raftpb.Entry, newest codec.Format) er
 		_, err = h.Run(m, commands, func(_ int, cmd wire.Request) { m.Apply(cmd, false) })
 		return err
 	}
+
 	apply := func(i int, cmd wire.Request) {
 		r.at.Index, r.at.Sub = e.GetIndex(), uint32(i)
 		if r.doubtfulTerm == e.GetTerm() && queue.RemovesMessages(cmd) {
@@ -172,18 +182,21 @@ func (r *redo) replay(m *queue.Machine, e *raftpb.Entry, newest codec.Format) er
 		}
 		r.apply(m, h.Stamp, cmd)
 	}
+
 	if r.unconfirmed[e.GetIndex()] && r.doubtfulTerm != e.GetTerm() {
 		if ran, err := h.Run(m, commands, apply); ran || err != nil {
 			return err
 		}
 		r.doubtfulTerm = e.GetTerm()
 	}
+
 	h.After = 0
 	force := func() {
 		for ran := false; !ran && err == nil; {
 			ran, err = h.Run(m, commands, apply)
 		}
 	}
+
 	if r.doubtfulTerm == e.GetTerm() {
 		r.ApplyDoubtful(m, force)
 	} else {

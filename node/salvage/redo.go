@@ -29,11 +29,13 @@ func (r *redo) apply(machine *queue.Machine, at queue.Stamp, cmd wire.Request) {
 	for _, name := range neededQueues(cmd) {
 		r.recreate(machine, name, cmd)
 	}
+
 	isRecreated := slices.Contains(r.Recreated, cmd.Resource().Name)
 	if isRecreated && wire.SendsLongDelay(cmd) { // only now, because an older format cannot store the setting
 		longest := wire.Pairs{{Name: wire.MaxDelayTag, Value: "365d"}}
 		machine.Apply(&wire.TagQueueRequest{QueueRef: wire.QueueRef{Name: cmd.Resource().Name}, Tags: longest}, false)
 	}
+
 	switch c := cmd.(type) {
 	case *wire.DeleteMessageRequest:
 		if r.SkipsDelete(machine, c.Resource().Name, c.ReceiptHandle) {
@@ -56,6 +58,7 @@ func (r *redo) apply(machine *queue.Machine, at queue.Stamp, cmd wire.Request) {
 			cmd = &set
 		}
 	}
+
 	r.Apply(machine, cmd)
 }
 
@@ -92,13 +95,16 @@ func (r *redo) noteLostNames(from CorruptStore, shard node.ShardID, generation u
 func (r *redo) losses(m *queue.Machine) func(key string) bool {
 	mayLackNames := slices.ContainsFunc(r.Corrupt, queue.Corruption.MayHaveLostName)
 	lost := map[string]bool{}
+
 	if mayLackNames {
 		m.BackupQueues(func(q queue.BackupQueue) { lost[q.Name] = false })
 		m.BackupTopics(func(t *queue.BackupTopic) { lost[wire.Topic(t.Name).Key()] = false })
 	}
+
 	for _, d := range r.Corrupt {
 		lost[d.Queue] = lost[d.Queue] || d.Lost != 0 || d.Subscriptions > 0
 	}
+
 	return func(key string) bool {
 		isLost, isKnown := lost[key]
 		if !isKnown {
@@ -132,6 +138,7 @@ func (r *redo) recreate(machine *queue.Machine, name string, cmd wire.Request) {
 	if _, exists := machine.Lookup(name); exists || !slices.ContainsFunc(r.Corrupt, queue.Corruption.MayHaveLostName) {
 		return
 	}
+
 	req := &wire.CreateQueueRequest{QueueName: name}
 	if create, ok := cmd.(*wire.CreateQueueRequest); ok {
 		req.Caller, req.Attributes, req.Tags = create.Caller, create.Attributes, create.Tags // an import's backoff tag stays inactive
@@ -140,6 +147,7 @@ func (r *redo) recreate(machine *queue.Machine, name string, cmd wire.Request) {
 	if wire.IsFIFO(name) {
 		req.Attributes = req.Attributes.With(wire.AttrFIFOQueue, "true")
 	}
+
 	machine.AllowName(name)
 	machine.Apply(req, false)
 	if !slices.Contains(r.Recreated, name) {

@@ -60,6 +60,7 @@ func Rebuild(cfg node.Config, log disk.Reader, from CorruptStore, to store.Backe
 	var stores []queue.Store
 	var machines []*queue.Machine
 	names := map[string]bool{}
+
 	for cfg.Shard = 0; int(cfg.Shard) < cfg.Shards || store.HasShard(log, cfg.Shard); cfg.Shard++ {
 		m := &repairer{cfg: cfg, from: from}
 		m.SetAside = func(s queue.Stray) {
@@ -70,6 +71,7 @@ func Rebuild(cfg node.Config, log disk.Reader, from CorruptStore, to store.Backe
 		if o, ok := aside.(ReplayObserver); ok {
 			m.at.Shard, m.Observer = cfg.Shard, func(result queue.Result) { o.Replayed(m.at, result) }
 		}
+
 		if err := m.run(log, to); err != nil {
 			return nil, namespace, fmt.Errorf("shard %d: %w", cfg.Shard, err)
 		}
@@ -78,14 +80,17 @@ func Rebuild(cfg node.Config, log disk.Reader, from CorruptStore, to store.Backe
 			machines, namespace = append(machines, m.machine), cmp.Or(namespace, m.machine.Namespace())
 		}
 	}
+
 	if len(affected) > 0 {
 		if err := reconcile(all, cfg.Shards); err != nil {
 			return nil, namespace, err
 		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		aside.AddQueue(queue.Definition(machines, name))
 	}
+
 	err = queue.ReconcileTransfers(stores)
 	for _, m := range all {
 		if m.state.Dirty() {
@@ -108,6 +113,7 @@ func reconcile(all []*repairer, initial int) error {
 		m.Watch(machine)
 		machines, replays = append(machines, machine), append(replays, &m.Replay)
 	}
+
 	for i, m := range all {
 		if len(m.Corrupt) > 0 {
 			m.AlignPending(machines[i], machines)
@@ -133,10 +139,12 @@ func (m *repairer) run(log disk.Reader, to store.Backend) error {
 	if err != nil {
 		return err
 	}
+
 	m.log, m.state = l, store.NewState(to, m.cfg.Shard, l.Meta().Generation)
 	if err := m.checkLogReachesState(); err != nil || !found {
 		return err
 	}
+
 	m.applied = l.Meta().FirstApplied()
 	gaps := m.from.Gaps()
 	if l.Meta().Index > m.applied.Index {
@@ -144,18 +152,22 @@ func (m *repairer) run(log disk.Reader, to store.Backend) error {
 			return err
 		}
 	}
+
 	if m.from.Gaps() == gaps {
 		return m.catchUp(func() error { return nil })
 	}
+
 	m.NoteOutboxes(m.old(), m.from.Gaps)
 	queue.RecoverLatest(m.state, m.old().Get)
 	if m.Corrupt, err = m.repair(); err != nil {
 		return err
 	}
 	m.noteLostNames(m.from, m.cfg.Shard, m.state.Generation())
+
 	if err := m.catchUp(func() error { return m.prepareRedo(log) }); err != nil {
 		return err
 	}
+
 	m.SetAsideTransfers(m.machine)
 	if found, err := m.ApplyMissedDeletes(m.state); err != nil || !found {
 		return err
@@ -216,6 +228,7 @@ func (m *repairer) copy(to store.Backend) error {
 	if err != nil {
 		return err
 	}
+
 	var b disk.Batch
 	var failed error
 	lo, hi := m.state.Bounds()
@@ -248,6 +261,7 @@ func (m *repairer) catchUp(prepare func() error) error {
 		m.Begin(machine)
 		err = prepare()
 	}
+
 	for err == nil && m.failed == nil && m.applied.Index < m.log.Last() {
 		var entries []*raftpb.Entry
 		entries, err = m.log.Read(m.applied.Index+1, m.log.Last()+1, copyBytes)
@@ -260,6 +274,7 @@ func (m *repairer) catchUp(prepare func() error) error {
 				err = m.replay(machine, e, m.cfg.Format)
 			}
 		}
+
 		machine.Flush()
 		if err == nil {
 			m.commit()

@@ -35,9 +35,11 @@ func InitialShards(c Copy, alone bool) ShardRange {
 	if cfg.Shards == 1 && !HasData(cfg, c.Log, c.State) {
 		return ShardRange{}
 	}
+
 	registry, complete := readRegistry(cfg, c)
 	// A cluster node learns of new shards from its peers, so its own copy of the registry may lack some.
 	r := initialRange(cfg.Shards, registry, alone && complete)
+
 	for cfg.Shard = node.ShardID(r.Max - 1); int(cfg.Shard) >= r.Min; cfg.Shard-- {
 		if isInitial(cfg, c) {
 			r.Min = int(cfg.Shard) + 1
@@ -74,6 +76,7 @@ func readRegistry(cfg node.Config, c Copy) (registry controller.Registry, comple
 			registry = *r
 		}
 	}
+
 	for _, cfg.Shard = range []node.ShardID{0, node.ControlShard} {
 		complete = visitShard(cfg, c, func(m *queue.Machine) {
 			saved, _ := m.Read(&queue.GetNodesCommand{}).Response.(*queue.Nodes)
@@ -102,6 +105,7 @@ func visitShard(cfg node.Config, c Copy, saved func(*queue.Machine), logged func
 		from = Unreadable{}
 	}
 	gaps := from.Gaps()
+
 	r := replica{Copy: c, cfg: cfg}
 	r.meta, r.err = store.ReadLogMeta(c.Log, cfg.Shard, cfg.Format)
 	generation, applied, err := r.checkpoint()
@@ -114,6 +118,7 @@ func visitShard(cfg node.Config, c Copy, saved func(*queue.Machine), logged func
 	} else if errors.Is(err, disk.ErrNotFound) {
 		applied, err = r.meta.FirstApplied(), nil
 	}
+
 	if logged != nil {
 		err = errors.Join(err, store.ScanReadable(c.Log, cfg.Shard, applied.Index+1, math.MaxUint64, cfg.Format, func(e *raftpb.Entry) bool {
 			_, commands := decode(e, cfg.Format)

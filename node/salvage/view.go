@@ -34,6 +34,7 @@ func (r *replica) views(all []*replica) ([]*view, error) {
 	if isFatal(err) {
 		return nil, err
 	}
+
 	var h history
 	if err == nil {
 		at := entry{index: applied.Index, term: applied.Term}
@@ -42,6 +43,7 @@ func (r *replica) views(all []*replica) ([]*view, error) {
 		}
 		h = r.extend(append(r.entries.before(at.index), at), all)
 	}
+
 	saved, err := r.load(r.State, generation, h, applied.Index)
 	if err != nil && !isFatal(err) { // keep the checkpoint; the entries are rescued without being applied
 		r.err = cmp.Or(r.err, err)
@@ -50,12 +52,15 @@ func (r *replica) views(all []*replica) ([]*view, error) {
 	if isIntact := err == nil && !saved.isLossy(); isIntact || isFatal(err) {
 		return []*view{saved}, err
 	}
+
+	// The checkpoint is lossy or unusable, so also replay the logs from the shard's empty state.
 	whole := r.extend(history{origin}, all)
 	rebuilt, failed := r.load(Unreadable{}, generation, whole, origin.index)
 	if failed != nil && !isFatal(failed) {
 		r.err, whole = cmp.Or(r.err, failed), whole[:1]
 		rebuilt, failed = r.load(Unreadable{}, generation, whole, origin.index)
 	}
+
 	switch {
 	case failed != nil, err != nil, whole.contains(h.last()), len(h) == 0 && rebuilt.err == nil:
 		return []*view{rebuilt}, failed
@@ -72,6 +77,7 @@ func (r *replica) checkpoint() (generation uint64, applied store.Applied, err er
 	load := func(generation uint64) (store.Applied, error) {
 		return store.NewReadOnlyState(r.State, r.cfg.Shard, generation).LoadApplied(r.cfg.Format)
 	}
+
 	generation = r.meta.Generation
 	if applied, err = load(generation); errors.Is(err, disk.ErrNotFound) && r.err != nil {
 		oldest, failed := store.OldestGeneration(r.cfg.Shard, r.State)
@@ -104,6 +110,7 @@ func (r *replica) loadWithLosses(state disk.Reader, generation uint64, h history
 	if last := h.last(); last.boot != 0 {
 		s.NoteLeader(last.term, last.boot)
 	}
+
 	config := r.cfg.Machine(nil)
 	config.VerifyIngests = true
 	repair := func() (affected []queue.Corruption, err error) {
@@ -112,11 +119,13 @@ func (r *replica) loadWithLosses(state disk.Reader, generation uint64, h history
 		}
 		return affected, err
 	}
+
 	from, countsGaps := state.(CorruptStore)
 	if !countsGaps {
 		from = Unreadable{}
 	}
 	gaps := from.Gaps()
+
 	v.EachAccept = acceptsIn(r.copies, r.cfg.Format)
 	v.NoteOutboxes(s, from.Gaps)
 	if v.Corrupt, err = repair(); err != nil {
@@ -126,6 +135,7 @@ func (r *replica) loadWithLosses(state disk.Reader, generation uint64, h history
 	if from.Gaps() > gaps {
 		v.noteLostNames(from, r.cfg.Shard, generation)
 	}
+
 	isCorrupt := len(v.Corrupt) > 0 && applied < h.Last()
 	if isCorrupt {
 		v.Watch(v.machine)
@@ -137,6 +147,7 @@ func (r *replica) loadWithLosses(state disk.Reader, generation uint64, h history
 	if err != nil || !isCorrupt {
 		return v, err
 	}
+
 	v.SetAsideTransfers(v.machine)
 	found, err := v.ApplyMissedDeletes(s)
 	if found && err == nil {
@@ -155,6 +166,7 @@ func (v *view) applyAll(entries history) error {
 			return err
 		}
 	}
+
 	v.machine.Flush()
 	return v.machine.Err()
 }

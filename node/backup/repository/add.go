@@ -35,6 +35,7 @@ func Add(s Storage, o Options, fetch func(*backup.Base) (io.ReadCloser, error)) 
 	if err != nil {
 		return nil, err
 	}
+
 	p := &Point{Format: format, Packs: map[string]int64{}}
 	w := &writer{packer: packer{storage: s, point: p, limit: cmp.Or(o.PackBytes, 8<<20)}, sizes: l.sizes, sum: sha256.New()}
 	w.owner = l.owner()
@@ -43,6 +44,8 @@ func Add(s Storage, o Options, fetch func(*backup.Base) (io.ReadCloser, error)) 
 			l.discard(p)
 		}
 	}()
+
+	// The new point is numbered after the newest one, which is also its parent unless the backup is a full one.
 	number := 0
 	if n := len(l.Points); n > 0 {
 		number, _ = strconv.Atoi(l.Points[n-1][:8]) // pointName has matched
@@ -54,6 +57,7 @@ func Add(s Storage, o Options, fetch func(*backup.Base) (io.ReadCloser, error)) 
 			o.Warn(err)
 		}
 	}
+
 	in, err := fetch(w.parent.base())
 	if err != nil {
 		return nil, err
@@ -63,6 +67,7 @@ func Add(s Storage, o Options, fetch func(*backup.Base) (io.ReadCloser, error)) 
 	if err := w.run(); err != nil {
 		return nil, err
 	}
+
 	p.Name = fmt.Sprintf("%08d-%s.point", number+1, p.Header.Made.UTC().Format("20060102T150405Z"))
 	file, err := p.encode()
 	if err != nil {
@@ -133,6 +138,7 @@ func (w *writer) run() error {
 	if err := json.Unmarshal(w.line, &frame{Header: &p.Header}); err != nil || !packName.MatchString(w.name()) {
 		return errors.New("the response does not begin with a backup header")
 	}
+
 	// Retention would otherwise replace the backups of a lost cluster with those of its empty successor.
 	if w.owner != (cluster.ID{}) && w.owner != p.Header.Cluster {
 		if p.Header.Cluster == (cluster.ID{}) { // a recovery can return the owner itself to a format whose backups have no ID
@@ -141,6 +147,7 @@ func (w *writer) run() error {
 		}
 		return fmt.Errorf("the directory has the backups of another cluster (%v): give each cluster its own", w.owner)
 	}
+
 	for {
 		if err := w.next(); err != nil {
 			return err
@@ -149,6 +156,7 @@ func (w *writer) run() error {
 		if kind == "topic" {
 			p.Topics++
 		}
+
 		switch kind {
 		case "series":
 			if err := w.series(); err != nil {
@@ -180,12 +188,14 @@ func (w *writer) flushIndex() {
 	if len(w.index) == 0 {
 		return
 	}
+
 	c, ok := w.parent.index[checksumOf(w.index)]
 	if ok {
 		w.reuse(c)
 	} else {
 		c = w.add(w.index)
 	}
+
 	w.point.Index, w.index = append(w.point.Index, c), w.index[:0]
 }
 
@@ -197,10 +207,12 @@ func (w *writer) series() error {
 	if err := json.Unmarshal(w.line, &delta.Line{Series: &s}); err != nil {
 		return err
 	}
+
 	e, reused := extents{writer: w}, s.Reused.Cursor()
 	if old := w.parent.series[s.Name]; old != nil {
 		e.later = old.Extents
 	}
+
 	for at, end := range s.Ordinals.Runs() {
 		for at < end {
 			var err error
@@ -214,6 +226,7 @@ func (w *writer) series() error {
 			}
 		}
 	}
+
 	e.close()
 	line, err := json.Marshal(&storedSeries{s.Name, s.Anchors, e.done})
 	w.addToIndex(append(line, '\n'))
@@ -249,12 +262,14 @@ func (e *extents) keep(first, end uint64) (uint64, error) {
 	if !has || len(e.lines) > 0 {
 		e.close()
 	}
+
 	for ; !has; has, until = e.inOld.Seek(first) {
 		if len(e.later) == 0 {
 			return 0, fmt.Errorf("the cluster has omitted record %d, which the previous backup lacks", first)
 		}
 		e.old, e.inOld, e.later = e.later[0], e.later[0].Live.Cursor(), e.later[1:]
 	}
+
 	e.live.Add(first, min(until, end))
 	return min(until, end), nil
 }

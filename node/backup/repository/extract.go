@@ -25,6 +25,7 @@ func (p *Point) Extract(s Storage, out io.Writer) error {
 	if err := cmp.Or(x.encode(&frame{Header: &p.Header}), p.walk(s, x.series, x.other), x.out.Flush()); err != nil {
 		return err
 	}
+
 	end := p.Summary
 	end.SHA256 = hex.EncodeToString(sum.Sum(nil))
 	return cmp.Or(x.encode(&frame{End: &end}), x.out.Flush())
@@ -58,6 +59,7 @@ func (x *extractor) series(s *storedSeries) error {
 			return err
 		}
 	}
+
 	if len(x.histories) > 0 {
 		return fmt.Errorf("queue %s has a receive count for message %d, which it lacks", s.Name, x.histories[0].Ordinal)
 	}
@@ -73,12 +75,14 @@ func (x *extractor) record(ordinal uint64, line []byte) error {
 		_, err := x.out.Write(line)
 		return err
 	}
+
 	var l struct {
 		Message queue.BackupMessage `json:"message"`
 	}
 	if err := json.Unmarshal(line, &l, json.RejectUnknownMembers(true)); err != nil {
 		return err
 	}
+
 	m := &l.Message
 	m.FirstReceived, m.Receives = h.First, h.Count
 	if m.Due <= x.now && !m.IsScheduled() {
@@ -110,6 +114,7 @@ func (v *Verifier) verify(p *Point, inDoubt func(pack string) bool) error {
 	if v.intact == nil {
 		v.intact = map[chunk]bool{}
 	}
+
 	return p.walk(v.Storage, func(s *storedSeries) error {
 		for _, e := range s.Extents {
 			if inDoubt(e.Chunk.Pack) && !v.intact[e.Chunk] {

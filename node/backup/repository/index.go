@@ -59,6 +59,7 @@ func (e *extent) each(s Storage, f func(ordinal uint64, line []byte) error) erro
 	if err != nil {
 		return err
 	}
+
 	live := e.Live.Cursor()
 	for first, end := range e.Holds.Runs() {
 		for ordinal := first; ordinal < end && err == nil; ordinal++ {

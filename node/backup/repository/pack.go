@@ -37,10 +37,12 @@ func (c chunk) read(s Storage) ([]byte, error) {
 	if !packName.MatchString(c.Pack) || c.Size > maxChunk {
 		return nil, fmt.Errorf("invalid reference to %d bytes of %q", c.Size, c.Pack)
 	}
+
 	packed := make([]byte, c.Size)
 	if err := s.ReadAt(c.Pack, packed, int64(c.Offset)); err != nil {
 		return nil, fmt.Errorf("cannot read %s, which must be in the directory of the restore point: %w", c.Pack, err)
 	}
+
 	lines, err := decompressor.DecodeAll(packed, nil)
 	if err != nil || checksumOf(lines) != c.Sum {
 		return nil, fmt.Errorf("%s is corrupt at byte %d", c.Pack, c.Offset)

@@ -23,6 +23,7 @@ func (l *Listing) loadParent(p *Point, packBytes int64) (parent, error) {
 		from.index[c.Sum] = c
 		used[c.Pack] += int64(c.Size)
 	}
+
 	if err := p.walk(l.storage, func(s *storedSeries) error {
 		from.series[s.Name] = s
 		for _, e := range s.Extents {
@@ -33,6 +34,7 @@ func (l *Listing) loadParent(p *Point, packBytes int64) (parent, error) {
 	}, ignoreLine); err != nil {
 		return parent{}, err
 	}
+
 	retired := retire(p.Packs, used, packBytes)
 	isOut := func(c chunk) bool { return retired[c.Pack] || l.sizes[c.Pack] != p.Packs[c.Pack] }
 	maps.DeleteFunc(from.index, func(_ checksum, c chunk) bool { return isOut(c) })
@@ -55,10 +57,12 @@ func retire(sizes, used map[string]int64, packBytes int64) map[string]bool {
 	retired, tiers, budget := map[string]bool{}, map[int][]string{}, int64(0)
 	names := slices.Sorted(maps.Keys(used))
 	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(used[a], used[b]) })
+
 	for _, name := range names {
 		budget += used[name]
 	}
 	budget = max(budget/compactionShare, packBytes/8)
+
 	for _, name := range names {
 		if 2*used[name] < sizes[name] && budget > 0 {
 			retired[name], budget = true, budget-used[name]
@@ -71,6 +75,7 @@ func retire(sizes, used map[string]int64, packBytes int64) map[string]bool {
 			}
 		}
 	}
+
 	return retired
 }
 

@@ -44,6 +44,7 @@ func VerifyRetained(s Storage, r Retention) error {
 	if err != nil || len(expired) == 0 {
 		return err
 	}
+
 	for _, name := range slices.Concat(l.Pinned, l.Points) {
 		if slices.Contains(expired, name) {
 			continue
@@ -72,11 +73,13 @@ func Prune(s Storage, r Retention) (Pruned, error) {
 	if err != nil {
 		return Pruned{}, err
 	}
+
 	done, needed := Pruned{Points: r.expired(l.Points)}, map[string]int64{}
 	for _, name := range done.Points {
 		done.Bytes += l.sizes[name]
 		delete(l.sizes, name)
 	}
+
 	for _, name := range slices.Concat(l.Pinned, l.matching(pointName)) {
 		p, err := l.Point(name)
 		if err != nil {
@@ -84,9 +87,12 @@ func Prune(s Storage, r Retention) (Pruned, error) {
 		}
 		maps.Copy(needed, p.Packs)
 	}
+
+	// The points go before their packs, so that an interruption leaves no point without its data.
 	if err := s.Delete(done.Points); err != nil {
 		return Pruned{}, err
 	}
+
 	unused := slices.DeleteFunc(l.matching(packName), func(name string) bool { return needed[name] > 0 })
 	for _, name := range unused {
 		done.Bytes += l.sizes[name]

@@ -78,10 +78,12 @@ func ParsePoint(file []byte) (*Point, error) {
 	if !bytes.HasPrefix(file, []byte(Magic)) {
 		return nil, errNotAPoint
 	}
+
 	text, sum, _ := bytes.Cut(file, []byte("\n"))
 	if fmt.Sprintf("%x", sha256.Sum256(bytes.TrimSpace(text))) != string(bytes.TrimSpace(sum)) {
 		return nil, errors.New("the restore point is corrupt: its checksum does not match")
 	}
+
 	if err := json.Unmarshal(text, &p); p.Format != format {
 		return nil, fmt.Errorf("unknown restore point format %d: use a newer sqsd", p.Format)
 	} else if err != nil {
@@ -103,6 +105,7 @@ func List(s Storage) (*Listing, error) {
 	sizes, err := s.List()
 	l := &Listing{storage: s, sizes: sizes}
 	hasPacks := len(l.matching(packName)) > 0
+
 	for _, name := range slices.Sorted(maps.Keys(sizes)) {
 		switch {
 		case pointName.MatchString(name):
@@ -118,6 +121,7 @@ func List(s Storage) (*Listing, error) {
 			}
 		}
 	}
+
 	return l, err
 }
 
@@ -149,12 +153,14 @@ func (l *Listing) Point(name string) (*Point, error) {
 	if is, err := IsPoint(l.storage, name); !is { // it may be a foreign file of any size
 		return nil, fmt.Errorf("%s: %w", name, cmp.Or(err, errNotAPoint))
 	}
+
 	file := make([]byte, l.sizes[name])
 	err := l.storage.ReadAt(name, file, 0)
 	p, invalid := ParsePoint(file)
 	if err = cmp.Or(err, invalid); err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
+
 	p.Name = name
 	return p, nil
 }

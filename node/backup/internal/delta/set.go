@@ -45,6 +45,7 @@ func (s Set) Split(other Set, limit uint64) (shared, rest Set) {
 			at = until
 		}
 	}
+
 	return in.Set(), out.Set()
 }
 
