@@ -44,6 +44,7 @@ func (b *Batch) add(kind OpKind, key []byte, value ...[]byte) {
 	for _, part := range value {
 		size += len(part)
 	}
+
 	b.data = append(b.data, byte(kind))
 	b.data = binary.AppendUvarint(b.data, uint64(len(key)))
 	b.data = binary.AppendUvarint(b.data, uint64(size))

@@ -37,6 +37,7 @@ func (q *ReadQueue[T]) Pop() (read T) {
 	if len(*line) == 0 {
 		line = other
 	}
+
 	read = (*line)[0]
 	clear((*line)[:1])
 	*line = (*line)[1:]

@@ -33,6 +33,7 @@ func (h *EntryHeader) Code(c *codec.Coder) {
 	codec.ID(c, &h.Proposer)
 	c.Word(&h.Boot)
 	c.Uint(&h.Seq)
+
 	stamp := ""
 	if !c.Reading() {
 		stamp = string(codec.Append(nil, &h.Stamp))
@@ -43,14 +44,17 @@ func (h *EntryHeader) Code(c *codec.Coder) {
 			c.Fail(err)
 		}
 	}
+
 	count := uint32(h.Count)
 	c.Uint32(&count)
 	if c.Reading() {
 		h.Count = int(count)
 	}
+
 	if h.Format < codec.FormatNamespace {
 		return
 	}
+
 	setsNamespace := !h.Stamp.Namespace.IsZero()
 	c.Bool(&setsNamespace)
 	if setsNamespace {
@@ -59,10 +63,12 @@ func (h *EntryHeader) Code(c *codec.Coder) {
 			c.Fail(errors.New("the entry sets an empty namespace"))
 		}
 	}
+
 	c.Time(&h.After)
 	if h.Format < codec.FormatReprieve {
 		return
 	}
+
 	setsReprieve := h.Stamp.Reprieve != nil
 	c.Bool(&setsReprieve)
 	if setsReprieve {
@@ -79,15 +85,18 @@ func ReadEntry(data []byte, newest codec.Format) (h EntryHeader, commands [][]by
 	if err != nil {
 		return h, nil, err
 	}
+
 	if h.Count > len(rest) {
 		return h, nil, codec.ErrShort
 	}
+
 	commands = make([][]byte, h.Count)
 	for i := range commands {
 		if commands[i], rest, err = codec.CutBytes(rest); err != nil {
 			return h, nil, fmt.Errorf("command %d: %w", i, err)
 		}
 	}
+
 	if len(rest) > 0 {
 		return h, nil, codec.ErrTrailer
 	}
@@ -133,10 +142,12 @@ func (h *EntryHeader) RunDecoded(m *queue.Machine, commands []wire.Request, appl
 	if m.Now() < h.After {
 		stamp.Time = m.Now() // hold the clock back, so that the next pipelined entry is skipped too
 	}
+
 	m.Begin(stamp)
 	if m.Err() != nil || m.Now() < h.Stamp.Time {
 		return false, m.Err()
 	}
+
 	for i, cmd := range commands {
 		apply(i, cmd)
 		if m.Err() != nil {

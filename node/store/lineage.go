@@ -47,6 +47,7 @@ func ReadLineage(log, state disk.Reader, shard topology.ShardID, newest codec.Fo
 	if hasMeta {
 		err = l.readState(NewReadOnlyState(state, shard, meta.Generation), newest)
 	}
+
 	if isLost(err) {
 		var first uint64
 		if hasMeta && meta.Index == 0 { // Log.Reset has discarded the earlier generations, but a crash can undo their deletion
@@ -59,9 +60,11 @@ func ReadLineage(log, state disk.Reader, shard topology.ShardID, newest codec.Fo
 	if err != nil && !isLost(err) {
 		return l, err
 	}
+
 	if meta.Index > l.Index {
 		l.Term, l.Index = meta.Term, meta.Index
 	}
+
 	if err = l.readLog(log, shard, newest, withTail); err == nil && l.Index == 0 && !hasMeta && meta.Generation != 0 {
 		err = fmt.Errorf("%w: %s has lost its log and its applied index", disk.ErrCorrupt, shard.Name())
 	}
@@ -76,6 +79,7 @@ func (l *Lineage) readState(s *State, newest codec.Format) (err error) {
 	if l.History, err = s.History(); err != nil {
 		return err
 	}
+
 	applied, err := s.LoadApplied(newest)
 	if err != nil {
 		return Corrupt(err)
@@ -92,11 +96,13 @@ func (l *Lineage) readLog(log disk.Reader, shard topology.ShardID, newest codec.
 			commit = hard.GetCommit()
 		}
 	}
+
 	return ScanReadable(log, shard, l.Index+1, math.MaxUint64, newest, func(e *raftpb.Entry) bool {
 		term, index := e.GetTerm(), e.GetIndex()
 		if index > commit && (!withTail || EntryFormat(e) < codec.FormatTermHistory) { // it has no command, or no history to compare with
 			return withTail
 		}
+
 		if term > l.Term && index == l.Index+1 {
 			l.History.starts[term%rememberedTerms] = termFact{term, index}
 		}

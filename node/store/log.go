@@ -64,6 +64,7 @@ func OpenLog(shard topology.ShardID, r disk.Reader, cacheBytes int, newest codec
 	if err != nil {
 		return nil, false, err
 	}
+
 	b, err := r.Get(hardKey(shard))
 	if err == nil {
 		l.hard, err = decodeHardState(b, newest)
@@ -133,6 +134,7 @@ func (l *Log) SetHardState(b *disk.Batch, h *raftpb.HardState) {
 func (l *Log) load() error {
 	l.last = l.meta.Index
 	term := l.meta.Term
+
 	var bad error
 	lo, hi := entryKey(l.shard, l.meta.Index+1), entryKey(l.shard, ^uint64(0))
 	err := disk.ScanPreviews(l.disk, lo, hi, func(key, preview []byte, size int) bool {
@@ -150,12 +152,14 @@ func (l *Log) load() error {
 			bad = Corrupt(fmt.Errorf("entry %d: %w", l.last+1, err))
 			return false
 		}
+
 		l.last++
 		l.loadedBytes += EntrySize(e) + size - len(preview)
 		l.offsets = append(l.offsets, uint64(l.loadedBytes))
 		term = e.GetTerm()
 		return true
 	})
+
 	l.written = l.last
 	if err == nil && l.last > l.meta.Index {
 		err = l.cacheLast()
@@ -192,6 +196,7 @@ func (l *Log) Append(b *disk.Batch, entries []*raftpb.Entry) {
 	if first > l.written+1 {
 		panic(fmt.Sprintf("append at index %d would leave a gap after index %d", first, l.written))
 	}
+
 	for _, e := range entries {
 		b.Set(entryKey(l.shard, e.GetIndex()), logEntryHead(e), e.GetData())
 	}
@@ -204,6 +209,7 @@ func (l *Log) Appended(entries []*raftpb.Entry) {
 	if first <= l.meta.Index {
 		return // already truncated
 	}
+
 	if start := l.cacheStart(); first < start {
 		l.cache, l.bytes = nil, 0
 	} else if keep := first - start; keep < uint64(len(l.cache)) {
@@ -212,6 +218,7 @@ func (l *Log) Appended(entries []*raftpb.Entry) {
 		}
 		l.cache = l.cache[:keep:keep]
 	}
+
 	l.last, l.offsets = first-1, l.offsets[:first-l.meta.Index]
 	for _, e := range entries {
 		l.last = e.GetIndex()
@@ -239,15 +246,18 @@ func (l *Log) TrimTo(index uint64) error {
 	if index <= l.meta.Index || l.restarting {
 		return nil
 	}
+
 	term, err := l.Term(index)
 	if err != nil {
 		return err
 	}
+
 	for len(l.cache) > 0 && l.cacheStart() <= index {
 		l.bytes -= len(l.cache[0].GetData())
 		l.cache[0] = nil
 		l.cache = l.cache[1:]
 	}
+
 	l.offsets = l.offsets[index-l.meta.Index:]
 	l.meta.Index, l.meta.Term = index, term
 	l.trim = index
@@ -301,9 +311,11 @@ func (l *Log) Recover(b *disk.Batch, member topology.MemberID, generation, term 
 	if l.last == 0 {
 		l.meta, l.written = LogMeta{Generation: generation, Index: 1, Term: 1, Voters: []uint64{uint64(member)}}, 1
 	}
+
 	l.meta.Member = member
 	l.AddTrim(b)
 	b.Set(metaKey(l.shard), codec.Append(nil, &l.meta))
+
 	for i, e := range entries {
 		e.Index, e.Term = new(l.written+1+uint64(i)), &term
 	}
@@ -325,9 +337,11 @@ func (l *Log) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	if hi > l.last+1 {
 		return nil, raft.ErrUnavailable
 	}
+
 	if start := l.cacheStart(); lo >= start {
 		return limitSize(append([]*raftpb.Entry(nil), l.cache[lo-start:hi-start]...), maxSize), nil
 	}
+
 	entries, err := l.Read(lo, hi, maxSize)
 	if err != nil {
 		l.fail(err)
@@ -342,6 +356,7 @@ func (l *Log) Read(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	var size uint64
 	var bad error
 	next := lo
+
 	err := l.disk.Scan(entryKey(l.shard, lo), entryKey(l.shard, hi), func(key, value []byte) bool {
 		e, err := decodeLogEntry(next, value, l.newest)
 		if err == nil && string(key) != string(entryKey(l.shard, next)) {
@@ -351,11 +366,13 @@ func (l *Log) Read(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 			bad = Corrupt(fmt.Errorf("entry %d: %w", next, err))
 			return false
 		}
+
 		entries = append(entries, e)
 		size += uint64(len(e.GetData()))
 		next++
 		return size < maxSize
 	})
+
 	if err == nil && bad == nil && len(entries) == 0 {
 		bad = fmt.Errorf("%w: entry %d: %w", disk.ErrCorrupt, lo, errLogGap)
 	}
@@ -383,9 +400,11 @@ func (l *Log) Term(i uint64) (uint64, error) {
 	case i > l.last:
 		return 0, raft.ErrUnavailable
 	}
+
 	if start := l.cacheStart(); i >= start {
 		return l.cache[i-start].GetTerm(), nil
 	}
+
 	entries, err := l.Read(i, i+1, 0)
 	if errors.Is(err, errLogGap) && (l.restarting || i > l.written) { // a write in flight has deleted the entry
 		return 0, raft.ErrUnavailable

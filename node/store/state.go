@@ -113,6 +113,7 @@ func (s *State) SingleDelete(key []byte) {
 // DeleteRange implements queue.Store.
 func (s *State) DeleteRange(lo, hi []byte) {
 	r := keyRange{slices.Clone(s.full(lo)), slices.Clone(s.full(hi))}
+
 	var covered []string
 	s.written.Ascend(string(r.lo), func(key string, _ int) bool {
 		if key < string(r.hi) {
@@ -123,6 +124,7 @@ func (s *State) DeleteRange(lo, hi []byte) {
 	for _, key := range covered {
 		s.written.Set(key, removed)
 	}
+
 	s.ranges = append(s.ranges, r)
 	s.batch.DeleteRange(r.lo, r.hi)
 }
@@ -142,6 +144,7 @@ func (s *State) Get(key []byte) ([]byte, error) {
 		}
 		return slices.Clone(s.batch.Value(at)), nil
 	}
+
 	if s.hidden(k) {
 		return nil, disk.ErrNotFound
 	}
@@ -159,6 +162,7 @@ func (s *State) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 	from, to := slices.Clone(s.full(lo)), slices.Clone(s.full(hi))
 	more, batchIter := true, s.written.Iter()
 	valid := batchIter.Seek(string(from))
+
 	// emit passes the batch's remaining keys that sort before the given key to f.
 	emit := func(before []byte) {
 		for ; more && valid && batchIter.Key() < string(before); valid = batchIter.Next() {
@@ -167,6 +171,7 @@ func (s *State) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 			}
 		}
 	}
+
 	err := s.disk.Scan(from, to, func(key, value []byte) bool {
 		emit(key)
 		switch {
@@ -177,6 +182,7 @@ func (s *State) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 		}
 		return more
 	})
+
 	if err == nil {
 		emit(to)
 	}
@@ -195,6 +201,7 @@ func (s *State) IsFull(keys int) bool {
 func (s *State) Commit(a Applied) error {
 	s.batch.Set(append(GenerationPrefix(s.shard, s.generation), appliedKind), codec.Append(nil, &a))
 	err := s.disk.Apply(&s.batch)
+
 	s.batch.Reset()
 	s.written.Clear()
 	s.ranges = s.ranges[:0]
@@ -223,9 +230,11 @@ func (s *State) LoadMembers(first []uint64, newest codec.Format) (topology.Membe
 	if errors.Is(err, disk.ErrNotFound) {
 		return topology.FirstMembers(first), nil
 	}
+
 	if err != nil {
 		return topology.Members{}, err
 	}
+
 	var m topology.Members
 	err = codec.ReadVersioned("membership", b, &m, newest)
 	return m, err
@@ -257,6 +266,7 @@ func (s *State) HashExcept(omits func(key []byte) bool) (uint64, error) {
 		h.Write(length[:])
 		h.Write(b)
 	}
+
 	err := s.ScanAll(func(key, value []byte) bool {
 		if !omits(key) {
 			sum(key)

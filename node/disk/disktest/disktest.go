@@ -76,11 +76,13 @@ func batchIsReusable(t *testing.T, o Opened) {
 	if err := o.Store.Apply(&b); err != nil {
 		t.Fatal(err)
 	}
+
 	b.Reset()
 	b.Set([]byte("b"), []byte("2"))
 	o.Store.Sync(&b, func(err error) {})
 	b.Reset()
 	b.Set([]byte("c"), []byte("3"))
+
 	o.RunEvents()
 	wantAll(t, o.Store, "a=1 b=2")
 }
@@ -108,6 +110,7 @@ func scanBounds(t *testing.T, o Opened) {
 			b.Set([]byte(k), []byte("v"))
 		}
 	})
+
 	if got, want := scan(t, o.Store, "b", "c"), "b=v b\x00=v bb=v"; got != want {
 		t.Errorf("Scan(b, c) saw %q, want %q", got, want)
 	}
@@ -122,6 +125,7 @@ func scanStops(t *testing.T, o Opened) {
 		b.Set([]byte("b"), nil)
 		b.Set([]byte("c"), nil)
 	})
+
 	var seen []string
 	err := o.Store.Scan([]byte("a"), []byte("z"), func(key, _ []byte) bool {
 		seen = append(seen, string(key))
@@ -185,6 +189,7 @@ func singleDelete(t *testing.T, o Opened) {
 func snapshotStays(t *testing.T, o Opened) {
 	apply(t, o.Store, func(b *disk.Batch) { b.Set([]byte("a"), []byte("1")); b.Set([]byte("b"), []byte("1")) })
 	s := o.Store.Snapshot()
+
 	apply(t, o.Store, func(b *disk.Batch) {
 		b.Set([]byte("a"), []byte("2"))
 		b.DeleteRange([]byte("b"), []byte("c"))
@@ -192,6 +197,7 @@ func snapshotStays(t *testing.T, o Opened) {
 	})
 	o.Store.Sync(&disk.Batch{}, func(error) {})
 	o.RunEvents()
+
 	wantAll(t, s, "a=1 b=1")
 	wantValue(t, s, "a", "1")
 	wantMissing(t, s, "c")
@@ -204,6 +210,7 @@ func snapshotStays(t *testing.T, o Opened) {
 func syncCompletes(t *testing.T, o Opened) {
 	var b disk.Batch
 	b.Set([]byte("k"), []byte("v"))
+
 	calls := 0
 	o.Store.Sync(&b, func(err error) {
 		calls++
@@ -212,6 +219,7 @@ func syncCompletes(t *testing.T, o Opened) {
 		}
 		wantValue(t, o.Store, "k", "v")
 	})
+
 	o.RunEvents()
 	o.RunEvents()
 	if calls != 1 {
@@ -247,6 +255,7 @@ func syncOrder(t *testing.T, o Opened) {
 		b.Set(fmt.Appendf(nil, "k%02d", i), nil)
 		o.Store.Sync(&b, func(error) { order = append(order, i) })
 	}
+
 	o.RunEvents()
 	if len(order) != 20 || !slices.IsSorted(order) {
 		t.Errorf("callback order is %v, want 0 to 19", order)

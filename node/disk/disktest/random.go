@@ -18,11 +18,13 @@ func randomWrites(t *testing.T, o Opened) {
 	model := map[string]string{}
 	var old disk.Snapshot
 	var oldModel string
+
 	for step := range 300 {
 		var b disk.Batch
 		for range 1 + rng.IntN(6) {
 			randomWrite(rng, &b, model)
 		}
+
 		if rng.IntN(4) == 0 {
 			o.Store.Sync(&b, func(err error) {
 				if err != nil {
@@ -33,10 +35,12 @@ func randomWrites(t *testing.T, o Opened) {
 		} else if err := o.Store.Apply(&b); err != nil {
 			t.Fatal(err)
 		}
+
 		wantAll(t, o.Store, render(model))
 		if old != nil {
 			wantAll(t, old, oldModel)
 		}
+
 		if step%50 == 10 {
 			if old != nil {
 				if err := old.Close(); err != nil {
@@ -49,6 +53,7 @@ func randomWrites(t *testing.T, o Opened) {
 			t.Fatalf("at step %d", step)
 		}
 	}
+
 	if err := old.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -60,6 +65,7 @@ func randomWrite(rng *rand.Rand, b *disk.Batch, model map[string]string) {
 	key := fmt.Sprintf("k%02d", rng.IntN(40))
 	once := fmt.Sprintf("s%02d", rng.IntN(10))
 	value := fmt.Sprintf("%d", rng.Uint32())
+
 	switch rng.IntN(8) {
 	case 0, 1, 2:
 		b.Set([]byte(key), []byte(value))

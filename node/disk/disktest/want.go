@@ -43,6 +43,7 @@ func wantAll(t *testing.T, r disk.Reader, want string) {
 // scan returns the "key=value" pairs in [lo, hi). It fails the test if a key is out of order or out of bounds.
 func scan(t *testing.T, r disk.Reader, lo, hi string) string {
 	t.Helper()
+
 	var all []string
 	last := []byte(nil)
 	err := r.Scan([]byte(lo), []byte(hi), func(key, value []byte) bool {
@@ -57,5 +58,6 @@ func scan(t *testing.T, r disk.Reader, lo, hi string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	return strings.Join(all, " ")
 }

@@ -36,6 +36,7 @@ func (c *Content) Clone() *Content { return &Content{Tree: c.Tree.Copy()} }
 func (c *Content) Write(b *disk.Batch) error {
 	var broken error
 	var hint btree.PathHint // the keys of a batch are mostly neighbors
+
 	b.Each(func(kind disk.OpKind, key, value []byte) {
 		switch kind {
 		case disk.OpSet:
@@ -56,6 +57,7 @@ func (c *Content) Write(b *disk.Batch) error {
 			c.Tree.DeleteRange(Record{Key: key}, Record{Key: value}, &btree.DeleteRangeOptions{NoReturn: true})
 		}
 	})
+
 	return broken
 }
 

@@ -51,6 +51,7 @@ func (c *checkpointer) run() {
 		requests := c.waiting
 		c.waiting = nil
 		c.mu.Unlock()
+
 		if len(requests) == 0 {
 			return
 		}

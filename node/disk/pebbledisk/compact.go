@@ -31,6 +31,7 @@ func (db *DB) compactLevel(ctx context.Context, level int, free func() uint64, w
 		if err != nil {
 			return workaround.MapError(err)
 		}
+
 		for i := range levels[level] {
 			t := &levels[level][i]
 			if !wanted(t) || compactionSpace(t, levels) > free()/4*3 {

@@ -53,6 +53,7 @@ func Open(o Options, role Role) (*DB, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if role == State && !o.ReadOnly {
 		if err := checkSizes(o); err != nil {
 			return nil, errors.Join(err, lock.Close())
@@ -66,11 +67,13 @@ func (o *Options) lockDir() (io.Closer, error) {
 	if o.FS == nil {
 		o.FS = vfs.Default
 	}
+
 	if !o.ReadOnly {
 		if err := MakeDir(o.FS, o.Dir); err != nil {
 			return nil, workaround.MapError(err)
 		}
 	}
+
 	lock, err := LockDir(o.FS, o.Dir)
 	if errors.Is(err, ErrLocked) {
 		return nil, err
@@ -82,11 +85,13 @@ func (o *Options) lockDir() (io.Closer, error) {
 func openLocked(o Options, role Role, lock io.Closer, fail *workaround.Failure) (*DB, error) {
 	db := &DB{role: role, lock: lock, fail: fail, readOnly: o.ReadOnly, fs: o.FS, dir: o.Dir, deleted: make(chan struct{}, 1)}
 	db.snapshots = new(sync.Map)
+
 	fs := workaround.NewFS(o.FS, db.fail, o.ReadOnly)
 	p := o.pebble(role, fs)
 	if role == State {
 		p.Experimental.ValueSeparationPolicy = db.valuePolicy
 	}
+
 	if o.Cache != nil {
 		o.Cache.Ref() // after a failure, pebble.Open may outlive this call
 	}
@@ -94,11 +99,13 @@ func openLocked(o Options, role Role, lock io.Closer, fail *workaround.Failure) 
 		if o.Cache != nil {
 			defer o.Cache.Unref()
 		}
+
 		if !o.ReadOnly {
 			if err := fs.RestoreMarkers(o.Dir); err != nil {
 				return err
 			}
 		}
+
 		if db.db, err = pebble.Open(o.Dir, p); err == nil && o.ReadOnly {
 			mismatched := db.findMismatched()
 			fs.Hide(mismatched)
@@ -128,6 +135,7 @@ func (db *DB) Apply(b *disk.Batch) error {
 		if err := db.db.Apply(p, pebble.NoSync); err != nil {
 			return db.fail.Set(err)
 		}
+
 		db.noteDeletions(b)
 		if db.role == State && db.rangeDeletions.Add(deleted) >= maxRangeDeletions {
 			if _, err := db.startFlush(); err != nil {
@@ -150,6 +158,7 @@ func (db *DB) Commit(b *disk.Batch) error {
 		}
 		return db.flush()
 	}
+
 	p, err := db.startCommit(b)
 	if err != nil {
 		return err
@@ -165,6 +174,7 @@ func (db *DB) startCommit(b *disk.Batch) (p *pebble.Batch, err error) {
 		if err := p.LogData(workaround.SyncMarker(db.synced.Load()), nil); err != nil {
 			return err
 		}
+
 		fill(p, b)
 		if err := db.db.ApplyNoSyncWait(p, pebble.Sync); err != nil {
 			return db.fail.Set(err)
@@ -183,6 +193,7 @@ func (db *DB) waitCommit(p *pebble.Batch) error {
 	if err := db.fail.Err(); err != nil {
 		return err
 	}
+
 	next := uint64(p.SeqNum()) + uint64(p.Count())
 	for {
 		synced := db.synced.Load()
@@ -256,6 +267,7 @@ func fill(p *pebble.Batch, b *disk.Batch) (rangeDeletions int64) {
 		default:
 			panic(fmt.Sprintf("unknown write %d in a batch", kind))
 		}
+
 		if err != nil {
 			panic(fmt.Sprintf("batch rejected a write: %v", err)) // writes to an unindexed batch cannot fail
 		}
@@ -275,6 +287,7 @@ func (db *DB) Close() error {
 				return err
 			}
 		}
+
 		if err := db.closeSnapshots(); err != nil {
 			return err
 		}
@@ -302,12 +315,14 @@ func scan(f *workaround.Failure, r pebble.Reader, lo, hi []byte, visit func(key,
 	if len(lo) == 0 {
 		lo = nil // in race builds, Pebble panics on a seek to an empty key
 	}
+
 	return f.Guard(func() (err error) {
 		it, err := r.NewIter(&pebble.IterOptions{LowerBound: lo, UpperBound: hi})
 		if err != nil {
 			return workaround.MapError(err)
 		}
 		defer closeIter(it, &err)
+
 		for ok := it.First(); ok; ok = it.Next() {
 			value, err := it.ValueAndErr()
 			if err != nil {

@@ -61,12 +61,14 @@ func OpenDisk(s Settings) (*Disk, error) {
 			MaxOpenFiles: s.MaxOpenFiles,
 		}
 	}
+
 	logOptions := options("log", s.LogMemTableBytes)
 	logOptions.MustExist = s.LogMustExist
 	log, err := OpenLog(logOptions)
 	if err != nil {
 		return nil, err
 	}
+
 	// Pebble charges memtables to the block cache, so add space for the usual two: the mutable one and one that is being flushed.
 	cache := pebble.NewCache(s.CacheBytes + 2*int64(cmp.Or(s.StateMemTableBytes, defaultMemTableBytes)))
 	defer cache.Unref() // the store holds its own reference
@@ -76,6 +78,7 @@ func OpenDisk(s Settings) (*Disk, error) {
 	if err != nil {
 		return nil, errors.Join(err, log.Close())
 	}
+
 	reclaimer := startReclaimer(state, cmp.Or(s.StateMemTableBytes, defaultMemTableBytes))
 	return &Disk{settings: s, log: log, state: state, checkpointer: newCheckpointer(state), reclaimer: reclaimer, readers: startReaders()}, nil
 }
@@ -119,6 +122,7 @@ func (db *DB) size() uint64 {
 		return 0
 	}
 	defer db.callers.leave()
+
 	m := db.db.Metrics()
 	m.BlobFiles.Local.LiveSize = m.BlobFiles.LiveSize
 	return m.DiskSpaceUsage()

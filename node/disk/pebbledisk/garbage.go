@@ -22,6 +22,7 @@ func (db *DB) findGarbage() (tables map[pebble.TableNum]bool, total uint64, err 
 	if err != nil {
 		return nil, 0, err
 	}
+
 	tables = map[pebble.TableNum]bool{}
 	for level := range bottomLevel {
 		for i := range levels[level] {
@@ -29,22 +30,26 @@ func (db *DB) findGarbage() (tables map[pebble.TableNum]bool, total uint64, err 
 			if t.TableStats.NumDeletions == 0 {
 				continue
 			}
+
 			var rewritten, values, valueBytes uint64
 			for other := range overlapping(t, levels[level:]) {
 				rewritten += other.Size
 				values += other.TableStats.NumEntries - other.TableStats.NumDeletions
 				valueBytes += other.TableStats.RawValueSize
 			}
+
 			garbage, err := db.sizeOfDeletedRanges(t)
 			if err != nil {
 				return nil, 0, err
 			}
+
 			garbage += valueBytes / max(1, values) * min(values, t.TableStats.NumDeletions)
 			if garbage*maxRewriteRatio >= rewritten {
 				tables[t.FileNum], total = true, total+garbage
 			}
 		}
 	}
+
 	return tables, total, nil
 }
 
@@ -57,6 +62,7 @@ func (db *DB) sizeOfDeletedRanges(t *pebble.SSTableInfo) (total uint64, err erro
 			return err
 		}
 		defer spans.Close()
+
 		span, err := spans.First()
 		for ; span != nil; span, err = spans.Next() {
 			// Expiry deletes many adjacent ranges, and each estimate counts whole blocks.
@@ -70,6 +76,7 @@ func (db *DB) sizeOfDeletedRanges(t *pebble.SSTableInfo) (total uint64, err erro
 	if err != nil && !errors.Is(err, os.ErrNotExist) { // a compaction may have replaced t
 		return 0, err
 	}
+
 	for _, r := range ranges {
 		size, err := db.db.EstimateDiskUsage(r.Start, r.End)
 		if err != nil {

@@ -24,6 +24,7 @@ func LockDir(fs vfs.FS, dir string) (io.Closer, error) {
 	if _, failedToCreate := errors.AsType[*os.PathError](err); err == nil || failedToCreate {
 		return lock, err
 	}
+
 	// For a holder in this process, Pebble returns an error of its own.
 	if errno, ok := errors.AsType[syscall.Errno](err); ok && !meansHeld(errno) {
 		return nil, &os.PathError{Op: "lock", Path: name, Err: err}

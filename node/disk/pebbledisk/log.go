@@ -42,10 +42,12 @@ func OpenLog(o Options) (*LogDB, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	l := &LogDB{opts: o, lock: lock, fail: newFailure(&o), readers: new(sync.WaitGroup)}
 	if l.engine, err = l.openEngine(); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
+
 	if !o.ReadOnly {
 		if err := l.removeLeftovers(); err != nil {
 			return nil, errors.Join(workaround.MapError(err), l.Close())
@@ -62,6 +64,7 @@ func (l *LogDB) openEngine() (logEngine, error) {
 	if migrated {
 		return seglog.Open(l.segmentOptions())
 	}
+
 	db, err := openLocked(l.opts, Log, io.NopCloser(nil), l.fail)
 	if err != nil {
 		return nil, err
@@ -98,6 +101,7 @@ func (l *LogDB) Get(key []byte) ([]byte, error) {
 		return nil, errClosed
 	}
 	defer l.callers.leave()
+
 	e, release := l.acquire()
 	defer release()
 	return e.Get(key)
@@ -109,6 +113,7 @@ func (l *LogDB) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 		return errClosed
 	}
 	defer l.callers.leave()
+
 	e, release := l.acquire()
 	defer release()
 	return e.Scan(lo, hi, f)
@@ -120,6 +125,7 @@ func (l *LogDB) ScanPreviews(lo, hi []byte, f func(key, preview []byte, size int
 		return errClosed
 	}
 	defer l.callers.leave()
+
 	e, release := l.acquire()
 	defer release()
 	return disk.ScanPreviews(e, lo, hi, f)
@@ -147,6 +153,7 @@ func (l *LogDB) Size() uint64 {
 		return 0
 	}
 	defer l.callers.leave()
+
 	e, release := l.acquire()
 	defer release()
 	return e.Size()
@@ -166,6 +173,7 @@ func (l *LogDB) Apply(b *disk.Batch) error {
 		return errClosed
 	}
 	defer l.callers.leave()
+
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	l.writeMirror(b)
@@ -180,6 +188,7 @@ func (l *LogDB) Sync(b *disk.Batch, done func(error)) {
 		return
 	}
 	defer l.callers.leave()
+
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	l.writeMirror(b)
@@ -217,6 +226,7 @@ func salvage(fs vfs.FS, dir string, role Role, onlyKey string) (*Salvaged, error
 	if err != nil {
 		return nil, err
 	}
+
 	if migrated {
 		log, err := seglog.Open(seglog.Options{FS: fs, Dir: dir, Mode: seglog.Salvage, OnlyKey: onlyKey})
 		if err != nil {
@@ -224,6 +234,7 @@ func salvage(fs vfs.FS, dir string, role Role, onlyKey string) (*Salvaged, error
 		}
 		return &Salvaged{Reader: log, Closer: log, Skipped: log.Skipped()}, nil
 	}
+
 	versions, err := Versions(fs, dir)
 	if len(versions) == 0 {
 		return nil, cmp.Or(err, disk.ErrCorrupt)
@@ -232,6 +243,7 @@ func salvage(fs vfs.FS, dir string, role Role, onlyKey string) (*Salvaged, error
 	if err != nil {
 		return nil, err
 	}
+
 	_, lost := db.checkTail()
 	return &Salvaged{Reader: db.Readable(), Closer: db, Skipped: lost}, nil
 }

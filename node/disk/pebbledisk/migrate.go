@@ -37,10 +37,12 @@ func (l *LogDB) Migrate() error {
 	if !ok || l.fail.Err() != nil {
 		return l.fail.Err()
 	}
+
 	if usage, err := l.opts.FS.GetDiskUsage(l.opts.Dir); err == nil && usage.AvailBytes/2 < old.Size() {
 		l.fail.Errorf("the raft log keeps its older, slower layout until a restart finds %d MB of free disk space", 2*old.Size()>>20+1)
 		return nil
 	}
+
 	if err := l.migrate(old); err != nil && !errors.Is(err, errClosing) {
 		return l.fail.Set(err)
 	}
@@ -52,6 +54,7 @@ func (l *LogDB) migrate(old *pebbleLog) error {
 	if err != nil {
 		return err
 	}
+
 	l.setMirror(next)
 	readers := l.readers
 	if err = l.copyKeys(old, next); err == nil {
@@ -61,6 +64,7 @@ func (l *LogDB) migrate(old *pebbleLog) error {
 		l.setMirror(nil)
 		return errors.Join(err, next.Close())
 	}
+
 	readers.Wait()
 	if err := old.Close(); err != nil {
 		return err
@@ -98,6 +102,7 @@ func (l *LogDB) copyKeys(old *pebbleLog, next *seglog.Log) error {
 		})
 		l.writeMirror(&b)
 		l.mu.Unlock()
+
 		if err == nil {
 			err = drain(next)
 		}
@@ -112,6 +117,7 @@ func (l *LogDB) copyKeys(old *pebbleLog, next *seglog.Log) error {
 func (l *LogDB) cutOver(old *pebbleLog, next *seglog.Log) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	err := errors.Join(drain(old), drain(next))
 	if err == nil {
 		err = l.removeFiles(func(name string) bool { return name == migratingName })
@@ -119,6 +125,7 @@ func (l *LogDB) cutOver(old *pebbleLog, next *seglog.Log) error {
 	if err != nil {
 		return l.fail.Set(err) // before writes resume, because the commit may be durable
 	}
+
 	l.engine, l.mirror, l.readers = next, nil, new(sync.WaitGroup)
 	return nil
 }
@@ -135,6 +142,7 @@ func (l *LogDB) removeLeftovers() error {
 	if _, migrated := l.engine.(*seglog.Log); migrated {
 		return l.removeFiles(func(name string) bool { return workaround.IsStoreFile(name) || name == walWatermarkName })
 	}
+
 	if err := l.removeFiles(func(name string) bool { return seglog.IsSegment(name) || name == seglog.WatermarkName }); err != nil {
 		return err
 	}
@@ -150,6 +158,7 @@ func (l *LogDB) removeFiles(selects func(name string) bool) error {
 			err = fs.Remove(fs.PathJoin(dir, name))
 		}
 	}
+
 	if err != nil {
 		return err
 	}

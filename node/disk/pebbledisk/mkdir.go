@@ -21,9 +21,11 @@ func MakeDir(fs vfs.FS, dir string) error {
 			return err
 		}
 	}
+
 	if err := fs.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
+
 	err = SyncDir(fs, parent)
 	foreign := errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EINVAL) // sqsd cannot have created dir in such a parent
 	if foreign && !missing {

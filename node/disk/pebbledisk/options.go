@@ -70,11 +70,13 @@ func (o *Options) pebble(role Role, fs *workaround.FS) *pebble.Options {
 		L0CompactionThreshold: 4,
 		L0StopWritesThreshold: 1000,
 	}
+
 	fs.Install(p)
 	p.Experimental.CompactionScheduler = newScheduler()
 	if p.MemTableSize == 0 {
 		p.MemTableSize = defaultMemTableBytes
 	}
+
 	// A compaction may rewrite about ten sstables, or the whole base level, before it deletes its input. Scale both with the memtable
 	// size, which is small on small disks, to bound the temporary space.
 	p.LBaseMaxBytes = min(2*int64(p.MemTableSize), 64<<20)
@@ -82,9 +84,11 @@ func (o *Options) pebble(role Role, fs *workaround.FS) *pebble.Options {
 	if p.MemTableSize < defaultMemTableBytes {
 		p.L0StopWritesThreshold = 2 * p.L0CompactionThreshold // one compaction may rewrite all of L0
 	}
+
 	if o.FS == vfs.Default {
 		p.WithFSDefaults() // enables disk health checks, which report slow operations
 	}
+
 	switch role {
 	case Log:
 		// Entries are truncated soon after they are written, so compression would waste CPU.
@@ -108,5 +112,6 @@ func (o *Options) pebble(role Role, fs *workaround.FS) *pebble.Options {
 			p.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
 		}
 	}
+
 	return p
 }

@@ -51,6 +51,7 @@ func (db *DB) checkTail() (end watermark.Position, err error) {
 	view := db.db.NewSnapshot() // Pebble exposes its next sequence number only through a snapshot
 	defer view.Close()
 	end.Offset = uint64(db.db.Metrics().Snapshots.EarliestSeqNum)
+
 	synced, err := watermark.Read(db.fs, db.fs.PathJoin(db.dir, walWatermarkName))
 	if err == nil && end.Compare(synced) < 0 {
 		err = fmt.Errorf("%w: %s: the end of the log is lost, with %d acknowledged writes", disk.ErrCorrupt, db.dir, synced.Offset-end.Offset)
@@ -99,6 +100,7 @@ func (l *pebbleLog) run() {
 		clear(batch)
 		batch, l.waiting = l.waiting, batch[:0]
 		l.mu.Unlock()
+
 		if len(batch) == 0 {
 			return
 		}

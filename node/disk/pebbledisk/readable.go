@@ -52,6 +52,7 @@ func (r *Readable) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 		if !more || !isUnreadable(err) {
 			return err
 		}
+
 		r.gaps++
 		if key, err := r.db.firstKey(lo, hi); err == nil {
 			lo = successor(key) // only the value is unreadable
@@ -77,6 +78,7 @@ func (db *DB) firstKey(lo, hi []byte) (first []byte, err error) {
 			return workaround.MapError(err)
 		}
 		defer closeIter(it, &err)
+
 		first = hi
 		if it.First() {
 			first = bytes.Clone(it.Key())
@@ -95,11 +97,14 @@ func (db *DB) resume(lo, hi []byte) ([]byte, error) {
 	width := max(len(lo), len(hi), minDigits)
 	end := toNumber(hi, width)
 	bad, good := toNumber(lo, width), end
+
+	// Double the distance from lo until a key is readable.
 	for step, begin := big.NewInt(1), bad; ; step.Lsh(step, 1) {
 		next := new(big.Int).Add(begin, step)
 		if next.Cmp(good) >= 0 {
 			break
 		}
+
 		_, err := db.firstKey(toKey(next, width), hi)
 		if err == nil {
 			good = next
@@ -110,6 +115,8 @@ func (db *DB) resume(lo, hi []byte) ([]byte, error) {
 		}
 		bad = next
 	}
+
+	// Bisect between the last unreadable key and the first readable one.
 	for one := big.NewInt(1); new(big.Int).Sub(good, bad).Cmp(one) > 0; {
 		middle := new(big.Int).Add(bad, good)
 		middle.Rsh(middle, 1)
@@ -121,6 +128,7 @@ func (db *DB) resume(lo, hi []byte) ([]byte, error) {
 			return nil, err
 		}
 	}
+
 	if good.Cmp(end) == 0 {
 		return hi, nil
 	}

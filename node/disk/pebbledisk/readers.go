@@ -47,8 +47,10 @@ func (r *readers) add(priority disk.Priority, reads []func() error, done func(wa
 		done(false, nil)
 		return
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	b := &readBatch{unstarted: reads, unfinished: len(reads), done: done}
 	for range reads {
 		r.waiting.Push(priority, b)

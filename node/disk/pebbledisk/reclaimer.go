@@ -54,6 +54,7 @@ func (db *DB) noteDeletions(b *disk.Batch) {
 			n++
 		}
 	})
+
 	if n == 0 {
 		return
 	}
@@ -76,6 +77,7 @@ func (r *reclaimer) run(ctx context.Context) {
 				left = trailingRounds
 			}
 		}
+
 		select {
 		case <-r.db.deleted:
 		case <-ctx.Done():
@@ -98,13 +100,16 @@ func (r *reclaimer) round(ctx context.Context) (found bool, err error) {
 	if db.size() < r.minBytes {
 		return false, nil
 	}
+
 	if err := r.flushDeletions(); err != nil {
 		return false, err
 	}
+
 	// Closing the oldest snapshot makes Pebble look for work, such as blob files that are now old enough.
 	if err := db.db.NewSnapshot().Close(); err != nil {
 		return false, err
 	}
+
 	defer db.reclaiming.Store(false)
 	for level := 0; level < bottomLevel && pause(ctx, statsPause); level++ {
 		snapshots := db.db.Metrics().Snapshots
@@ -112,6 +117,7 @@ func (r *reclaimer) round(ctx context.Context) (found bool, err error) {
 		if isWorthwhile := found || garbage >= r.minBytes; err != nil || !isWorthwhile {
 			return found || snapshots.Count > 0, err
 		}
+
 		found = true
 		db.reclaiming.Store(true)
 		err = db.compactLevel(ctx, level, db.freeSpace, func(t *pebble.SSTableInfo) bool {
@@ -130,10 +136,12 @@ func (r *reclaimer) flushDeletions() error {
 	if err != nil {
 		return err
 	}
+
 	var entryBytes uint64 // the highest mean of any sstable
 	for _, t := range slices.Concat(levels...) {
 		entryBytes = max(entryBytes, (t.TableStats.RawKeySize+t.TableStats.RawValueSize)/max(1, t.TableStats.NumEntries))
 	}
+
 	if r.db.rangeDeletions.Load() == 0 && r.db.deletions.Load()*entryBytes < r.minBytes {
 		return nil
 	}

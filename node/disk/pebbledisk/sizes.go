@@ -23,6 +23,7 @@ func (db *DB) findMismatched() (paths []string) {
 			paths = append(paths, path)
 		}
 	}
+
 	version := db.db.DebugCurrentVersion()
 	for _, level := range version.Levels {
 		for table := range level.All() {
@@ -32,6 +33,7 @@ func (db *DB) findMismatched() (paths []string) {
 	for blob := range version.BlobFiles.All() {
 		check(blob.Physical.FileNum.String()+workaround.BlobSuffix, blob.Physical.Size)
 	}
+
 	return paths
 }
 
@@ -52,5 +54,6 @@ func checkSizes(o Options) error {
 	if err != nil {
 		return err
 	}
+
 	return errors.Join(db.mismatchError(), db.Close())
 }

@@ -36,6 +36,7 @@ func (s *snapshot) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 		return errClosed
 	}
 	defer s.db.callers.leave()
+
 	var interrupted error
 	err := scan(s.db.fail, s.s, lo, hi, func(key, value []byte) bool {
 		if s.db.callers.closed.Load() { // a shutdown must not wait for the scan of a whole backlog

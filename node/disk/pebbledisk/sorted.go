@@ -37,6 +37,7 @@ func eachSorted(b *disk.Batch, f func(kind disk.OpKind, key, value []byte)) {
 		s.order = append(s.order, int32(len(s.operations)))
 		s.operations = append(s.operations, operation{kind, key, value})
 	})
+
 	s.drain(f)
 	sorters.Put(s)
 }
@@ -49,6 +50,7 @@ func (s *sorter) drain(f func(kind disk.OpKind, key, value []byte)) {
 		o := &s.operations[i]
 		f(o.kind, o.key, o.value)
 	}
+
 	clear(s.operations) // the pool must not pin the batch
 	s.operations, s.order = s.operations[:0], s.order[:0]
 }

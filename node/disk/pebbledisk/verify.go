@@ -23,6 +23,7 @@ func (db *DB) VerifyTables() error {
 		if err != nil {
 			return workaround.MapError(err)
 		}
+
 		for _, table := range slices.Concat(levels...) {
 			path := db.tablePath(&table)
 			if err := db.readTable(path, (*sstable.Reader).ValidateBlockChecksums); err != nil {
@@ -46,6 +47,7 @@ func (db *DB) readTable(path string, read func(*sstable.Reader) error) error {
 	if f, err = workaround.VerifyBlocks(f, path); err != nil {
 		return err
 	}
+
 	readable, err := sstable.NewSimpleReadable(f)
 	if err != nil {
 		return errors.Join(err, f.Close())
@@ -54,5 +56,6 @@ func (db *DB) readTable(path string, read func(*sstable.Reader) error) error {
 	if err != nil {
 		return errors.Join(err, f.Close())
 	}
+
 	return errors.Join(read(r), r.Close())
 }

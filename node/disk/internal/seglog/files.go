@@ -9,6 +9,7 @@ func (l *Log) closeOldFiles(head *segment) {
 	l.mu.Lock()
 	all := slices.Clone(l.segments)
 	l.mu.Unlock()
+
 	for _, s := range all {
 		l.closeIfOld(s, head)
 	}
@@ -19,6 +20,7 @@ func (l *Log) closeIfOld(s, head *segment) {
 	if l.opts.MaxOpenFiles == 0 || s.number+uint64(l.opts.MaxOpenFiles) > head.number || !s.reading.TryLock() {
 		return
 	}
+
 	defer s.reading.Unlock()
 	_ = s.closeFile() // its content is durable
 	s.file = nil
@@ -27,6 +29,7 @@ func (l *Log) closeIfOld(s, head *segment) {
 func (l *Log) readAt(s *segment, buf []byte, offset int64) (n int, err error) {
 	s.reading.RLock()
 	defer s.reading.RUnlock()
+
 	file := s.file
 	if file == nil {
 		if file, err = l.opts.FS.Open(l.path(s)); err != nil {

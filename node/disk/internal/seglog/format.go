@@ -74,6 +74,7 @@ func (f *frame) putHeader(salt uint64) {
 	if f.sealed {
 		f.data[sealedAt] = 1
 	}
+
 	binary.LittleEndian.PutUint32(f.data[checksumAt:], frameChecksum(f.data))
 }
 
@@ -83,6 +84,7 @@ func parseFrame(content []byte, offset int, salt uint64) (f frame, ok bool) {
 	if len(data) < headerBytes || binary.LittleEndian.Uint64(data) != salt {
 		return f, false
 	}
+
 	size := uint64(binary.LittleEndian.Uint32(data[sizeAt:]))
 	if size < headerBytes || size > uint64(len(data)) || frameChecksum(data[:size]) != binary.LittleEndian.Uint32(data[checksumAt:]) {
 		return f, false
@@ -131,6 +133,7 @@ func (f *frame) each(visit func(operation)) error {
 		if op.kind < disk.OpSet || op.kind > disk.OpDeleteRange {
 			return errOperation
 		}
+
 		if op.key, rest, err = codec.CutBytes(rest[1:]); err != nil {
 			return err
 		}

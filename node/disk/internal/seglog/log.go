@@ -115,6 +115,7 @@ func Create(o Options) (*Log, error) {
 	if err := l.openWatermark(first); err != nil {
 		return nil, errors.Join(err, first.closeFile())
 	}
+
 	l.startSegment(first)
 	return l.start()
 }
@@ -129,9 +130,11 @@ func (l *Log) start() (*Log, error) {
 	if l.err != nil {
 		return nil, errors.Join(l.err, l.closeFiles())
 	}
+
 	if l.opts.Stepped != nil {
 		return l, nil
 	}
+
 	l.watermark.SyncInBackground(func(err error) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -171,6 +174,7 @@ func (l *Log) append(b *disk.Batch, done func(error)) {
 	if l.opts.Mode != ReadWrite {
 		panic("write to a read-only log")
 	}
+
 	c, head := l.nextCommit(), l.head()
 	c.done = append(c.done, done)
 	if b.Size() > maxBatchBytes {
@@ -179,6 +183,7 @@ func (l *Log) append(b *disk.Batch, done func(error)) {
 	if l.err != nil {
 		return
 	}
+
 	c.data = slices.Grow(c.data, b.Size())
 	b.Each(func(kind disk.OpKind, key, value []byte) {
 		l.index.apply(head, c.add(kind, key, value))
@@ -186,6 +191,7 @@ func (l *Log) append(b *disk.Batch, done func(error)) {
 			l.wakeReclaimer()
 		}
 	})
+
 	if head.end = c.end(); head.end-head.manifestEnd >= l.opts.SegmentBytes {
 		l.rotate()
 	}
@@ -215,6 +221,7 @@ func (l *Log) rotate() {
 	if c.offset == 0 { // the manifest must be durable before the successor exists
 		c = l.queueCommit()
 	}
+
 	c.sealed, c.successor = true, l.newSegment(l.head().number+1)
 	l.startSegment(c.successor)
 	l.requireWatermark()
@@ -231,6 +238,7 @@ func (l *Log) startSegment(s *segment) {
 			kept, m = append(kept, old), append(m, manifestEntry{old.segmentID, old.live.encode()})
 		}
 	}
+
 	l.segments = append(kept, s) // a new slice, because snapshots share the old one
 	c := l.nextCommit()
 	c.data, c.retired = codec.AppendBytes(c.data, codec.Append(nil, &m)), retired
@@ -242,6 +250,7 @@ func (l *Log) fail(err error) {
 	if err == nil || l.err != nil {
 		return
 	}
+
 	l.err = fsutil.Classify(err)
 	if l.opts.OnFail != nil {
 		l.opts.OnFail(l.err)
@@ -264,6 +273,7 @@ func (l *Log) Close() error {
 		l.mu.Unlock()
 		l.writer.Wait()
 	}
+
 	err := l.closeFiles() // stops the last goroutine that can set l.err
 	return errors.Join(l.err, err)
 }
@@ -275,6 +285,7 @@ func (l *Log) awaitDurable(s *segment, offset int) {
 			l.synced.Wait()
 			continue
 		}
+
 		l.mu.Unlock()
 		l.flush(l.dequeue())
 		l.mu.Lock()

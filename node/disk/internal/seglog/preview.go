@@ -14,6 +14,7 @@ func (p *previews) set(number uint32, value []byte) {
 func (l *Log) ScanPreviews(lo, hi []byte, f func(key, preview []byte, size int) bool) error {
 	view := l.snapshot()
 	defer view.Close()
+
 	var value []byte
 	err := view.err
 	view.index.each(lo, hi, func(key string, at location) bool {

@@ -48,6 +48,7 @@ func (v *snapshot) Get(key []byte) ([]byte, error) {
 	if v.err != nil {
 		return nil, v.err
 	}
+
 	at, ok := v.index.get(string(key))
 	if !ok {
 		return nil, disk.ErrNotFound
@@ -68,6 +69,7 @@ func (v *snapshot) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 func (v *snapshot) Close() error {
 	v.log.mu.Lock()
 	defer v.log.mu.Unlock()
+
 	for _, s := range v.segments {
 		if s.readers--; s.readers == 0 && slices.Contains(v.log.spares, s) {
 			v.log.wakeReclaimer()
@@ -87,11 +89,13 @@ func (l *Log) read(at location, buf []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	buf = slices.Grow(buf[:0], int(at.length))[:at.length]
 	n, err := l.readAt(at.segment, buf, int64(at.offset))
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, fsutil.Classify(err)
 	}
+
 	if n < len(buf) || checksum(buf) != at.checksum {
 		return nil, fmt.Errorf("%w: %s: value at %d", disk.ErrCorrupt, l.path(at.segment), at.offset)
 	}

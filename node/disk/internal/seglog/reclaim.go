@@ -46,6 +46,7 @@ func (l *Log) reclaim() bool {
 	if work == nil {
 		return false
 	}
+
 	l.mu.Unlock()
 	err := work()
 	l.mu.Lock()
@@ -58,6 +59,7 @@ func (l *Log) nextReclaim() func() error {
 	if s := l.takeSpare(func(s *segment) bool { return len(l.spares) > maxSpares || l.isOversized(s) }); s != nil {
 		return func() error { return l.removeFile(s) }
 	}
+
 	var sparsest *segment
 	dead, excess := 0, 0
 	for _, s := range l.segments[:len(l.segments)-1] {
@@ -69,6 +71,7 @@ func (l *Log) nextReclaim() func() error {
 			sparsest = s
 		}
 	}
+
 	if dead > maxDead {
 		l.rotate()
 	}
@@ -93,6 +96,7 @@ func (l *Log) takeSpare(wanted func(*segment) bool) *segment {
 	if i < 0 {
 		return nil
 	}
+
 	s := l.spares[i]
 	l.spares = slices.Delete(l.spares, i, i+1)
 	return s
@@ -108,9 +112,11 @@ func (l *Log) removeFile(s *segment) error {
 func (l *Log) relocate(from *segment) (err error) {
 	view := l.snapshot()
 	defer view.Close()
+
 	var b disk.Batch
 	var value []byte
 	unsynced := 0
+
 	view.index.Scan(func(e indexEntry) bool {
 		key, at := e.key, e.at
 		if at.segment != from {
@@ -119,6 +125,7 @@ func (l *Log) relocate(from *segment) (err error) {
 		if value, err = l.read(at, value); err != nil {
 			return false
 		}
+
 		b.Reset()
 		b.Set([]byte(key), value)
 		l.mu.Lock()
@@ -126,6 +133,7 @@ func (l *Log) relocate(from *segment) (err error) {
 		if from.live.has(at.number) { // the key may have changed since the snapshot
 			l.append(&b, func(error) {})
 		}
+
 		if unsynced += b.Size(); unsynced >= relocateBytes {
 			l.awaitDurable(l.head(), l.head().end)
 			unsynced = 0

@@ -28,10 +28,12 @@ func Open(o Options) (*Log, error) {
 	if o.Mode == Salvage {
 		return salvage(o)
 	}
+
 	l := newLog(o)
 	if err := l.recover(); err != nil {
 		return nil, errors.Join(err, l.closeFiles())
 	}
+
 	if o.Mode != ReadWrite {
 		return l, nil
 	}
@@ -43,10 +45,13 @@ func (l *Log) recover() error {
 	if err := l.listFiles(); err != nil {
 		return fsutil.Classify(err)
 	}
+
 	head, content, m, err := l.findHead()
 	if err != nil {
 		return err
 	}
+
+	// Index the values that the head's manifest lists in the earlier segments, and then replay the head on top of them.
 	newest := l.spares[len(l.spares)-1].number
 	var buf []byte
 	for _, listed := range m {
@@ -61,6 +66,7 @@ func (l *Log) recover() error {
 			break
 		}
 	}
+
 	sealed, err := l.replay(l.adopt(head.segmentID), content)
 	switch {
 	case err != nil:
@@ -68,12 +74,15 @@ func (l *Log) recover() error {
 	case sealed && newest == head.number, newest > head.number+1:
 		return l.corrupt(head.segmentID, errNoSuccessor)
 	}
+
 	if err := l.checkTail(head); err != nil || l.opts.Mode != ReadWrite {
 		return err
 	}
+
 	if err := l.openWatermark(head); err != nil || !sealed {
 		return err
 	}
+
 	next := l.newSegment(head.number + 1) // the crash interrupted a rotation
 	if err := l.createFile(next); err != nil {
 		return fsutil.Classify(err)
@@ -100,15 +109,18 @@ func (l *Log) listFiles() error {
 			return err
 		}
 	}
+
 	names, err := l.opts.FS.List(l.opts.Dir)
 	if err != nil {
 		return err
 	}
+
 	for _, name := range names {
 		id, ok := parseName(name)
 		if !ok {
 			continue
 		}
+
 		s := &segment{segmentID: id}
 		info, err := l.opts.FS.Stat(l.path(s))
 		if err != nil {
@@ -117,6 +129,7 @@ func (l *Log) listFiles() error {
 		s.fileSize, l.spares = int(info.Size()), append(l.spares, s)
 		l.size.Add(info.Size())
 	}
+
 	slices.SortFunc(l.spares, func(a, b *segment) int { return cmp.Compare(a.number, b.number) })
 	return nil
 }
@@ -134,6 +147,7 @@ func (l *Log) findHead() (head *segment, content []byte, m manifest, err error) 
 			}
 			return s, content, m, l.corrupt(s.segmentID, err)
 		}
+
 		if _, later := findFrame(content, 0, s.salt); later {
 			return nil, nil, nil, l.corrupt(s.segmentID, errSyncedFrame)
 		}
@@ -156,6 +170,7 @@ func (l *Log) load(listed manifestEntry, head *segment, buf *[]byte) error {
 	if s == nil {
 		return l.corrupt(listed.segmentID, errMissing)
 	}
+
 	if err := l.readFile(s, false, buf); err != nil {
 		return err
 	}
@@ -171,6 +186,7 @@ func (l *Log) indexLive(s *segment, listed manifestEntry, content []byte) error 
 			offset, more = findFrame(content, offset, s.salt)
 			continue
 		}
+
 		offset, more, s.end, s.durable = f.end(), !f.sealed, f.end(), f.end()
 		number := f.first
 		err := f.each(func(op operation) {
@@ -187,6 +203,7 @@ func (l *Log) indexLive(s *segment, listed manifestEntry, content []byte) error 
 			return l.corrupt(s.segmentID, err)
 		}
 	}
+
 	if s.live.encode() != listed.live {
 		return l.corrupt(s.segmentID, errLostValues)
 	}
@@ -203,6 +220,7 @@ func (l *Log) replay(head *segment, content []byte) (sealed bool, err error) {
 			}
 			break
 		}
+
 		sealed, head.end, head.durable = f.sealed, f.end(), f.end()
 		err = f.each(func(op operation) {
 			if op.kind == disk.OpSet {
@@ -221,6 +239,7 @@ func (l *Log) readFile(s *segment, mayBeHead bool, buf *[]byte) error {
 	if err := l.openFile(s, mayBeHead && l.opts.Mode == ReadWrite); err != nil {
 		return fsutil.Classify(err)
 	}
+
 	n, err := s.file.ReadAt((*buf)[:s.fileSize], 0)
 	*buf = (*buf)[:n]
 	if errors.Is(err, io.EOF) {
@@ -235,6 +254,7 @@ func (l *Log) openFile(s *segment, forWriting bool) (err error) {
 		s.file, err = l.opts.FS.Open(l.path(s))
 		return err
 	}
+
 	if s.file, err = l.opts.FS.OpenReadWrite(l.path(s), vfs.WriteCategoryUnspecified); err != nil {
 		return err
 	}
@@ -250,6 +270,7 @@ func (l *Log) corrupt(id segmentID, err error) error {
 	if err == nil {
 		return nil
 	}
+
 	if err = fmt.Errorf("%s: %w", l.opts.FS.PathJoin(l.opts.Dir, id.name()), err); errors.Is(err, codec.ErrNewerFormat) {
 		return err
 	}

@@ -15,17 +15,20 @@ func salvage(o Options) (*Log, error) {
 	if corruption == nil || errors.Is(corruption, codec.ErrNewerFormat) {
 		return l, corruption
 	}
+
 	l = newLog(o)
 	l.skipped = corruption
 	if err := l.listFiles(); err != nil {
 		return nil, fsutil.Classify(err)
 	}
+
 	first, m := l.newestManifest()
 	for _, listed := range m {
 		if s := l.adopt(listed.segmentID); s != nil {
 			_ = l.indexLive(s, listed, l.readRest(s)) // Skipped reports only the first corruption
 		}
 	}
+
 	for _, s := range slices.Clone(l.spares) {
 		if s.number >= first {
 			replayRest(&l.index, l.adopt(s.segmentID), l.readRest(s))
@@ -55,6 +58,7 @@ func (l *Log) readRest(s *segment) []byte {
 	if s.file == nil && l.openFile(s, false) != nil {
 		return nil
 	}
+
 	content := make([]byte, s.fileSize)
 	for at := 0; at < len(content); at += blockBytes {
 		_, _ = s.file.ReadAt(content[at:min(at+blockBytes, len(content))], int64(at)) // the frames of a failed block fail their checksums
@@ -70,6 +74,7 @@ func replayRest(x *index, s *segment, content []byte) {
 			offset, more = findFrame(content, offset, s.salt)
 			continue
 		}
+
 		offset, more, s.end, s.durable = f.end(), !f.sealed, f.end(), f.end()
 		_ = f.each(func(op operation) { x.apply(s, op) }) // the rest of a malformed frame is lost
 	}

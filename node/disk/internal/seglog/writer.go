@@ -68,6 +68,7 @@ func (l *Log) dequeue() (c *commit, failed error) {
 		}
 		l.queued.Wait()
 	}
+
 	c = l.queue[0]
 	l.queue = slices.Delete(l.queue, 0, 1)
 	return c, l.err
@@ -84,6 +85,7 @@ func (l *Log) flush(c *commit, err error) {
 	if err == nil && len(c.done) > 0 { // the loss of a last frame without batches is harmless
 		err = l.watermark.Advance(c.segment.position(c.end()))
 	}
+
 	l.mu.Lock()
 	l.fail(err)
 	if l.err == nil {
@@ -92,9 +94,11 @@ func (l *Log) flush(c *commit, err error) {
 	l.spares, err = append(l.spares, c.retired...), l.err // a failed log only closes its spares
 	l.mu.Unlock()
 	l.synced.Broadcast()
+
 	for _, done := range c.done {
 		done(err)
 	}
+
 	if c.offset == 0 {
 		l.closeOldFiles(c.segment)
 		l.wakeReclaimer()
@@ -138,6 +142,7 @@ func (l *Log) write(c *commit) error {
 	c.putHeader(s.salt)
 	data := append(c.data, make([]byte, l.paddedEnd(c)-c.end())...)
 	c.data = data[:len(c.data)] // the pool keeps the larger buffer
+
 	// Linux sizes the page cache's folios by the write that creates them, and a later frame dirties a whole folio. Most zeros are therefore
 	// written in pieces, which the sync merges.
 	for from, to := 0, roundUpToBlock(c.end()+minGrowth)-c.offset; from < len(data); from, to = to, to+zeroPiece {
@@ -145,6 +150,7 @@ func (l *Log) write(c *commit) error {
 			return err
 		}
 	}
+
 	if grown := c.offset + len(data) - s.fileSize; grown > 0 {
 		s.fileSize += grown
 		l.size.Add(int64(grown))
@@ -157,12 +163,14 @@ func (l *Log) createFile(s *segment) error {
 	l.mu.Lock()
 	spare := l.takeSpare(func(s *segment) bool { return !l.isOversized(s) })
 	l.mu.Unlock()
+
 	if spare != nil {
 		if err := errors.Join(spare.closeFile(), l.opts.FS.Rename(l.path(spare), l.path(s))); err != nil {
 			return err
 		}
 		s.fileSize = spare.fileSize
 	}
+
 	file, err := l.opts.FS.OpenReadWrite(l.path(s), vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err

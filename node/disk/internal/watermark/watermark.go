@@ -66,6 +66,7 @@ func readSlots(f io.ReaderAt) (all [slots]Position, err error) {
 		if _, err := f.ReadAt(b[:], int64(i*blockBytes)); err != nil && !errors.Is(err, io.EOF) {
 			return all, fsutil.Classify(err)
 		}
+
 		if crc32.Checksum(b[:slotBytes-4], castagnoli) != binary.LittleEndian.Uint32(b[slotBytes-4:]) {
 			continue
 		}
@@ -108,6 +109,7 @@ func Open(fs vfs.FS, path string, at Position) (*File, error) {
 	if err != nil {
 		return nil, fsutil.Classify(err)
 	}
+
 	f := &File{file: file, next: 1, latest: at, advanced: make(chan struct{}, 1), closing: make(chan struct{})}
 	if err = f.reset(); err == nil {
 		err = fsutil.SyncDir(fs, fs.PathDir(path))
@@ -123,6 +125,7 @@ func (f *File) reset() error {
 	if err := f.file.SyncData(); err != nil { // the previous process may have crashed within a Sync
 		return err
 	}
+
 	all, err := readSlots(f.file)
 	if err != nil {
 		return err
@@ -130,6 +133,7 @@ func (f *File) reset() error {
 	if all[2].Compare(all[1]) < 0 {
 		f.next = 2
 	}
+
 	if err := f.Sync(); err != nil {
 		return err
 	}
@@ -146,6 +150,7 @@ func (f *File) Advance(p Position) error {
 	f.mu.Lock()
 	f.latest = p
 	f.mu.Unlock()
+
 	select {
 	case f.advanced <- struct{}{}:
 	default:
@@ -158,12 +163,14 @@ func (f *File) Sync() error {
 	f.mu.Lock()
 	p := f.latest
 	f.mu.Unlock()
+
 	if err := f.write(f.next, p); err != nil {
 		return err
 	}
 	if err := f.file.SyncData(); err != nil {
 		return err
 	}
+
 	f.next = slots - f.next
 	return nil
 }

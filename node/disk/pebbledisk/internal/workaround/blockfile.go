@@ -65,6 +65,7 @@ func (f *blockFile) isValid(p []byte, at int64) bool {
 	case isFooter:
 		return true // Pebble verifies sstable footers itself
 	}
+
 	end := len(p) - sumBytes
 	return end >= 0 && checksum(p[:end]) == binary.LittleEndian.Uint32(p[end:])
 }

@@ -74,6 +74,7 @@ func (f *Failure) Guard(op func() error) (err error) {
 	if err := f.Err(); err != nil {
 		return err
 	}
+
 	defer func() {
 		switch p := recover().(type) {
 		case nil:
@@ -94,6 +95,7 @@ func (f *Failure) Guard(op func() error) (err error) {
 			panic(p)
 		}
 	}()
+
 	err = op()
 	return cmp.Or(f.Err(), err) // FS hides write errors from Pebble and disguises read errors, so the store's failure comes first
 }
@@ -216,9 +218,11 @@ func MapError(err error) error {
 	if err == nil || fsutil.IsClassified(err) {
 		return err
 	}
+
 	if info := pebble.ExtractDataCorruptionInfo(err); info != nil {
 		return corruptionError(*info)
 	}
+
 	switch {
 	case errors.Is(err, pebble.ErrNotFound):
 		return disk.ErrNotFound

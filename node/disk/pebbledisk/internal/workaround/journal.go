@@ -84,10 +84,12 @@ func checkLog(fs vfs.FS, path string) error {
 	if !ok {
 		return nil
 	}
+
 	names, err := fs.List(dir)
 	if err != nil {
 		return MapError(err)
 	}
+
 	c := logCheck{number: number, closed: slices.ContainsFunc(names, isLogAfter(number))}
 	err = c.read(fs, path)
 	if errors.Is(err, errSyncedRecordCorrupt) {
@@ -129,6 +131,7 @@ func (c *logCheck) read(fs vfs.FS, path string) error {
 		return err
 	}
 	defer f.Close()
+
 	for block := make([]byte, journalBlock); ; {
 		n, err := io.ReadFull(f, block)
 		if err != nil && err != io.ErrUnexpectedEOF && err != io.EOF {
@@ -182,10 +185,12 @@ func (c *logCheck) parse(b []byte) (position chunkPosition, payload []byte, size
 	if len(b) < firstLogFormat.header {
 		return 0, nil, 0, false
 	}
+
 	fileNumber := binary.LittleEndian.Uint32(b[minHeader:])
 	if fileNumber != uint32(c.number) && fileNumber != uint32(c.number)+1 {
 		return 0, nil, 0, false // for example, a stale chunk in a recycled file
 	}
+
 	if position, payload, size = firstLogFormat.parse(b); size == 0 {
 		position, payload, size = logFormat.parse(b)
 	}
@@ -200,6 +205,7 @@ func (f chunkFormat) parse(b []byte) (position chunkPosition, payload []byte, si
 	if len(b) < f.header || b[6] <= f.base || b[6] > f.base+byte(lastChunk) {
 		return 0, nil, 0
 	}
+
 	size = f.header + int(binary.LittleEndian.Uint16(b[4:]))
 	if size > len(b) {
 		return 0, nil, 0
@@ -220,18 +226,21 @@ func (c *logCheck) visit(position chunkPosition, payload []byte) error {
 	if starts {
 		c.pending = binary.LittleEndian.Uint64(payload) + uint64(binary.LittleEndian.Uint32(payload[8:]))
 	}
+
 	if !c.broken {
 		if position == fullChunk || position == lastChunk {
 			c.lost, c.known = c.pending, true
 		}
 		return nil
 	}
+
 	if c.closed {
 		return errSyncedRecordCorrupt
 	}
 	if !starts {
 		return nil
 	}
+
 	if !c.known {
 		c.lost, c.known = binary.LittleEndian.Uint64(payload), true
 	}

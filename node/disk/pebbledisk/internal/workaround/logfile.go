@@ -35,6 +35,7 @@ func (f *logFile) Write(p []byte) (int, error) {
 			f.size += int64(n)
 		}
 	}
+
 	n, err := f.File.Write(p)
 	f.at += int64(n)
 	f.size = max(f.size, f.at)

@@ -90,6 +90,7 @@ func readManifest(fs vfs.FS, name string) (records []byte, err error) {
 			records = data[:end]
 		}
 	}
+
 	if len(records) < min(length[0], length[1]) {
 		err = cmp.Or(denied, fmt.Errorf("%w: both copies of %s", disk.ErrCorrupt, name))
 	}
@@ -113,10 +114,12 @@ func recordEnds(data []byte) (ends []int) {
 			at += len(block) // padding
 			continue
 		}
+
 		position, _, size := manifestFormat.parse(block)
 		if size == 0 {
 			return ends
 		}
+
 		at += size
 		if position == fullChunk || position == lastChunk {
 			ends = append(ends, at)
@@ -139,6 +142,7 @@ func lostMarkers(fs vfs.FS, dir string) (lost []string, err error) {
 	if err != nil || !slices.ContainsFunc(names, holdsData) {
 		return nil, err
 	}
+
 	if !slices.ContainsFunc(names, hasPrefix(manifestMarker)) {
 		latest := ""
 		for _, name := range names {
@@ -152,11 +156,13 @@ func lostMarkers(fs vfs.FS, dir string) (lost []string, err error) {
 				latest = name
 			}
 		}
+
 		if latest == "" {
 			return nil, fmt.Errorf("%w: %s has sstables but no manifest", disk.ErrCorrupt, dir)
 		}
 		lost = append(lost, manifestMarker+"000000."+latest)
 	}
+
 	if !slices.ContainsFunc(names, hasPrefix(formatMarker)) {
 		lost = append(lost, formatMarker+"000000."+format.String())
 	}
@@ -177,6 +183,7 @@ func (fs *FS) RestoreMarkers(dir string) error {
 	if err != nil {
 		return err
 	}
+
 	for _, name := range lost {
 		f, err := fs.Create(fs.PathJoin(dir, name), vfs.WriteCategoryUnspecified)
 		if err != nil {

@@ -50,6 +50,7 @@ func (fs *FS) mutate(op func() error) error {
 	if fs.fail.Err() != nil {
 		return nil
 	}
+
 	err := op()
 	if err == nil || errors.Is(err, os.ErrNotExist) { // Pebble expects and handles this error
 		return err
@@ -68,6 +69,7 @@ func (fs *FS) open(open func() (vfs.File, error)) (vfs.File, error) {
 		}
 		return err
 	})
+
 	if err != nil {
 		return nil, err
 	}
@@ -79,6 +81,7 @@ func (fs *FS) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
 	if slices.Contains(fs.hidden, name) {
 		return nil, &os.PathError{Op: "open", Path: name, Err: os.ErrNotExist}
 	}
+
 	if isManifest(fs, name) {
 		records, err := readManifest(fs.FS, name)
 		if err != nil {
@@ -86,9 +89,11 @@ func (fs *FS) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
 		}
 		return vfs.NewMemFile(records), nil
 	}
+
 	if err := checkLog(fs.FS, name); err != nil {
 		return nil, err
 	}
+
 	f, err := fs.FS.Open(name, options...)
 	if err != nil {
 		return nil, err
@@ -111,6 +116,7 @@ func (fs *FS) List(dir string) ([]string, error) {
 	if err != nil || !fs.readOnly {
 		return names, err
 	}
+
 	lost, err := lostMarkers(fs.FS, dir)
 	return append(names, lost...), err
 }
@@ -121,6 +127,7 @@ func (fs *FS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, err
 	if isMarker(fs.PathBase(name)) {
 		fs.syncDirOf(name)
 	}
+
 	f, err := fs.open(func() (vfs.File, error) {
 		f, err := fs.FS.Create(name, category)
 		switch {
@@ -134,6 +141,7 @@ func (fs *FS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, err
 	if err != nil || !isManifest(fs, name) {
 		return f, err
 	}
+
 	second, err := fs.Create(name+copySuffix, category)
 	return &manifestFile{File: f, copy: second}, err
 }

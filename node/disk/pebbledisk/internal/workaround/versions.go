@@ -22,6 +22,8 @@ func Versions(fs vfs.FS, dir string) (all []vfs.FS, err error) {
 	if err != nil {
 		return nil, MapError(err)
 	}
+
+	// All versions end at the earliest WAL that is corrupt.
 	log := &corruptLog{number: math.MaxUint64}
 	for _, name := range names {
 		corrupted := log
@@ -32,11 +34,13 @@ func Versions(fs vfs.FS, dir string) (all []vfs.FS, err error) {
 			log = corrupted
 		}
 	}
+
 	manifests := map[string]bool{}
 	for _, name := range names {
 		manifests[manifestOf(name)] = true
 	}
 	delete(manifests, "")
+
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(manifests))) {
 		data, _ := readManifest(fs, fs.PathJoin(dir, name)) // the valid prefix of a corrupt manifest is still usable
 		for _, end := range slices.Backward(recordEnds(data)) {
