@@ -37,6 +37,7 @@ func CheckAddress(address string) error {
 	if n, numeric := strconv.ParseUint(port, 10, 16); err != nil || numeric != nil || n == 0 || host == "" {
 		return errors.New("must be host:port")
 	}
+
 	if len(address) > identity.MaxAddress || strings.ContainsAny(host, " /,=") {
 		return errors.New("has an invalid host name")
 	}

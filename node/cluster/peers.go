@@ -26,6 +26,7 @@ func ParsePeers(list string) (Peers, error) {
 		if !ok {
 			return nil, fmt.Errorf("%q must have the form 1=host:port", entry)
 		}
+
 		id, err := ParseNode(name)
 		if err != nil {
 			return nil, fmt.Errorf("node %q %w", name, err)
@@ -33,6 +34,7 @@ func ParsePeers(list string) (Peers, error) {
 		if err := CheckAddress(address); err != nil {
 			return nil, fmt.Errorf("address %q of node %d %w", address, id, err)
 		}
+
 		for _, other := range peers.IDs() {
 			if other == id || SameAddress(peers[other], address) {
 				return nil, fmt.Errorf("%q and %d=%s: IDs and addresses must be unique", entry, other, peers[other])
@@ -40,6 +42,7 @@ func ParsePeers(list string) (Peers, error) {
 		}
 		peers[id] = address
 	}
+
 	if len(peers) > MaxNodes {
 		return nil, fmt.Errorf("%d nodes are too many: a cluster has at most %d", len(peers), MaxNodes)
 	}

@@ -40,6 +40,7 @@ type bodyList struct {
 func (c *Controller) startBody(conn Conn, bytes int, pools ...*Pool) *largeBody {
 	now := c.rt.Elapsed()
 	b := &largeBody{conn: conn, pools: pools, bytes: bytes, covered: bytes, progressAt: now, onPaceAt: now}
+
 	c.mu.Lock()
 	defer c.unlock()
 	b.place = c.bodies.PushBack(b)
@@ -50,22 +51,25 @@ func (c *Controller) startBody(conn Conn, bytes int, pools ...*Pool) *largeBody 
 	return b
 }
 
-// advanceBody records progress, and returns how many bytes the tickets of a body must allow for. A slow client of unknown size keeps no
-// more from waiting requests than twice what its pace can move in its time.
+// advanceBody records progress, and returns how many bytes the tickets of a body must allow for. While other requests wait, a slow body of
+// unknown size keeps at most twice the bytes that it would transfer within bodyTime at its rate so far.
 func (c *Controller) advanceBody(b *largeBody, bytes int) (needed int) {
 	now := c.rt.Elapsed()
 	c.mu.Lock()
 	defer c.unlock()
+
 	if c.cfg.Tracer != nil && now > b.progressAt {
 		defer func() {
 			c.traceBody(b, fmt.Sprintf("moves %d bytes, and needs memory for %d of %d", bytes, needed, b.covered))
 		}()
 	}
+
 	earned := cmp.Or(b.dueAt, b.onPaceAt+c.bodyTime()*time.Duration(bytes)/time.Duration(b.bytes))
 	b.progressAt, b.onPaceAt = now, min(now, earned)
 	if b.dueAt == 0 {
 		return b.covered
 	}
+
 	elapsed := now - (b.dueAt - c.bodyTime())
 	switch b.moved += bytes; {
 	case b.moved > b.covered:
@@ -105,6 +109,7 @@ func (c *Controller) abortSlowBodies() (remaining bool) {
 	now := c.rt.Elapsed()
 	c.mu.Lock()
 	defer c.unlock()
+
 	for e := c.bodies.Front(); e != nil; {
 		b := e.Value.(*largeBody)
 		e = e.Next()
@@ -116,6 +121,7 @@ func (c *Controller) abortSlowBodies() (remaining bool) {
 			c.traceBody(b, "stays connected")
 		}
 	}
+
 	c.bodies.watched = c.bodies.Len() > 0
 	return c.bodies.watched
 }

@@ -73,6 +73,7 @@ func (c *Client) AdmitUnauthenticated(ctx context.Context, address string, bytes
 	if bytes <= c.c.SmallBody() {
 		return nil
 	}
+
 	if c.quota, err = c.acquire(ctx, c.c.unauthenticated, address, bytes); err != nil {
 		return err
 	}
@@ -80,6 +81,7 @@ func (c *Client) AdmitUnauthenticated(ctx context.Context, address string, bytes
 		c.quota.Release()
 		return err
 	}
+
 	c.body = c.c.startBody(c.conn, bytes, c.c.requests, c.c.unauthenticated)
 	return nil
 }
@@ -98,6 +100,7 @@ func (c *Client) acquire(ctx context.Context, p *Pool, key string, bytes int) (*
 	if t := p.Try(key, requestCopies*bytes); t != nil {
 		return t, nil
 	}
+
 	c.conn.Watch()
 	since, reserve := c.c.rt.Elapsed(), Patience(c.c.cfg.CallTimeout)/5
 	t, err := c.c.await(ctx, p, key, requestCopies*bytes, c.waited+reserve, wire.ReasonRequestMemory.Err())
@@ -119,6 +122,7 @@ func (c *Client) AdmitFiltersAfter(ctx context.Context, waited time.Duration, to
 	if c == nil || bytes <= c.c.SmallBody() {
 		return nil, nil
 	}
+
 	if t := c.c.filters.Try(topic, filterGrowth*bytes); t != nil {
 		return t, nil
 	}
@@ -147,6 +151,7 @@ func (t *Ticket) shrink(bytes int) {
 	if t == nil {
 		return
 	}
+
 	p := t.pool
 	if excess := t.bytes - max(bytes, p.c.minTicket); excess > 0 {
 		p.c.mu.Lock()
@@ -164,6 +169,7 @@ func (c *Client) Progress(bytes int) {
 	if b == nil || bytes <= 0 {
 		return
 	}
+
 	needed := c.c.advanceBody(b, bytes)
 	switch {
 	case needed < b.covered:
@@ -174,6 +180,7 @@ func (c *Client) Progress(bytes int) {
 		c.c.abort(b)
 		c.body = nil
 	}
+
 	b.covered = needed
 }
 
@@ -183,6 +190,7 @@ func regrow(t **Ticket, bytes int) bool {
 	if old == nil {
 		return true
 	}
+
 	larger := old.pool.Try(old.share.queue, requestCopies*bytes)
 	if larger != nil {
 		old.Release()
@@ -214,9 +222,11 @@ func (c *Client) Respond(bytes int) {
 	c.endBody()
 	c.request.Release()
 	c.quota.Release()
+
 	if bytes <= c.c.SmallBody() {
 		return
 	}
+
 	growth := bytes
 	if c.response != nil {
 		growth -= c.response.bytes
@@ -224,6 +234,7 @@ func (c *Client) Respond(bytes int) {
 	if growth > 0 {
 		c.growth = c.c.responses.Charge(c.queue, growth)
 	}
+
 	c.body = c.c.startBody(c.conn, bytes, c.c.responses)
 }
 
@@ -233,6 +244,7 @@ func (c *Client) End(delivered bool) {
 	if !delivered && c.undeliver != nil {
 		c.undeliver()
 	}
+
 	c.request.Release()
 	c.quota.Release()
 	c.response.Release()

@@ -83,6 +83,7 @@ func New(cfg Config) *Controller {
 	}
 	c.patient, c.endWaits = c.rt.WithCancel(context.Background())
 	c.minTicket = c.scaled(16 << 10)
+
 	memory := cfg.Budget / 10 * 3 // with its express allowance, each pool takes 3/8 of the budget
 	c.requests, c.responses = c.newPool(memory, memory), c.newPool(memory, memory)
 	c.filters = c.newPool(cfg.Budget/8, cfg.Budget/8)
@@ -178,10 +179,12 @@ func (c *Controller) TransferWindow(to topology.ShardID) *Pool {
 func (c *Controller) sendWindow(shard topology.ShardID, class trafficClass) *Pool {
 	c.mu.Lock()
 	defer c.unlock()
+
 	r := route{leader: c.leaders[shard], class: class}
 	if r.leader == 0 {
 		r.shard = shard
 	}
+
 	p := window(c, c.sendWindows, r, minWindow)
 	p.quiet = r.leader == 0 || class == transferTraffic
 	return p
@@ -206,9 +209,11 @@ func (c *Controller) AdmitSendAfter(
 	if age > Patience(c.cfg.CallTimeout) {
 		return nil, false, c.reject(p, queue, why.Err(shard.Name()))
 	}
+
 	if t = p.Try(queue, bytes); t != nil {
 		return t, false, nil
 	}
+
 	if client := ClientOf(ctx); client != nil {
 		client.conn.Watch()
 	}
@@ -245,11 +250,13 @@ func (c *Controller) await(
 ) (*Ticket, *wire.Error) {
 	waiting, cancel := c.rt.WithTimeout(ctx, max(0, Patience(c.cfg.CallTimeout)-waited), nil)
 	defer cancel()
+
 	granted := c.rt.NewSignal()
 	t := p.Wait(queue, bytes, granted.Notify)
 	if granted.Wait(waiting, c.patient) && ctx.Err() == nil {
 		return t, nil
 	}
+
 	defer t.Release()
 	if ctx.Err() != nil {
 		return nil, wire.ReasonWaitAbandoned.Err()

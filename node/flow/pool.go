@@ -68,12 +68,14 @@ func (p *Pool) Try(queue string, bytes int) *Ticket {
 func (p *Pool) Wait(queue string, bytes int, notify func()) *Ticket {
 	p.c.mu.Lock()
 	defer p.c.unlock()
+
 	t := p.newTicket(queue, bytes)
 	s := t.share
 	if s.wanted == 0 {
 		s.turn = p.nextTurn()
 		heap.Push(&p.blocked, s)
 	}
+
 	t.place, t.notify = s.waiting.PushBack(t), notify
 	s.wanted += t.bytes
 	p.waiting += t.bytes
@@ -98,6 +100,7 @@ func (p *Pool) Portion(n, size int) int {
 	if n <= portion {
 		return n
 	}
+
 	p.c.mu.Lock()
 	defer p.c.unlock()
 	if p.waiting < (1+p.slack)*p.limit.bytes() {
@@ -111,9 +114,11 @@ func (t *Ticket) Release() {
 	if t == nil {
 		return
 	}
+
 	p := t.pool
 	p.c.mu.Lock()
 	defer p.c.unlock()
+
 	s := t.share
 	switch {
 	case s == nil:
@@ -124,6 +129,7 @@ func (t *Ticket) Release() {
 		p.hold(t, -t.bytes)
 		p.limit.completed += t.bytes
 	}
+
 	t.share = nil
 	p.update(s)
 	p.dispatch(s)
@@ -146,6 +152,7 @@ func (p *Pool) newTicket(queue string, bytes int) *Ticket {
 		s = &share{queue: queue}
 		p.shares[queue] = s
 	}
+
 	now := p.c.rt.Elapsed()
 	p.limit.decay(now)
 	// The minimum falls as a window grows, so that its ceiling limits bytes rather than requests.
@@ -181,12 +188,14 @@ func (p *Pool) hold(t *Ticket, bytes int) {
 	s, half := t.share, p.limit.floor/2
 	wasLarge := s.held > half
 	s.held += bytes
+
 	switch {
 	case s.held > half && !wasLarge:
 		p.large = append(p.large, s)
 	case s.held <= half && wasLarge:
 		p.large = slices.DeleteFunc(p.large, func(other *share) bool { return other == s })
 	}
+
 	if t.express {
 		p.express += bytes
 	} else {
@@ -222,10 +231,12 @@ func (p *Pool) grantNext(s *share) bool {
 	if s.wanted == 0 {
 		return false
 	}
+
 	t := s.waiting.Front().Value.(*Ticket)
 	if !p.fits(t) {
 		return false
 	}
+
 	p.endWait(t)
 	p.grant(t)
 	return true
@@ -234,11 +245,13 @@ func (p *Pool) grantNext(s *share) bool {
 func (p *Pool) endWait(t *Ticket) {
 	s, now := t.share, p.c.rt.Elapsed()
 	p.c.noteWait(p, s.queue, now-t.since)
+
 	s.waiting.Remove(t.place)
 	p.waiting -= t.bytes
 	if s.wanted -= t.bytes; s.wanted == 0 {
 		heap.Remove(&p.blocked, s.index)
 	}
+
 	p.c.callbacks = append(p.c.callbacks, t.notify)
 	t.place, t.notify, t.since = nil, nil, now
 }

@@ -59,6 +59,7 @@ const (
 func (c *Controller) Stats() Stats {
 	c.mu.Lock()
 	defer c.unlock()
+
 	s := c.stats
 	s.Budget, s.Heaviest, s.SinceOverload = c.cfg.Budget, c.overload.heaviest, c.rt.Elapsed()-c.overload.at
 	for _, p := range c.pools {
@@ -103,10 +104,12 @@ func (c *Controller) noteOverload(key string) {
 	if o.heaviest != nil && now-o.at < sampleInterval {
 		return
 	}
+
 	o.heaviest, o.at = c.heaviest(), now
 	if now < o.quietUntil {
 		return
 	}
+
 	o.quietUntil = now + warnInterval
 	s, heaviest, affected := c.stats, describe(o.heaviest), "unknown" // a request may not have been read yet
 	if isResource(key) {
@@ -124,6 +127,7 @@ func (c *Controller) noteSlowClient() {
 	if now < c.bodies.quietUntil {
 		return
 	}
+
 	c.bodies.quietUntil = now + warnInterval
 	heaviest := describe(c.heaviest())
 	c.callbacks = append(c.callbacks, func() {
@@ -150,11 +154,13 @@ func (c *Controller) heaviest() []Demand {
 			}
 		}
 	}
+
 	var all []Demand
 	for key, n := range bytes { // order: sorted below
 		all = append(all, Demand{key, n})
 	}
 	slices.SortFunc(all, func(a, b Demand) int { return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Key, b.Key)) })
+
 	top := []Demand{}
 	for _, d := range all[:min(len(all), maxHeaviest)] {
 		if d.Bytes >= all[0].Bytes/10 {

@@ -65,6 +65,7 @@ func (s *Gatherer) supportedScope(scope Scope, all []shardResult[host.Total]) (_
 		lacksNamespace := a.Is.Namespace.IsZero() && int(a.Shard) < s.host.InitialShards()
 		older = older || lacksNamespace
 	}
+
 	scope.Extended = scope.Extended && extended
 	hasSends := scope.Sends && !ns.IsZero() && !older
 	scope.Sends = scope.Extended || hasSends
@@ -94,6 +95,7 @@ func (s *Gatherer) tryBarrier(ctx context.Context, scope Scope, f func(Snapshot)
 	if err != nil {
 		return err
 	}
+
 	scope, ns := s.supportedScope(scope, all)
 	var number uint64
 	for _, a := range all {
@@ -102,6 +104,7 @@ func (s *Gatherer) tryBarrier(ctx context.Context, scope Scope, f func(Snapshot)
 	if len(all) == 0 {
 		return errors.New("no shard has a leader")
 	}
+
 	local, err := s.host.Status()
 	if err != nil {
 		return err
@@ -111,6 +114,7 @@ func (s *Gatherer) tryBarrier(ctx context.Context, scope Scope, f func(Snapshot)
 	if scope.Partial {
 		missing = missingFrom(s.host.ShardIDs(), all)
 	}
+
 	ctx, cancel := s.rt.WithCancel(ctx)
 	defer cancel(nil)
 	reaching, reached := s.rt.WithCancel(ctx) // only reaching the barrier has a timeout; reading it may take hours
@@ -133,11 +137,13 @@ func (s *Gatherer) tryBarrier(ctx context.Context, scope Scope, f func(Snapshot)
 		defer p.close()
 		others = append(others, p)
 	}
+
 	for _, shard := range s.host.ShardIDs() {
 		if !slices.Contains(missing, shard) {
 			s.rt.Go(func() { _, _ = s.host.DoWithRetry(ctx, shard, &queue.BarrierCommand{Number: number}) })
 		}
 	}
+
 	machines, err := here.Machines(ctx)
 	if err != nil {
 		return err
@@ -149,6 +155,7 @@ func (s *Gatherer) tryBarrier(ctx context.Context, scope Scope, f func(Snapshot)
 		}
 		parts = append(parts, backup.Remote(p, p.out))
 	}
+
 	reached(nil)
 	err = f(Snapshot{number, parts, missing, scope, ns})
 	here.ReportCorruption(machines)
@@ -199,6 +206,7 @@ func (s *Gatherer) viewAt(ctx context.Context, id node.NodeID, number uint64, sh
 	for _, shard := range shards {
 		query.Add("shard", strconv.Itoa(int(shard)))
 	}
+
 	body, out, err := s.network.Stream(ctx, id, barrierPath+"?"+query.Encode())
 	if err != nil {
 		return nil, fmt.Errorf("node %d: %w", id, causeOf(ctx, err))
@@ -226,6 +234,7 @@ func (p *remotePart) await() error {
 	if line = strings.TrimSpace(line); err == nil && line != barrierReached {
 		err = errors.New(line)
 	}
+
 	if err != nil {
 		return fmt.Errorf("node %d: %w", p.node, err)
 	}
@@ -238,6 +247,7 @@ func (s *Gatherer) serveBarrier(ctx context.Context, rawQuery string, body io.Re
 	number, err := strconv.ParseUint(query.Get("number"), 10, 64)
 	held, failed := s.host.ShardsWhere(host.IsMember)
 	err = errors.Join(err, failed)
+
 	var shards []node.ShardID
 	for _, text := range query["shard"] {
 		shard, bad := strconv.ParseUint(text, 10, 32)
@@ -249,11 +259,13 @@ func (s *Gatherer) serveBarrier(ctx context.Context, rawQuery string, body io.Re
 	if err != nil {
 		return err
 	}
+
 	view := s.host.ViewAt(number, shards)
 	defer view.Close()
 	if err := w.Flush(); err != nil {
 		return err
 	}
+
 	ctx, cancel := s.rt.WithTimeout(ctx, barrierTimeout, errBarrierTimeout)
 	defer cancel()
 	all, err := view.Machines(ctx)
@@ -261,6 +273,7 @@ func (s *Gatherer) serveBarrier(ctx context.Context, rawQuery string, body io.Re
 		_, err = fmt.Fprintln(w, err)
 		return err
 	}
+
 	fmt.Fprintln(w, barrierReached)
 	defer view.ReportCorruption(all)
 	return backup.SendPart(flushed{w}, body, all, backup.Options{Sends: query.Has("sends"), Extended: query.Has("extended")})

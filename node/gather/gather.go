@@ -92,6 +92,7 @@ func (m *PartialError) Error() string {
 	for _, id := range slices.Sorted(maps.Keys(m.Why)) {
 		why = append(why, fmt.Sprintf("node %d: %v", id, m.Why[id]))
 	}
+
 	if len(why) == 0 {
 		why = []string{"no reachable node has a replica"}
 	}
@@ -157,12 +158,15 @@ func (q query[T]) askCurrent(ctx context.Context, s *Gatherer, a arguments, from
 		return nil, err
 	}
 	all = slices.DeleteFunc(all, isStale)
+
 	ctx, cancel := s.rt.WithTimeout(ctx, queryTimeout, nil)
 	defer cancel()
 	leaderWait, cancelWait := s.rt.WithTimeout(context.Background(), from.leaderWait, nil)
 	defer cancelWait()
+
 	replies := task.NewMailbox[reply[T]](s.rt)
 	missing, waiting, late := &PartialError{Why: map[node.NodeID]error{}}, 0, false
+
 	for next := []bool{true, false}; ; { // leaders first, then any members
 		missing.Shards = missingFrom(shards, all)
 		switch {
@@ -175,11 +179,13 @@ func (q query[T]) askCurrent(ctx context.Context, s *Gatherer, a arguments, from
 		case waiting == 0:
 			return all, missing
 		}
+
 		r, err := replies.Take(leaderWait)
 		if err != nil {
 			leaderWait, late = context.Background(), true // every query ends with ctx at the latest
 			continue
 		}
+
 		waiting--
 		if r.err != nil {
 			missing.Why[r.from] = r.err
@@ -222,6 +228,7 @@ func (q query[T]) here(s *Gatherer, a *arguments, role func(node.Status) bool) (
 	if err != nil {
 		return nil, err
 	}
+
 	shards = slices.DeleteFunc(shards, func(shard node.ShardID) bool { return !slices.Contains(a.Shards, shard) })
 	found, err := q.of(s.host, shards, a)
 	for i, is := range found {
@@ -241,6 +248,7 @@ func (q query[T]) others(ctx context.Context, s *Gatherer, a arguments, why map[
 			why[id] = cmp.Or(s.network.Failure(id), errUnreachable)
 			continue
 		}
+
 		sent++
 		s.rt.Go(func() {
 			r := reply[T]{from: id}
@@ -266,6 +274,7 @@ func (q query[T]) at(ctx context.Context, s *Gatherer, id node.NodeID, a *argume
 	if err := gob.NewEncoder(&b).Encode(a); err != nil {
 		return nil, err
 	}
+
 	body, err := s.network.Request(ctx, id, q.path, b.Bytes())
 	if err != nil {
 		return nil, err
@@ -281,10 +290,12 @@ func (q query[T]) serve(s *Gatherer, body io.Reader, w Response) error {
 	if err := gob.NewDecoder(body).Decode(a); err != nil {
 		return err
 	}
+
 	role := host.IsMember
 	if a.Leading {
 		role = host.IsLeader
 	}
+
 	results, err := q.here(s, a, role)
 	if err != nil {
 		return err

@@ -54,6 +54,7 @@ func totalsOf(h *host.Host, shards []node.ShardID, a *arguments) ([]host.Total, 
 	if err != nil || !a.Lineage {
 		return all, err
 	}
+
 	lineages, err := host.Inspect(h, shards, (*node.Replica).Lineage)
 	if err != nil {
 		return nil, err
@@ -107,15 +108,18 @@ func (s *Gatherer) currentTotals(ctx context.Context, partial bool) ([]shardResu
 		reading.Go(func() { indexes[shard], failures[shard] = s.host.ReadIndex(ctx, shard) })
 	}
 	reading.Wait()
+
 	if added := s.host.ShardIDs()[len(shards):]; len(added) > 0 {
 		return nil, wire.ReasonSurveyFailed.Err(added[0])
 	}
+
 	lagged := map[node.ShardID]bool{}
 	all, err := totals.askCurrent(ctx, s, arguments{}, leaders, func(a shardResult[host.Total]) bool {
 		isStale := int(a.Shard) >= len(shards) || a.Is.Applied < indexes[a.Shard]
 		lagged[a.Shard] = lagged[a.Shard] || isStale
 		return isStale
 	})
+
 	missing, isPartial := errors.AsType[*PartialError](err)
 	if err != nil && (!isPartial || !partial) {
 		return all, err
@@ -126,6 +130,7 @@ func (s *Gatherer) currentTotals(ctx context.Context, partial bool) ([]shardResu
 	if failed := cmp.Or(failures...); failed != nil && !partial {
 		return all, failed
 	}
+
 	return slices.DeleteFunc(all, func(a shardResult[host.Total]) bool { return failures[a.Shard] != nil }), nil
 }
 
@@ -134,10 +139,12 @@ func (s *Gatherer) TotalsAt(ctx context.Context, id node.NodeID) (all []host.Tot
 	if id == s.self {
 		return s.host.TotalsWhere(host.IsMember)
 	}
+
 	var a arguments
 	for shard := range node.ShardID(topology.MaxShards) {
 		a.Shards = append(a.Shards, shard)
 	}
+
 	results, err := totals.at(ctx, s, id, &a)
 	for _, r := range results {
 		if r.Is.Member != 0 && r.Is.Member.Node() != id {

@@ -83,6 +83,7 @@ func (b *BarrierView) Machines(ctx context.Context) (all []*queue.Machine, err e
 	if err != nil {
 		return nil, err
 	}
+
 	for i, v := range b.views {
 		m, err := v.Machine()
 		if err != nil {

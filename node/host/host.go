@@ -83,6 +83,7 @@ func Open(running context.Context, cfg Config) (*Host, error) {
 	if cfg.MoveRate > 0 {
 		h.cfg.Replica.Throttle = (&rateLimiter{rate: cfg.MoveRate, now: h.rt.Elapsed}).spend
 	}
+
 	for h.Shards() < h.InitialShards() || store.HasShard(cfg.Log, node.ShardID(h.Shards())) {
 		replica := h.cfg.Replica
 		replica.Join = replica.Join || h.Shards() >= h.InitialShards() // an added shard has its members on disk
@@ -91,6 +92,7 @@ func Open(running context.Context, cfg Config) (*Host, error) {
 			return nil, err
 		}
 	}
+
 	if store.HasShard(cfg.Log, node.ControlShard) {
 		replica := h.cfg.Replica
 		replica.Shard, replica.Join = node.ControlShard, true
@@ -98,6 +100,7 @@ func Open(running context.Context, cfg Config) (*Host, error) {
 			return nil, err
 		}
 	}
+
 	return h, nil
 }
 
@@ -105,6 +108,7 @@ func (h *Host) open(cfg node.Config) error {
 	if err := h.cfg.Loops.Open(cfg); err != nil {
 		return err
 	}
+
 	if cfg.Shard == node.ControlShard {
 		h.control.Store(true)
 	} else {
@@ -143,6 +147,7 @@ func (h *Host) add(shard node.ShardID, bootstrap []node.NodeID) error {
 	if err := h.open(cfg); err != nil {
 		return fmt.Errorf("open %s: %w", shard.Name(), err)
 	}
+
 	space, drained, stopping := h.space, h.drained, h.stopping
 	h.cfg.Loops.Run(shard, func(r *node.Replica) {
 		r.SetSpace(space)
@@ -229,11 +234,13 @@ func (h *Host) TransferLeadership(ctx context.Context) error {
 	h.mu.Lock()
 	h.stopping = true
 	h.mu.Unlock()
+
 	shards := h.Groups()
 	all := h.newCountdown(len(shards))
 	for _, shard := range shards {
 		h.cfg.Loops.Run(shard, func(r *node.Replica) { r.PrepareStop(all.done) })
 	}
+
 	if err := h.wait(ctx, all.signal); err != nil {
 		return fmt.Errorf("this node still leads some shards: %w", err)
 	}
@@ -256,6 +263,7 @@ func (h *Host) await(ctx context.Context, shard node.ShardID, start func(r *node
 			decided.Notify()
 		})
 	})
+
 	if err := h.wait(ctx, decided); err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ func (h *Host) KeysInUse(ctx context.Context, sample bool) (all []queue.KeyUse, 
 	if err != nil {
 		return nil, err
 	}
+
 	for _, shard := range shards {
 		scan := &queue.KeyScan{Sample: sample}
 		step := func(r *node.Replica, done func(error)) { r.StartKeyScan(scan, func() { done(nil) }) }
@@ -32,6 +33,7 @@ func (h *Host) KeysInUse(ctx context.Context, sample bool) (all []queue.KeyUse, 
 				return nil, err
 			}
 		}
+
 		all = append(all, scan.Found...)
 	}
 	return all, nil

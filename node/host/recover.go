@@ -24,6 +24,7 @@ func (h *Host) CatchUp(ctx context.Context, shard node.ShardID) error {
 			return failed
 		}
 	}
+
 	for {
 		status, err := Inspect(h, []node.ShardID{shard}, (*node.Replica).BasicStatus)
 		switch {

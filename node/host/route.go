@@ -37,6 +37,7 @@ func (h *Host) Settle(shards int) {
 	isInformed := h.cfg.Informed == nil || h.cfg.Informed()
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	if old := h.settled.Load(); shards > old.shards && shards <= h.Shards() {
 		next := &settlement{shards, old, h.rt.Elapsed() + queue.RetryWindow}
 		// A starting node reads outdated registries first. Its splits may be years old, and sends must not depend on their old shards.
@@ -46,6 +47,7 @@ func (h *Host) Settle(shards int) {
 		h.settled.Store(next)
 		h.traceSettlement(next, isInformed)
 	}
+
 	h.hasRegistry = true
 }
 
@@ -82,6 +84,7 @@ func (h *Host) route(req wire.Request) (first node.ShardID) {
 	if h.cfg.Tracer != nil {
 		defer h.traceRoute(req, settled, &first)
 	}
+
 	by := req.By()
 	mayBeReplay := by.Attempt.Number == 1 && (by.Proxied || by.Resubmitted) && !wire.IsFIFO(req.Resource().Name)
 	if by.Attempt.Number > 1 || mayBeReplay {
@@ -142,6 +145,7 @@ func (c *call) admit(ctx context.Context, control *flow.Controller, arrived time
 	if control == nil || !wire.IsSend(c.Request) || control.Covers(c.ticket, c.shard, c.Request) {
 		return false, nil
 	}
+
 	c.ticket.Release()
 	rt := c.host.rt
 	if c.ticket, waited, err = control.AdmitSendAfter(ctx, rt.Elapsed()-arrived, c.shard, c.Request); waited {
@@ -155,10 +159,12 @@ func (h *Host) execute(ctx context.Context, shard node.ShardID, req wire.Request
 	c := &call{host: h, shard: shard, responded: h.rt.NewSignal()}
 	c.Request, c.Waited, c.Done = req, req.By().Waited, c.done
 	defer func() { c.ticket.Release() }()
+
 	arrived, attempt, until := h.rt.Elapsed()-c.Waited, ctx, h.running
 	if mayPoll(req) {
 		until = h.polling
 	}
+
 	var trace *Traced
 	for {
 		switch waited, err := c.admit(ctx, control, arrived); {
@@ -167,9 +173,11 @@ func (h *Host) execute(ctx context.Context, shard node.ShardID, req wire.Request
 		case waited: // a cancellation would free the congested window while the send still occupies the link
 			attempt = context.Background()
 		}
+
 		if c.shard == shard {
 			trace = h.startTrace(&c.Call)
 		}
+
 		c.ended.Store(false)
 		c.Prepare()
 		h.cfg.Loops.Submit(c.shard, &c.Call)
@@ -179,6 +187,7 @@ func (h *Host) execute(ctx context.Context, shard node.ShardID, req wire.Request
 		if !node.IsRedirect(c.result) {
 			break
 		}
+
 		c.shard = node.NextShard(req.Resource().Key(), h.InitialShards(), c.shard)
 		if h.isOpen(c.shard) {
 			continue
@@ -188,6 +197,7 @@ func (h *Host) execute(ctx context.Context, shard node.ShardID, req wire.Request
 		}
 		c.Waited = h.rt.Elapsed() - arrived
 	}
+
 	trace.end()
 	switch r := &c.result; {
 	case r.Err == nil && !r.At.Read:
@@ -217,6 +227,7 @@ func (h *Host) awaitShardInTask(shard node.ShardID, opened func()) (waits bool) 
 	if h.isOpen(shard) {
 		return false
 	}
+
 	h.rt.Go(func() {
 		if h.awaitShard(h.running, shard, math.MaxInt64) {
 			opened()
@@ -241,6 +252,7 @@ func (h *Host) cancel(ctx context.Context, c *call) node.Result {
 	if cause != nil && c.ended.Swap(true) {
 		c.discard()
 	}
+
 	switch {
 	case errors.Is(cause, context.DeadlineExceeded):
 		return node.Result{Err: wire.ReasonRequestTimeout.Err()}
@@ -278,6 +290,7 @@ func retryUnavailable(ctx context.Context, rt task.Runtime, attempt func() (wire
 		if err == nil || err.Code != wire.ServiceUnavailable {
 			return resp, err
 		}
+
 		if failure == nil || failure.Reason().HadNoEffect() {
 			failure = err
 		}

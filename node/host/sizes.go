@@ -29,6 +29,7 @@ func (h *Host) sizeOf(shard node.ShardID, term uint64) uint64 {
 	s := &h.sizes
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	cached, known := s.known[shard]
 	if now := h.rt.Elapsed(); !s.stopped && (!known || cached.term != term || now-cached.at > sizeMaxAge) {
 		cached = size{h.cfg.StateSize(store.StateRange(shard)), term, now}

@@ -22,6 +22,7 @@ const statusTimeout = 2 * time.Second
 func Inspect[T any](h *Host, shards []node.ShardID, query func(*node.Replica) T) ([]T, error) {
 	ctx, cancel := h.rt.WithTimeout(context.Background(), statusTimeout, errLoopStuck)
 	defer cancel()
+
 	all, responded := make([]T, len(shards)), h.rt.NewSignal()
 	h.cfg.Loops.Inspect(shards, func(i int, r *node.Replica) { all[i] = query(r) }, responded.Notify)
 	if err := h.wait(ctx, responded); err != nil {
@@ -108,6 +109,7 @@ func (h *Host) Totals(shards []node.ShardID) ([]Total, error) {
 		t.BytesToMove, t.BytesCopied = r.BytesToMove()
 		return t
 	})
+
 	for i := range all {
 		all[i].Bytes = h.sizeOf(all[i].Shard, all[i].Term)
 	}
@@ -137,12 +139,14 @@ func (h *Host) Queues(shards []node.ShardID, limit int, withOldest bool) ([][]no
 		}
 		return names
 	}
+
 	for more, found := true, 0; more && found < limit; {
 		if withOldest {
 			if err := h.prefetchOldest(shards, namesOnPage); err != nil {
 				return nil, err
 			}
 		}
+
 		pages, err := Inspect(h, shards, func(r *node.Replica) []node.QueueStatus {
 			page := r.Queues(reported[r.BasicStatus().Shard], pageSize)
 			for i := range page {
@@ -155,6 +159,7 @@ func (h *Host) Queues(shards []node.ShardID, limit int, withOldest bool) ([][]no
 		if err != nil {
 			return nil, err
 		}
+
 		more = false
 		for i, page := range pages {
 			if len(page) > 0 {
@@ -165,6 +170,7 @@ func (h *Host) Queues(shards []node.ShardID, limit int, withOldest bool) ([][]no
 			collected[i] = append(collected[i], page)
 		}
 	}
+
 	all := make([][]node.QueueStatus, len(shards))
 	for i, pages := range collected {
 		all[i] = slices.Concat(pages...)
@@ -179,8 +185,10 @@ func MergeQueues(byShard [][]node.QueueStatus, limit int) []node.QueueStatus {
 	for _, queues := range rest {
 		total += len(queues)
 	}
+
 	byFirst := func(a, b []node.QueueStatus) int { return cmp.Compare(a[0].Name, b[0].Name) }
 	slices.SortFunc(rest, byFirst)
+
 	all := make([]node.QueueStatus, min(total, limit))
 	for i := range all {
 		queues := rest[0]
@@ -224,11 +232,13 @@ func (h *Host) Oldest(shards []node.ShardID, names []string) ([]map[string]wire.
 	for i := range all {
 		all[i] = map[string]wire.Time{}
 	}
+
 	for ; len(names) > 0; names = names[min(len(names), pageSize):] {
 		chunk := names[:min(len(names), pageSize)]
 		if err := h.prefetchOldest(shards, func(*node.Replica) []string { return chunk }); err != nil {
 			return nil, err
 		}
+
 		pages, err := Inspect(h, shards, func(r *node.Replica) map[string]wire.Time {
 			found := map[string]wire.Time{}
 			for _, name := range chunk {
@@ -241,6 +251,7 @@ func (h *Host) Oldest(shards []node.ShardID, names []string) ([]map[string]wire.
 		if err != nil {
 			return nil, err
 		}
+
 		for i, page := range pages {
 			maps.Copy(all[i], page)
 		}
@@ -273,6 +284,7 @@ func (h *Host) prefetchOldest(shards []node.ShardID, names func(*node.Replica) [
 		r.PrefetchOldest(names(r), done.Notify)
 		return done
 	})
+
 	ctx, cancel := h.rt.WithTimeout(context.Background(), prefetchTimeout, errors.New("the disk does not respond"))
 	defer cancel()
 	for i := 0; i < len(cached) && err == nil; i++ {

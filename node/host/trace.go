@@ -39,6 +39,7 @@ func (h *Host) Trace(ctx context.Context, every uint64, note func(*Traced)) erro
 		return errors.New("another trace is already running on this node")
 	}
 	defer h.tracer.Store(nil)
+
 	for ctx.Err() == nil {
 		if traced, err := t.ended.Take(ctx); err == nil {
 			note(traced)
@@ -53,6 +54,7 @@ func (h *Host) startTrace(c *node.Call) *Traced {
 	if t == nil || t.calls.Add(1)%t.every != 0 {
 		return nil
 	}
+
 	traced := &Traced{Action: c.Request.Action(), tracer: t}
 	if c.Waited > 0 {
 		traced.Steps = node.Trace{{Stage: "waits for admission", At: t.now() - c.Waited}}

@@ -27,7 +27,7 @@ const (
 	MaxAddress = 253 + 1 + 5
 )
 
-// with returns the book with the newer addresses of another one.
+// with merges another book into a copy of b. For each node, the address of the later incarnation wins.
 func (b AddressBook) with(told AddressBook) AddressBook {
 	for _, p := range told {
 		at, known := slices.BinarySearchFunc(b, p.Node, func(q NodeAddress, id topology.NodeID) int { return cmp.Compare(q.Node, id) })

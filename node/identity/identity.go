@@ -121,16 +121,19 @@ func Open(cfg Config, ready func()) (*Identity, error) {
 	if err != nil {
 		return nil, fmt.Errorf("identity: %w", err)
 	}
+
 	var nonce [8]byte
 	if _, err := io.ReadFull(cfg.Random, nonce[:]); err != nil {
 		return nil, fmt.Errorf("read random bytes: %w", err)
 	}
+
 	i.self.Number++
 	i.self.Boot = binary.BigEndian.Uint64(nonce[:])
 	i.remember()
 	if !cfg.Held && len(i.Missing()) == 0 {
 		i.admitted = true
 	}
+
 	i.save(func(err error) {
 		if err == nil {
 			i.durable = true
@@ -146,6 +149,7 @@ func (i *Identity) create() error {
 	if err := i.cfg.Store.Scan(nil, []byte{0xff}, func([]byte, []byte) bool { empty = false; return false }); err != nil {
 		return err
 	}
+
 	if !empty {
 		return fmt.Errorf("%w: the log store has data but no identity record", disk.ErrCorrupt)
 	}
@@ -164,6 +168,7 @@ const (
 // remember adds the present incarnation, and drops those that are older than what any peer may know as the latest.
 func (i *Identity) remember() {
 	i.incarnations = append(i.incarnations, i.self)
+
 	last, needed := i.self.Number, i.self.Number
 	for _, p := range i.peers { // order: any
 		needed = min(needed, p.knows)
@@ -173,6 +178,7 @@ func (i *Identity) remember() {
 			needed = 0
 		}
 	}
+
 	i.incarnations = slices.DeleteFunc(i.incarnations, func(l Incarnation) bool {
 		isObsolete := l.Number < needed && last-l.Number >= recentIncarnations
 		return isObsolete || last-l.Number >= maxIncarnations
@@ -244,17 +250,20 @@ func (i *Identity) Accept(peer topology.NodeID, g Hello, done func(error)) {
 		done(err)
 		return
 	}
+
 	p := i.peers[peer]
 	if p == nil {
 		p = &knownPeer{}
 		i.peers[peer] = p
 	}
+
 	before, admitted, addresses := *p, i.admitted, i.addresses
 	p.incarnation = g.Self
 	p.knows = max(p.knows, g.Peer.Number)
 	p.admits = p.admits || g.New || g.Peer.Data == i.self.Data
 	i.admitted = i.admitted || len(i.Missing()) == 0
 	i.addresses = i.addresses.with(g.Addresses)
+
 	if before == *p && admitted == i.admitted && slices.Equal(addresses, i.addresses) && i.saving == 0 {
 		done(nil)
 		return
@@ -267,6 +276,7 @@ func (i *Identity) Fence(err error) {
 	if i.fenced != nil {
 		return
 	}
+
 	i.fenced = err
 	i.save(func(failed error) {
 		if failed == nil {
@@ -279,6 +289,7 @@ func (i *Identity) Fence(err error) {
 func (i *Identity) save(done func(error)) {
 	var b disk.Batch
 	b.Set([]byte(store.IdentityKey), codec.Append(nil, record{i}))
+
 	i.saving++
 	admitted := i.admitted
 	i.cfg.Store.Sync(&b, func(err error) {

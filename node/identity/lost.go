@@ -20,10 +20,12 @@ func (i *Identity) DeclareLost(nodes []topology.NodeID, done func(error)) {
 		done(ErrDeclaredLost)
 		return
 	}
+
 	before := len(i.Lost())
 	for _, id := range nodes {
 		i.peers[id] = &knownPeer{incarnation: Incarnation{Data: tombstone}, knows: math.MaxUint64, admits: true}
 	}
+
 	if len(i.Lost()) == before && i.saving == 0 {
 		done(nil)
 		return

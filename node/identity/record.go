@@ -12,7 +12,7 @@ import (
 
 const maxReason = 1000 // bytes kept of the reason why a node was fenced
 
-// record is the record of an Identity.
+// record encodes and decodes an Identity.
 type record struct{ *Identity }
 
 // Code implements codec.Record.
@@ -21,6 +21,7 @@ func (r record) Code(c *codec.Coder) {
 	declaredLost := c.Extension(codec.FormatRecovery, errors.Is(i.fenced, ErrDeclaredLost))
 	c.Fixed(i.self.Data[:])
 	c.Bool(&i.admitted)
+
 	codec.List(c, &i.incarnations, 9, codec.Unbounded, func(c *codec.Coder, l *Incarnation) {
 		l.codeWithoutData(c)
 		if c.Reading() {
@@ -28,6 +29,7 @@ func (r record) Code(c *codec.Coder) {
 			i.self = *l
 		}
 	})
+
 	r.codePeers(c)
 	i.addresses.Code(c)
 	r.codeFence(c)
@@ -41,13 +43,14 @@ func (l *Incarnation) codeWithoutData(c *codec.Coder) {
 	c.Word(&l.Boot)
 }
 
-// codePeers is the list of known peers in order of their ids.
+// codePeers codes the known peers in order of their ids.
 func (r record) codePeers(c *codec.Coder) {
 	var ids []topology.NodeID
 	for id := range r.peers { // order: sorted below
 		ids = append(ids, id)
 	}
 	slices.Sort(ids)
+
 	codec.List(c, &ids, 27, codec.Unbounded, func(c *codec.Coder, id *topology.NodeID) {
 		codec.ID(c, id)
 		if c.Reading() {
@@ -69,6 +72,7 @@ func (r record) codeFence(c *codec.Coder) {
 		kind, text = byte(max(1, slices.IndexFunc(kinds[:], func(k error) bool { return errors.Is(r.fenced, k) }))), r.fenced.Error()
 		text = text[:min(len(text), maxReason)]
 	}
+
 	c.Byte(&kind)
 	switch {
 	case int(kind) >= len(kinds):

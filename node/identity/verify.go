@@ -47,6 +47,7 @@ func (i *Identity) VerifyReplacement(peer topology.NodeID, g Hello) error {
 	if len(i.Missing()) == 0 || g.New || slices.Contains(i.cfg.Peers, peer) {
 		return nil
 	}
+
 	i.addresses = i.addresses.with(g.Addresses)
 	i.Fence(fmt.Errorf("%w: it is configured to bootstrap a cluster that already exists, which node %d has joined", ErrDataLost, peer))
 	return i.fenced
@@ -106,6 +107,7 @@ func (i *Identity) verifyPeer(peer topology.NodeID, now Incarnation) error {
 	if p.incarnation.Data == tombstone {
 		return fmt.Errorf("node %d was declared permanently lost by sqsd recover, and can only rejoin as a new member", peer)
 	}
+
 	switch err := now.follows(p.incarnation); err {
 	case errOtherData:
 		return fmt.Errorf("node %d is known with %w (%s, now %s): it has lost acknowledged writes and cannot take part in the cluster",
@@ -116,7 +118,7 @@ func (i *Identity) verifyPeer(peer topology.NodeID, now Incarnation) error {
 	return nil
 }
 
-// describe is for errors: it compares the incarnation that was met with the present one.
+// describe contrasts the incarnation that a peer last saw with the current one, for an error message.
 func (l Incarnation) describe(now Incarnation) string {
 	another := ""
 	if l.Number == now.Number {

@@ -43,12 +43,14 @@ func (o *Outbox) Put(f Frame, now time.Duration) Lane {
 	if !o.connected {
 		o.expire(now)
 	}
+
 	e := entry{f, node.ClassifyFrame(f.Body), now}
 	lane := o.laneOf(e)
 	if o.isFull(lane, e.class) {
 		o.countDropped(e)
 		return lane
 	}
+
 	if lane == Log {
 		o.useLog(f.Shard).frames++
 	}
@@ -92,6 +94,7 @@ func (o *Outbox) isFull(lane Lane, class node.FrameClass) bool {
 	if *o.lanes[lane].bytes.of(class) < o.limits.reserved {
 		return false
 	}
+
 	limit, total := o.limits.disconnected, 0
 	if o.connected {
 		limit = o.limits.connected
@@ -199,6 +202,7 @@ func (q *queue) pop() entry {
 	e := q.entries[q.head]
 	q.entries[q.head] = entry{}
 	*q.bytes.of(e.class) -= e.Len()
+
 	if q.head++; q.head > len(q.entries)/2 {
 		q.entries, q.head = slices.Delete(q.entries, 0, q.head), 0
 	}

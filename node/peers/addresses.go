@@ -37,6 +37,7 @@ func (t *Table) candidates() map[node.NodeID][]string {
 			all[id] = append(all[id], address)
 		}
 	}
+
 	for _, p := range t.identity.Addresses() {
 		add(p.Node, p.Address)
 	}
@@ -59,10 +60,12 @@ func (t *Table) eachHint(f func(id node.NodeID, address string)) {
 func (t *Table) Known() cluster.Peers {
 	t.mu.Lock()
 	defer t.unlock()
+
 	all := cluster.Peers{}
 	for _, p := range t.identity.Addresses() {
 		all[p.Node] = p.Address
 	}
+
 	t.eachHint(func(id node.NodeID, address string) {
 		if _, ok := all[id]; !ok && t.isOther(id, address) {
 			all[id] = address
@@ -82,6 +85,7 @@ func (t *Table) Forget(id node.NodeID) {
 	if addresses := t.candidates()[id]; addresses != nil {
 		t.discovered[id] = addresses[0] // for Recall
 	}
+
 	t.identity.Forget(id)
 	t.forgotten[id] = true
 	t.callbacks = append(t.callbacks, t.onChange)

@@ -48,12 +48,14 @@ func (t *Table) Existing() *Existing {
 func (t *Table) ChooseCluster() (id cluster.ID, ok bool) {
 	t.mu.Lock()
 	defer t.unlock()
+
 	members := t.cfg.Identity.Peers
 	for _, member := range members {
 		if id, heard := t.announced[member]; heard && !id.IsProvisional() {
 			return id, true
 		}
 	}
+
 	if t.cfg.Identity.Node != slices.Min(members) || len(t.announced) < len(members)-1 {
 		return cluster.ID{}, false
 	}
@@ -89,5 +91,6 @@ func (t *Table) observeAsNew(h Hello, dialed bool) {
 			t.existing.Addresses = append(t.existing.Addresses, p.Address)
 		}
 	}
+
 	t.progress.Notify()
 }

@@ -34,10 +34,12 @@ func (t *Table) Hello(to node.NodeID) Hello {
 func (t *Table) CheckHello(h Hello) (respond bool, err error) {
 	t.mu.Lock()
 	defer t.unlock()
+
 	t.observe(h, false)
 	if t.existing != nil {
 		return false, ErrClusterExists
 	}
+
 	fenced, err := t.checkIDs(h)
 	if err == nil {
 		fenced, err = t.identity.Verify(h.From, h.Hello)
@@ -49,6 +51,7 @@ func (t *Table) CheckHello(h Hello) (respond bool, err error) {
 func (t *Table) CheckReply(to node.NodeID, h Hello) error {
 	t.mu.Lock()
 	defer t.unlock()
+
 	t.observe(h, true)
 	switch {
 	case t.existing != nil:
@@ -74,6 +77,7 @@ func (t *Table) checkIDs(h Hello) (fenced bool, err error) {
 	if h.Cluster == t.cluster && !h.Cluster.IsProvisional() {
 		return false, nil
 	}
+
 	if fenced, err := t.identity.VerifyForeign(h.From, h.Hello); err != nil {
 		return fenced, err
 	}
@@ -93,10 +97,12 @@ func (t *Table) checkIDs(h Hello) (fenced bool, err error) {
 func (t *Table) Accept(h Hello, done func(error)) {
 	t.mu.Lock()
 	defer t.unlock()
+
 	if t.existing != nil {
 		t.callbacks = append(t.callbacks, func() { done(ErrClusterExists) })
 		return
 	}
+
 	t.identity.Accept(h.From, h.Hello, func(err error) {
 		if err == nil {
 			t.callbacks = append(t.callbacks, t.onChange)

@@ -69,6 +69,7 @@ func Open(ctx context.Context, c Config) (*Table, error) {
 		cfg: c, progress: c.Runtime.NewSignal(), forgotten: map[node.NodeID]bool{}, discovered: cluster.Peers{}, cluster: c.Cluster,
 		announced: map[node.NodeID]cluster.ID{}, onChange: func() {},
 	}
+
 	opened := task.NewMailbox[error](c.Runtime)
 	own := c.Identity
 	own.Store, own.Random, own.Held = c.Log(t.complete), c.Runtime, c.Provisional
@@ -78,6 +79,7 @@ func Open(ctx context.Context, c Config) (*Table, error) {
 			opened.Put(err)
 		})
 	}
+
 	var err error
 	t.mu.Lock()
 	t.identity, err = identity.Open(own, func() { t.callbacks = append(t.callbacks, func() { opened.Put(nil) }) })
@@ -88,6 +90,7 @@ func Open(ctx context.Context, c Config) (*Table, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	failed, err := opened.Take(ctx)
 	if err != nil {
 		return nil, err

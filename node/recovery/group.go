@@ -51,6 +51,7 @@ func (g group) latestMembers() []node.MemberID {
 			all = append(all, r.Members.ID(id))
 		}
 	}
+
 	slices.Sort(all)
 	all = slices.Compact(all)
 	return slices.DeleteFunc(slices.Clone(all), func(id node.MemberID) bool {

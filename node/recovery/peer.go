@@ -75,12 +75,14 @@ const (
 func (c *Coordinator) ask(ctx context.Context, to node.NodeID, timeout time.Duration, q request) (a response, err error) {
 	ctx, cancel := c.cfg.Runtime.WithTimeout(ctx, timeout, nil)
 	defer cancel()
+
 	q.Cluster, q.To, q.Registry = c.cfg.Peers.Cluster(), to, c.cfg.Members.Registry()
 	if to == c.cfg.Self {
 		err = c.handle(ctx, &q, &a)
 	} else {
 		err = c.send(ctx, &q, &a)
 	}
+
 	if err != nil {
 		return a, fmt.Errorf("node %d: %w", to, err)
 	}
@@ -92,10 +94,12 @@ func (c *Coordinator) send(ctx context.Context, q *request, a *response) error {
 	if err != nil {
 		return err
 	}
+
 	body, err := c.cfg.Network.Request(ctx, q.To, Path, encoded)
 	if err != nil {
 		return err
 	}
+
 	defer body.Close()
 	if err := json.UnmarshalRead(body, a); err != nil || a.Error == "" {
 		return err
@@ -109,6 +113,7 @@ func (c *Coordinator) Serve(ctx context.Context, body io.Reader, w io.Writer) er
 	if err := json.UnmarshalRead(body, &q); err != nil {
 		return err
 	}
+
 	var a response
 	if err := c.handle(ctx, &q, &a); err != nil {
 		a = response{Error: err.Error()}
@@ -120,6 +125,7 @@ func (c *Coordinator) handle(ctx context.Context, q *request, a *response) (err 
 	if q.Cluster != c.cfg.Peers.Cluster() || q.To != c.cfg.Self {
 		return fmt.Errorf("node %d of cluster %v is at its address", c.cfg.Self, c.cfg.Peers.Cluster())
 	}
+
 	c.cfg.Members.Adopt(q.Registry)
 	switch {
 	case q.Fence != nil:
@@ -141,6 +147,7 @@ func (c *Coordinator) report() (*report, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	r := &report{
 		Format: c.cfg.Format, Knows: c.cfg.Peers.Known().IDs(), Reaches: c.reachable(), Fenced: c.cfg.Peers.Lost(),
 		Registry: registry, Users: c.cfg.Users.Latest(),
@@ -158,6 +165,7 @@ func (c *Coordinator) fenceHere(ctx context.Context, lost []node.NodeID) error {
 			return fmt.Errorf("cannot keep its quarantined data: %w", err)
 		}
 	}
+
 	outcome := task.NewMailbox[error](c.cfg.Runtime)
 	c.cfg.Peers.DeclareLost(lost, outcome.Put)
 	failed, err := outcome.Take(ctx)
@@ -169,11 +177,13 @@ func (c *Coordinator) queuesHere(ctx context.Context, q queuesRequest) (names []
 	if int(q.Shard) >= h.Shards() {
 		return nil, fmt.Errorf("%s is not open", q.Shard.Name())
 	}
+
 	if q.Latest {
 		if err := h.CatchUp(ctx, q.Shard); err != nil {
 			return nil, err
 		}
 	}
+
 	all, err := h.Queues([]node.ShardID{q.Shard}, math.MaxInt, false)
 	if err != nil {
 		return nil, err

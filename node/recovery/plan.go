@@ -71,6 +71,7 @@ func (c *Coordinator) Plan(ctx context.Context) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	p := c.plan(s)
 	for i := range p.Shards {
 		if shard := &p.Shards[i]; shard.Survivor != 0 {
@@ -89,6 +90,7 @@ func (c *Coordinator) plan(s *inventory) *Plan {
 	p := &Plan{Fenced: without(s.fenced, s.registry.Lost()), Quarantined: s.quarantined}
 	p.Lost = survey.Union(s.absent, p.Fenced)
 	p.Survivors, p.Minority = s.survivors, len(s.survivors) < len(p.Lost)
+
 	for _, g := range s.groups {
 		switch best := g.best(); {
 		case !g.isLost():
@@ -103,6 +105,7 @@ func (c *Coordinator) plan(s *inventory) *Plan {
 			})
 		}
 	}
+
 	for _, g := range s.shards() {
 		// A queue that had yet to leave an empty parent is imported into the shard that it belongs to.
 		inherits := c.isAdded(g.id()) && !s.isSettled(g.id()) && slices.Contains(p.Import, node.ParentOf(g.id(), c.cfg.Host.InitialShards()))

@@ -68,12 +68,15 @@ func (c *Coordinator) Recover(ctx context.Context, confirmed Confirmation, repor
 	if !c.plan(s).IsNeeded() {
 		return ErrNotNeeded
 	}
+
 	// A confirmed node is no longer absent if it has been removed since the plan, but the recovery still abandons its data.
 	known := slices.DeleteFunc(slices.Clone(confirmed.Lost), func(id node.NodeID) bool { return s.registry.Node(id) == nil })
 	lost := survey.Union(s.fenced, survey.Union(s.absent, known))
 	if err := c.fence(ctx, lost); err != nil {
 		return fmt.Errorf("cannot fence the lost nodes: %w", err)
 	}
+
+	// Only now are the logs of the lost shards final, so the replicas are chosen from a second survey.
 	if s, err = c.surveyConfirmed(ctx, confirmed); err != nil {
 		return err
 	}
@@ -81,6 +84,8 @@ func (c *Coordinator) Recover(ctx context.Context, confirmed Confirmation, repor
 		return err
 	}
 	report(fmt.Sprintf("nodes %v are fenced", lost))
+
+	// Shards that splits have added come before their parents, which must not serve the queues that they have already handed over.
 	for _, g := range slices.Backward(s.groups) {
 		if g.isLost() {
 			if err := c.recoverGroup(ctx, s, g); err != nil {
@@ -88,12 +93,14 @@ func (c *Coordinator) Recover(ctx context.Context, confirmed Confirmation, repor
 			}
 			report(fmt.Sprintf("%s continues on node %d", g.id().Name(), g.best().node()))
 		}
+
 		if g.id() == node.ControlShard && s.registry.Home() != g.id() {
 			if err := c.moveRegistry(ctx, s, g); err != nil {
 				return fmt.Errorf("cannot move the node registry to the control group: %w", err)
 			}
 		}
 	}
+
 	err = c.record(ctx, s)
 	if len(c.cfg.Host.Groups()) > len(s.groups) { // the end of the registry's log has added it
 		return errors.New("the recovered node registry names a group that the plan did not have: run the command again")
@@ -109,6 +116,7 @@ func (c *Coordinator) surveyConfirmed(ctx context.Context, confirmed Confirmatio
 	if err != nil {
 		return nil, err
 	}
+
 	if others := without(s.absent, confirmed.Lost); len(others) > 0 {
 		return nil, fmt.Errorf("nodes %v are unreachable too: start them, or declare them lost", others)
 	}
@@ -117,6 +125,7 @@ func (c *Coordinator) surveyConfirmed(ctx context.Context, confirmed Confirmatio
 			return nil, fmt.Errorf("node %d is not lost: it is running", id)
 		}
 	}
+
 	for _, g := range s.shards() {
 		if g.isLost() && !slices.Contains(confirmed.Shards, g.id()) { // a leader takes a while to notice that it has lost its quorum
 			return nil, fmt.Errorf("%s has lost its quorum too, but was not in the plan: run the command again", g.id().Name())
@@ -132,6 +141,7 @@ func (c *Coordinator) surveyConfirmed(ctx context.Context, confirmed Confirmatio
 // too, and fences itself.
 func (c *Coordinator) fence(ctx context.Context, lost []node.NodeID) error {
 	lost = append([]node.NodeID{}, lost...) // never nil: no node is lost if all replicas of a shard were quarantined
+
 	ids, asking := c.reachable(), task.NewGroup(c.cfg.Runtime)
 	errs := make([]error, len(ids))
 	for i, id := range ids {
@@ -157,12 +167,14 @@ func (c *Coordinator) recoverGroup(ctx context.Context, s *inventory, g group) e
 		Epoch: s.epoch(), Empty: g.isEmpty() && g.id() != node.ControlShard,
 	}
 	rec.Nodes = s.registryFor(g)
+
 	heirs := c.heirs(s, g.id())
 	for _, heir := range heirs {
 		if node.ParentOf(heir.id(), c.cfg.Host.InitialShards()) == g.id() {
 			rec.Gives = int(heir.id()) + 1
 		}
 	}
+
 	if best.SplitDone < rec.Gives && !g.isEmpty() {
 		for _, heir := range heirs { // in order, so that a queue is seen even if it moves on meanwhile
 			names, err := c.latestQueues(ctx, heir)
@@ -172,6 +184,7 @@ func (c *Coordinator) recoverGroup(ctx context.Context, s *inventory, g group) e
 			rec.Moved = append(rec.Moved, names...)
 		}
 	}
+
 	_, err := c.ask(ctx, best.node(), workTimeout, request{Recover: &recoverRequest{g.id(), rec}})
 	return err
 }
@@ -194,6 +207,7 @@ func (s *inventory) registryFor(g group) queue.Nodes {
 	if g.id() != 0 || keepsRegistry {
 		return queue.Nodes{}
 	}
+
 	document, _ := json.Marshal(s.latestRegistry()) // cannot fail
 	record := queue.Nodes{Version: 1, Document: string(document)}
 	if hasMoved {

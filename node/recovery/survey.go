@@ -69,6 +69,7 @@ func (c *Coordinator) survey(ctx context.Context) (*inventory, error) {
 	if c.cfg.Cluster == (cluster.ID{}) {
 		return nil, errors.New("this node is a single-node server, not part of a cluster")
 	}
+
 	for {
 		sent := c.cfg.Members.Registry()
 		view, reports, err := c.collect(ctx)
@@ -85,15 +86,18 @@ func (c *Coordinator) survey(ctx context.Context) (*inventory, error) {
 func (c *Coordinator) collect(ctx context.Context) (view *survey.View, reports map[node.NodeID]*report, failed error) {
 	var mu sync.Mutex
 	collector, reports := c.cfg.Members.Collector(survey.Brief), map[node.NodeID]*report{}
+
 	collector.Query = func(ctx context.Context, id node.NodeID) *survey.Report {
 		a, err := c.ask(ctx, id, reportTimeout, request{})
 		r := cmp.Or(a.Report, &report{})
 		c.cfg.Members.Adopt(r.Registry)
+
 		mu.Lock()
 		defer mu.Unlock()
 		reports[id], failed = r, errors.Join(failed, err)
 		return &survey.Report{Reaches: r.Reaches}
 	}
+
 	view = collector.Collect(ctx, nil)
 	return view, reports, failed
 }
@@ -109,6 +113,7 @@ func (c *Coordinator) combine(view *survey.View, reports map[node.NodeID]*report
 	for _, id := range view.Responders {
 		s.fenced = survey.Union(s.fenced, reports[id].Fenced)
 	}
+
 	nodes := view.Members
 	for _, id := range without(view.Responders, s.fenced) {
 		if reports[id].Format < codec.FormatRecovery {
@@ -120,10 +125,12 @@ func (c *Coordinator) combine(view *survey.View, reports map[node.NodeID]*report
 	if !slices.Contains(s.survivors, c.cfg.Self) {
 		return nil, fmt.Errorf("node %d was declared lost: run the command at another node", c.cfg.Self)
 	}
+
 	s.preferActiveNodes()
 	for _, g := range s.groups { // the membership that a recovery would continue from
 		nodes = survey.Union(nodes, g.best().Members.Voters, g.best().Members.Learners)
 	}
+
 	s.absent = without(nodes, survey.Union(s.survivors, s.fenced))
 	for _, id := range s.absent {
 		if !view.IsDown(id) {
@@ -143,6 +150,7 @@ func (s *inventory) add(id node.NodeID, r *report) {
 	for _, path := range r.Quarantined {
 		s.quarantined = append(s.quarantined, Quarantine{id, path})
 	}
+
 	for _, has := range r.Replicas {
 		s.namespace = cmp.Or(s.namespace, has.Namespace)
 		i, found := slices.BinarySearchFunc(s.groups, has.Shard, func(g group, id node.ShardID) int { return cmp.Compare(g.id(), id) })
@@ -160,6 +168,7 @@ func (s *inventory) preferActiveNodes() {
 		n := s.registry.Node(r.node())
 		return n == nil || n.State == controller.Active
 	}
+
 	for _, g := range s.groups {
 		if i := slices.IndexFunc(g, isActive); i > 0 && g.isEmpty() {
 			g[0], g[i] = g[i], g[0]

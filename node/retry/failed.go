@@ -35,6 +35,7 @@ func (f *failedSends) take(a wire.Attempt) wire.Attempt {
 	if a.Number == 1 {
 		return a
 	}
+
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for i, s := range slices.Backward(f.failed) {

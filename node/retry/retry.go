@@ -26,9 +26,11 @@ func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wir
 	if !isNumberedSend(req) || by.Proxied { // a proxy's replay must look the same at every node
 		return b.submit(ctx, req)
 	}
+
 	number := by.Attempt.Number
 	submitted := b.failed.take(by.Attempt)
 	by.Attempt, by.Resubmitted = submitted, submitted != by.Attempt
+
 	resp, err := b.submit(ctx, req)
 	if err != nil && !by.LastAttempt && (!err.Code.SenderFault() || err.Code == wire.RequestThrottled) {
 		b.failed.add(submitted, number)
@@ -62,6 +64,7 @@ func retryOf(lost wire.Request) wire.Request {
 	case *wire.DeleteMessageRequest, *wire.DeleteMessageBatchRequest:
 		return lost
 	}
+
 	if isNumberedSend(lost) {
 		lost.By().Resubmitted = true
 		return lost

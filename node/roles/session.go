@@ -53,6 +53,7 @@ func (x Index) Resume(accessKey, token string, now time.Time) (Credentials, *wir
 	if !ok || !IsSessionKey(accessKey) {
 		return Credentials{}, wire.InvalidToken()
 	}
+
 	r, err := x.Resolve(accessKey[:keyLength])
 	if err != nil {
 		return Credentials{}, err
@@ -60,6 +61,7 @@ func (x Index) Resume(accessKey, token string, now time.Time) (Credentials, *wir
 	if !now.Before(s.Ends.Add(grace)) {
 		return Credentials{}, wire.TokenExpired()
 	}
+
 	return r.derive(s, accessKey, token), nil
 }
 
@@ -74,6 +76,7 @@ func decodeToken(token string) (s wire.Session, ok bool) {
 	if len(parts) != 4 || parts[0] != tokenVersion {
 		return s, false
 	}
+
 	ends, endsErr := strconv.ParseUint(parts[1], 10, 40)
 	name, nameErr := tokenText.DecodeString(parts[2])
 	subject, subjectErr := tokenText.DecodeString(parts[3])

@@ -38,6 +38,7 @@ func (m *Mailbox[T]) Take(ctx context.Context) (item T, err error) {
 			return item, context.Cause(ctx)
 		}
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	item, m.items[0] = m.items[0], item
@@ -72,9 +73,11 @@ func (e *Event) Wait(ctx context.Context, rt Runtime) error {
 	signal := rt.NewSignal()
 	e.waiting = append(e.waiting, signal)
 	e.mu.Unlock()
+
 	if signal.Wait(ctx, ctx) {
 		return nil
 	}
+
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.waiting = slices.DeleteFunc(e.waiting, func(s Signal) bool { return s == signal })

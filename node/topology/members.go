@@ -86,7 +86,7 @@ func isOf(node NodeID) func(MemberID) bool {
 	return func(id MemberID) bool { return id.Node() == node }
 }
 
-// rawIDs are nodes as raft knows them.
+// rawIDs returns the raft member IDs of some nodes.
 func (m Members) rawIDs(nodes []NodeID) (raw []uint64) {
 	for _, node := range nodes {
 		raw = append(raw, uint64(m.ID(node)))
@@ -131,6 +131,7 @@ func (m Members) After(change *raftpb.ConfChangeV2) (Members, error) {
 	if len(change.GetChanges()) != 1 || change.GetTransition() != raftpb.ConfChangeTransitionAuto {
 		return m, fmt.Errorf("%w: %v", errChange, change)
 	}
+
 	id := MemberID(change.GetChanges()[0].GetNodeId())
 	node := id.Node()
 	switch kind := change.GetChanges()[0].GetType(); {
@@ -146,6 +147,7 @@ func (m Members) After(change *raftpb.ConfChangeV2) (Members, error) {
 	default:
 		return m, fmt.Errorf("%w: %v of node %d", errChange, kind, node)
 	}
+
 	m.Claims = slices.DeleteFunc(slices.Clone(m.Claims), func(c Claim) bool { return c.Node == node })
 	if by := string(change.GetContext()); m.IsLearner(node) && by != "" {
 		m.Claims = append(m.Claims, Claim{node, by})

@@ -80,9 +80,11 @@ func (d *Database) Change(
 ) (behind []node.ShardID, err *wire.Error) {
 	ctx, cancel := d.rt.WithTimeout(ctx, Timeout, nil)
 	defer cancel()
+
 	if err := d.Refresh(ctx); err != nil {
 		return nil, err
 	}
+
 	for {
 		proposed, err := next(d.Latest())
 		if err != nil {
@@ -92,6 +94,7 @@ func (d *Database) Change(
 		if err != nil {
 			return nil, err
 		}
+
 		stored := *resp.(*queue.Users)
 		d.Update(stored)
 		if stored == proposed {

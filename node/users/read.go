@@ -27,9 +27,11 @@ func (d *Database) Refresh(ctx context.Context) *wire.Error {
 	r, idle := d.nextRead, !d.reading
 	d.reading = true
 	d.mu.Unlock()
+
 	if idle {
 		d.rt.Go(d.runReads)
 	}
+
 	if r.done.Wait(ctx, d.rt) != nil {
 		return wire.ReasonUsersTimeout.Err()
 	}

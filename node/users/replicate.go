@@ -23,9 +23,11 @@ func (d *Database) Replicate(ctx context.Context) (behind []node.ShardID) {
 	if !ok {
 		return d.replicateToKnown(ctx)
 	}
+
 	for shard := range node.ShardID(d.shards.Shards()) { // a revocation must not wait for the registry
 		d.replicateTo(shard)
 	}
+
 	finding, cancel := d.rt.WithTimeout(ctx, Timeout/2, nil)
 	defer cancel()
 	finder.FindShards(finding)
@@ -40,6 +42,7 @@ func (d *Database) replicateToKnown(ctx context.Context) (behind []node.ShardID)
 	for shard := range node.ShardID(d.shards.Shards()) {
 		all = append(all, d.replicateTo(shard))
 	}
+
 	for shard, r := range all {
 		if r.done.Wait(ctx, d.rt) != nil || r.err != nil {
 			behind = append(behind, node.ShardID(shard))
@@ -57,6 +60,7 @@ func (d *Database) replicateTo(shard node.ShardID) *replication {
 		d.replications[shard] = r
 	}
 	d.mu.Unlock()
+
 	if !inProgress {
 		d.rt.Go(func() {
 			r.err = d.runReplication(shard)
@@ -88,6 +92,7 @@ func (d *Database) copyTo(shard node.ShardID, u queue.Users) error {
 	if err == nil && resp.(*queue.Users).Version < u.Version {
 		resp, err = d.shards.DoWithRetry(d.running, shard, &queue.PutUsersCommand{Users: u})
 	}
+
 	if err != nil {
 		return err
 	}
@@ -105,6 +110,7 @@ func (d *Database) Repair(ctx context.Context) {
 		version uint64
 		shards  int
 	}
+
 	for done := (state{}); task.Pause(ctx, d.rt, repairEvery); {
 		if now := (state{d.Latest().Version, d.shards.Shards()}); now.version > 0 && now != done {
 			attempt, cancel := d.rt.WithTimeout(ctx, Timeout, nil)

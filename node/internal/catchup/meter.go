@@ -28,11 +28,13 @@ func (m *Meter) Read() (latest Sample, rate uint64, left time.Duration) {
 	if len(m.samples) == 0 {
 		return Sample{}, 0, 0
 	}
+
 	first, latest := m.samples[0], m.samples[len(m.samples)-1]
 	period := (latest.At - first.At).Seconds()
 	if period <= 0 {
 		return latest, 0, 0
 	}
+
 	if latest.Remaining < first.Remaining {
 		seconds := period * float64(latest.Remaining) / float64(first.Remaining-latest.Remaining)
 		left = time.Duration(min(max(seconds, 1), 1e6)) * time.Second

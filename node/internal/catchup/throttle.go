@@ -32,6 +32,7 @@ func (t *Throttle) Release(now time.Duration, behind uint64, urgent bool, delay 
 		}
 		t.due = now + delay(int(t.behind-behind))
 	}
+
 	t.held, t.behind = nil, behind
 	return true
 }

@@ -74,6 +74,7 @@ func Postpone(t Time, p Policy, s Shard) queue.Reprieve {
 	if stepped || isDowntimeInDoubt {
 		next.RestartedAt = s.Next
 	}
+
 	next.Unconfirmed = t.Source == Minority
 	return next
 }

@@ -91,6 +91,7 @@ func Decide(t Time, r Readings) Time {
 	slices.Sort(all)
 	cluster, clusterAgrees := plausible(all, r.Nodes)
 	reachable, reachableAgree := plausible(all, len(all))
+
 	t.At, t.Own, t.Dispute = r.At, r.Own, 0
 	switch {
 	case len(r.Peers) == 0 && !r.SoleVoter:
@@ -103,6 +104,7 @@ func Decide(t Time, r Readings) Time {
 	case t.Source == Unknown:
 		t.Dispute = reachable.latest - reachable.earliest
 	}
+
 	t.Skew = r.Own - t.Offset
 	own := reachable.errorOf(r.Own)
 	followsOwnClock := t.Skew == 0 && own.Abs() <= r.Precision
@@ -128,10 +130,12 @@ func (t *Time) adopt(source Source, s span, r Readings) {
 	} else if t.Source == Unknown {
 		offset = s.earliest
 	}
+
 	if source == Majority && !t.isExact {
 		offset = r.catchUp(offset, s)
 		t.isExact = s.latest-s.earliest <= r.Precision
 	}
+
 	t.Latest = s.latest
 	switch step := offset - t.base; {
 	case t.Source == Unknown:
@@ -143,6 +147,7 @@ func (t *Time) adopt(source Source, s span, r Readings) {
 	case step < 0 || source != Minority:
 		t.base = offset
 	}
+
 	t.Source, t.Offset, t.supportedAt = source, offset, r.At
 }
 

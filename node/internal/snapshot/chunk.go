@@ -66,6 +66,7 @@ func (o *Offer) code(c *codec.Coder) {
 	if !c.Marker(keyBytes, o.DiskBytes > 0) {
 		return
 	}
+
 	size := byte(valueBytes)
 	c.Byte(&size)
 	c.Word(&o.DiskBytes)
@@ -81,6 +82,7 @@ func (c *Chunk) decode(prefix []byte, batch *disk.Batch) (trailer []byte, err er
 	if c.Last {
 		trailer, rest, err = codec.CutBytes(rest)
 	}
+
 	for err == nil && len(rest) > 0 {
 		var key, value []byte
 		if key, rest, err = codec.CutBytes(rest); err == nil {

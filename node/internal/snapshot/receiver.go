@@ -30,6 +30,7 @@ func (r *Receiver) Add(c Chunk, store func(Part) error) error {
 	if r.Has(c.Number) || c.Number-r.next >= maxWindow {
 		return nil
 	}
+
 	r.early[c.Number%maxWindow] = &c
 	for c := r.take(); c != nil; c = r.take() {
 		r.batch.Reset()
@@ -40,6 +41,7 @@ func (r *Receiver) Add(c Chunk, store func(Part) error) error {
 		if err != nil {
 			return err
 		}
+
 		r.next++
 		if c.Last {
 			break

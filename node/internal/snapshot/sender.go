@@ -103,15 +103,18 @@ func (s *Sender) Fill(now time.Duration, urgent bool) error {
 		if s.ahead.err != nil {
 			return s.ahead.err
 		}
+
 		c := s.ahead.chunk
 		s.next, s.ahead = s.ahead.next, nil
 		s.chunks++
+
 		if len(s.unacked) == 0 {
 			s.restartTimers(now)
 		}
 		if !urgent && s.cfg.Throttle != nil {
 			s.due = now + s.cfg.Throttle(len(c.Data))
 		}
+
 		s.unacked = append(s.unacked, flight{Chunk: c, sentAt: now})
 		s.cfg.Send(c)
 	}
@@ -123,11 +126,13 @@ func (s *Sender) restartTimers(now time.Duration) { s.progressAt, s.resendAt = n
 func (s *Sender) startRead() {
 	a := &chunkRead{}
 	s.ahead = a
+
 	read := func() (err error) {
 		a.chunk, a.next, err = s.read()
 		return err
 	}
 	done := func(err error) { a.err, a.done = err, true }
+
 	if s.cfg.Background == nil {
 		done(read())
 	} else {
@@ -141,6 +146,7 @@ func (s *Sender) read() (_ Chunk, next []byte, _ error) {
 	if s.chunks > 0 { // many snapshots are much smaller than a chunk
 		pairs = make([]byte, 0, s.cfg.ChunkBytes*5/4)
 	}
+
 	err := s.cfg.Source.Scan(s.next, s.cfg.End, func(key, value []byte) bool {
 		if len(pairs) >= s.cfg.ChunkBytes {
 			next = slices.Clone(key)
@@ -149,6 +155,7 @@ func (s *Sender) read() (_ Chunk, next []byte, _ error) {
 		pairs = codec.AppendBytes(codec.AppendBytes(pairs, key[len(s.cfg.Prefix):]), value)
 		return true
 	})
+
 	c := Chunk{Head: Head{s.cfg.ID, s.chunks}, Last: next == nil, Data: pairs}
 	if c.Last {
 		c.Data = append(codec.AppendBytes(nil, s.cfg.Trailer), pairs...)
@@ -162,10 +169,12 @@ func (s *Sender) Ack(h Head, now time.Duration) (complete bool) {
 	if i < 0 {
 		return false
 	}
+
 	f := s.unacked[i]
 	if !f.resent { // otherwise the round trip is ambiguous (Karn's algorithm)
 		s.adapt(now - f.sentAt)
 	}
+
 	for _, f := range s.unacked[:i+1] {
 		s.acked += uint64(len(f.Data))
 	}
@@ -191,10 +200,12 @@ func (s *Sender) Tick(now time.Duration, reachable bool) bool {
 		s.progressAt, s.resendAt, s.timeout = now, now, retransmitTicks*s.cfg.Tick
 		return now-s.reachableAt < absenceTicks*s.cfg.Tick
 	}
+
 	s.reachableAt = now
 	if len(s.unacked) == 0 {
 		return true
 	}
+
 	if now >= s.resendAt {
 		s.window, s.timeout = max(s.window/2, 1), min(2*s.timeout, stallTicks*s.cfg.Tick/3)
 		s.Resend(now)

@@ -41,6 +41,7 @@ func (c Collector) collect(ctx context.Context, ids []node.NodeID, targets Targe
 		asking.Go(func() { responses[i] = c.Query(ctx, id) })
 	}
 	asking.Wait()
+
 	reports := map[node.NodeID]*Report{}
 	for i, r := range responses {
 		reports[ids[i]] = r
@@ -50,11 +51,12 @@ func (c Collector) collect(ctx context.Context, ids []node.NodeID, targets Targe
 
 const firstPause, settleTime = 25 * time.Millisecond, 750 * time.Millisecond
 
-// Settle is Collect for a verdict that nobody repeats. Under load, a follower is always a few entries behind its leader, and a leadership
+// Settle is Collect for a one-time verdict. Under load, a follower is always a few entries behind its leader, and a leadership
 // transfer leaves a moment without one. Settle therefore queries the responders again, after pauses that double, for up to settleTime.
 func (c Collector) Settle(ctx context.Context) *View {
 	rt, targets := c.Runtime, Targets{}
 	v := c.Collect(ctx, targets)
+
 	isInFlux := func(g *Group) bool { return g.HasQuorum() && len(g.Lagging()) > 0 }
 	for pause, until := firstPause, rt.Elapsed()+settleTime; slices.ContainsFunc(v.Groups, isInFlux) && rt.Elapsed() < until; pause *= 2 {
 		if task.Sleep(ctx, rt, pause) != nil {

@@ -37,6 +37,7 @@ func (v *View) findGroups(targets Targets) {
 			replicas, hasControl = append(replicas, r), true
 		}
 	}
+
 	best := controller.NewClusterView(shards)
 	for i := range best.Shards {
 		best.Shards[i].Shard = node.ShardID(i)
@@ -47,6 +48,7 @@ func (v *View) findGroups(targets Targets) {
 	for _, r := range replicas {
 		best.Observe(r.ShardView)
 	}
+
 	for _, g := range best.Groups() {
 		v.Groups = append(v.Groups, &Group{ShardView: g, Replicas: map[node.NodeID]Replica{}, view: v, target: targets[g.Shard]})
 	}
@@ -135,6 +137,7 @@ func (g *Group) Wanted() int {
 			nodes++
 		}
 	}
+
 	factor := r.ReplicationFactor()
 	if g.Shard == node.ControlShard {
 		factor = controller.ControlVoters

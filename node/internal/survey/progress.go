@@ -29,6 +29,7 @@ func DescribeCatchUp(c node.CatchUp, missingSpace uint64) string {
 	if missingSpace > 0 {
 		return fmt.Sprintf("snapshot, waiting for %d MiB more free disk space", (missingSpace-1)>>20+1)
 	}
+
 	source, left := "log", "not gaining on the leader"
 	if c.Snapshot {
 		source = "snapshot"

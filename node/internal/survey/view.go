@@ -82,7 +82,9 @@ func NewView(l Local, reports map[node.NodeID]*Report, targets Targets) *View {
 	if own := reports[l.Self]; own != nil && own.Reaches != nil { // a peer that has connected since was not asked
 		v.Reached = own.Reaches
 	}
+
 	v.findGroups(targets)
+
 	// The registry alone is not enough: there may be none, and a group may still have a node that it lists as removed.
 	all := Filter(l.Known.IDs(), func(id node.NodeID) bool { return !l.Registry.Is(id, controller.Removed) })
 	for _, n := range l.Registry.Nodes {
@@ -140,6 +142,7 @@ func (v *View) Placement(shards int, withControl bool) *controller.ClusterView {
 	if g := v.Group(node.ControlShard); withControl && g != nil {
 		c.Control = new(g.ShardView)
 	}
+
 	for _, id := range Filter(v.Responders, v.IsVerified) {
 		c.Nodes[id], c.Formats[id] = v.Reports[id].Self, v.Reports[id].Format
 	}

@@ -31,6 +31,7 @@ func (g *Gate) Reset() { g.targets = nil }
 func (g *Gate) Check(ctx context.Context) Hold {
 	v := g.Collector.Collect(ctx, g.targets)
 	g.targets, g.Outage = v.Committed(), IsOutage(v)
+
 	h, now := Rollout(v, g.Start), g.Collector.Runtime.Elapsed()
 	if h.Limit != g.limit {
 		g.limit, g.since = h.Limit, now

@@ -41,6 +41,7 @@ func Rollout(v *survey.View, s Start) Hold {
 		active := len(v.Absent(v.Expected())) == 0 || hasSilentPeer(v)
 		return Hold{"it is leaving the cluster to rejoin with an empty data directory", active, 0}
 	}
+
 	h := holdForReplicas(v, s.Space)
 	if s.Space == node.SpaceFull { // it stores no entries, and the rollout may be what brings larger disks
 		h.Limit = spaceLimit
@@ -48,6 +49,7 @@ func Rollout(v *survey.View, s Start) Hold {
 			h = Hold{}
 		}
 	}
+
 	if former := holdForFormerID(v, s.Former); former.Reason != "" && (h.Reason == "" || h.Limit > 0) {
 		return former
 	}
@@ -59,15 +61,18 @@ func holdForReplicas(v *survey.View, space node.Space) Hold {
 	if !v.IsVerified(v.Self) {
 		return Hold{"its replicas have not responded", true, 0}
 	}
+
 	groups := awaiting(v, v.Self)
 	if len(groups) == 0 {
 		return holdForPeer(v)
 	}
+
 	shown := groups[max(0, slices.IndexFunc(groups, func(g *survey.Group) bool { return g.Progress(v.Self) != "" }))]
 	h := Hold{Reason: shown.Shard.Name() + shown.Progress(v.Self)}
 	if len(groups) > 1 {
 		h.Reason += fmt.Sprintf(" and %d more", len(groups)-1)
 	}
+
 	h.Active = hasSilentPeer(v) || slices.ContainsFunc(groups, func(g *survey.Group) bool { return g.Leader != 0 })
 	switch cold := isColdStart(v); {
 	case cold && !hasSilentPeer(v):
@@ -97,10 +102,12 @@ func holdForPeer(v *survey.View) (h Hold) {
 		if !v.Responds(g.Leader) || !g.Members().IsVoter(v.Self) || !slices.ContainsFunc(g.Voters, isNeeded) {
 			continue
 		}
+
 		for _, id := range v.Responders {
 			if g.Members().IsVoter(id) || !isReplacing(v, g, id) || !v.Registry.Node(id).Replicated || !v.AreConnected(g.Leader, id) {
 				continue
 			}
+
 			h = Hold{fmt.Sprintf("%s waits for the copy to node %d%s", g.Shard.Name(), id, g.Progress(id)), true, 0}
 			// A starting peer limits its own wait for disk space.
 			r := v.Reports[id]
@@ -114,7 +121,8 @@ func holdForPeer(v *survey.View) (h Hold) {
 	return h
 }
 
-// holdForFormerID waits while a former ID of this node votes. It enlarges the quorum, which the next new disk could then cost for good.
+// holdForFormerID waits while a former ID of this node votes. That ID enlarges the quorum, so the next disk replacement could lose the
+// quorum permanently.
 func holdForFormerID(v *survey.View, former []node.NodeID) Hold {
 	for _, g := range v.Groups {
 		for _, id := range former {
@@ -165,9 +173,11 @@ func isReplacing(v *survey.View, g *survey.Group, id node.NodeID) bool {
 	if !v.Registry.Is(id, controller.Active) || lacksQuorumWhileOthersServe {
 		return false
 	}
+
 	if g.Members().IsLearner(id) {
 		return len(survey.Filter(g.Voters, v.Responds)) < g.Wanted()
 	}
+
 	isOther := func(member node.NodeID) bool { return !v.Succeeds(id, member) }
 	return (!v.Registry.Node(id).Replicated || g.Members().WasRemoved(id)) && len(survey.Filter(g.Voters, isOther)) < g.Wanted() &&
 		!slices.ContainsFunc(v.Absent(g.Learners), isOther)

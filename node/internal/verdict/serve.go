@@ -50,10 +50,12 @@ func Serve(v *survey.View, n Node) (isLastResort bool, reason error) {
 			members, led = members+1, led || s.Leader != 0 || s.AwaitsSuccessor
 		}
 	}
+
 	majority := v.ReachesMajority()
 	isElecting := func(s node.Status) bool {
 		return host.IsMember(s) && s.Leader == 0 && !v.IsLost(controller.ShardViewOf(s, 0, v.Self))
 	}
+
 	reason = n.Unconfirmed
 	switch {
 	case n.Stopping:
@@ -69,10 +71,12 @@ func Serve(v *survey.View, n Node) (isLastResort bool, reason error) {
 	case !n.Informed && !n.WasReady, members == 0 && !majority: // a node that has served alone stays ready when another joins
 		reason = errUnreachable
 	}
+
 	canForward := members > 0 && members < len(shards)
 	if !majority {
 		canForward = ReachesLeader(v, shards)
 	}
+
 	forwardsOnly := !led && canForward
 	switch {
 	case forwardsOnly && reason == nil && NeedsLastResort(v):

@@ -16,6 +16,7 @@ func WhyNeeded(v *survey.View, g *survey.Group, stopped ...node.NodeID) string {
 	if !slices.ContainsFunc(stopped, func(id node.NodeID) bool { return mayBeMember(v, g, id) }) {
 		return ""
 	}
+
 	var remaining []node.NodeID
 	var faults []string
 	for _, id := range slices.Concat(g.Voters, g.Learners) {
@@ -30,6 +31,7 @@ func WhyNeeded(v *survey.View, g *survey.Group, stopped ...node.NodeID) string {
 			faults = append(faults, fmt.Sprintf("; node %d %s", id, fault))
 		}
 	}
+
 	voting := survey.Filter(remaining, g.Members().IsVoter)
 	reason := ""
 	switch needed := topology.Quorum(len(g.Voters)); {
@@ -58,6 +60,7 @@ func mayBeMember(v *survey.View, g *survey.Group, id node.NodeID) bool {
 	if !g.IsLed() && g.Shard == v.Registry.Home() && !v.Registry.Is(id, controller.Removed) {
 		return true
 	}
+
 	_, hasReplica := g.Replicas[id]
 	return hasReplica || slices.Contains(g.Electors(), id) || g.Members().IsLearner(id) || !v.IsVerified(id) ||
 		slices.Contains(v.Reports[id].Leaderless, g.Shard)
@@ -93,9 +96,11 @@ func nextVoters(v *survey.View, g *survey.Group) (sets [][]node.NodeID) {
 	for _, id := range g.Learners {
 		sets = append(sets, append(slices.Clone(g.Voters), id))
 	}
+
 	if len(g.Voters) <= g.Wanted() {
 		return sets
 	}
+
 	surplus := survey.Filter(g.Voters, func(id node.NodeID) bool { return !v.Registry.Is(id, controller.Active) })
 	if len(surplus) == 0 {
 		surplus = g.Voters
