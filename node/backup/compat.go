@@ -33,7 +33,8 @@ func (EncryptFunc) Verify(string) error { return nil }
 
 // adapt derives the current fields from the older ones. It takes the selected shards to be the waiting ones.
 func (c *Cluster) adapt(s Selection) {
-	c.Settled, c.Keys = max(c.Shards, c.AllShards), EncryptFunc(c.Encrypt)
+	c.Settled = max(c.Shards, c.AllShards)
+	c.Keys = EncryptFunc(c.Encrypt)
 	format := codec.FormatRegistry
 	if c.TakesSends {
 		format = codec.FormatDedupImport
@@ -42,7 +43,9 @@ func (c *Cluster) adapt(s Selection) {
 	c.Survey = func(context.Context) ([]node.Status, error) {
 		all := make([]node.Status, c.Settled)
 		for i := range node.ShardID(c.Settled) {
-			all[i].Shard, all[i].Format, all[i].AwaitsImport = i, format, slices.Contains(s.Shards, i)
+			all[i].Shard = i
+			all[i].Format = format
+			all[i].AwaitsImport = slices.Contains(s.Shards, i)
 		}
 		return all, nil
 	}

@@ -49,8 +49,10 @@ func (w *writer) series(m *queue.Machine, name string, v *queue.Inventory) {
 
 // increment writes the messages of a queue as a series. It reads only those that the base lacks, and about log2(n)+1 anchors.
 func (w *writer) increment(name string, v *queue.Inventory) error {
-	want, before := v.Len(), w.end.Messages
-	live, known := w.list(v), w.base.Series[name]
+	want := v.Len()
+	before := w.end.Messages
+	live := w.list(v)
+	known := w.base.Series[name]
 	reused, added := live.Split(known.Ordinals, w.trustedBelow(v, known.Anchors))
 	w.delta(delta.Line{Series: &delta.Series{Name: name, Known: delta.Known{Ordinals: live, Anchors: w.anchors(v, live)}, Reused: reused}})
 	w.end.Messages += int(reused.Len())
@@ -73,7 +75,8 @@ const historiesPerLine = 509
 
 // list writes the receive histories of a queue, and returns its ordinals.
 func (w *writer) list(v *queue.Inventory) delta.Set {
-	live, histories := delta.Bitmap{}, []delta.History(nil)
+	live := delta.Bitmap{}
+	var histories []delta.History
 	flush := func() {
 		if len(histories) > 0 {
 			w.delta(delta.Line{Receives: delta.EncodeReceives(histories)})
@@ -109,7 +112,8 @@ func (w *writer) trustedBelow(v *queue.Inventory, anchors []delta.Anchor) uint64
 // anchors chooses the anchors for the next backup, at exponentially growing distances from the newest message. That backup writes the
 // messages above the highest surviving anchor again.
 func (w *writer) anchors(v *queue.Inventory, live delta.Set) (all []delta.Anchor) {
-	left, distances := live.Len(), []uint64(nil)
+	left := live.Len()
+	var distances []uint64
 	for d := uint64(1); d <= left; d = 2*d + uint64(len(distances))%3 { // irregular, because groups often alternate
 		distances = append(distances, d)
 	}

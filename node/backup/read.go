@@ -47,7 +47,8 @@ func Read(in io.Reader, v Visitor) (Summary, error) {
 // read is [Read], but leaves the checksum to its caller. It passes the lines that the checksum covers to sum.
 func read(in io.Reader, v Visitor, sum io.Writer) (Summary, error) {
 	lines := bufio.NewReaderSize(in, 64<<10)
-	counted, last := Summary{}, 0
+	counted := Summary{}
+	last := 0
 	var raw []byte
 
 	for n := 1; ; n++ {
@@ -226,8 +227,11 @@ func checkSend(s *queue.BackupSend) error {
 // sendRequest reconstructs the SendMessage request for a message.
 func sendRequest(a *queue.BackupMessage) *wire.SendMessageRequest {
 	send := &wire.SendMessageRequest{QueueRef: wire.QueueRef{QueueURL: a.Queue, Name: a.Queue}}
-	send.MessageBody, send.MessageAttributes, send.MessageSystemAttributes = a.Body, a.Attributes, a.System
-	send.MessageGroupID, send.MessageDeduplicationID = a.Group, a.DeduplicationID
+	send.MessageBody = a.Body
+	send.MessageAttributes = a.Attributes
+	send.MessageSystemAttributes = a.System
+	send.MessageGroupID = a.Group
+	send.MessageDeduplicationID = a.DeduplicationID
 	return send
 }
 

@@ -121,7 +121,8 @@ func noEOF(err error) error {
 // SendPart streams the content of the given shards to the node that writes the backup. in carries that node's reply, which is empty for
 // a backup without messages. Of the options, only Sends and Extended apply.
 func SendPart(out io.Writer, in io.Reader, all []*queue.Machine, o Options) error {
-	w, p := &writer{sends: o.Sends, extended: o.Extended}, &local{all: all}
+	w := &writer{sends: o.Sends, extended: o.Extended}
+	p := &local{all: all}
 	w.out.Reset(out)
 	end := func(s section) {
 		w.line(line{Part: &s})

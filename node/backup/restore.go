@@ -156,7 +156,8 @@ func (r *restorer) begin(h Header) error {
 
 // selects reports whether a queue or topic is selected. Selecting a waiting shard selects everything that it holds back.
 func (r *restorer) selects(key string) bool {
-	s, route := &r.selection, r.route(key)
+	s := &r.selection
+	route := r.route(key)
 	isSelected := func(shard node.ShardID) bool {
 		return slices.Contains(s.Shards, shard) && (shard == route[len(route)-1] || r.waits(shard))
 	}
@@ -233,7 +234,8 @@ func (r *restorer) completeShards() (complete []node.ShardID) {
 
 // lackOf returns why the backup does not have the data of a shard, or "".
 func (r *restorer) lackOf(shard node.ShardID) string {
-	h, source := &r.header, shard
+	h := &r.header
+	source := shard
 	lacksQueue := func(name string) bool { // a split may have moved it here since
 		q := r.byName[name]
 		return (q == nil || !q.listed) && node.OwnerOf(name, r.Shards, len(r.shards)) == shard

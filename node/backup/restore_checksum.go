@@ -26,7 +26,8 @@ func (r *restorer) readVerified(in io.Reader, v Visitor) (err error) {
 		return err
 	}
 
-	if r.report.Checksum = hex.EncodeToString(crc.Sum(nil)); r.selection.Verified != "" && r.selection.Verified != r.report.Checksum {
+	r.report.Checksum = hex.EncodeToString(crc.Sum(nil))
+	if r.selection.Verified != "" && r.selection.Verified != r.report.Checksum {
 		return errors.New("the backup has changed since it was verified, and its messages may have been imported")
 	}
 	return nil
@@ -42,7 +43,8 @@ type backgroundHash struct {
 }
 
 func (h *backgroundHash) Write(p []byte) (int, error) {
-	if h.filling = append(h.filling, p...); len(h.filling) >= h.chunkBytes {
+	h.filling = append(h.filling, p...)
+	if len(h.filling) >= h.chunkBytes {
 		h.flush()
 	}
 	return len(p), nil

@@ -129,7 +129,8 @@ func (r *restorer) supports(req wire.Request) bool {
 func (r *restorer) call(req wire.Request) (res node.Result, err error) {
 	*req.By() = queue.Importer
 	err = r.retry(func() error {
-		if res = r.Execute(r.ctx, req); res.Err != nil {
+		res = r.Execute(r.ctx, req)
+		if res.Err != nil {
 			return fmt.Errorf("%s: %w", req.Resource(), res.Err)
 		}
 		return nil
@@ -141,7 +142,8 @@ func (r *restorer) call(req wire.Request) (res node.Result, err error) {
 func (r *restorer) callIn(shard node.ShardID, cmd wire.Request) (resp wire.Response, err error) {
 	err = r.retry(func() error {
 		var failed *wire.Error
-		if resp, failed = r.DoIn(r.ctx, shard, cmd); failed != nil {
+		resp, failed = r.DoIn(r.ctx, shard, cmd)
+		if failed != nil {
 			return fmt.Errorf("shard %d: %w", shard, failed)
 		}
 		return nil
@@ -184,7 +186,8 @@ const queuesAtOnce = 64
 // forEach calls f for the items, several at a time, until a call fails.
 func forEach[T any](rt task.Runtime, all []T, f func(T) error) error {
 	for some := range slices.Chunk(all, queuesAtOnce) {
-		errs, group := make([]error, len(some)), task.NewGroup(rt)
+		errs := make([]error, len(some))
+		group := task.NewGroup(rt)
 		for i := range some {
 			group.Go(func() { errs[i] = f(some[i]) })
 		}

@@ -26,7 +26,8 @@ func (r *restorer) restoreGrants() error {
 			subscriptions = t.Subscriptions
 		}
 		for _, s := range subscriptions {
-			name, deadLetterQueue := queueOf(s.Endpoint), queueOf(wire.DeadLetterARN(s.Attributes))
+			name := queueOf(s.Endpoint)
+			deadLetterQueue := queueOf(wire.DeadLetterARN(s.Attributes))
 			status.Subscriptions = append(status.Subscriptions, queue.SubscriptionStatus{Queue: name, DeadLetterQueue: deadLetterQueue})
 		}
 		topics = append(topics, status)
@@ -65,11 +66,13 @@ func (r *restorer) restoreGrant(g *grantee) error {
 
 	ns := r.namespace()
 	policy, _ := current.attributes.Get(wire.AttrPolicy)
-	arns, before := wire.GrantedTopics(policy), wire.GrantedTopics(saved)
+	arns := wire.GrantedTopics(policy)
+	before := wire.GrantedTopics(saved)
 	var added []string
 	for _, topic := range g.Topics {
 		if slices.Contains(r.selection.Topics, topic) && grants(before, topic) && !grants(arns, topic) {
-			arns, added = append(arns, wire.TopicARN(ns.Region, ns.Account, topic)), append(added, topic)
+			arns = append(arns, wire.TopicARN(ns.Region, ns.Account, topic))
+			added = append(added, topic)
 		}
 	}
 
@@ -78,7 +81,8 @@ func (r *restorer) restoreGrant(g *grantee) error {
 		if err := r.change(&wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: wire.Pairs{}.With(wire.AttrPolicy, merged)}); err != nil {
 			return err
 		}
-		policy, g.granted = merged, added
+		policy = merged
+		g.granted = added
 	}
 
 	for _, topic := range g.Topics {

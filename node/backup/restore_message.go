@@ -53,7 +53,9 @@ func (w *window) add(q *target, s *stream, t queue.Transfer, maxTransfers, maxBy
 	}
 
 	b := all[len(all)-1]
-	b.transfers, b.bytes, w.bytes = append(b.transfers, t), b.bytes+t.Size(), w.bytes+t.Size()
+	b.transfers = append(b.transfers, t)
+	b.bytes += t.Size()
+	w.bytes += t.Size()
 	s.length++
 }
 
@@ -117,7 +119,9 @@ func (r *restorer) transfer(q *target, a *queue.BackupMessage) (queue.Transfer, 
 	case r.Keys == nil:
 	case a.Sealed == nil:
 		o := &r.Keys.Encrypt(sendRequest(a)).(*wire.SendMessageRequest).NewMessage
-		a.Body, a.Attributes, a.DeduplicationID = o.MessageBody, o.MessageAttributes, o.MessageDeduplicationID
+		a.Body = o.MessageBody
+		a.Attributes = o.MessageAttributes
+		a.DeduplicationID = o.MessageDeduplicationID
 	case q.unreadable == nil:
 		q.unreadable = r.Keys.Verify(string(a.Sealed))
 	}
@@ -135,7 +139,8 @@ func (r *restorer) transfer(q *target, a *queue.BackupMessage) (queue.Transfer, 
 
 // flush starts to send the window, once the previous one has arrived. A failure aborts the restore.
 func (r *restorer) flush() {
-	w, stored := r.window, map[*target]*stream{}
+	w := r.window
+	stored := map[*target]*stream{}
 	for _, q := range w.queues {
 		stored[q] = q.streams[0] // the reader goes on appending to q.streams
 	}
@@ -167,7 +172,8 @@ func (r *restorer) flush() {
 
 // send restores a batch, and counts the outcomes.
 func (r *restorer) send(q *target, b *batch) error {
-	s, got := b.stream, &queue.AcceptResponse{}
+	s := b.stream
+	got := &queue.AcceptResponse{}
 	err := r.open(q, s)
 	if err == nil && !r.selection.DryRun && b.first+uint64(len(b.transfers)) > s.next {
 		got, err = r.accept(&queue.AcceptCommand{From: s.session, To: uint32(s.shard), First: b.first, Transfers: b.transfers})
@@ -177,9 +183,12 @@ func (r *restorer) send(q *target, b *batch) error {
 	}
 
 	now := r.Runtime.Now()
-	expired, expiredInBackup := wire.Time(now.Add(-q.retention()).UnixMilli()), wire.Time(now.Add(-q.savedRetention()).UnixMilli())
+	expired := wire.Time(now.Add(-q.retention()).UnixMilli())
+	expiredInBackup := wire.Time(now.Add(-q.savedRetention()).UnixMilli())
 	for i := range b.transfers {
-		switch t, at := &b.transfers[i], b.first+uint64(i); {
+		t := &b.transfers[i]
+		at := b.first + uint64(i)
+		switch {
 		case t.Target == "" || at < max(s.next, got.First):
 			q.counts.Skipped++
 		case !r.selection.DryRun && got.Outcomes[at-got.First] == queue.Rejected:

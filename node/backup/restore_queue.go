@@ -67,7 +67,8 @@ func (r *restorer) target(name string) *target {
 	if q == nil {
 		q = &target{BackupQueue: queue.BackupQueue{Name: name}, selected: r.selects(name)}
 		r.stream(q, "")
-		r.byName[name], r.queues = q, append(r.queues, q)
+		r.byName[name] = q
+		r.queues = append(r.queues, q)
 	}
 	return q
 }
@@ -75,7 +76,9 @@ func (r *restorer) target(name string) *target {
 // collectQueue notes a definition. A queue that a split is moving appears twice in a backup, and the later record wins.
 func (r *restorer) collectQueue(b *queue.BackupQueue) error {
 	q := r.target(b.Name)
-	q.listed, q.Attributes, q.Tags = true, r.withClusterARNs(b.Attributes), b.Tags
+	q.listed = true
+	q.Attributes = r.withClusterARNs(b.Attributes)
+	q.Tags = b.Tags
 	if lead := r.shards[r.route(b.Name)[0]].TimeAhead; lead > clocks.Agreement { // or a timed pause would end that much earlier
 		q.Attributes = queue.ShiftPause(q.Attributes, wire.Time(lead.Milliseconds()))
 	}
@@ -100,12 +103,14 @@ func (r *restorer) locate(q *target) (err error) {
 	}
 
 	route := r.route(q.Name)
-	q.located, q.keeps = true, r.keepsSettings(q)
+	q.located = true
+	q.keeps = r.keepsSettings(q)
 	q.waits = slices.ContainsFunc(route, func(shard node.ShardID) bool { return shard <= q.current.shard && r.waits(shard) })
 
 	switch hasMoved := q.current.shard != route[0]; {
 	case !q.waits:
-		if q.survived = q.current.exists() && r.mayWait(q.Name); q.current.exists() && !q.survived {
+		q.survived = q.current.exists() && r.mayWait(q.Name)
+		if q.current.exists() && !q.survived {
 			q.survived, err = r.isMarkedAsSurvivor(q)
 		}
 	case q.current.messages() > 0:
@@ -185,7 +190,8 @@ func (r *restorer) finishQueue(q *target) error {
 
 	for before := -1; q.counts.Messages > 0; before = q.counts.Stored {
 		now, err := r.readQueue(q.Name)
-		if q.counts.Stored = now.messages(); err != nil || q.counts.Stored >= expected || q.counts.Stored <= before ||
+		q.counts.Stored = now.messages()
+		if err != nil || q.counts.Stored >= expected || q.counts.Stored <= before ||
 			!slices.ContainsFunc(q.streams, func(s *stream) bool { return s.session != 0 && s.shard != now.shard }) {
 			return err
 		}

@@ -97,7 +97,8 @@ func (r *restorer) settingsOf(attributes wire.Pairs) wire.Pairs {
 
 // reconcileAttributes compares the attributes of an existing queue with the backup's, and overwrites them unless the queue keeps them.
 func (r *restorer) reconcileAttributes(q *target) error {
-	after, wanted := q.current.attributes, r.restorableAttributes(q)
+	after := q.current.attributes
+	wanted := r.restorableAttributes(q)
 	for _, name := range wire.SettingTags() {
 		_, isTagged := q.Tags.Get(name)
 		_, isSaved := wanted.Get(name)
@@ -133,7 +134,8 @@ func (r *restorer) reconcileTags(q *target) error {
 	}
 
 	var set wire.Pairs
-	if set, q.Tags = q.compareTags(wire.Queue(q.Name), res.Response.(*wire.ListQueueTagsResponse).Tags, q.Tags, q.keeps); len(set) == 0 {
+	set, q.Tags = q.compareTags(wire.Queue(q.Name), res.Response.(*wire.ListQueueTagsResponse).Tags, q.Tags, q.keeps)
+	if len(set) == 0 {
 		return nil
 	}
 	return r.change(&wire.TagQueueRequest{QueueRef: q.ref(), Tags: set})
@@ -171,7 +173,8 @@ func (r *restorer) checkRedrive(q *target) error {
 
 	err := fmt.Errorf("queue %s: %w", q.Name, invalid)
 	if invalid.Code == wire.InvalidParameterValue {
-		q.unlinked, err = err, nil
+		q.unlinked = err
+		return nil
 	}
 	return err
 }

@@ -60,7 +60,8 @@ func (r *restorer) open(q *target, s *stream) (err error) {
 		return nil
 	}
 
-	s.session, s.shard = r.session(s, r.selection.Again), q.current.shard
+	s.session = r.session(s, r.selection.Again)
+	s.shard = q.current.shard
 	if q.waits {
 		s.session = r.session(s, "")
 	} else if q.isRestored() {
@@ -76,7 +77,8 @@ func (r *restorer) open(q *target, s *stream) (err error) {
 			continue
 		}
 		if next, err := r.fill(s.session, at, probed); err != nil || next >= begun { // an earlier import has chosen differently
-			s.shard, s.next = at, next
+			s.shard = at
+			s.next = next
 			return err
 		}
 	}
@@ -98,7 +100,8 @@ func (r *restorer) startInChain(name string, s *stream) error {
 		}
 
 		got := resp.(*queue.AcceptResponse)
-		if s.next = got.First + uint64(len(got.Outcomes)); s.next >= begun {
+		s.next = got.First + uint64(len(got.Outcomes))
+		if s.next >= begun {
 			return nil
 		}
 	}

@@ -202,7 +202,8 @@ func (r *restorer) defineSubscriber(s *subscriber) error {
 
 // deliveryPolicy returns a queue policy that allows some topics, or all of the account if their names do not fit.
 func (r *restorer) deliveryPolicy(name string, topics []string) string {
-	ns, arns := r.namespace(), make([]string, len(topics))
+	ns := r.namespace()
+	arns := make([]string, len(topics))
 	for i, topic := range topics {
 		arns[i] = wire.TopicARN(ns.Region, ns.Account, topic)
 	}

@@ -25,14 +25,17 @@ func (r *restorer) compareSubscriptions(t *restoredTopic, keep bool) error {
 		return err
 	}
 
-	of, addsMissing := wire.Topic(t.Name), t.isUnfinished() || len(r.selection.Topics) > 0
+	of := wire.Topic(t.Name)
+	addsMissing := t.isUnfinished() || len(r.selection.Topics) > 0
 	for _, s := range t.Subscriptions {
 		name := queueOf(s.Endpoint)
-		current, saved := existing[name], subscriptionSettings(s.ID, r.withClusterARNs(s.Attributes))
+		current := existing[name]
+		saved := subscriptionSettings(s.ID, r.withClusterARNs(s.Attributes))
 		after := current
 		isAdded := current == nil && addsMissing
 		if !slices.Equal(current, saved) && (!keep || isAdded) {
-			after, t.pending = saved, append(t.pending, s)
+			after = saved
+			t.pending = append(t.pending, s)
 		} else if current != nil && agree(current, saved, " "+wire.AttrFilterPolicy) {
 			t.matching = append(t.matching, s)
 		}

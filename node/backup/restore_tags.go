@@ -15,7 +15,8 @@ func (c *comparison) compareTags(of wire.Resource, current, saved wire.Pairs, ke
 		c.excessTags = excessTags(current, saved)
 		for _, tag := range wire.RemoveTags(saved, c.excessTags) {
 			if !slices.Contains(current, tag) {
-				set, after = append(set, tag), after.With(tag.Name, tag.Value)
+				set = append(set, tag)
+				after = after.With(tag.Name, tag.Value)
 			}
 		}
 	}

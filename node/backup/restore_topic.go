@@ -155,14 +155,16 @@ func (r *restorer) createTopic(t *restoredTopic) error {
 
 // reconcileTopic compares an existing topic with the backup, and overwrites its settings unless it keeps them.
 func (r *restorer) reconcileTopic(t *restoredTopic) error {
-	of, keep := wire.Topic(t.Name), !r.overwrites(r.shardOf(t))
+	of := wire.Topic(t.Name)
+	keep := !r.overwrites(r.shardOf(t))
 	res, err := r.call(&wire.GetTopicAttributesRequest{TopicRef: t.ref()})
 	if err != nil {
 		return err
 	}
 
 	current := res.Response.(*wire.PairsResponse).Pairs.Without("SubscriptionsConfirmed")
-	saved, after := r.withClusterARNs(t.Attributes), current
+	saved := r.withClusterARNs(t.Attributes)
+	after := current
 	for _, a := range saved {
 		if keep || agree(current, saved, a.Name) {
 			continue

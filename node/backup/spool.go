@@ -49,7 +49,8 @@ func (s *Spool) queues(w *writer) []queue.ShardSummary {
 
 func (s *Spool) messages(w *writer, _ []queue.ShardSummary) []queue.TransferSource {
 	w.fail(s.err)
-	for in, left := jsontext.NewDecoder(s.in), s.count; left > 0 && w.err == nil; left-- {
+	in := jsontext.NewDecoder(s.in)
+	for left := s.count; left > 0 && w.err == nil; left-- {
 		var m queue.BackupMessage
 		w.fail(json.UnmarshalDecode(in, &m))
 		w.message(&m)

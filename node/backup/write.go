@@ -55,7 +55,9 @@ func Write(out io.Writer, h Header, parts []Part, o Options) (Summary, error) {
 		h.Format = topicsFormat
 	}
 	if o.Extended {
-		h.Format, h.Origin, h.QueuesOnly = extendedFormat, o.Origin, o.QueuesOnly
+		h.Format = extendedFormat
+		h.Origin = o.Origin
+		h.QueuesOnly = o.QueuesOnly
 	}
 
 	w.out.Reset(io.MultiWriter(out, w.sum))
@@ -212,7 +214,8 @@ func (p *local) queues(w *writer) (arrivals []queue.ShardSummary) {
 		})
 
 		a := m.Summary()
-		p.names, arrivals = append(p.names, a.Queues), append(arrivals, a)
+		p.names = append(p.names, a.Queues)
+		arrivals = append(arrivals, a)
 		w.fail(m.Err())
 	}
 	return arrivals

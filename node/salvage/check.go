@@ -27,7 +27,8 @@ func CheckState(cfg node.Config, log, state disk.Reader) ([]queue.Corruption, er
 	s := store.NewReadOnlyState(state, cfg.Shard, l.Meta().Generation)
 	a, err := s.LoadApplied(cfg.Format)
 	if errors.Is(err, disk.ErrNotFound) {
-		a, err = l.Meta().FirstApplied(), nil
+		a = l.Meta().FirstApplied()
+		err = nil
 	}
 
 	if err == nil && a.Index < l.Meta().Index {

@@ -74,7 +74,8 @@ func (e *Exported) Machines() (all []*queue.Machine) {
 // It omits a readable message only if an intact history proves that the message was removed. The newest state of each shard is therefore
 // completed from the other states, where they may have forked from it or where it is corrupt, and from the entries that none has applied.
 func Export(cfg node.Config, copies []Copy) (*Exported, error) {
-	e, shards := &Exported{}, countShards(cfg, copies)
+	e := &Exported{}
+	shards := countShards(cfg, copies)
 	for cfg.Shard = 0; cfg.Shard < shards; cfg.Shard++ {
 		s, err := readShard(cfg, copies, func(c Copy) bool { return c.hasData(cfg) })
 		if err != nil {
@@ -123,7 +124,11 @@ func readShard(cfg node.Config, copies []Copy, hasShard func(Copy) bool) (s Shar
 
 	if len(s.views) > 0 {
 		v := slices.MaxFunc(s.views, compareViews)
-		s.newest, s.Machine, s.Affected, s.Err, s.IsStale = v, v.machine, v.Corrupt, v.err, v.isStale()
+		s.newest = v
+		s.Machine = v.machine
+		s.Affected = v.Corrupt
+		s.Err = v.err
+		s.IsStale = v.isStale()
 	}
 	for _, v := range s.views {
 		if v.replica.entries.Last() > s.newest.history.Last() {
@@ -165,7 +170,8 @@ func (e *Exported) rescue() (err error) {
 
 	e.Rescued, e.Recreated = r.Finish()
 	for _, m := range e.Machines() {
-		e.Format, err = max(e.Format, m.Format()), cmp.Or(err, m.Err())
+		e.Format = max(e.Format, m.Format())
+		err = cmp.Or(err, m.Err())
 	}
 	return err
 }
@@ -197,7 +203,8 @@ func (s *Shard) rescueEntries(r *queue.Rescue, lost func(string) bool) error {
 	since := map[entry]wire.Time{}
 
 	for _, replica := range s.replicas {
-		unapplied, uncertain := replica.entries, replica.entries
+		unapplied := replica.entries
+		uncertain := replica.entries
 		for _, v := range s.views {
 			if v == s.newest || !v.isLossy() {
 				unapplied = unapplied.after(v.history)

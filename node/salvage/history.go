@@ -46,7 +46,15 @@ func (h history) last() entry {
 // contains reports whether e is provably part of the history. A term has one leader, so an entry implies the earlier ones of its term.
 func (h history) contains(e entry) bool {
 	h = h.from(e.index)
-	return len(h) > 0 && h[0].term == e.term && (h[0].index > e.index || h[0].log == nil || e.log == nil || h[0].sum == e.sum)
+	switch {
+	case len(h) == 0 || h[0].term != e.term:
+		return false
+	case h[0].index > e.index: // a later entry of the same term
+		return true
+	case h[0].log == nil || e.log == nil: // one of them has no checksum to compare
+		return true
+	}
+	return h[0].sum == e.sum
 }
 
 // after returns the positions that follow the last one that other contains. By raft's log matching property, other has all earlier ones.
@@ -64,7 +72,8 @@ const endOfTime = wire.Time(math.MaxInt64)
 
 // divergesAt returns a time before which other has provably applied all that h has.
 func (h history) divergesAt(other history) wire.Time {
-	own, since := h.after(other), endOfTime
+	own := h.after(other)
+	since := endOfTime
 	if len(own) == len(h) || h[len(h)-len(own)-1].index+uint64(len(own)) != h.last().index {
 		return 0
 	}
@@ -126,14 +135,16 @@ func openReplica(cfg node.Config, copies []Copy, number int) (*replica, error) {
 	r.err = cmp.Or(c.LogErr, err)
 
 	if meta, err := store.ReadLogMeta(c.Log, cfg.Shard, cfg.Format); err == nil {
-		r.meta, r.entries = meta, history{{index: meta.Index, term: meta.Term}}
+		r.meta = meta
+		r.entries = history{{index: meta.Index, term: meta.Term}}
 	}
 
 	err = store.ScanReadable(c.Log, cfg.Shard, r.meta.Index+1, math.MaxUint64, cfg.Format, func(e *raftpb.Entry) bool {
 		next := entry{index: e.GetIndex(), term: e.GetTerm(), log: r, sum: crc32.ChecksumIEEE(e.GetData())}
 		if store.EntryFormat(e) != 0 {
 			h, _, _ := store.ReadEntry(e.GetData(), cfg.Format) // ScanReadable has checked it
-			next.time, next.boot = h.Stamp.Time, h.Boot
+			next.time = h.Stamp.Time
+			next.boot = h.Boot
 		}
 		r.entries = append(r.entries, next)
 		return true
@@ -152,8 +163,9 @@ func (r *replica) successor(at entry, isOwn bool) (next entry, ok bool) {
 		return next, false
 	}
 
+	next = rest[0]
 	// A term begins with an empty entry. Otherwise at is obsolete, and the write that replaced it is lost.
-	if next = rest[0]; r.err != nil && next.term > at.term && next.time > 0 {
+	if r.err != nil && next.term > at.term && next.time > 0 {
 		return next, false
 	}
 	return next, isOwn || r.entries.contains(at)

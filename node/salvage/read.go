@@ -110,8 +110,10 @@ type logReader interface {
 // recognizable because its proposer reused its sequence numbers in a later entry.
 func (r *redo) findSkipped(l logReader, after uint64, newest codec.Format) error {
 	type proposal struct{ index, seq uint64 }
-	skipped, latest := map[uint64]bool{}, map[uint64][]proposal{} // latest is keyed by the proposer's boot nonce
-	r.skipped, r.unconfirmed = skipped, map[uint64]bool{}
+	skipped := map[uint64]bool{}
+	latest := map[uint64][]proposal{} // latest is keyed by the proposer's boot nonce
+	r.skipped = skipped
+	r.unconfirmed = map[uint64]bool{}
 	var term uint64
 	var pipeline []uint64 // the entries since the leader last had none in flight
 
@@ -126,7 +128,8 @@ func (r *redo) findSkipped(l logReader, after uint64, newest codec.Format) error
 				for _, index := range pipeline {
 					r.unconfirmed[index] = true
 				}
-				term, pipeline = e.GetTerm(), nil
+				term = e.GetTerm()
+				pipeline = nil
 			}
 
 			if store.EntryFormat(e) == 0 {
@@ -175,7 +178,8 @@ func (r *redo) replay(m *queue.Machine, e *raftpb.Entry, newest codec.Format) er
 	}
 
 	apply := func(i int, cmd wire.Request) {
-		r.at.Index, r.at.Sub = e.GetIndex(), uint32(i)
+		r.at.Index = e.GetIndex()
+		r.at.Sub = uint32(i)
 		if r.doubtfulTerm == e.GetTerm() && queue.RemovesMessages(cmd) {
 			r.Note(m, h.Stamp, nil) // later commands keep their numbers
 			return

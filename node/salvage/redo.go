@@ -141,7 +141,9 @@ func (r *redo) recreate(machine *queue.Machine, name string, cmd wire.Request) {
 
 	req := &wire.CreateQueueRequest{QueueName: name}
 	if create, ok := cmd.(*wire.CreateQueueRequest); ok {
-		req.Caller, req.Attributes, req.Tags = create.Caller, create.Attributes, create.Tags // an import's backoff tag stays inactive
+		req.Caller = create.Caller // an import's backoff tag stays inactive
+		req.Attributes = create.Attributes
+		req.Tags = create.Tags
 	}
 	req.Attributes = permissive(name, req.Attributes)
 	if wire.IsFIFO(name) {

@@ -69,15 +69,20 @@ func Rebuild(cfg node.Config, log disk.Reader, from CorruptStore, to store.Backe
 			aside.AddMessage(message)
 		}
 		if o, ok := aside.(ReplayObserver); ok {
-			m.at.Shard, m.Observer = cfg.Shard, func(result queue.Result) { o.Replayed(m.at, result) }
+			m.at.Shard = cfg.Shard
+			m.Observer = func(result queue.Result) { o.Replayed(m.at, result) }
 		}
 
 		if err := m.run(log, to); err != nil {
 			return nil, namespace, fmt.Errorf("shard %d: %w", cfg.Shard, err)
 		}
-		all, stores, affected = append(all, m), append(stores, m.state), append(affected, m.Corrupt...)
+
+		all = append(all, m)
+		stores = append(stores, m.state)
+		affected = append(affected, m.Corrupt...)
 		if m.machine != nil {
-			machines, namespace = append(machines, m.machine), cmp.Or(namespace, m.machine.Namespace())
+			machines = append(machines, m.machine)
+			namespace = cmp.Or(namespace, m.machine.Namespace())
 		}
 	}
 
@@ -111,7 +116,8 @@ func reconcile(all []*repairer, initial int) error {
 			return fmt.Errorf("shard %d: %w", m.cfg.Shard, err)
 		}
 		m.Watch(machine)
-		machines, replays = append(machines, machine), append(replays, &m.Replay)
+		machines = append(machines, machine)
+		replays = append(replays, &m.Replay)
 	}
 
 	for i, m := range all {
@@ -140,7 +146,8 @@ func (m *repairer) run(log disk.Reader, to store.Backend) error {
 		return err
 	}
 
-	m.log, m.state = l, store.NewState(to, m.cfg.Shard, l.Meta().Generation)
+	m.log = l
+	m.state = store.NewState(to, m.cfg.Shard, l.Meta().Generation)
 	if err := m.checkLogReachesState(); err != nil || !found {
 		return err
 	}

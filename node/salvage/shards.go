@@ -116,7 +116,8 @@ func visitShard(cfg node.Config, c Copy, saved func(*queue.Machine), logged func
 			err = m.Err()
 		}
 	} else if errors.Is(err, disk.ErrNotFound) {
-		applied, err = r.meta.FirstApplied(), nil
+		applied = r.meta.FirstApplied()
+		err = nil
 	}
 
 	if logged != nil {

@@ -57,7 +57,8 @@ func (r *replica) views(all []*replica) ([]*view, error) {
 	whole := r.extend(history{origin}, all)
 	rebuilt, failed := r.load(Unreadable{}, generation, whole, origin.index)
 	if failed != nil && !isFatal(failed) {
-		r.err, whole = cmp.Or(r.err, failed), whole[:1]
+		r.err = cmp.Or(r.err, failed)
+		whole = whole[:1]
 		rebuilt, failed = r.load(Unreadable{}, generation, whole, origin.index)
 	}
 

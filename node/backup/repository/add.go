@@ -179,7 +179,8 @@ func (w *writer) run() error {
 // once. That covers queue definitions, receive counts, and the messages of a node that is too old to write increments.
 func (w *writer) addToIndex(line []byte) {
 	usual := w.limit / 128
-	if w.index = append(w.index, line...); int(crc32.ChecksumIEEE(line)%uint32(usual)) < len(line) || len(w.index) > 8*usual {
+	w.index = append(w.index, line...)
+	if int(crc32.ChecksumIEEE(line)%uint32(usual)) < len(line) || len(w.index) > 8*usual {
 		w.flushIndex()
 	}
 }
@@ -196,7 +197,8 @@ func (w *writer) flushIndex() {
 		c = w.add(w.index)
 	}
 
-	w.point.Index, w.index = append(w.point.Index, c), w.index[:0]
+	w.point.Index = append(w.point.Index, c)
+	w.index = w.index[:0]
 }
 
 func (w *writer) reuse(c chunk) { w.point.Packs[c.Pack] = w.sizes[c.Pack] }
@@ -208,7 +210,8 @@ func (w *writer) series() error {
 		return err
 	}
 
-	e, reused := extents{writer: w}, s.Reused.Cursor()
+	e := extents{writer: w}
+	reused := s.Reused.Cursor()
 	if old := w.parent.series[s.Name]; old != nil {
 		e.later = old.Extents
 	}
@@ -219,7 +222,8 @@ func (w *writer) series() error {
 			if has, until := reused.Seek(at); has {
 				at, err = e.keep(at, min(until, end))
 			} else {
-				at, err = at+1, e.store(at)
+				err = e.store(at)
+				at++
 			}
 			if err != nil {
 				return fmt.Errorf("%s: %w", s.Name, err)
@@ -267,7 +271,9 @@ func (e *extents) keep(first, end uint64) (uint64, error) {
 		if len(e.later) == 0 {
 			return 0, fmt.Errorf("the cluster has omitted record %d, which the previous backup lacks", first)
 		}
-		e.old, e.inOld, e.later = e.later[0], e.later[0].Live.Cursor(), e.later[1:]
+		e.old = e.later[0]
+		e.inOld = e.later[0].Live.Cursor()
+		e.later = e.later[1:]
 	}
 
 	e.live.Add(first, min(until, end))
@@ -281,5 +287,6 @@ func (e *extents) close() {
 		e.reuse(e.old.Chunk)
 		e.done = append(e.done, extent{e.old.Chunk, e.old.Holds, live})
 	}
-	e.live, e.lines = delta.Builder{}, e.lines[:0]
+	e.live = delta.Builder{}
+	e.lines = e.lines[:0]
 }

@@ -84,7 +84,8 @@ func (x *extractor) record(ordinal uint64, line []byte) error {
 	}
 
 	m := &l.Message
-	m.FirstReceived, m.Receives = h.First, h.Count
+	m.FirstReceived = h.First
+	m.Receives = h.Count
 	if m.Due <= x.now && !m.IsScheduled() {
 		m.Due = 0
 	}

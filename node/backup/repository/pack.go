@@ -78,5 +78,6 @@ func (p *packer) flush() {
 		p.point.Packs[p.name()] = size
 		p.point.Added += size
 	}
-	p.written, p.open = p.written+1, p.open[:0]
+	p.written++
+	p.open = p.open[:0]
 }

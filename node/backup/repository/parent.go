@@ -18,7 +18,8 @@ type parent struct {
 // loadParent reads a point, and leaves out what is in lost or retired packs. The cluster then sends those records again, so compaction
 // and the replacement of a lost pack are just a backup.
 func (l *Listing) loadParent(p *Point, packBytes int64) (parent, error) {
-	from, used := parent{map[string]*storedSeries{}, map[checksum]chunk{}}, map[string]int64{}
+	from := parent{map[string]*storedSeries{}, map[checksum]chunk{}}
+	used := map[string]int64{}
 	for _, c := range p.Index {
 		from.index[c.Sum] = c
 		used[c.Pack] += int64(c.Size)
@@ -54,7 +55,9 @@ const (
 
 // retire chooses the packs that the next point stops using: those that are mostly garbage, and small ones that have become many.
 func retire(sizes, used map[string]int64, packBytes int64) map[string]bool {
-	retired, tiers, budget := map[string]bool{}, map[int][]string{}, int64(0)
+	retired := map[string]bool{}
+	tiers := map[int][]string{}
+	budget := int64(0)
 	names := slices.Sorted(maps.Keys(used))
 	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(used[a], used[b]) })
 
@@ -65,10 +68,12 @@ func retire(sizes, used map[string]int64, packBytes int64) map[string]bool {
 
 	for _, name := range names {
 		if 2*used[name] < sizes[name] && budget > 0 {
-			retired[name], budget = true, budget-used[name]
+			retired[name] = true
+			budget -= used[name]
 		} else if used[name] < packBytes/4 {
 			tier := bits.Len64(uint64(used[name])) / tierBits
-			if tiers[tier] = append(tiers[tier], name); len(tiers[tier]) == 1<<tierBits {
+			tiers[tier] = append(tiers[tier], name)
+			if len(tiers[tier]) == 1<<tierBits {
 				for _, small := range tiers[tier] {
 					retired[small] = true
 				}

@@ -40,7 +40,8 @@ func (r Retention) IsDue(points []string) bool {
 // VerifyRetained reads all data of the points that [Prune] would keep, unless it would keep all.
 func VerifyRetained(s Storage, r Retention) error {
 	l, err := List(s)
-	expired, verifier := r.expired(l.Points), Verifier{Storage: s}
+	expired := r.expired(l.Points)
+	verifier := Verifier{Storage: s}
 	if err != nil || len(expired) == 0 {
 		return err
 	}
@@ -74,7 +75,8 @@ func Prune(s Storage, r Retention) (Pruned, error) {
 		return Pruned{}, err
 	}
 
-	done, needed := Pruned{Points: r.expired(l.Points)}, map[string]int64{}
+	done := Pruned{Points: r.expired(l.Points)}
+	needed := map[string]int64{}
 	for _, name := range done.Points {
 		done.Bytes += l.sizes[name]
 		delete(l.sizes, name)

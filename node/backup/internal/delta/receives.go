@@ -35,7 +35,8 @@ func (r Receives) AppendTo(all []History) ([]History, error) {
 		var d [3]int64
 		for i := range d {
 			var n int
-			if d[i], n = binary.Varint(r); n <= 0 {
+			d[i], n = binary.Varint(r)
+			if n <= 0 {
 				return nil, errors.New("malformed receive counts")
 			}
 			r = r[n:]

@@ -39,7 +39,8 @@ func (s Set) Split(other Set, limit uint64) (shared, rest Set) {
 			to := &out
 			until = min(until, end)
 			if has && at < limit {
-				to, until = &in, min(until, limit)
+				to = &in
+				until = min(until, limit)
 			}
 			to.Add(at, until)
 			at = until
@@ -80,7 +81,9 @@ func (c *Cursor) advance() bool {
 	if n <= 0 || m <= 0 || length == 0 || max(c.end, gap, length) > End/4 {
 		return false
 	}
-	c.rest, c.first, c.end = c.rest[n+m:], c.end+gap, c.end+gap+length
+	c.rest = c.rest[n+m:]
+	c.first = c.end + gap
+	c.end = c.first + length
 	return true
 }
 
@@ -104,7 +107,8 @@ func (b *Builder) Add(first, end uint64) {
 func (b *Builder) Set() Set {
 	if b.first < b.end {
 		b.set = binary.AppendUvarint(binary.AppendUvarint(b.set, b.first-b.encoded), b.end-b.first)
-		b.encoded, b.first = b.end, b.end
+		b.encoded = b.end
+		b.first = b.end
 	}
 	return b.set
 }
@@ -129,7 +133,8 @@ func (m Bitmap) Set() Set {
 			gap := uint64(bits.TrailingZeros64(word))
 			length := uint64(bits.TrailingZeros64(^(word >> gap)))
 			b.Add(at+gap, at+gap+length)
-			at, word = at+gap+length, word>>(gap+length)
+			at += gap + length
+			word >>= gap + length
 		}
 	}
 	return b.Set()
