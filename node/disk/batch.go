@@ -101,4 +101,7 @@ func (b *Batch) Len() int { return b.count }
 func (b *Batch) Size() int { return len(b.data) }
 
 // Reset empties the batch and retains its buffer for reuse.
-func (b *Batch) Reset() { b.data, b.count = b.data[:0], 0 }
+func (b *Batch) Reset() {
+	b.data = b.data[:0]
+	b.count = 0
+}

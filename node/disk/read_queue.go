@@ -31,7 +31,8 @@ func (q *ReadQueue[T]) Push(priority Priority, read T) {
 // Pop removes the read that starts next. The queue must not be empty.
 func (q *ReadQueue[T]) Pop() (read T) {
 	line, other := &q.waiting[Blocking], &q.waiting[Ordinary]
-	if q.started++; q.started%ordinaryTurn == 0 {
+	q.started++
+	if q.started%ordinaryTurn == 0 {
 		line, other = other, line
 	}
 	if len(*line) == 0 {

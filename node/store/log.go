@@ -90,7 +90,9 @@ func ReadLogMeta(r disk.Reader, shard topology.ShardID, newest codec.Format) (m 
 // Attach prepares the log for use as raft.Storage. conf is the membership as of the applied index, snapshot implements
 // raft.Storage.Snapshot, and fail receives read errors, on which raft itself could only panic.
 func (l *Log) Attach(conf *raftpb.ConfState, applied uint64, snapshot func() (*raftpb.Snapshot, error), fail func(error)) {
-	l.conf, l.snapshot, l.fail = conf, snapshot, fail
+	l.conf = conf
+	l.snapshot = snapshot
+	l.fail = fail
 	// Applied entries are committed. The stored commit index may be older, because it is never synced on its own.
 	if l.hard.GetCommit() < applied {
 		l.hard.Commit = &applied
@@ -183,7 +185,8 @@ func (l *Log) Create(b *disk.Batch, voters []uint64) {
 		l.meta.Index, l.meta.Term = 1, 1
 		l.SetHardState(b, &raftpb.HardState{Term: new(uint64(1)), Commit: new(uint64(1))})
 	}
-	l.last, l.written = l.meta.Index, l.meta.Index
+	l.last = l.meta.Index
+	l.written = l.meta.Index
 	b.Set(metaKey(l.shard), codec.Append(nil, &l.meta))
 }
 
@@ -211,7 +214,8 @@ func (l *Log) Appended(entries []*raftpb.Entry) {
 	}
 
 	if start := l.cacheStart(); first < start {
-		l.cache, l.bytes = nil, 0
+		l.cache = nil
+		l.bytes = 0
 	} else if keep := first - start; keep < uint64(len(l.cache)) {
 		for _, e := range l.cache[keep:] {
 			l.bytes -= len(e.GetData())
@@ -219,7 +223,8 @@ func (l *Log) Appended(entries []*raftpb.Entry) {
 		l.cache = l.cache[:keep:keep]
 	}
 
-	l.last, l.offsets = first-1, l.offsets[:first-l.meta.Index]
+	l.last = first - 1
+	l.offsets = l.offsets[:first-l.meta.Index]
 	for _, e := range entries {
 		l.last = e.GetIndex()
 		l.push(e)
@@ -276,7 +281,8 @@ func (l *Log) AddTrim(b *disk.Batch) {
 
 // Restart adds to b an empty log that begins after a snapshot, and makes the snapshot's generation current.
 func (l *Log) Restart(b *disk.Batch, generation uint64, snap *raftpb.SnapshotMetadata) {
-	l.trim, l.restarting = 0, true
+	l.trim = 0
+	l.restarting = true
 	b.DeleteRange(entryKey(l.shard, 0), entryKey(l.shard, ^uint64(0)))
 	m := l.metaAfter(generation, snap)
 	b.Set(metaKey(l.shard), codec.Append(nil, &m))
@@ -293,7 +299,9 @@ func (l *Log) metaAfter(generation uint64, snap *raftpb.SnapshotMetadata) LogMet
 func (l *Log) Restarted(generation uint64, snap *raftpb.SnapshotMetadata) {
 	l.meta = l.metaAfter(generation, snap)
 	l.last = l.meta.Index
-	l.cache, l.bytes, l.offsets = nil, 0, []uint64{0}
+	l.cache = nil
+	l.bytes = 0
+	l.offsets = []uint64{0}
 	l.restarting = false
 }
 
@@ -309,7 +317,8 @@ func (l *Log) Reset(b *disk.Batch, generation uint64, member topology.MemberID) 
 // initialized like a new shard's, in the given generation. The caller must reopen the log once b is durable.
 func (l *Log) Recover(b *disk.Batch, member topology.MemberID, generation, term uint64, entries []*raftpb.Entry) {
 	if l.last == 0 {
-		l.meta, l.written = LogMeta{Generation: generation, Index: 1, Term: 1, Voters: []uint64{uint64(member)}}, 1
+		l.meta = LogMeta{Generation: generation, Index: 1, Term: 1, Voters: []uint64{uint64(member)}}
+		l.written = 1
 	}
 
 	l.meta.Member = member
@@ -383,7 +392,8 @@ func (l *Log) Read(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 func limitSize(entries []*raftpb.Entry, size uint64) []*raftpb.Entry {
 	var sum uint64
 	for i, e := range entries {
-		if sum += uint64(len(e.GetData())); sum > size && i > 0 {
+		sum += uint64(len(e.GetData()))
+		if sum > size && i > 0 {
 			return entries[:i]
 		}
 	}

@@ -90,7 +90,8 @@ func (s *State) Set(key, value []byte) {
 // was one.
 func (s *State) replace(key []byte, at int) bool {
 	before, ok := s.written.Set(string(key), at)
-	if ok = ok && before != removed; ok {
+	ok = ok && before != removed
+	if ok {
 		s.batch.Drop(before)
 	}
 	return ok
@@ -160,7 +161,8 @@ func (s *State) IsBuffered(key []byte) bool {
 // Scan implements queue.Store. It overlays the uncommitted batch on the stored keys.
 func (s *State) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 	from, to := slices.Clone(s.full(lo)), slices.Clone(s.full(hi))
-	more, batchIter := true, s.written.Iter()
+	more := true
+	batchIter := s.written.Iter()
 	valid := batchIter.Seek(string(from))
 
 	// emit passes the batch's remaining keys that sort before the given key to f.

@@ -47,7 +47,8 @@ func randomWrites(t *testing.T, o Opened) {
 					t.Fatal(err)
 				}
 			}
-			old, oldModel = o.Store.Snapshot(), render(model)
+			old = o.Store.Snapshot()
+			oldModel = render(model)
 		}
 		if t.Failed() {
 			t.Fatalf("at step %d", step)

@@ -55,7 +55,8 @@ const maxOverlap = 10
 func compactionSpace(t *pebble.SSTableInfo, levels [][]pebble.SSTableInfo) uint64 {
 	var size, deleted, largest uint64
 	for other := range overlapping(t, levels) {
-		size, largest = size+other.Size, max(largest, other.Size)
+		size += other.Size
+		largest = max(largest, other.Size)
 		deleted += other.TableStats.PointDeletionsBytesEstimate + other.TableStats.RangeDeletionsBytesEstimate
 	}
 	return min(size-min(size, deleted), maxOverlap*largest)

@@ -45,7 +45,8 @@ func (db *DB) findGarbage() (tables map[pebble.TableNum]bool, total uint64, err 
 
 			garbage += valueBytes / max(1, values) * min(values, t.TableStats.NumDeletions)
 			if garbage*maxRewriteRatio >= rewritten {
-				tables[t.FileNum], total = true, total+garbage
+				tables[t.FileNum] = true
+				total += garbage
 			}
 		}
 	}

@@ -126,7 +126,9 @@ func (l *LogDB) cutOver(old *pebbleLog, next *seglog.Log) error {
 		return l.fail.Set(err) // before writes resume, because the commit may be durable
 	}
 
-	l.engine, l.mirror, l.readers = next, nil, new(sync.WaitGroup)
+	l.engine = next
+	l.mirror = nil
+	l.readers = new(sync.WaitGroup)
 	return nil
 }
 

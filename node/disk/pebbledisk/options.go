@@ -96,7 +96,8 @@ func (o *Options) pebble(role Role, fs *workaround.FS) *pebble.Options {
 		if p.MemTableSize >= defaultMemTableBytes {
 			// Use large sstables, because each one costs a sync that competes with the WAL's. The state store keeps small ones, which make
 			// its per-shard size estimates more accurate.
-			p.TargetFileSizes[0], p.TargetFileSizes[1] = 16<<20, 2*p.TargetFileSizes[0]
+			p.TargetFileSizes[1] = 2 * p.TargetFileSizes[0] // from the smaller size, so only L0 grows
+			p.TargetFileSizes[0] = 16 << 20
 		}
 	case State:
 		p.DisableWAL = true

@@ -46,7 +46,8 @@ func (r *Readable) Get(key []byte) ([]byte, error) {
 func (r *Readable) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 	for more := true; ; {
 		err := r.db.Scan(lo, hi, func(key, value []byte) bool {
-			lo, more = successor(key), f(key, value)
+			lo = successor(key)
+			more = f(key, value)
 			return more
 		})
 		if !more || !isUnreadable(err) {

@@ -89,7 +89,8 @@ func (r *readers) finish(b *readBatch, waited bool, err error) (isLast bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	b.unfinished--
-	b.waited, b.err = b.waited || waited, cmp.Or(b.err, err)
+	b.waited = b.waited || waited
+	b.err = cmp.Or(b.err, err)
 	return b.unfinished == 0
 }
 

@@ -46,7 +46,9 @@ func (db *DB) mismatchError() error {
 
 // checkSizes verifies a state store before it is opened for writing, when a compaction could already read a wrong file.
 func checkSizes(o Options) error {
-	o.ReadOnly, o.OnFail, o.Logf = true, nil, nil
+	o.ReadOnly = true
+	o.OnFail = nil
+	o.Logf = nil
 	db, err := openLocked(o, State, io.NopCloser(nil), newFailure(&o))
 	if errors.Is(err, disk.ErrCorrupt) {
 		return nil // the store is new, or opening it reports the same

@@ -52,5 +52,6 @@ func (s *sorter) drain(f func(kind disk.OpKind, key, value []byte)) {
 	}
 
 	clear(s.operations) // the pool must not pin the batch
-	s.operations, s.order = s.operations[:0], s.order[:0]
+	s.operations = s.operations[:0]
+	s.order = s.order[:0]
 }

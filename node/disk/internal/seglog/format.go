@@ -70,7 +70,8 @@ func (f *frame) putHeader(salt uint64) {
 	binary.LittleEndian.PutUint64(f.data, salt)
 	binary.LittleEndian.PutUint32(f.data[sizeAt:], uint32(len(f.data)))
 	binary.LittleEndian.PutUint32(f.data[firstAt:], f.first)
-	f.data[formatAt], f.data[sealedAt] = byte(codec.FormatSegmentLog), 0
+	f.data[formatAt] = byte(codec.FormatSegmentLog)
+	f.data[sealedAt] = 0
 	if f.sealed {
 		f.data[sealedAt] = 1
 	}

@@ -53,7 +53,8 @@ func (x *index) apply(head *segment, op operation) {
 }
 
 func (x *index) set(s *segment, number uint32, op operation) {
-	key, at := string(op.key), location{s, number, uint32(op.offset), uint32(len(op.value)), checksum(op.value)}
+	key := string(op.key)
+	at := location{s, number, uint32(op.offset), uint32(len(op.value)), checksum(op.value)}
 	s.live.add(number)
 	s.liveBytes += at.storedBytes(key)
 	if old, ok := x.Set(indexEntry{key, at}); ok {

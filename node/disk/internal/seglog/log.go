@@ -101,7 +101,8 @@ func (l *Log) newSegment(number uint64) *segment {
 
 func newLog(o Options) *Log {
 	l := &Log{opts: o, index: newIndex(), reclaims: make(chan struct{}, 1)}
-	l.queued.L, l.synced.L = &l.mu, &l.mu
+	l.queued.L = &l.mu
+	l.synced.L = &l.mu
 	return l
 }
 
@@ -175,7 +176,8 @@ func (l *Log) append(b *disk.Batch, done func(error)) {
 		panic("write to a read-only log")
 	}
 
-	c, head := l.nextCommit(), l.head()
+	c := l.nextCommit()
+	head := l.head()
 	c.done = append(c.done, done)
 	if b.Size() > maxBatchBytes {
 		l.fail(fmt.Errorf("a batch has %d bytes; the limit is %d", b.Size(), maxBatchBytes))
@@ -192,7 +194,8 @@ func (l *Log) append(b *disk.Batch, done func(error)) {
 		}
 	})
 
-	if head.end = c.end(); head.end-head.manifestEnd >= l.opts.SegmentBytes {
+	head.end = c.end()
+	if head.end-head.manifestEnd >= l.opts.SegmentBytes {
 		l.rotate()
 	}
 }
@@ -222,7 +225,8 @@ func (l *Log) rotate() {
 		c = l.queueCommit()
 	}
 
-	c.sealed, c.successor = true, l.newSegment(l.head().number+1)
+	c.sealed = true
+	c.successor = l.newSegment(l.head().number + 1)
 	l.startSegment(c.successor)
 	l.requireWatermark()
 }
@@ -235,14 +239,17 @@ func (l *Log) startSegment(s *segment) {
 		if old.liveBytes == 0 {
 			retired = append(retired, old)
 		} else {
-			kept, m = append(kept, old), append(m, manifestEntry{old.segmentID, old.live.encode()})
+			kept = append(kept, old)
+			m = append(m, manifestEntry{old.segmentID, old.live.encode()})
 		}
 	}
 
 	l.segments = append(kept, s) // a new slice, because snapshots share the old one
 	c := l.nextCommit()
-	c.data, c.retired = codec.AppendBytes(c.data, codec.Append(nil, &m)), retired
-	s.end, s.manifestEnd = c.end(), c.end()
+	c.data = codec.AppendBytes(c.data, codec.Append(nil, &m))
+	c.retired = retired
+	s.end = c.end()
+	s.manifestEnd = c.end()
 }
 
 // fail stops the log, unless err is nil or the log has already failed. The caller holds mu.

@@ -71,7 +71,8 @@ func (v *snapshot) Close() error {
 	defer v.log.mu.Unlock()
 
 	for _, s := range v.segments {
-		if s.readers--; s.readers == 0 && slices.Contains(v.log.spares, s) {
+		s.readers--
+		if s.readers == 0 && slices.Contains(v.log.spares, s) {
 			v.log.wakeReclaimer()
 		}
 	}

@@ -61,13 +61,15 @@ func (l *Log) nextReclaim() func() error {
 	}
 
 	var sparsest *segment
-	dead, excess := 0, 0
+	dead := 0
+	excess := 0
 	for _, s := range l.segments[:len(l.segments)-1] {
 		if s.liveBytes == 0 {
 			dead++
 			continue
 		}
-		if excess += l.excess(s); sparsest == nil || l.excess(s) > l.excess(sparsest) {
+		excess += l.excess(s)
+		if sparsest == nil || l.excess(s) > l.excess(sparsest) {
 			sparsest = s
 		}
 	}
@@ -134,7 +136,8 @@ func (l *Log) relocate(from *segment) (err error) {
 			l.append(&b, func(error) {})
 		}
 
-		if unsynced += b.Size(); unsynced >= relocateBytes {
+		unsynced += b.Size()
+		if unsynced >= relocateBytes {
 			l.awaitDurable(l.head(), l.head().end)
 			unsynced = 0
 		}

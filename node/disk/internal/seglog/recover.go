@@ -126,7 +126,8 @@ func (l *Log) listFiles() error {
 		if err != nil {
 			return err
 		}
-		s.fileSize, l.spares = int(info.Size()), append(l.spares, s)
+		s.fileSize = int(info.Size())
+		l.spares = append(l.spares, s)
 		l.size.Add(info.Size())
 	}
 
@@ -187,7 +188,10 @@ func (l *Log) indexLive(s *segment, listed manifestEntry, content []byte) error 
 			continue
 		}
 
-		offset, more, s.end, s.durable = f.end(), !f.sealed, f.end(), f.end()
+		offset = f.end()
+		more = !f.sealed
+		s.end = f.end()
+		s.durable = f.end()
 		number := f.first
 		err := f.each(func(op operation) {
 			if op.kind != disk.OpSet {
@@ -221,7 +225,9 @@ func (l *Log) replay(head *segment, content []byte) (sealed bool, err error) {
 			break
 		}
 
-		sealed, head.end, head.durable = f.sealed, f.end(), f.end()
+		sealed = f.sealed
+		head.end = f.end()
+		head.durable = f.end()
 		err = f.each(func(op operation) {
 			if op.kind == disk.OpSet {
 				head.previews.set(head.values, op.value)
@@ -271,7 +277,8 @@ func (l *Log) corrupt(id segmentID, err error) error {
 		return nil
 	}
 
-	if err = fmt.Errorf("%s: %w", l.opts.FS.PathJoin(l.opts.Dir, id.name()), err); errors.Is(err, codec.ErrNewerFormat) {
+	err = fmt.Errorf("%s: %w", l.opts.FS.PathJoin(l.opts.Dir, id.name()), err)
+	if errors.Is(err, codec.ErrNewerFormat) {
 		return err
 	}
 	return fmt.Errorf("%w: %w", disk.ErrCorrupt, err)

@@ -75,7 +75,10 @@ func replayRest(x *index, s *segment, content []byte) {
 			continue
 		}
 
-		offset, more, s.end, s.durable = f.end(), !f.sealed, f.end(), f.end()
+		offset = f.end()
+		more = !f.sealed
+		s.end = f.end()
+		s.durable = f.end()
 		_ = f.each(func(op operation) { x.apply(s, op) }) // the rest of a malformed frame is lost
 	}
 }

@@ -25,7 +25,9 @@ var commitPool = sync.Pool{New: func() any { return &commit{frame: frame{data: m
 // newCommit returns an empty frame at the end of s.
 func newCommit(s *segment) *commit {
 	c := commitPool.Get().(*commit)
-	c.segment, c.offset, c.first = s, s.end, s.values
+	c.segment = s
+	c.offset = s.end
+	c.first = s.values
 	return c
 }
 
@@ -91,7 +93,8 @@ func (l *Log) flush(c *commit, err error) {
 	if l.err == nil {
 		c.segment.durable = c.end()
 	}
-	l.spares, err = append(l.spares, c.retired...), l.err // a failed log only closes its spares
+	l.spares = append(l.spares, c.retired...) // a failed log only closes its spares
+	err = l.err
 	l.mu.Unlock()
 	l.synced.Broadcast()
 
@@ -124,7 +127,8 @@ func roundUpToBlock(offset int) int { return (offset + blockBytes - 1) / blockBy
 
 // paddedEnd returns the offset up to which zeros follow a frame. They are not part of the format: the next frame overwrites them.
 func (l *Log) paddedEnd(c *commit) int {
-	s, end := c.segment, c.end()
+	s := c.segment
+	end := c.end()
 	switch {
 	case end > s.fileSize && len(c.data) <= maxGrowingFrame:
 		growth := min(max(framesAhead*len(c.data), minGrowth), maxGrowth)

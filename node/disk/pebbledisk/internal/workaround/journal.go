@@ -161,7 +161,8 @@ func (c *logCheck) walk(b []byte) (end bool, err error) {
 			return false, nil // padding
 		default:
 			if !c.broken {
-				c.broken, c.validBytes = true, c.seen-len(b)
+				c.broken = true
+				c.validBytes = c.seen - len(b)
 				if c.closed && !c.looksLikeTrailer(b) {
 					return true, nil // Pebble reports this corruption itself
 				}
@@ -191,7 +192,8 @@ func (c *logCheck) parse(b []byte) (position chunkPosition, payload []byte, size
 		return 0, nil, 0, false // for example, a stale chunk in a recycled file
 	}
 
-	if position, payload, size = firstLogFormat.parse(b); size == 0 {
+	position, payload, size = firstLogFormat.parse(b)
+	if size == 0 {
 		position, payload, size = logFormat.parse(b)
 	}
 	if size > 0 && fileNumber != uint32(c.number) {

@@ -146,7 +146,8 @@ func lostMarkers(fs vfs.FS, dir string) (lost []string, err error) {
 	if !slices.ContainsFunc(names, hasPrefix(manifestMarker)) {
 		latest := ""
 		for _, name := range names {
-			if name = manifestOf(name); name <= latest {
+			name = manifestOf(name)
+			if name <= latest {
 				continue
 			}
 			switch records, err := readManifest(fs, fs.PathJoin(dir, name)); {

@@ -36,7 +36,10 @@ const format = pebble.FormatValueSeparation
 
 // Install sets the options on which the workarounds depend.
 func (fs *FS) Install(o *pebble.Options) {
-	o.FS, o.Logger, o.EventListener, o.FormatMajorVersion = fs, fs.fail, fs.fail.listener(), format
+	o.FS = fs
+	o.Logger = fs.fail
+	o.EventListener = fs.fail.listener()
+	o.FormatMajorVersion = format
 }
 
 // Hide makes Open treat the files at paths as missing.
