@@ -22,7 +22,8 @@ func ParsePeers(list string) (Peers, error) {
 	peers := Peers{}
 	for entry := range strings.SplitSeq(list, ",") {
 		name, address, ok := strings.Cut(entry, "=")
-		name, address = strings.TrimSpace(name), strings.TrimSpace(address)
+		name = strings.TrimSpace(name)
+		address = strings.TrimSpace(address)
 		if !ok {
 			return nil, fmt.Errorf("%q must have the form 1=host:port", entry)
 		}

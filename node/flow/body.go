@@ -65,13 +65,15 @@ func (c *Controller) advanceBody(b *largeBody, bytes int) (needed int) {
 	}
 
 	earned := cmp.Or(b.dueAt, b.onPaceAt+c.bodyTime()*time.Duration(bytes)/time.Duration(b.bytes))
-	b.progressAt, b.onPaceAt = now, min(now, earned)
+	b.progressAt = now
+	b.onPaceAt = min(now, earned)
 	if b.dueAt == 0 {
 		return b.covered
 	}
 
 	elapsed := now - (b.dueAt - c.bodyTime())
-	switch b.moved += bytes; {
+	b.moved += bytes
+	switch {
 	case b.moved > b.covered:
 		return b.bytes
 	case elapsed < c.grace() || !c.isContended(b): // a shorter time may be one pause of a fast client

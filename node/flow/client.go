@@ -102,7 +102,8 @@ func (c *Client) acquire(ctx context.Context, p *Pool, key string, bytes int) (*
 	}
 
 	c.conn.Watch()
-	since, reserve := c.c.rt.Elapsed(), Patience(c.c.cfg.CallTimeout)/5
+	since := c.c.rt.Elapsed()
+	reserve := Patience(c.c.cfg.CallTimeout) / 5
 	t, err := c.c.await(ctx, p, key, requestCopies*bytes, c.waited+reserve, wire.ReasonRequestMemory.Err())
 	c.waited += c.c.rt.Elapsed() - since
 	return t, err
@@ -213,7 +214,9 @@ func (c *Client) endBody() {
 // does not reach the client.
 func (c *Client) Hold(queue string, memory *Ticket, undeliver func()) {
 	c.response.Release()
-	c.queue, c.response, c.undeliver = queue, memory, undeliver
+	c.queue = queue
+	c.response = memory
+	c.undeliver = undeliver
 }
 
 // Respond reports that the front end starts to write a response that occupies the given memory. Envelopes and encoding may have made it

@@ -85,7 +85,8 @@ func New(cfg Config) *Controller {
 	c.minTicket = c.scaled(16 << 10)
 
 	memory := cfg.Budget / 10 * 3 // with its express allowance, each pool takes 3/8 of the budget
-	c.requests, c.responses = c.newPool(memory, memory), c.newPool(memory, memory)
+	c.requests = c.newPool(memory, memory)
+	c.responses = c.newPool(memory, memory)
 	c.filters = c.newPool(cfg.Budget/8, cfg.Budget/8)
 	c.unauthenticated = &Pool{c: c, limit: limit{floor: memory / 2, ceiling: memory / 2}, shares: map[string]*share{}}
 	c.reads = c.newReadWindow()
@@ -205,12 +206,15 @@ func (c *Controller) AdmitSendAfter(
 	ctx context.Context, age time.Duration, shard topology.ShardID, req wire.Request,
 ) (t *Ticket, waited bool, err *wire.Error) {
 	class, why := classOf(req)
-	p, queue, bytes := c.sendWindow(shard, class), req.Resource().Key(), SendBytes(req)
+	p := c.sendWindow(shard, class)
+	queue := req.Resource().Key()
+	bytes := SendBytes(req)
 	if age > Patience(c.cfg.CallTimeout) {
 		return nil, false, c.reject(p, queue, why.Err(shard.Name()))
 	}
 
-	if t = p.Try(queue, bytes); t != nil {
+	t = p.Try(queue, bytes)
+	if t != nil {
 		return t, false, nil
 	}
 

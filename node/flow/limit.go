@@ -36,5 +36,6 @@ func (l *limit) sample(took, now time.Duration) {
 	if l.latency > 0 {
 		took = min(took, l.latency+(now-l.sampledAt)/500)
 	}
-	l.latency, l.sampledAt = took, now
+	l.latency = took
+	l.sampledAt = now
 }

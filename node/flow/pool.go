@@ -76,7 +76,8 @@ func (p *Pool) Wait(queue string, bytes int, notify func()) *Ticket {
 		heap.Push(&p.blocked, s)
 	}
 
-	t.place, t.notify = s.waiting.PushBack(t), notify
+	t.place = s.waiting.PushBack(t)
+	t.notify = notify
 	s.wanted += t.bytes
 	p.waiting += t.bytes
 	p.c.stats.Waiting++
@@ -171,7 +172,9 @@ func (p *Pool) fits(t *Ticket) bool {
 
 // isExpress reports whether a ticket fits in the express allowance. Three quarters of that are also open to any queue's only ticket.
 func (p *Pool) isExpress(t *Ticket) bool {
-	held, express, limit := t.share.held, p.express+t.bytes, p.limit.bytes()
+	held := t.share.held
+	express := p.express + t.bytes
+	limit := p.limit.bytes()
 	fitsAsSmall := held+t.bytes <= limit/32 && express <= limit/4
 	fitsAsOnly := held == 0 && express <= limit*3/16
 	return fitsAsSmall || fitsAsOnly
@@ -185,7 +188,8 @@ func (p *Pool) grant(t *Ticket) {
 }
 
 func (p *Pool) hold(t *Ticket, bytes int) {
-	s, half := t.share, p.limit.floor/2
+	s := t.share
+	half := p.limit.floor / 2
 	wasLarge := s.held > half
 	s.held += bytes
 
@@ -243,17 +247,21 @@ func (p *Pool) grantNext(s *share) bool {
 }
 
 func (p *Pool) endWait(t *Ticket) {
-	s, now := t.share, p.c.rt.Elapsed()
+	s := t.share
+	now := p.c.rt.Elapsed()
 	p.c.noteWait(p, s.queue, now-t.since)
 
 	s.waiting.Remove(t.place)
 	p.waiting -= t.bytes
-	if s.wanted -= t.bytes; s.wanted == 0 {
+	s.wanted -= t.bytes
+	if s.wanted == 0 {
 		heap.Remove(&p.blocked, s.index)
 	}
 
 	p.c.callbacks = append(p.c.callbacks, t.notify)
-	t.place, t.notify, t.since = nil, nil, now
+	t.place = nil
+	t.notify = nil
+	t.since = now
 }
 
 // shareHeap is a min-heap of shares, ordered by what they hold and then by their turns.

@@ -61,7 +61,9 @@ func (c *Controller) Stats() Stats {
 	defer c.unlock()
 
 	s := c.stats
-	s.Budget, s.Heaviest, s.SinceOverload = c.cfg.Budget, c.overload.heaviest, c.rt.Elapsed()-c.overload.at
+	s.Budget = c.cfg.Budget
+	s.Heaviest = c.overload.heaviest
+	s.SinceOverload = c.rt.Elapsed() - c.overload.at
 	for _, p := range c.pools {
 		switch held := p.bulk + p.express; p {
 		case c.requests, c.filters:
@@ -100,18 +102,22 @@ func (c *Controller) noteWait(p *Pool, key string, took time.Duration) {
 // noteOverload takes the key of the request that was rejected or has waited. The warning names it apart from the heaviest queues: it may
 // be a mere victim, but is the only lead if the load comes through other nodes, so that no queue holds anything here.
 func (c *Controller) noteOverload(key string) {
-	o, now := &c.overload, c.rt.Elapsed()
+	o := &c.overload
+	now := c.rt.Elapsed()
 	if o.heaviest != nil && now-o.at < sampleInterval {
 		return
 	}
 
-	o.heaviest, o.at = c.heaviest(), now
+	o.heaviest = c.heaviest()
+	o.at = now
 	if now < o.quietUntil {
 		return
 	}
 
 	o.quietUntil = now + warnInterval
-	s, heaviest, affected := c.stats, describe(o.heaviest), "unknown" // a request may not have been read yet
+	s := c.stats
+	heaviest := describe(o.heaviest)
+	affected := "unknown" // a request may not have been read yet
 	if isResource(key) {
 		affected = wire.ResourceOf(key).String()
 	}
@@ -123,7 +129,8 @@ func (c *Controller) noteOverload(key string) {
 
 func (c *Controller) noteSlowClient() {
 	c.stats.SlowClients++
-	now, total := c.rt.Elapsed(), c.stats.SlowClients
+	now := c.rt.Elapsed()
+	total := c.stats.SlowClients
 	if now < c.bodies.quietUntil {
 		return
 	}

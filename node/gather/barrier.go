@@ -56,7 +56,7 @@ type Snapshot struct {
 
 // supportedScope narrows a scope to what the shards' format supports, and returns their namespace.
 func (s *Gatherer) supportedScope(scope Scope, all []shardResult[host.Total]) (_ Scope, ns queue.Namespace) {
-	extended, older := false, false
+	var extended, older bool
 	for _, a := range all {
 		ns = cmp.Or(ns, a.Is.Namespace)
 		// A shard reaches a format only once all nodes support it.
@@ -231,7 +231,8 @@ func (p *remotePart) Read(b []byte) (int, error) {
 // await waits until the node's shards have reached the barrier.
 func (p *remotePart) await() error {
 	line, err := p.in.ReadString('\n')
-	if line = strings.TrimSpace(line); err == nil && line != barrierReached {
+	line = strings.TrimSpace(line)
+	if err == nil && line != barrierReached {
 		err = errors.New(line)
 	}
 

@@ -165,7 +165,9 @@ func (q query[T]) askCurrent(ctx context.Context, s *Gatherer, a arguments, from
 	defer cancelWait()
 
 	replies := task.NewMailbox[reply[T]](s.rt)
-	missing, waiting, late := &PartialError{Why: map[node.NodeID]error{}}, 0, false
+	missing := &PartialError{Why: map[node.NodeID]error{}}
+	waiting := 0
+	late := false
 
 	for next := []bool{true, false}; ; { // leaders first, then any members
 		missing.Shards = missingFrom(shards, all)
@@ -173,7 +175,9 @@ func (q query[T]) askCurrent(ctx context.Context, s *Gatherer, a arguments, from
 		case len(missing.Shards) == 0:
 			return all, nil
 		case len(next) > 0 && (waiting == 0 || late):
-			a.Shards, a.Leading, next = missing.Shards, next[0], next[1:]
+			a.Shards = missing.Shards
+			a.Leading = next[0]
+			next = next[1:]
 			waiting += q.others(ctx, s, a, missing.Why, replies.Put)
 			continue
 		case waiting == 0:
@@ -182,7 +186,8 @@ func (q query[T]) askCurrent(ctx context.Context, s *Gatherer, a arguments, from
 
 		r, err := replies.Take(leaderWait)
 		if err != nil {
-			leaderWait, late = context.Background(), true // every query ends with ctx at the latest
+			leaderWait = context.Background() // every query ends with ctx at the latest
+			late = true
 			continue
 		}
 

@@ -102,8 +102,10 @@ func withoutSources(results []shardResult[host.Total], err error) (all []host.To
 // currentTotals implements LeaderTotals. If partial is set, it omits unavailable shards instead of failing. A deposed leader or a lagging
 // follower may respond to a query, so each response is compared with a read index.
 func (s *Gatherer) currentTotals(ctx context.Context, partial bool) ([]shardResult[host.Total], error) {
-	shards, reading := s.host.ShardIDs(), task.NewGroup(s.rt)
-	indexes, failures := make([]uint64, len(shards)), make([]*wire.Error, len(shards))
+	shards := s.host.ShardIDs()
+	reading := task.NewGroup(s.rt)
+	indexes := make([]uint64, len(shards))
+	failures := make([]*wire.Error, len(shards))
 	for _, shard := range shards {
 		reading.Go(func() { indexes[shard], failures[shard] = s.host.ReadIndex(ctx, shard) })
 	}
@@ -160,7 +162,8 @@ func (s *Gatherer) Members(ctx context.Context) (all []controller.ShardView) {
 	results, _ := totals.ask(ctx, s, arguments{}, leaders)
 	for _, a := range results {
 		v := controller.ShardViewOf(a.Is.Status, a.Is.Bytes, a.from)
-		v.SplitDone, v.Barrier = a.Is.Split, a.Is.Cut
+		v.SplitDone = a.Is.Split
+		v.Barrier = a.Is.Cut
 		all = append(all, v)
 	}
 	return all

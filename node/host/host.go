@@ -79,7 +79,8 @@ func Open(running context.Context, cfg Config) (*Host, error) {
 	h.settled.Store(&settlement{shards: cfg.Replica.Shards})
 	h.cfg.Replica.Settled = func() int { return h.settled.Load().shards }
 	h.cfg.Replica.ClusterFormat = h.ClusterFormat
-	h.cfg.Replica.Post, h.cfg.Replica.AwaitShard = cfg.Loops.Run, h.awaitShardInTask
+	h.cfg.Replica.Post = cfg.Loops.Run
+	h.cfg.Replica.AwaitShard = h.awaitShardInTask
 	if cfg.MoveRate > 0 {
 		h.cfg.Replica.Throttle = (&rateLimiter{rate: cfg.MoveRate, now: h.rt.Elapsed}).spend
 	}
@@ -95,7 +96,8 @@ func Open(running context.Context, cfg Config) (*Host, error) {
 
 	if store.HasShard(cfg.Log, node.ControlShard) {
 		replica := h.cfg.Replica
-		replica.Shard, replica.Join = node.ControlShard, true
+		replica.Shard = node.ControlShard
+		replica.Join = true
 		if err := h.open(replica); err != nil {
 			return nil, err
 		}
@@ -142,13 +144,17 @@ func (h *Host) AddControlGroup(bootstrap []node.NodeID) error {
 // add creates the replica of a new group. The caller holds h.mu.
 func (h *Host) add(shard node.ShardID, bootstrap []node.NodeID) error {
 	cfg := h.cfg.Replica
-	cfg.Shard, cfg.Peers = shard, bootstrap
+	cfg.Shard = shard
+	cfg.Peers = bootstrap
 	cfg.Join = !slices.Contains(cfg.Peers, cfg.Node)
 	if err := h.open(cfg); err != nil {
 		return fmt.Errorf("open %s: %w", shard.Name(), err)
 	}
 
-	space, drained, stopping := h.space, h.drained, h.stopping
+	// The event runs without h.mu, so it gets copies.
+	space := h.space
+	drained := h.drained
+	stopping := h.stopping
 	h.cfg.Loops.Run(shard, func(r *node.Replica) {
 		r.SetSpace(space)
 		r.Drain(drained)

@@ -148,7 +148,8 @@ func (c *call) admit(ctx context.Context, control *flow.Controller, arrived time
 
 	c.ticket.Release()
 	rt := c.host.rt
-	if c.ticket, waited, err = control.AdmitSendAfter(ctx, rt.Elapsed()-arrived, c.shard, c.Request); waited {
+	c.ticket, waited, err = control.AdmitSendAfter(ctx, rt.Elapsed()-arrived, c.shard, c.Request)
+	if waited {
 		c.Waited = rt.Elapsed() - arrived
 	}
 	return waited, err
@@ -157,10 +158,14 @@ func (c *call) admit(ctx context.Context, control *flow.Controller, arrived time
 // execute submits a request to a shard, and follows its queue to later shards. control is nil if the request bypasses flow control.
 func (h *Host) execute(ctx context.Context, shard node.ShardID, req wire.Request, control *flow.Controller) node.Result {
 	c := &call{host: h, shard: shard, responded: h.rt.NewSignal()}
-	c.Request, c.Waited, c.Done = req, req.By().Waited, c.done
+	c.Request = req
+	c.Waited = req.By().Waited
+	c.Done = c.done
 	defer func() { c.ticket.Release() }()
 
-	arrived, attempt, until := h.rt.Elapsed()-c.Waited, ctx, h.running
+	arrived := h.rt.Elapsed() - c.Waited
+	attempt := ctx
+	until := h.running
 	if mayPoll(req) {
 		until = h.polling
 	}

@@ -23,7 +23,8 @@ func Inspect[T any](h *Host, shards []node.ShardID, query func(*node.Replica) T)
 	ctx, cancel := h.rt.WithTimeout(context.Background(), statusTimeout, errLoopStuck)
 	defer cancel()
 
-	all, responded := make([]T, len(shards)), h.rt.NewSignal()
+	all := make([]T, len(shards))
+	responded := h.rt.NewSignal()
 	h.cfg.Loops.Inspect(shards, func(i int, r *node.Replica) { all[i] = query(r) }, responded.Notify)
 	if err := h.wait(ctx, responded); err != nil {
 		return nil, err
@@ -180,7 +181,8 @@ func (h *Host) Queues(shards []node.ShardID, limit int, withOldest bool) ([][]no
 
 // MergeQueues merges per-shard lists that are sorted by name, and returns the first limit queues.
 func MergeQueues(byShard [][]node.QueueStatus, limit int) []node.QueueStatus {
-	rest, total := slices.Clone(byShard), 0
+	rest := slices.Clone(byShard)
+	total := 0
 	rest = slices.DeleteFunc(rest, func(queues []node.QueueStatus) bool { return len(queues) == 0 })
 	for _, queues := range rest {
 		total += len(queues)
@@ -192,8 +194,11 @@ func MergeQueues(byShard [][]node.QueueStatus, limit int) []node.QueueStatus {
 	all := make([]node.QueueStatus, min(total, limit))
 	for i := range all {
 		queues := rest[0]
-		all[i], rest = queues[0], slices.Delete(rest, 0, 1)
-		if queues = queues[1:]; len(queues) > 0 {
+		all[i] = queues[0]
+		rest = slices.Delete(rest, 0, 1)
+
+		queues = queues[1:]
+		if len(queues) > 0 {
 			at, _ := slices.BinarySearchFunc(rest, queues, byFirst)
 			rest = slices.Insert(rest, at, queues)
 		}

@@ -169,7 +169,8 @@ const (
 func (i *Identity) remember() {
 	i.incarnations = append(i.incarnations, i.self)
 
-	last, needed := i.self.Number, i.self.Number
+	last := i.self.Number
+	needed := i.self.Number
 	for _, p := range i.peers { // order: any
 		needed = min(needed, p.knows)
 	}
@@ -257,7 +258,10 @@ func (i *Identity) Accept(peer topology.NodeID, g Hello, done func(error)) {
 		i.peers[peer] = p
 	}
 
-	before, admitted, addresses := *p, i.admitted, i.addresses
+	before := *p
+	admitted := i.admitted
+	addresses := i.addresses
+
 	p.incarnation = g.Self
 	p.knows = max(p.knows, g.Peer.Number)
 	p.admits = p.admits || g.New || g.Peer.Data == i.self.Data

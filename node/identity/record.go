@@ -67,9 +67,11 @@ func (r record) codePeers(c *codec.Coder) {
 // codeFence codes why the node is fenced: the kind of error, 0 for none, and its text.
 func (r record) codeFence(c *codec.Coder) {
 	kinds := [...]error{nil, ErrRolledBack, ErrDataLost, ErrDeclaredLost}
-	kind, text := byte(0), ""
+	kind := byte(0)
+	text := ""
 	if r.fenced != nil {
-		kind, text = byte(max(1, slices.IndexFunc(kinds[:], func(k error) bool { return errors.Is(r.fenced, k) }))), r.fenced.Error()
+		kind = byte(max(1, slices.IndexFunc(kinds[:], func(k error) bool { return errors.Is(r.fenced, k) })))
+		text = r.fenced.Error()
 		text = text[:min(len(text), maxReason)]
 	}
 

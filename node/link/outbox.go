@@ -95,7 +95,8 @@ func (o *Outbox) isFull(lane Lane, class node.FrameClass) bool {
 		return false
 	}
 
-	limit, total := o.limits.disconnected, 0
+	limit := o.limits.disconnected
+	total := 0
 	if o.connected {
 		limit = o.limits.connected
 	}
@@ -124,11 +125,13 @@ func (o *Outbox) countDropped(e entry) {
 // Take appends a lane's next batch to frames, oldest first; it is empty only if nothing waits. The peer must be connected. The frames count
 // against the limits until Written.
 func (o *Outbox) Take(lane Lane, frames []Frame) []Frame {
-	q, bytes := &o.lanes[lane], 0
+	q := &o.lanes[lane]
+	bytes := 0
 	for _, e := range q.waiting() {
 		frames = append(frames, e.Frame)
 		q.taken++
-		if bytes += e.Len(); bytes >= o.limits.batch {
+		bytes += e.Len()
+		if bytes >= o.limits.batch {
 			break
 		}
 	}
@@ -203,8 +206,10 @@ func (q *queue) pop() entry {
 	q.entries[q.head] = entry{}
 	*q.bytes.of(e.class) -= e.Len()
 
-	if q.head++; q.head > len(q.entries)/2 {
-		q.entries, q.head = slices.Delete(q.entries, 0, q.head), 0
+	q.head++
+	if q.head > len(q.entries)/2 {
+		q.entries = slices.Delete(q.entries, 0, q.head)
+		q.head = 0
 	}
 	return e
 }

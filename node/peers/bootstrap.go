@@ -78,7 +78,8 @@ func (t *Table) AwaitProgress(ctx context.Context) { t.progress.Wait(ctx, ctx) }
 
 // observeAsNew records what a hello means for a node that is not admitted. dialed is set if this node chose the sender's address.
 func (t *Table) observeAsNew(h Hello, dialed bool) {
-	self, sameSettings := t.cfg.Identity.Node, h.Cluster.SameSettings(t.cluster)
+	self := t.cfg.Identity.Node
+	sameSettings := h.Cluster.SameSettings(t.cluster)
 	knowsThisNode := h.To == self && h.Peer != identity.Incarnation{}
 	switch {
 	case h.New && sameSettings && h.From != self && slices.Contains(t.cfg.Identity.Peers, h.From):

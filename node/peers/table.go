@@ -72,7 +72,9 @@ func Open(ctx context.Context, c Config) (*Table, error) {
 
 	opened := task.NewMailbox[error](c.Runtime)
 	own := c.Identity
-	own.Store, own.Random, own.Held = c.Log(t.complete), c.Runtime, c.Provisional
+	own.Store = c.Log(t.complete)
+	own.Random = c.Runtime
+	own.Held = c.Provisional
 	own.Fail = func(err error) {
 		t.callbacks = append(t.callbacks, func() {
 			c.Identity.Fail(err)

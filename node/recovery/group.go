@@ -33,7 +33,8 @@ func (g group) isLost() bool {
 
 // canWin reports whether a replica is a voter, and a majority of the voters that it knows have survived and would vote for it.
 func (g group) canWin(candidate replica) bool {
-	m, votes := candidate.Members, 0
+	m := candidate.Members
+	votes := 0
 	for _, r := range g {
 		if m.IsVoter(r.node()) && m.Has(r.Member) && !r.Members.IsEmpty() && r.End.Compare(candidate.End) <= 0 {
 			votes++

@@ -76,7 +76,9 @@ func (c *Coordinator) ask(ctx context.Context, to node.NodeID, timeout time.Dura
 	ctx, cancel := c.cfg.Runtime.WithTimeout(ctx, timeout, nil)
 	defer cancel()
 
-	q.Cluster, q.To, q.Registry = c.cfg.Peers.Cluster(), to, c.cfg.Members.Registry()
+	q.Cluster = c.cfg.Peers.Cluster()
+	q.To = to
+	q.Registry = c.cfg.Members.Registry()
 	if to == c.cfg.Self {
 		err = c.handle(ctx, &q, &a)
 	} else {

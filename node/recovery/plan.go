@@ -79,7 +79,8 @@ func (c *Coordinator) Plan(ctx context.Context) (*Plan, error) {
 			if err != nil {
 				return nil, err
 			}
-			shard.Queues, shard.Topics = a.Queues, a.Topics
+			shard.Queues = a.Queues
+			shard.Topics = a.Topics
 		}
 	}
 	return p, nil
@@ -89,7 +90,8 @@ func (c *Coordinator) Plan(ctx context.Context) (*Plan, error) {
 func (c *Coordinator) plan(s *inventory) *Plan {
 	p := &Plan{Fenced: without(s.fenced, s.registry.Lost()), Quarantined: s.quarantined}
 	p.Lost = survey.Union(s.absent, p.Fenced)
-	p.Survivors, p.Minority = s.survivors, len(s.survivors) < len(p.Lost)
+	p.Survivors = s.survivors
+	p.Minority = len(s.survivors) < len(p.Lost)
 
 	for _, g := range s.groups {
 		switch best := g.best(); {

@@ -142,7 +142,8 @@ func (c *Coordinator) surveyConfirmed(ctx context.Context, confirmed Confirmatio
 func (c *Coordinator) fence(ctx context.Context, lost []node.NodeID) error {
 	lost = append([]node.NodeID{}, lost...) // never nil: no node is lost if all replicas of a shard were quarantined
 
-	ids, asking := c.reachable(), task.NewGroup(c.cfg.Runtime)
+	ids := c.reachable()
+	asking := task.NewGroup(c.cfg.Runtime)
 	errs := make([]error, len(ids))
 	for i, id := range ids {
 		asking.Go(func() { _, errs[i] = c.ask(ctx, id, reportTimeout, request{Fence: lost}) })
@@ -247,7 +248,8 @@ func (c *Coordinator) heirs(s *inventory, from node.ShardID) (heirs []group) {
 	for _, g := range s.shards() {
 		accepts := g.isLost() || slices.ContainsFunc(g, func(r replica) bool { return r.Format >= codec.FormatSplits })
 		if c.isAdded(g.id()) && accepts && slices.Contains(ids, node.ParentOf(g.id(), c.cfg.Host.InitialShards())) {
-			heirs, ids = append(heirs, g), append(ids, g.id())
+			heirs = append(heirs, g)
+			ids = append(ids, g.id())
 		}
 	}
 	return heirs

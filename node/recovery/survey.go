@@ -85,7 +85,8 @@ func (c *Coordinator) survey(ctx context.Context) (*inventory, error) {
 // collect runs the node's collector with the request of a recovery, whose reports also have the ends of the logs and the users.
 func (c *Coordinator) collect(ctx context.Context) (view *survey.View, reports map[node.NodeID]*report, failed error) {
 	var mu sync.Mutex
-	collector, reports := c.cfg.Members.Collector(survey.Brief), map[node.NodeID]*report{}
+	reports = map[node.NodeID]*report{}
+	collector := c.cfg.Members.Collector(survey.Brief)
 
 	collector.Query = func(ctx context.Context, id node.NodeID) *survey.Report {
 		a, err := c.ask(ctx, id, reportTimeout, request{})
@@ -94,7 +95,8 @@ func (c *Coordinator) collect(ctx context.Context) (view *survey.View, reports m
 
 		mu.Lock()
 		defer mu.Unlock()
-		reports[id], failed = r, errors.Join(failed, err)
+		reports[id] = r
+		failed = errors.Join(failed, err)
 		return &survey.Report{Reaches: r.Reaches}
 	}
 

@@ -29,7 +29,8 @@ func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wir
 
 	number := by.Attempt.Number
 	submitted := b.failed.take(by.Attempt)
-	by.Attempt, by.Resubmitted = submitted, submitted != by.Attempt
+	by.Resubmitted = submitted != by.Attempt
+	by.Attempt = submitted
 
 	resp, err := b.submit(ctx, req)
 	if err != nil && !by.LastAttempt && (!err.Code.SenderFault() || err.Code == wire.RequestThrottled) {

@@ -60,7 +60,8 @@ func (e *Event) Set() {
 	for _, s := range e.waiting {
 		s.Notify()
 	}
-	e.isSet, e.waiting = true, nil
+	e.isSet = true
+	e.waiting = nil
 }
 
 // Wait blocks until the event is set. If ctx is done first, it returns the context's cause.

@@ -140,9 +140,11 @@ func (m Members) After(change *raftpb.ConfChangeV2) (Members, error) {
 	case kind == raftpb.ConfChangeAddLearnerNode && !m.IsMember(node):
 		m.Learners = with(m.Learners, node)
 	case kind == raftpb.ConfChangeAddNode && m.IsLearner(node):
-		m.Learners, m.Voters = without(m.Learners, node), with(m.Voters, node)
+		m.Learners = without(m.Learners, node)
+		m.Voters = with(m.Voters, node)
 	case kind == raftpb.ConfChangeRemoveNode && m.IsMember(node) && !m.IsOnly(node):
-		m.Learners, m.Voters = without(m.Learners, node), without(m.Voters, node)
+		m.Learners = without(m.Learners, node)
+		m.Voters = without(m.Voters, node)
 		m.Removed = with(slices.DeleteFunc(slices.Clone(m.Removed), isOf(node)), id)
 	default:
 		return m, fmt.Errorf("%w: %v of node %d", errChange, kind, node)

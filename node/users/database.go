@@ -58,7 +58,10 @@ func New(rt task.Runtime, onUpdate func(queue.Users)) *Database {
 }
 
 // Open connects the database to the shards. Only Update and Latest may be called before it. Background work ends with running.
-func (d *Database) Open(running context.Context, s Shards) { d.running, d.shards = running, s }
+func (d *Database) Open(running context.Context, s Shards) {
+	d.running = running
+	d.shards = s
+}
 
 // Update installs a version if it is newer than the latest one. It never blocks, so event loops may call it.
 func (d *Database) Update(u queue.Users) {

@@ -24,7 +24,8 @@ func (d *Database) Refresh(ctx context.Context) *wire.Error {
 	if d.nextRead == nil {
 		d.nextRead = &read{}
 	}
-	r, idle := d.nextRead, !d.reading
+	r := d.nextRead
+	idle := !d.reading
 	d.reading = true
 	d.mu.Unlock()
 
@@ -42,7 +43,8 @@ func (d *Database) Refresh(ctx context.Context) *wire.Error {
 func (d *Database) runReads() {
 	for r := d.takeRead(); r != nil; r = d.takeRead() {
 		var resp wire.Response
-		if resp, r.err = d.shards.Do(d.running, &queue.GetUsersCommand{After: d.Latest().Version}); r.err == nil {
+		resp, r.err = d.shards.Do(d.running, &queue.GetUsersCommand{After: d.Latest().Version})
+		if r.err == nil {
 			d.Update(*resp.(*queue.Users))
 		}
 		r.done.Set()
@@ -54,6 +56,7 @@ func (d *Database) takeRead() *read {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	r := d.nextRead
-	d.nextRead, d.reading = nil, r != nil
+	d.nextRead = nil
+	d.reading = r != nil
 	return r
 }

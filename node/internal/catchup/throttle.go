@@ -33,6 +33,7 @@ func (t *Throttle) Release(now time.Duration, behind uint64, urgent bool, delay 
 		t.due = now + delay(int(t.behind-behind))
 	}
 
-	t.held, t.behind = nil, behind
+	t.held = nil
+	t.behind = behind
 	return true
 }

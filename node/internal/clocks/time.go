@@ -92,7 +92,9 @@ func Decide(t Time, r Readings) Time {
 	cluster, clusterAgrees := plausible(all, r.Nodes)
 	reachable, reachableAgree := plausible(all, len(all))
 
-	t.At, t.Own, t.Dispute = r.At, r.Own, 0
+	t.At = r.At
+	t.Own = r.Own
+	t.Dispute = 0
 	switch {
 	case len(r.Peers) == 0 && !r.SoleVoter:
 	case r.Nodes == 1:
@@ -139,16 +141,20 @@ func (t *Time) adopt(source Source, s span, r Readings) {
 	t.Latest = s.latest
 	switch step := offset - t.base; {
 	case t.Source == Unknown:
-		t.knownAt, t.base = r.At, offset
+		t.knownAt = r.At
+		t.base = offset
 	case step > maxSuspend && source == t.Source && !t.believesLeap(r):
 		return
 	case step > largeError:
-		t.steppedAt, t.base = r.At, offset
+		t.steppedAt = r.At
+		t.base = offset
 	case step < 0 || source != Minority:
 		t.base = offset
 	}
 
-	t.Source, t.Offset, t.supportedAt = source, offset, r.At
+	t.Source = source
+	t.Offset = offset
+	t.supportedAt = r.At
 }
 
 // catchUp advances an offset to the confirmed time of a peer, which may have read more clocks. It stays within the span, so a wrong peer

@@ -78,7 +78,8 @@ func (o *Offer) code(c *codec.Coder) {
 
 // decode adds the chunk's keys to a batch, each with a prefix.
 func (c *Chunk) decode(prefix []byte, batch *disk.Batch) (trailer []byte, err error) {
-	rest, full := c.Data, slices.Clone(prefix)
+	rest := c.Data
+	full := slices.Clone(prefix)
 	if c.Last {
 		trailer, rest, err = codec.CutBytes(rest)
 	}

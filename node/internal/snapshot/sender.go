@@ -105,7 +105,8 @@ func (s *Sender) Fill(now time.Duration, urgent bool) error {
 		}
 
 		c := s.ahead.chunk
-		s.next, s.ahead = s.ahead.next, nil
+		s.next = s.ahead.next
+		s.ahead = nil
 		s.chunks++
 
 		if len(s.unacked) == 0 {
@@ -121,7 +122,10 @@ func (s *Sender) Fill(now time.Duration, urgent bool) error {
 	return nil
 }
 
-func (s *Sender) restartTimers(now time.Duration) { s.progressAt, s.resendAt = now, now+s.timeout }
+func (s *Sender) restartTimers(now time.Duration) {
+	s.progressAt = now
+	s.resendAt = now + s.timeout
+}
 
 func (s *Sender) startRead() {
 	a := &chunkRead{}
@@ -131,7 +135,10 @@ func (s *Sender) startRead() {
 		a.chunk, a.next, err = s.read()
 		return err
 	}
-	done := func(err error) { a.err, a.done = err, true }
+	done := func(err error) {
+		a.err = err
+		a.done = true
+	}
 
 	if s.cfg.Background == nil {
 		done(read())
@@ -197,7 +204,9 @@ func (s *Sender) adapt(trip time.Duration) {
 // Tick retransmits overdue chunks. It pauses while the receiver is unreachable, and returns false if the snapshot should be abandoned.
 func (s *Sender) Tick(now time.Duration, reachable bool) bool {
 	if !reachable {
-		s.progressAt, s.resendAt, s.timeout = now, now, retransmitTicks*s.cfg.Tick
+		s.progressAt = now
+		s.resendAt = now
+		s.timeout = retransmitTicks * s.cfg.Tick
 		return now-s.reachableAt < absenceTicks*s.cfg.Tick
 	}
 
@@ -207,7 +216,8 @@ func (s *Sender) Tick(now time.Duration, reachable bool) bool {
 	}
 
 	if now >= s.resendAt {
-		s.window, s.timeout = max(s.window/2, 1), min(2*s.timeout, stallTicks*s.cfg.Tick/3)
+		s.window = max(s.window/2, 1)
+		s.timeout = min(2*s.timeout, stallTicks*s.cfg.Tick/3)
 		s.Resend(now)
 	}
 	return now-s.progressAt < stallTicks*s.cfg.Tick

@@ -36,7 +36,8 @@ func (c Collector) Collect(ctx context.Context, targets Targets) *View {
 }
 
 func (c Collector) collect(ctx context.Context, ids []node.NodeID, targets Targets) *View {
-	responses, asking := make([]*Report, len(ids)), task.NewGroup(c.Runtime)
+	responses := make([]*Report, len(ids))
+	asking := task.NewGroup(c.Runtime)
 	for i, id := range ids {
 		asking.Go(func() { responses[i] = c.Query(ctx, id) })
 	}
@@ -54,7 +55,8 @@ const firstPause, settleTime = 25 * time.Millisecond, 750 * time.Millisecond
 // Settle is Collect for a one-time verdict. Under load, a follower is always a few entries behind its leader, and a leadership
 // transfer leaves a moment without one. Settle therefore queries the responders again, after pauses that double, for up to settleTime.
 func (c Collector) Settle(ctx context.Context) *View {
-	rt, targets := c.Runtime, Targets{}
+	rt := c.Runtime
+	targets := Targets{}
 	v := c.Collect(ctx, targets)
 
 	isInFlux := func(g *Group) bool { return g.HasQuorum() && len(g.Lagging()) > 0 }

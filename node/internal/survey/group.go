@@ -24,17 +24,20 @@ type Targets map[node.ShardID]uint64
 
 // findGroups sorts the reported replicas into groups.
 func (v *View) findGroups(targets Targets) {
-	shards, hasControl := v.InitialShards+len(v.Registry.AddedShards), v.Registry.Home() == node.ControlShard
+	shards := v.InitialShards + len(v.Registry.AddedShards)
+	hasControl := v.Registry.Home() == node.ControlShard
 	var replicas []Replica
 	for _, id := range v.Responders { // the only registry that names a group may be on nodes that are lost
 		for _, r := range v.Reports[id].Shards {
 			r.Reporter = id
-			replicas, shards = append(replicas, r), max(shards, int(min(r.Shard, topology.MaxShards-1))+1)
+			replicas = append(replicas, r)
+			shards = max(shards, int(min(r.Shard, topology.MaxShards-1))+1)
 		}
 		if control := v.Reports[id].Control; control != nil {
 			r := Replica{ShardView: *control}
 			r.Reporter = id
-			replicas, hasControl = append(replicas, r), true
+			replicas = append(replicas, r)
+			hasControl = true
 		}
 	}
 
@@ -117,7 +120,8 @@ func (g *Group) IsAvailable() bool { return g.Leader != 0 || g.HasQuorum() }
 
 // Electors returns the voters. Those of a new shard are known from the registry before any of them has opened its replica.
 func (g *Group) Electors() []node.NodeID {
-	added, i := g.view.Registry.AddedShards, int(g.Shard)-g.view.InitialShards
+	added := g.view.Registry.AddedShards
+	i := int(g.Shard) - g.view.InitialShards
 	if len(g.Voters) == 0 && g.IsSplitTarget() && i < len(added) {
 		return added[i]
 	}
@@ -131,7 +135,8 @@ func (g *Group) IsSplitTarget() bool {
 
 // Wanted returns how many voters the group should have.
 func (g *Group) Wanted() int {
-	r, nodes := g.view.Registry, 0
+	r := g.view.Registry
+	nodes := 0
 	for _, n := range r.Nodes {
 		if n.State == controller.Active && n.Started && (!g.view.IsGone(n.ID) || g.Members().IsVoter(n.ID)) {
 			nodes++

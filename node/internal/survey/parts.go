@@ -35,6 +35,7 @@ func (r *Report) Decode(depth Depth) {
 		LowDisk   bool `json:"diskShort"`
 	}
 	lacksDetails := depth == Detailed && json.Unmarshal(r.Details, &details) != nil
-	r.Condition, r.LowDisk = details.Condition, r.LowDisk || details.LowDisk
+	r.Condition = details.Condition
+	r.LowDisk = r.LowDisk || details.LowDisk
 	r.Incomplete = r.Incomplete || lacksDetails || r.Self == nil || r.Shards == nil
 }

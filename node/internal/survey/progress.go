@@ -30,7 +30,8 @@ func DescribeCatchUp(c node.CatchUp, missingSpace uint64) string {
 		return fmt.Sprintf("snapshot, waiting for %d MiB more free disk space", (missingSpace-1)>>20+1)
 	}
 
-	source, left := "log", "not gaining on the leader"
+	source := "log"
+	left := "not gaining on the leader"
 	if c.Snapshot {
 		source = "snapshot"
 	}

@@ -46,7 +46,8 @@ func ReplicasOf(id node.NodeID, totals []host.Total) []Replica {
 	all := make([]Replica, len(totals))
 	for i, t := range totals {
 		r := Replica{controller.ShardViewOf(t.Status, t.Bytes, id), t.DroppedAt, map[node.NodeID]node.CatchUp{}}
-		r.SplitDone, r.Barrier = t.Split, t.Cut
+		r.SplitDone = t.Split
+		r.Barrier = t.Cut
 		for _, lag := range t.Lags {
 			if lag.CatchUp != nil {
 				r.CatchUps[lag.Node] = *lag.CatchUp

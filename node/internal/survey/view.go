@@ -144,10 +144,13 @@ func (v *View) Placement(shards int, withControl bool) *controller.ClusterView {
 	}
 
 	for _, id := range Filter(v.Responders, v.IsVerified) {
-		c.Nodes[id], c.Formats[id] = v.Reports[id].Self, v.Reports[id].Format
+		c.Nodes[id] = v.Reports[id].Self
+		c.Formats[id] = v.Reports[id].Format
 	}
 	c.LowDisk = Filter(v.Responders, func(id node.NodeID) bool { return v.Reports[id].LowDisk })
-	c.Down, c.Fenced, c.Addresses = Filter(v.Members, v.IsDown), v.Fenced, v.Known
+	c.Down = Filter(v.Members, v.IsDown)
+	c.Fenced = v.Fenced
+	c.Addresses = v.Known
 	return c
 }
 

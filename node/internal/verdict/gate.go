@@ -21,7 +21,9 @@ type Gate struct {
 
 // ObserveDisk records the node's disk space, and whether it is leaving in order to rejoin. It must precede each Check.
 func (g *Gate) ObserveDisk(space node.Space, leaving bool) {
-	g.Space, g.Leaving, g.HadSpace = space, leaving, g.HadSpace || space != node.SpaceFull
+	g.Space = space
+	g.Leaving = leaving
+	g.HadSpace = g.HadSpace || space != node.SpaceFull
 }
 
 // Reset forgets the previous survey, so that the next check tolerates no lag.
@@ -30,11 +32,14 @@ func (g *Gate) Reset() { g.targets = nil }
 // Check surveys the cluster once. It tolerates the lag that the writes since the previous check have caused.
 func (g *Gate) Check(ctx context.Context) Hold {
 	v := g.Collector.Collect(ctx, g.targets)
-	g.targets, g.Outage = v.Committed(), IsOutage(v)
+	g.targets = v.Committed()
+	g.Outage = IsOutage(v)
 
-	h, now := Rollout(v, g.Start), g.Collector.Runtime.Elapsed()
+	h := Rollout(v, g.Start)
+	now := g.Collector.Runtime.Elapsed()
 	if h.Limit != g.limit {
-		g.limit, g.since = h.Limit, now
+		g.limit = h.Limit
+		g.since = now
 	}
 	if h.Limit > 0 && now >= g.since+h.Limit {
 		return Hold{}

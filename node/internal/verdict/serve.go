@@ -43,11 +43,13 @@ type Node struct {
 // with them the healthy shards.
 func Serve(v *survey.View, n Node) (isLastResort bool, reason error) {
 	shards, _ := host.SplitControl(n.Groups)
-	members, led := 0, false
+	members := 0
+	led := false
 	for _, s := range shards {
 		if host.IsMember(s) {
 			// A load balancer whose checks happen to hit two leadership transfers would otherwise abort the node's requests.
-			members, led = members+1, led || s.Leader != 0 || s.AwaitsSuccessor
+			members++
+			led = led || s.Leader != 0 || s.AwaitsSuccessor
 		}
 	}
 
