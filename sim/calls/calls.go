@@ -116,6 +116,7 @@ func (r *Recorder) Capture(wanted []*Outcome, depth int, run func()) {
 	for _, o := range r.Outcomes {
 		o.owners, o.receiver = 0, nil
 	}
+
 	r.depth, r.began = depth, map[start]bool{}
 	for _, o := range wanted {
 		o.isWanted, o.Call, r.began[start{o.Function, o.Began}] = true, &Call{Key: o.Key}, true
@@ -152,12 +153,14 @@ func Enter(f *Function, receiver any) *Frame {
 	if at > r.To {
 		return nil
 	}
+
 	if len(r.free) == 0 {
 		r.free = append(r.free, &Frame{})
 	}
 	c := r.free[len(r.free)-1]
 	r.free = r.free[:len(r.free)-1]
 	*c = Frame{key: Key{Function: f, Place: place}, caller: r.top, receiver: receiver, began: event, muted: f.Muted}
+
 	if event != r.event {
 		r.event = event
 		_, r.inFocus = slices.BinarySearch(r.Focus, event)
@@ -165,17 +168,20 @@ func Enter(f *Function, receiver any) *Frame {
 	if c.key.InFocus = r.inFocus; r.top != nil {
 		c.key.Place, c.depth = r.top.key.Place, r.top.depth-1
 	}
+
 	if c.key.Machine == 0 && receiver != nil {
 		if owner, ok := r.owners[receiver]; ok {
 			c.key.Place = owner
 		}
 	}
+
 	if f.isWanted && r.began[start{f, event}] {
 		c.depth = r.depth
 	}
 	if c.depth > 0 {
 		c.call = &Call{Count: 1}
 	}
+
 	r.top = c
 	return c
 }
@@ -206,6 +212,7 @@ func (c *Frame) Assigns(field string, hash uint) bool {
 	if c == nil {
 		return false
 	}
+
 	c.key.path |= 1 << (hash % 64)
 	if !slices.Contains(c.key.Fields, field) {
 		c.key.Fields = append(c.key.Fields, field)
@@ -237,6 +244,7 @@ func (c *Frame) Exit(err error, flags ...bool) {
 	if r.top, r.free = c.caller, append(r.free, c); c.muted {
 		return
 	}
+
 	at, event, _ := r.Now()
 	for _, flag := range append(flags, err != nil) {
 		if c.key.flags <<= 1; flag {
@@ -246,6 +254,7 @@ func (c *Frame) Exit(err error, flags ...bool) {
 	if at > r.To {
 		at, c.key.Line, c.key.flags = r.To, 0, 0
 	}
+
 	if c.call != nil {
 		c.call.Key = c.key
 	}
@@ -256,16 +265,19 @@ func (c *Frame) Exit(err error, flags ...bool) {
 			caller.call.add(c.call)
 		}
 	}
+
 	o := r.Outcomes[c.key]
 	if o == nil {
 		o = &Outcome{Key: c.key}
 		r.Outcomes[c.key] = o
 	}
+
 	// Long-lived receivers identify their node. The limit keeps the short-lived ones from filling the memory.
 	if c.receiver != o.receiver && c.key.Machine != 0 && o.owners < 300 {
 		o.receiver, r.owners[c.receiver] = c.receiver, c.key.Place
 		o.owners++
 	}
+
 	switch {
 	case r.depth > 0:
 		if o.Call != nil && c.call != nil && c.began == o.Began {

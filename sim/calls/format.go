@@ -55,6 +55,7 @@ func formatField(read func() any) (text string) {
 			text = opaque
 		}
 	}()
+
 	value := read()
 	if v := reflect.Indirect(reflect.ValueOf(value)); v.IsValid() && v.Type().PkgPath() == "sync/atomic" {
 		addressable := reflect.New(v.Type())
@@ -76,6 +77,7 @@ func format(v reflect.Value, depth int) string {
 			return fmt.Sprintf("%q", err)
 		}
 	}
+
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:
 		return format(v.Elem(), depth)
@@ -88,6 +90,7 @@ func format(v reflect.Value, depth int) string {
 	case reflect.Slice, reflect.Array, reflect.Map:
 		return formatList(v, depth)
 	}
+
 	if v.Type() == reflect.TypeFor[time.Duration]() {
 		return time.Duration(v.Int()).Round(time.Microsecond).String()
 	}
@@ -100,6 +103,7 @@ func formatStruct(v reflect.Value, depth int) string {
 	if depth == 0 || v.NumField() > maxFields || (from != "" && !strings.HasPrefix(from, "sqsd/")) || strings.HasPrefix(from, "sqsd/sim") {
 		return opaque
 	}
+
 	var fields []string
 	for field, value := range v.Fields() {
 		if value.IsZero() || (value.Kind() == reflect.Pointer && !field.IsExported()) || field.Name == "cfg" {
@@ -116,6 +120,7 @@ func formatList(v reflect.Value, depth int) string {
 	if v.Type().Elem().Kind() == reflect.Uint8 && v.Kind() != reflect.Map {
 		return fmt.Sprintf("[%d bytes]", v.Len())
 	}
+
 	var elements []string
 	if depth > 0 && v.Len() <= maxElements {
 		for key, value := range v.Seq2() {
@@ -126,6 +131,7 @@ func formatList(v reflect.Value, depth int) string {
 			elements = append(elements, text)
 		}
 	}
+
 	if len(elements) < v.Len() || slices.Contains(elements, opaque) {
 		return fmt.Sprintf("[len %d]", v.Len())
 	}

@@ -19,12 +19,14 @@ func (f *failure) background() []ClusterEvent {
 	var all []ClusterEvent
 	from, started := f.began()-before, map[node.NodeID]bool{}
 	hooksFrom := f.latestHooks()
+
 	for i := range f.events {
 		e := &f.events[i]
 		started[e.Node] = started[e.Node] || e.Kind == sim.EventStart
 		if e.At < from || e.At > f.brokenAt || (e.Kind == sim.EventHealth && !started[e.Node]) {
 			continue
 		}
+
 		what := f.eventText(e)
 		if f.isHook(e) && i >= hooksFrom {
 			what = hookText(e)
@@ -32,6 +34,7 @@ func (f *failure) background() []ClusterEvent {
 		if what == "" {
 			continue
 		}
+
 		who := "cluster"
 		switch {
 		case e.Node > 0:
@@ -41,12 +44,14 @@ func (f *failure) background() []ClusterEvent {
 		case e.Kind == sim.EventPhase:
 			who = "run"
 		}
+
 		row := ClusterEvent{since(e.At), who, f.words.plain(what)}
 		if e.Kind == sim.EventCommand { // retries would crowd out the faults
 			all = slices.DeleteFunc(all, func(old ClusterEvent) bool { return old.Who == row.Who && old.What == row.What })
 		}
 		all = append(all, row)
 	}
+
 	return all[max(0, len(all)-maxEvents):]
 }
 
@@ -113,6 +118,7 @@ func (f *failure) eventText(e *sim.Event) string {
 	case sim.EventFail:
 		return fmt.Sprintf("shard %d fails: %s", e.Shard, e.Text)
 	}
+
 	if !f.concerns(e.Shard) {
 		return ""
 	}
@@ -158,11 +164,13 @@ func (f *failure) began() time.Duration {
 			at = min(at, time.Duration(o.Call))
 		}
 	}
+
 	for i := 0; f.isStall() && i < len(f.events) && f.events[i].At < f.brokenAt; i++ {
 		if e := &f.events[i]; e.Kind != sim.EventCommand && f.eventText(e) != "" {
 			at = e.At
 		}
 	}
+
 	if e := f.lastFault(); e != nil {
 		return min(at, e.At)
 	}

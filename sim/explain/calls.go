@@ -40,11 +40,13 @@ func Calls(plan func() sim.Plan, q CallQuery) (lines []TraceLine, hash uint64, e
 	if err != nil {
 		return nil, 0, err
 	}
+
 	r := &calls.Recorder{From: q.From, To: q.To, Focus: slices.Sorted(slices.Values(q.Events))}
 	run := func() { hash = sim.Run(plan(), sim.Options{Calls: r}).Hash }
 	r.Record(run)
 	all := slices.DeleteFunc(slices.Collect(maps.Values(r.Outcomes)), func(o *calls.Outcome) bool { return o.Count == 0 })
 	slices.SortFunc(all, calls.LatestFirst)
+
 	if q.Pattern == "" {
 		c := checkOf(q.Text)
 		shown := q.rank(all, c)
@@ -54,6 +56,7 @@ func Calls(plan func() sim.Plan, q CallQuery) (lines []TraceLine, hash uint64, e
 		}
 		return append(lines, listCalls(shown, 1, rankedCallees)...), hash, nil
 	}
+
 	shown, note := q.match(all, pattern)
 	r.Capture(shown, 3, run)
 	return append(listCalls(shown, 2, 3*rankedCallees), TraceLine{Text: note}), hash, nil
@@ -76,6 +79,7 @@ func (q *CallQuery) match(all []*calls.Outcome, pattern *regexp.Regexp) (shown [
 	if total == 0 {
 		return nil, "No matching function was called."
 	}
+
 	for _, f := range functions[:min(len(functions), matchedOutcomes)] {
 		shown = append(shown, matching[f][:min(len(matching[f]), max(1, matchedOutcomes/len(functions)), matchedOutcomes/3)]...)
 	}
@@ -93,6 +97,7 @@ func listCalls(outcomes []*calls.Outcome, levels, maxCallees int) (lines []Trace
 	add := func(indent int, text string) {
 		lines = append(lines, TraceLine{Text: strings.Repeat("  ", indent) + text})
 	}
+
 	var addCallees func(c *calls.Call, indent int)
 	addCallees = func(c *calls.Call, indent int) {
 		omitted := max(0, len(c.Callees)-maxCallees)
@@ -106,6 +111,7 @@ func listCalls(outcomes []*calls.Outcome, levels, maxCallees int) (lines []Trace
 			}
 		}
 	}
+
 	for i, o := range outcomes {
 		if i == 0 || o.Function != outcomes[i-1].Function {
 			heading := strings.TrimSuffix(fmt.Sprintf("%s (%s): %s", o.Name, o.File, clip(o.Doc, 320)), ": ")
@@ -126,12 +132,14 @@ func describeOutcome(o *calls.Outcome) string {
 	if o.Machine != 0 {
 		text = nodeName(o.Machine) + " " + text
 	}
+
 	if o.Count > 1 {
 		text += fmt.Sprintf(", %d times since %s", o.Count, since(o.First))
 	}
 	if o.InFocus {
 		text += ", during the failing request"
 	}
+
 	var callers []string
 	for _, f := range o.Callers {
 		if f != nil {
@@ -148,6 +156,7 @@ func describeCall(c *calls.Call) string {
 	if c.Function == nil {
 		return fmt.Sprintf("sets %s = %s", c.Args, c.Results)
 	}
+
 	// The results come first, because long arguments are clipped.
 	text := c.Name + " has not returned"
 	if c.Line != 0 {
@@ -169,9 +178,11 @@ func (f *failure) callQuery(page *Page, r *Recording) CallQuery {
 	if at := f.violation.Location; at != nil && at.Read && len(f.violation.Operations) == 0 {
 		q.To = f.end // a backup or a repair is wrong about that position, but ran later
 	}
+
 	for _, fact := range page.Lead {
 		q.Context += fact.Text + "\n"
 	}
+
 	for _, id := range f.evidence() {
 		for _, step := range r.stepsOf(id) {
 			if step.At <= q.To {

@@ -82,6 +82,7 @@ func suspectsOf(all []*calls.Outcome) (suspects []*suspect) {
 		}
 		byFunction[o.Function].outcomes = append(byFunction[o.Function].outcomes, o)
 	}
+
 	for _, o := range all {
 		if s, caller := byFunction[o.Function], byFunction[o.Callers[0]]; caller != nil {
 			s.callers[caller], caller.callees[s] = true, true
@@ -96,6 +97,7 @@ func (q *CallQuery) search(suspects []*suspect, c checkSource) {
 	addTerms(query, q.Text, 1)
 	addTerms(query, c.doc+" "+path.Base(c.file)+" "+c.uses, 0.6)
 	addTerms(query, q.Context, 0.3)
+
 	terms := make([]map[string]float64, len(suspects))
 	for i, s := range suspects {
 		terms[i] = map[string]float64{}
@@ -108,6 +110,7 @@ func (q *CallQuery) search(suspects []*suspect, c checkSource) {
 			frequency[term]++
 		}
 	}
+
 	sorted := slices.Sorted(maps.Keys(query))
 	for i, s := range suspects {
 		length := math.Pow(float64(len(terms[i])+10), 0.3)
@@ -117,6 +120,7 @@ func (q *CallQuery) search(suspects []*suspect, c checkSource) {
 		for _, term := range sorted {
 			s.relevance += query[term] * terms[i][term] * math.Log(float64(len(suspects))/(1+frequency[term])) / length
 		}
+
 		if named := shortName(s.Function) + " (" + s.File; strings.Contains(q.Context, "\n"+named) { // the top of a stack
 			s.relevance += 8
 		} else if strings.Contains(q.Context, named) {
@@ -129,6 +133,7 @@ func (q *CallQuery) search(suspects []*suspect, c checkSource) {
 func (q *CallQuery) rank(all []*calls.Outcome, c checkSource) (shown []*calls.Outcome) {
 	suspects := suspectsOf(all)
 	q.search(suspects, c)
+
 	for _, s := range suspects {
 		// A function that omits a step may lack its words, but its neighbors have them. A helper with many callers inherits little.
 		var callee, caller float64
@@ -138,9 +143,11 @@ func (q *CallQuery) rank(all []*calls.Outcome, c checkSource) (shown []*calls.Ou
 		for other := range s.callers {
 			caller = max(caller, other.relevance/math.Sqrt(float64(len(s.callers))))
 		}
+
 		slices.SortStableFunc(s.outcomes, func(a, b *calls.Outcome) int { return cmp.Compare(q.closeness(b), q.closeness(a)) })
 		s.score = (s.relevance + 0.6*callee + 0.3*caller) * q.closeness(s.outcomes[0])
 	}
+
 	slices.SortStableFunc(suspects, func(a, b *suspect) int { return cmp.Compare(b.score, a.score) })
 	for i, s := range suspects[:min(len(suspects), rankedFunctions)] {
 		if shown = append(shown, s.outcomes[0]); i < rankedTwice && len(s.outcomes) > 1 {
@@ -159,9 +166,11 @@ func (q *CallQuery) closeness(o *calls.Outcome) float64 {
 			weight += 0.3
 		}
 	}
+
 	if o.InFocus {
 		weight += 0.7
 	}
+
 	if !isAmong(q.Machines, o.Machine, 0) {
 		weight *= 0.6
 	}

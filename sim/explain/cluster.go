@@ -24,6 +24,7 @@ func (f *failure) stateAt(at time.Duration) *clusterState {
 		process: map[node.NodeID]*sim.Event{}, health: map[node.NodeID]*sim.Event{}, assigned: map[node.NodeID]*sim.Event{},
 		members: map[node.ShardID]*sim.Event{}, splits: map[node.ShardID]*sim.Event{}, links: &sim.Event{},
 	}
+
 	for i := 0; i < len(f.events) && f.events[i].At <= at; i++ {
 		s.take(&f.events[i])
 	}
@@ -78,6 +79,7 @@ func (s *clusterState) leaders(shard node.ShardID) string {
 // cluster describes every node and shard at the time of the violation. Unlike the recent events, it shows faults that began long before.
 func (f *failure) cluster() (rows []ClusterRow) {
 	s := f.stateAt(f.brokenAt)
+
 	for _, id := range slices.Sorted(maps.Keys(s.process)) {
 		row := ClusterRow{Name: nodeName(int(id)), State: s.processText(id)}
 		if e := s.assigned[id]; e != nil && e.Number != uint64(id) {
@@ -94,9 +96,11 @@ func (f *failure) cluster() (rows []ClusterRow) {
 		}
 		rows = append(rows, row)
 	}
+
 	if s.links.Text != "" {
 		rows = append(rows, ClusterRow{Name: "network", State: "partitioned since " + since(s.links.At), Detail: "blocked: " + s.links.Text})
 	}
+
 	shards := slices.AppendSeq(slices.Collect(maps.Keys(s.members)), maps.Keys(s.splits))
 	slices.Sort(shards)
 	for _, shard := range slices.Compact(shards) {
@@ -109,6 +113,7 @@ func (f *failure) cluster() (rows []ClusterRow) {
 				details = append(details, fmt.Sprintf("%s (%s)", e.Text, age(e)))
 			}
 		}
+
 		rows = append(rows, ClusterRow{
 			Name: fmt.Sprintf("shard %d", shard), State: s.leaders(shard), Detail: strings.Join(details, "; "),
 			Subject: slices.Contains(f.shards, int(shard)),
@@ -121,9 +126,11 @@ func (f *failure) cluster() (rows []ClusterRow) {
 func (f *failure) activeFaults() []Fact {
 	s := f.stateAt(f.brokenAt)
 	var all []string
+
 	if s.links.Text != "" {
 		all = append(all, fmt.Sprintf("partitioned since %s (blocked: %s)", since(s.links.At), clip(s.links.Text, 60)))
 	}
+
 	// Skip the per-link events of network faults, which have no description, and pauses, which the process state shows.
 	s.faults = slices.DeleteFunc(s.faults, func(e *sim.Event) bool { return sim.FaultDescription(e.Text) == "" || e.Text == "pause" })
 	for _, id := range slices.Sorted(maps.Keys(s.process)) {
@@ -131,6 +138,7 @@ func (f *failure) activeFaults() []Fact {
 			all = append(all, nodeName(int(id))+" "+strings.TrimPrefix(text, "; "))
 		}
 	}
+
 	if all == nil {
 		return nil
 	}
@@ -146,6 +154,7 @@ func (s *clusterState) processText(id node.NodeID) string {
 	case sim.EventPause:
 		text = "paused since " + since(e.At)
 	}
+
 	for _, fault := range s.faults {
 		if fault.Node == id {
 			text += fmt.Sprintf("; %s since %s", fault.Text, since(fault.At))

@@ -46,6 +46,7 @@ func (r *Recording) decisionsOf(machine node.NodeID, at time.Duration, selects f
 			all = append(all, step)
 		}
 	}
+
 	for _, step := range latestOfEach(all, topicOf) {
 		facts = append(facts, factOf("Decision", step, ""))
 	}
@@ -61,12 +62,14 @@ func (f *failure) readiness(r *Recording) (facts []Fact) {
 			latest[step.Machine] = step
 		}
 	}
+
 	named := f.namedMachines()
 	for _, id := range slices.Sorted(maps.Keys(latest)) {
 		step, isNamed := latest[id], slices.Contains(named, int(id))
 		isSpare := !slices.ContainsFunc(r.log.Steps, func(s follow.Step) bool { // it has never started
 			return s.Machine == id && s.At <= f.brokenAt && s.Kind == node.StepDecision
 		}) && strings.HasSuffix(step.Text, "connection refused")
+
 		if isNamed || (step.Text != "is ready" && !isSpare) {
 			facts = append(facts, Fact{"Readiness", fmt.Sprintf("n%d at %s %s", id, since(step.At), step.Text)})
 		}
@@ -109,6 +112,7 @@ func (f *failure) evidence() []int {
 	if len(f.violation.Operations) > most { // porcupine names all operations of its partition
 		return ids
 	}
+
 	for _, id := range f.violation.Operations {
 		if id = sim.ClientOperation(id); !slices.Contains(ids, id) {
 			ids = append(ids, id)

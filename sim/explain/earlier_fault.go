@@ -16,6 +16,7 @@ func (f *failure) lastFault() *sim.Event {
 	if len(f.violation.Operations) > 0 || f.violation.Message != "" {
 		return nil
 	}
+
 	named := f.namedMachines()
 	for i := range slices.Backward(f.events) {
 		e := &f.events[i]
@@ -35,13 +36,16 @@ func (f *failure) lastFault() *sim.Event {
 // addEarlierFault adds the steps around the last fault, if that precedes the steps that the page has.
 func (f *failure) addEarlierFault(page *Page, r *Recording, shownFrom time.Duration) {
 	const leadUp, aftermath, maxLines = time.Second, 10 * time.Millisecond, 100
+
 	e := f.lastFault()
 	if e == nil || e.At >= shownFrom {
 		return
 	}
+
 	s := Selection{Operation: NoOperation, Shards: f.shards, From: max(0, e.At-leadUp), To: min(e.At+aftermath, shownFrom-1)}
 	page.Lead = append(page.Lead, Fact{"Last fault", fmt.Sprintf("at %s, %s before the violation: %s\nits steps: %s", since(e.At),
 		elapsed(f.brokenAt-e.At), f.eventText(e), s.flags())})
+
 	lines, _ := r.Follow(s) // fails only for an operation
 	if len(page.Steps) > headerLines {
 		page.Steps[headerLines].Gap = true

@@ -31,6 +31,7 @@ func (f *failure) excerpt(trace []byte) []TraceLine {
 			break
 		}
 	}
+
 	names := f.names()
 	var subject []int
 	for i := range lines {
@@ -38,6 +39,7 @@ func (f *failure) excerpt(trace []byte) []TraceLine {
 			subject = append(subject, i)
 		}
 	}
+
 	last := 0 // the number of subject lines up to the end of the excerpt
 	for last < len(subject) && subject[last] < broke+linesAfter {
 		last++
@@ -46,6 +48,7 @@ func (f *failure) excerpt(trace []byte) []TraceLine {
 	for _, i := range subject[max(0, last-linesSubject):last] {
 		wanted[i] = true
 	}
+
 	var picked []TraceLine
 	began, shown := f.began(), map[string]int{}
 	for i, previous := 0, -1; i < len(lines); i++ {
@@ -55,10 +58,12 @@ func (f *failure) excerpt(trace []byte) []TraceLine {
 		if !near && !logged && !wanted[i] {
 			continue
 		}
+
 		_, text, _ := strings.Cut(strings.TrimSpace(string(lines[i])), " ")
 		if shown[text]++; shown[text] > maxRepeats && !wanted[i] {
 			continue
 		}
+
 		picked = append(picked, TraceLine{Text: clip(string(lines[i]), 300), Subject: wanted[i], Gap: i != previous+1})
 		previous = i
 	}
@@ -75,6 +80,7 @@ func (f *failure) names() [][]byte {
 	for handle := range f.words.deliveries {
 		names = append(names, []byte(handle))
 	}
+
 	if at := v.Location; at != nil && at.Index > 0 && !at.Read {
 		names = append(names, fmt.Appendf(nil, "applies %d/%d.%d ", at.Shard, at.Index, at.Sub))
 	}

@@ -19,11 +19,13 @@ func (f *failure) facts() []Fact {
 	if where := f.where(); where != "" {
 		facts = append(facts, Fact{"Where", where})
 	}
+
 	for _, id := range f.violation.Operations {
 		if o := f.operation(id); o != nil && len(facts) < 7 {
 			facts = append(facts, Fact{"Evidence", f.describe(o)})
 		}
 	}
+
 	facts = slices.Concat(facts, f.loadFacts(), f.recoveryFacts())
 	return append(facts, Fact{"Found by", checkers[f.violation.Check]}, Fact{"Run", f.report.Plan.String()})
 }
@@ -43,6 +45,7 @@ func (f *failure) where() string {
 	if f.violation.Queue != "" {
 		parts = append(parts, fmt.Sprint(wire.ResourceOf(f.violation.Queue)))
 	}
+
 	state := f.stateAt(f.brokenAt)
 	for _, shard := range f.shards {
 		text := fmt.Sprintf("shard %d", shard)
@@ -64,6 +67,7 @@ func (f *failure) describe(o *model.Operation) string {
 	case o.Err != nil:
 		return text + ", failed with " + codeOf(o.Err) + " at " + since(time.Duration(o.Return))
 	}
+
 	if r, ok := o.Response.(*wire.ReceiveMessageResponse); ok {
 		return fmt.Sprintf("%s, returned at %s, messages: %d", text, since(time.Duration(o.Return)), len(r.Messages))
 	}

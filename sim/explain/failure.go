@@ -48,13 +48,16 @@ func New(report *sim.Report, recording *Recording) (*Page, error) {
 		Trace:    f.excerpt(recording.Trace.Bytes()),
 	}
 	page.Sentence, page.Details = f.sentence()
+
 	f.addFollowed(page, recording)
 	if m := f.violation.Mismatch; m != nil {
 		page.Lead = append([]Fact{{"Compared", m.Path}, {"Expected", m.Want}, {"Actual", m.Got}}, page.Lead...)
 	}
+
 	page.CallQuery = f.callQuery(page, recording)
 	page.Lead = append(page.Lead, f.activeFaults()...) // after the query, which would rank functions by the names of faults
 	page.CallFlags = fmt.Sprintf("--to %.3f --calls FUNCTION", (page.CallQuery.To + time.Millisecond).Seconds())
+
 	for _, v := range report.Also {
 		page.Also = append(page.Also, clip(f.words.plain(v.Show(plainTime)), 300))
 	}
@@ -69,6 +72,7 @@ func newFailure(report *sim.Report, events []sim.Event) *failure {
 		drainers: map[int]bool{}, end: report.Virtual,
 	}
 	f.addUnservedEvidence()
+
 	first := map[int]time.Duration{} // the time of each client's first call
 	for i := range f.history.Operations {
 		o := &f.history.Operations[i]
@@ -78,6 +82,7 @@ func newFailure(report *sim.Report, events []sim.Event) *failure {
 			f.drainers[o.Client] = f.index.phase(first[o.Client]) == "drain"
 		}
 	}
+
 	f.published = f.publication()
 	f.topicTexts = f.topicSteps()
 	f.addSteps()
@@ -108,6 +113,7 @@ func (f *failure) findShards() {
 			f.shards = append(f.shards, shard)
 		}
 	}
+
 	if at := f.violation.Location; at != nil {
 		add(int(at.Shard))
 	}
@@ -116,6 +122,7 @@ func (f *failure) findShards() {
 		shard, _ := strconv.Atoi(m[1]) // digits
 		add(shard)
 	}
+
 	if len(f.shards) > 0 || f.violation.Queue == "" {
 		return
 	}
@@ -142,16 +149,19 @@ func (f *failure) findBroken() {
 			return
 		}
 	}
+
 	// Clients can name only the Publish of a wrong copy, but the log shows when the copy arrived.
 	if i := f.lastArrival(); i >= 0 && f.violation.Guarantee == model.FanOut && f.violation.Check == model.ByInvariants {
 		f.broken, f.brokenAt = i, f.steps[i].at
 		return
 	}
+
 	if at, running := f.index.violations[f.violation]; running {
 		f.brokenAt = at
 		f.findBrokenStep()
 		return
 	}
+
 	if at := f.violation.Location; at != nil {
 		f.brokenAt = f.appliedAt(*at)
 	}
@@ -161,6 +171,7 @@ func (f *failure) findBroken() {
 			f.brokenAt = max(f.brokenAt, seen(o))
 		}
 	}
+
 	if f.findBrokenStep(); f.brokenAt == 0 { // it concerns the run as a whole
 		f.brokenAt = f.end
 	}
@@ -174,6 +185,7 @@ func (f *failure) appliedAt(at model.Location) time.Duration {
 			last = i
 		}
 	}
+
 	if last < 0 {
 		return 0
 	}
@@ -193,6 +205,7 @@ func (f *failure) findBrokenStep() {
 			f.broken, last = i, o.Return
 		}
 	}
+
 	if f.broken >= 0 {
 		f.brokenAt = max(f.brokenAt, f.steps[f.broken].at)
 	}
@@ -242,6 +255,7 @@ func (f *failure) findClients() {
 			f.clients = append(f.clients, client)
 		}
 	}
+
 	for _, id := range f.violation.Operations {
 		if o := f.operation(id); o != nil {
 			add(o.Client)
@@ -250,6 +264,7 @@ func (f *failure) findClients() {
 	if f.isStall() || (f.isAvailability() && len(f.clients) > 0) {
 		return // the other clients got responses
 	}
+
 	last, first := f.lastStep(), 0
 	if f.violation.Message == "" {
 		first = max(0, last-stepsOfQueue/2)
@@ -259,6 +274,7 @@ func (f *failure) findClients() {
 			add(f.steps[i].operation.Client)
 		}
 	}
+
 	if f.violation.Queue == "" { // only the requests in flight can be relevant
 		for i := len(f.history.Operations) - 1; i >= 0; i-- {
 			if o := &f.history.Operations[i]; o.Call <= int64(f.brokenAt) {
@@ -266,5 +282,6 @@ func (f *failure) findClients() {
 			}
 		}
 	}
+
 	slices.Sort(f.clients)
 }

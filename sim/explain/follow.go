@@ -47,6 +47,7 @@ func (r *Recording) Check(s Selection) error {
 		shards[step.Shard], end = true, step.At
 	}
 	delete(shards, follow.NoShard)
+
 	for _, shard := range s.Shards {
 		if !shards[shard] {
 			return fmt.Errorf("the run has no shard %d: want one of %v", shard, slices.Sorted(maps.Keys(shards)))
@@ -72,9 +73,11 @@ func (r *Recording) Follow(s Selection) (lines []TraceLine, err error) {
 			}
 		}
 	}
+
 	lines = []TraceLine{{Text: r.nodeIDs()}, {Text: fmt.Sprintf("  %10s %8s %-6s %-5s", "time", "event", "where", "shard")}}
 	for _, step := range r.selected(s) {
 		own := s.Operation != NoOperation && step.Operation == s.Operation
+
 		mark, who, shard, code := " ", "client", "", step.Code(3)
 		if own {
 			mark = "*"
@@ -90,6 +93,7 @@ func (r *Recording) Follow(s Selection) (lines []TraceLine, err error) {
 		if code != "" {
 			code = "  @ " + code
 		}
+
 		text, _, _ := strings.Cut(step.Text, "\n")
 		text = fmt.Sprintf("%s %10.6f %8d %-6s %-5s %s%s", mark, step.At.Seconds(), step.Event, who, shard, clip(text, 480), code)
 		lines = append(lines, TraceLine{Text: text, Subject: own})
@@ -107,6 +111,7 @@ func (r *Recording) selected(s Selection) (steps []follow.Step) {
 	for _, step := range r.stepsOf(s.Operation) {
 		ownEvents[step.Event] = true
 	}
+
 	for _, step := range r.log.Steps {
 		if step.At < s.From || (s.To != 0 && step.At > s.To) {
 			continue
@@ -114,6 +119,7 @@ func (r *Recording) selected(s Selection) (steps []follow.Step) {
 		if step.Frame != nil {
 			r.decode(&step, s.Operation)
 		}
+
 		inShard := step.Shard == follow.NoShard || s.Shards == nil || slices.Contains(s.Shards, step.Shard)
 		switch {
 		case step.Operation != NoOperation:
@@ -123,12 +129,14 @@ func (r *Recording) selected(s Selection) (steps []follow.Step) {
 		case !inShard, !s.Frames && (step.Frame != nil || (chatter.MatchString(step.Text) && !ownEvents[step.Event])):
 			continue
 		}
+
 		if step.Kind == node.StepWait && step.Operation != NoOperation {
 			if isSameWait(step, waiting) {
 				continue
 			}
 			waiting = step
 		}
+
 		if step.Frame == nil && (step.Operation == NoOperation || step.Kind == node.StepDecision) {
 			key := fmt.Sprint(step.Machine, step.Shard, step.Text)
 			if counts[key]++; counts[key] > 2 {
@@ -137,8 +145,10 @@ func (r *Recording) selected(s Selection) (steps []follow.Step) {
 			}
 			latest[key] = len(steps)
 		}
+
 		steps = append(steps, step)
 	}
+
 	return slices.DeleteFunc(steps, func(step follow.Step) bool { return step.Text == "" })
 }
 
@@ -147,6 +157,7 @@ func (r *Recording) decode(step *follow.Step, operation int) {
 	f := step.Frame
 	text, operations := r.log.Decode(f)
 	text = fmt.Sprintf("-> %s %s, %d bytes", nodeName(int(f.To)), text, len(f.Bytes))
+
 	if f.Left > step.At {
 		text += ", is queued for " + elapsed(f.Left-step.At)
 	}
@@ -159,6 +170,7 @@ func (r *Recording) decode(step *follow.Step, operation int) {
 	default:
 		text += fmt.Sprintf(", arrives at %.6f", f.Arrived.Seconds())
 	}
+
 	if slices.Contains(operations, operation) {
 		step.Operation = operation
 	} else if len(operations) > 0 {
@@ -206,6 +218,7 @@ func (r *Recording) nodeIDs() string {
 			ids[e.Node] += fmt.Sprintf("; n%d is node %d from %s", e.Node, e.Number, since(e.At))
 		}
 	}
+
 	text := "Machine nX is node X"
 	for _, machine := range slices.Sorted(maps.Keys(ids)) {
 		text += ids[machine]
@@ -219,6 +232,7 @@ func (r *Recording) Waits(operation int) (facts []Fact) {
 	if len(own) == 0 {
 		return nil
 	}
+
 	var waits, decisions, failures, frames []follow.Step
 	for _, step := range r.selected(Selection{Operation: operation, From: own[0].At, To: end}) {
 		switch {
@@ -233,6 +247,7 @@ func (r *Recording) Waits(operation int) (facts []Fact) {
 			failures = append(failures, step)
 		}
 	}
+
 	add := func(name string, s follow.Step, duration string) {
 		text := fmt.Sprintf("operation %d on n%d at %s%s: %s", operation, s.Machine, since(s.At), duration, s.Text)
 		facts = append(facts, Fact{name, strings.TrimSuffix(text+"\n"+s.Code(4), "\n")})
@@ -240,12 +255,15 @@ func (r *Recording) Waits(operation int) (facts []Fact) {
 	if failures != nil {
 		end = failures[0].At
 	}
+
+	// A request frame that had not arrived by the end is a wait too.
 	for _, s := range frames {
 		if f := s.Frame; node.IsRequestFrame(f.Bytes) && s.At < end && (f.Arrived == 0 || f.Arrived > end) {
 			waits = append(waits, s)
 		}
 	}
 	slices.SortStableFunc(waits, func(a, b follow.Step) int { return cmp.Compare(a.At, b.At) })
+
 	var longest time.Duration
 	for i, s := range slices.Backward(waits) {
 		if took := end - s.At; i == len(waits)-1 {
@@ -256,12 +274,14 @@ func (r *Recording) Waits(operation int) (facts []Fact) {
 		}
 		longest, end = max(longest, end-s.At), s.At
 	}
+
 	for _, s := range latestOfEach(decisions, func(s *follow.Step) string { name, _, _ := strings.Cut(s.Code(1), " "); return name }) {
 		if strings.HasPrefix(s.Text, "is routed") {
 			facts = append(facts, r.decisionsOf(s.Machine, s.At, func(topic string) bool { return topic == routing })...)
 		}
 		add("Decision", s, "")
 	}
+
 	if failures != nil {
 		add("Failure", failures[0], "")
 	}
@@ -334,6 +354,7 @@ func (f *failure) addFollowed(page *Page, r *Recording) {
 	if len(r.log.Steps) == 0 {
 		return
 	}
+
 	s, end := Selection{Operation: f.followed()}, f.brokenAt
 	var stall []Fact
 	if s.Operation != NoOperation {
@@ -349,12 +370,14 @@ func (f *failure) addFollowed(page *Page, r *Recording) {
 		s = Selection{Operation: NoOperation, Shards: f.shards, From: max(0, end-window), To: end}
 		page.FollowFlags = s.flags()
 	}
+
 	if page.Lead == nil {
 		s.From, s.To = max(0, end-window), end
 		page.Lead = append(stall, f.clues(r, s)...)
 	} else if strings.Contains(fmt.Sprint(page.Lead), "is not ready") {
 		page.Lead = append(page.Lead, f.readiness(r)...)
 	}
+
 	lines, _ := r.Follow(s) // no client has sent the operations of an import
 	gap := false
 	for i, line := range lines {
@@ -363,6 +386,7 @@ func (f *failure) addFollowed(page *Page, r *Recording) {
 			page.Steps = append(page.Steps, line)
 		}
 	}
+
 	if s.Operation == NoOperation {
 		f.addEarlierFault(page, r, s.From)
 	}

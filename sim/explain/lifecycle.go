@@ -23,9 +23,11 @@ func (f *failure) lifecycle() Lifecycle {
 	for i := first; i < end; i++ {
 		l.Rows = append(l.Rows, f.row(i))
 	}
+
 	if f.broken < 0 && len(l.Rows) > 0 {
 		l.Rows = slices.Insert(l.Rows, max(0, last-first+1), f.violationRow())
 	}
+
 	switch {
 	case f.published != nil && f.published.body == "":
 		l.Note = "The violation names no published message. These are the latest subscriptions, publishes and copies."
@@ -109,16 +111,19 @@ func (f *failure) row(i int) Row {
 		r.Evidence = f.isEvidence(o) || f.setsAttribute(o.Request)
 		r.Full = fmt.Sprintf("operation %d, sent at %s: ", o.ID, since(time.Duration(o.Call))) + r.Full
 	}
+
 	r.What, r.Response = f.what(s), f.responseText(s)
 	if f.isDiscarded(s) {
 		r.What += " (later discarded by a recovery)"
 	}
 	r.State = f.state(s.After)
+
 	if s.commit != nil {
 		r.Position = fmt.Sprintf("%d/%d.%d", s.commit.At.Shard, s.commit.At.Index, s.commit.At.Sub)
 	} else if s.operation.At != nil {
 		r.Position = fmt.Sprintf("%d/%d read", s.operation.At.Shard, s.operation.At.Index)
 	}
+
 	switch {
 	case s.Violation != nil && i != f.broken:
 		r.Expected = "Another violation: " + f.words.phrase(s.Violation.Text)

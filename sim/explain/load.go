@@ -35,6 +35,7 @@ func (f *failure) loadFacts() (facts []Fact) {
 	if !suspect {
 		return nil
 	}
+
 	calls, bytes := map[string][]call{}, map[string]int{}
 	for _, c := range pending {
 		req := c.operation.Request
@@ -45,9 +46,11 @@ func (f *failure) loadFacts() (facts []Fact) {
 		if kind += c.via(); c.responded > 0 && c.responded <= f.brokenAt {
 			kind += ", whose clients have yet to read the response"
 		}
+
 		calls[kind] = append(calls[kind], c)
 		bytes[kind] += inspect.SentBytes(req)
 	}
+
 	kinds := slices.SortedFunc(maps.Keys(calls), func(a, b string) int { return cmp.Or(len(calls[b])-len(calls[a]), cmp.Compare(a, b)) })
 	for _, kind := range kinds[:min(len(kinds), mostLoads)] {
 		text := fmt.Sprintf("%d × %s, the oldest since %s", len(calls[kind]), kind, since(time.Duration(calls[kind][0].operation.Call)))
@@ -64,12 +67,14 @@ func (f *failure) loadLanes() (lanes []Lane) {
 	if _, suspect := f.pendingLoad(); !suspect {
 		return nil
 	}
+
 	byNode := map[int][]call{}
 	for _, id := range slices.Sorted(maps.Keys(f.index.calls)) {
 		if c := f.index.calls[id]; c.operation != nil && c.node > 0 {
 			byNode[c.node] = append(byNode[c.node], c)
 		}
 	}
+
 	for _, n := range slices.Sorted(maps.Keys(byNode)) {
 		rows := []Band{f.loadBand(byNode[n])}
 		lanes = append(lanes, Lane{Label: "load on " + nodeName(n), Note: "pending; ▼ is a 503", Kind: "message", Rows: rows})
@@ -87,6 +92,7 @@ func (f *failure) loadBand(calls []call) (band Band) {
 			band.Markers = append(band.Markers, Marker{At: seconds(c.responded), Class: "fault", Title: f.describe(c.operation)})
 		}
 	}
+
 	level := func(n int) int { return bits.Len(uint(2 * n / manyPending)) }
 	pending, peak, from := 0, 0, time.Duration(0)
 	for _, at := range slices.Sorted(maps.Keys(changes)) {
@@ -94,6 +100,7 @@ func (f *failure) loadBand(calls []call) (band Band) {
 			peak = max(peak, pending)
 			continue
 		}
+
 		if label := fmt.Sprintf("≤ %d", peak); peak > 0 {
 			band.Bars = append(band.Bars, Bar{From: seconds(from), To: seconds(at), Class: "counts", Label: label, Title: label + " pending"})
 		}

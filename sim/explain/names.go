@@ -54,6 +54,7 @@ func (w *words) learn(h *model.History) {
 			pairs = append(pairs, name, by(name))
 		}
 	}
+
 	named := func(resp wire.Response) {
 		switch r := resp.(type) {
 		case *wire.SendMessageResponse:
@@ -73,6 +74,7 @@ func (w *words) learn(h *model.History) {
 			}
 		}
 	}
+
 	for i := range h.Commits {
 		named(h.Commits[i].Response)
 	}
@@ -83,6 +85,7 @@ func (w *words) learn(h *model.History) {
 			replace(" attempt "+r.ReceiveRequestAttemptID+")", func(string) string { return ")" })
 		}
 	}
+
 	w.names = strings.NewReplacer(pairs...)
 }
 

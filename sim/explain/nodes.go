@@ -29,6 +29,7 @@ func (f *failure) nodeLanes() []Lane {
 		if e.Node == 0 {
 			continue
 		}
+
 		n := nodes[int(e.Node)]
 		if n == nil {
 			n = &nodeLane{up: -1, paused: -1, leads: map[int]int{}, shards: map[int]*Band{}}
@@ -37,12 +38,14 @@ func (f *failure) nodeLanes() []Lane {
 		f.addToNode(n, e)
 	}
 	f.addAppliedMarkers(nodes)
+
 	var lanes []Lane
 	for _, id := range slices.Sorted(maps.Keys(nodes)) {
 		n := nodes[id]
 		if len(n.process.Bars) == 0 { // a spare that never started
 			continue
 		}
+
 		lane := Lane{Label: nodeName(id), Note: n.note, Kind: "node", Rows: []Band{n.process}}
 		if len(n.unready.Bars) > 0 {
 			lane.Rows = append(lane.Rows, n.unready)
@@ -173,6 +176,7 @@ func (f *failure) addAppliedMarkers(nodes map[int]*nodeLane) {
 			steps[position{c.At.Shard, c.At.Sub, c.At.Index}] = i
 		}
 	}
+
 	for i := range f.events {
 		e := &f.events[i]
 		if e.Kind != sim.EventApply {
@@ -182,6 +186,7 @@ func (f *failure) addAppliedMarkers(nodes map[int]*nodeLane) {
 		if !ok {
 			continue
 		}
+
 		class := "apply"
 		if step == f.broken {
 			class = "apply broken"
@@ -191,6 +196,7 @@ func (f *failure) addAppliedMarkers(nodes map[int]*nodeLane) {
 			Title: fmt.Sprintf("%s applies %d/%d.%d: %s", nodeName(int(e.Node)), e.Shard, e.Number, e.Sub,
 				f.what(&f.steps[step]))})
 	}
+
 	for _, n := range nodes {
 		slices.SortStableFunc(n.process.Markers, func(a, b Marker) int { return cmp.Compare(a.At, b.At) })
 	}

@@ -15,6 +15,7 @@ func (f *failure) what(s *step) string {
 	if text := f.topicTexts[s.Commit]; text != "" {
 		return text
 	}
+
 	switch s.request().(type) {
 	case *model.Copy:
 		return "split: starts to copy the queue to its new shard"
@@ -29,9 +30,11 @@ func (f *failure) what(s *step) string {
 	case *model.Recover:
 		return "recovery: the shard continues from its survivor"
 	}
+
 	if f.violation.Message == "" {
 		return clip(f.words.plain(s.RequestText), 160)
 	}
+
 	switch r := s.request().(type) {
 	case *wire.SendMessageRequest:
 		return "sends it: " + content(&r.NewMessage)
@@ -106,6 +109,7 @@ func (f *failure) receives(s *step, r *wire.ReceiveMessageRequest) string {
 		if all[i].MessageID != f.violation.Message {
 			continue
 		}
+
 		text := fmt.Sprintf("receives it: delivery %d", f.words.deliveries[all[i].ReceiptHandle].number)
 		if s.After.Known && s.After.Fate == spec.InFlight {
 			text += ", in flight until " + since(replicated(s.After.Until))
@@ -119,6 +123,7 @@ func (f *failure) receives(s *step, r *wire.ReceiveMessageRequest) string {
 		}
 		return text
 	}
+
 	if len(all) == 0 {
 		return "receives nothing"
 	}
@@ -156,6 +161,7 @@ func (f *failure) responseText(s *step) string {
 	resp, err := s.response()
 	_, redirected := resp.(*model.Redirect)
 	_, stale := resp.(*wire.FiltersResponse)
+
 	text := "ok"
 	switch {
 	case err != nil:
@@ -175,6 +181,7 @@ func (f *failure) responseText(s *step) string {
 			}
 		}
 	}
+
 	if s.operation == nil || !s.operation.Unknown {
 		return text
 	}
@@ -192,6 +199,7 @@ func (f *failure) state(s spec.State) string {
 	if f.violation.Message == "" {
 		return triple(s.Counts)
 	}
+
 	text := s.Fate
 	switch s.Fate {
 	case spec.InFlight:
@@ -203,6 +211,7 @@ func (f *failure) state(s spec.State) string {
 			text = "visible again"
 		}
 	}
+
 	if s.Queue != f.homeQueue {
 		text += ", in queue " + s.Queue
 	}

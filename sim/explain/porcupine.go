@@ -15,12 +15,14 @@ func (f *failure) addPorcupine(page *Page) error {
 	if p == nil {
 		return nil
 	}
+
 	var b bytes.Buffer
 	p.Annotate(f.notes(p))
 	if err := p.WriteHTML(&b); err != nil {
 		return err
 	}
 	page.Porcupine = b.String()
+
 	what := "queue name " + p.Queue
 	if p.Message != "" {
 		what = fmt.Sprintf("message %s of queue %s", short(p.Message), p.Queue)
@@ -40,6 +42,7 @@ func (f *failure) partition() *linearize.Partition {
 			return p
 		}
 	}
+
 	if g := f.violation.Guarantee; f.isAvailability() || g == model.PromptDelivery || g == model.FanOut { // porcupine checks none of them
 		return nil
 	}
@@ -48,6 +51,7 @@ func (f *failure) partition() *linearize.Partition {
 			return p
 		}
 	}
+
 	if len(f.report.Offending) > 0 {
 		return f.report.Offending[0]
 	}
@@ -63,6 +67,7 @@ func (f *failure) notes(p *linearize.Partition) []linearize.Note {
 			notes = append(notes, linearize.Note{Tag: tag, From: at, To: min(to, max(at, end)), Text: text})
 		}
 	}
+
 	for i := range f.events {
 		e := &f.events[i]
 		switch e.Kind {

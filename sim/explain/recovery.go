@@ -38,6 +38,7 @@ func (f *failure) committedAt(commit int) time.Duration {
 			}
 		}
 	}
+
 	for _, at := range f.index.applied[position{c.At.Shard, c.At.Sub, c.At.Index}] {
 		if at >= eraBegan {
 			return at

@@ -20,6 +20,7 @@ func (f *failure) sentence() (sentence, details string) {
 	if told := cmp.Or(f.wrongDelivery(), f.wrongResponse()); told != "" {
 		return told, details
 	}
+
 	text, _, _ := strings.Cut(f.words.plain(f.violation.Text.Show(func(value any) (string, bool) {
 		if text, ok := value.(string); ok && len(text) > longest && !f.isAvailability() { // the error is essential there
 			return clip(text, longest), true
@@ -35,10 +36,12 @@ func (f *failure) sentence() (sentence, details string) {
 		text = first // its verbs have already clipped the values
 	}
 	text = strings.TrimRight(text, ".:")
+
 	if f.violation.Queue == "" {
 		return upper(text) + ".", details
 	}
 	text = fmt.Sprintf("%s: %s", upper(f.subject()), text)
+
 	if f.broken < 0 || f.steps[f.broken].Violation == nil {
 		return text + ".", details
 	}
@@ -55,6 +58,7 @@ func (f *failure) wrongDelivery() string {
 	if f.broken < 0 || f.violation.Message == "" {
 		return ""
 	}
+
 	s := &f.steps[f.broken]
 	given := false
 	for _, m := range s.received() {
@@ -63,6 +67,7 @@ func (f *failure) wrongDelivery() string {
 	if !given || !s.Before.Known || s.Violation == nil {
 		return ""
 	}
+
 	text := fmt.Sprintf("%s was delivered to %s at %s", upper(f.subject()), f.who(s), since(s.at))
 	since := since(replicated(s.Before.Since))
 	switch s.Before.Fate {
@@ -89,10 +94,12 @@ func (f *failure) wrongResponse() string {
 	if f.violation.Want == "" || f.broken < 0 || f.steps[f.broken].Violation == nil {
 		return ""
 	}
+
 	s, answered := &f.steps[f.broken], model.Success
 	if _, err := s.response(); err != nil {
 		answered = codeOf(err)
 	}
+
 	sentence := fmt.Sprintf("%s got %s for the %s sent at %s, but the specification requires %s", upper(f.who(s)), answered,
 		s.request().Action(), since(f.called(s)), f.words.plain(f.violation.Want))
 	why := f.words.phrase(f.violation.Why)

@@ -26,6 +26,7 @@ func (r *Recording) stall(end time.Duration) (began time.Duration, facts []Fact)
 			strings.HasPrefix(step.Text, "probe: ") {
 			continue
 		}
+
 		key := fmt.Sprint(step.Machine, step.Shard, numbers.ReplaceAllString(step.Text, ""))
 		if !seen[key] {
 			seen[key], last, most = true, step, 0
@@ -34,9 +35,11 @@ func (r *Recording) stall(end time.Duration) (began time.Duration, facts []Fact)
 			mostRepeated, most = step, repeats[key]
 		}
 	}
+
 	if last.Machine == 0 || end-last.At < minStall {
 		return end, nil
 	}
+
 	facts = append(facts, factOf("Last progress", last, ""))
 	if most > 0 {
 		facts = append(facts, factOf("Repeated since", mostRepeated, fmt.Sprintf(", %d times in all", most)))
@@ -55,6 +58,7 @@ func (r *Recording) controlPlane(end time.Duration) (facts []Fact) {
 			facts = append(facts, factOf("Lasting fault", step, ""))
 		}
 	}
+
 	for _, kind := range []struct{ name, prefix string }{{"Registry", "node registry "}, {"Controller", "membership: the controller "}} {
 		var latest *follow.Step
 		for i, step := range r.log.Steps {

@@ -12,7 +12,7 @@ import (
 	"sqsd/wire"
 )
 
-// step is a step of the story with its time and the operation, if it has one.
+// step is a step of the story, which is the history of one message or queue, with its time and its operation, if it has one.
 type step struct {
 	spec.Step
 	at        time.Duration
@@ -34,18 +34,21 @@ func (f *failure) addSteps() {
 		default:
 			each.at = seen(each.operation)
 		}
+
 		f.steps = append(f.steps, each)
 		if f.homeQueue == "" && s.After.Known {
 			f.homeQueue = s.After.Queue
 		}
 	}
 	f.homeQueue = cmp.Or(f.homeQueue, f.violation.Queue)
+
 	// A read's response arrives late. The read took effect before the next step, but not before its call.
 	for i := len(f.steps) - 2; i >= 0; i-- {
 		if s, next := &f.steps[i], &f.steps[i+1]; s.commit == nil && s.operation.At != nil && next.position() != nil {
 			s.at = max(time.Duration(s.operation.Call), min(s.at, next.at))
 		}
 	}
+
 	f.addEvidence()
 	f.dropUnrelatedSteps()
 	slices.SortStableFunc(f.steps, func(a, b step) int { return int(a.at - b.at) })
@@ -60,6 +63,7 @@ func (f *failure) story() []spec.Step {
 	for _, s := range story {
 		told[s.Commit] = true
 	}
+
 	for i := range f.history.Commits {
 		c := &f.history.Commits[i]
 		_, rollsBack := c.Request.(*model.Rollback)
@@ -97,6 +101,7 @@ func (f *failure) addEvidence() {
 	for i := range f.steps {
 		told[f.steps[i].Operation] = true
 	}
+
 	if f.violation.Check == model.BySearch || f.violation.Queue == "" { // porcupine names all operations of its partition
 		return
 	}

@@ -13,11 +13,13 @@ import (
 // timeline draws the whole run. At first it shows the last steps before the violation.
 func (f *failure) timeline() Timeline {
 	t := Timeline{Broken: seconds(f.brokenAt), Phases: f.phases()}
+
 	first, last := f.brokenAt, f.brokenAt
 	if len(f.steps) > 0 {
 		first, last = min(first, f.steps[0].at), max(last, f.steps[len(f.steps)-1].at)
 	}
 	t.Lifecycle = [2]float64{seconds(first), seconds(last)}
+
 	span := f.focus()
 	t.From = max(0, t.Broken-span)
 	t.To = t.Broken + span/3
@@ -27,6 +29,7 @@ func (f *failure) timeline() Timeline {
 	}
 	t.End = max(seconds(f.end), t.Broken+span/20)
 	t.To = min(t.End, t.To)
+
 	if lane, ok := f.subjectLane(); ok {
 		t.Lanes = append(t.Lanes, lane)
 	}
@@ -47,6 +50,7 @@ func (f *failure) focus() float64 {
 	if f.isStall() {
 		return seconds(f.brokenAt - f.began() + before)
 	}
+
 	from := f.brokenAt - 3*time.Second
 	if last := f.lastStep(); last >= 0 {
 		from = f.steps[max(0, last-steps)].at
@@ -62,6 +66,7 @@ func (f *failure) focus() float64 {
 			return 1.1 * seconds(f.brokenAt-time.Duration(o.Call)) // its whole wait
 		}
 	}
+
 	return min(most, max(least, 1.15*seconds(f.brokenAt-from)))
 }
 
@@ -83,6 +88,7 @@ func (f *failure) subjectLane() (Lane, bool) {
 	if f.violation.Message != "" {
 		lane.Label, lane.Note = "message "+short(f.violation.Message), "per the specification"
 	}
+
 	band := &lane.Rows[0]
 	for i := range f.steps {
 		s := &f.steps[i]
@@ -90,9 +96,11 @@ func (f *failure) subjectLane() (Lane, bool) {
 			band.Markers = append(band.Markers, Marker{At: seconds(f.brokenAt), Class: "broken", Label: f.violation.Guarantee.Name(),
 				Title: f.words.phrase(f.violation.Text)})
 		}
+
 		if !s.After.Known {
 			continue
 		}
+
 		end := f.end
 		for _, next := range f.steps[i+1:] {
 			if next.position() != nil && (next.After.Known || f.topicTexts[next.Commit] == "") { // other steps leave the state as it is
@@ -103,6 +111,7 @@ func (f *failure) subjectLane() (Lane, bool) {
 		if i+1 == f.broken && s.After.Fate == spec.InFlight {
 			end = max(end, replicated(s.After.Until)) // the expected end
 		}
+
 		band.Bars = append(band.Bars, f.stateBars(s, i+1, end)...)
 	}
 	return lane, len(band.Bars) > 0
@@ -119,11 +128,13 @@ func (f *failure) stateBars(s *step, row int, end time.Duration) []Bar {
 	default:
 		class = "gone"
 	}
+
 	bar := Bar{From: seconds(s.at), To: seconds(end), Class: class, Label: label, Title: label, Row: row}
 	until := replicated(s.After.Until)
 	if (class != spec.InFlight && class != spec.Delayed) || until >= end {
 		return []Bar{bar}
 	}
+
 	bar.To = seconds(until)
 	again := "visible"
 	if class == spec.InFlight {
@@ -141,6 +152,7 @@ func (f *failure) networkLane() (Lane, bool) {
 		if e.Kind != sim.EventLinks {
 			continue
 		}
+
 		if open >= 0 {
 			band.Bars[open].To, open = seconds(e.At), -1
 		}
@@ -161,6 +173,7 @@ func (f *failure) clientLanes() []Lane {
 			rows[f.steps[i].Operation] = i + 1
 		}
 	}
+
 	lanes := make([]Lane, len(f.clients))
 	for i, id := range f.clients {
 		lanes[i] = Lane{Label: f.client(id), Kind: "client", Rows: make([]Band, 1)}
@@ -178,6 +191,7 @@ func (f *failure) clientLanes() []Lane {
 // operationBar spans an operation from its call to its response or timeout.
 func (f *failure) operationBar(o *model.Operation, row int) Bar {
 	bar := Bar{From: seconds(time.Duration(o.Call)), Class: actionClass(o.Request.Action()), Label: o.Request.Action(), Row: row}
+
 	end := f.end
 	c := f.index.call(o)
 	switch {
@@ -187,6 +201,7 @@ func (f *failure) operationBar(o *model.Operation, row int) Bar {
 		end = c.ended
 	}
 	bar.To = seconds(end)
+
 	bar.Title = f.describe(o)
 	if row > 0 {
 		s := &f.steps[row-1]
@@ -196,6 +211,7 @@ func (f *failure) operationBar(o *model.Operation, row int) Bar {
 	} else if f.violation.Queue != "" {
 		bar.Class += " faint"
 	}
+
 	if o.Unknown {
 		bar.Class += " unknown"
 	}

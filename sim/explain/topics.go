@@ -26,7 +26,7 @@ func (p *publication) covers(r wire.Request) bool {
 	return p.topic.Name == "" || r.Resource() == p.topic
 }
 
-// isCopy reports whether a delivery carries the publication.
+// isCopy reports whether a transfer is a copy of the publication.
 func (p *publication) isCopy(t model.Transfer) bool {
 	return p.topic.Name == "" || slices.Contains(p.ids, t.MessageID)
 }
@@ -37,6 +37,7 @@ func (f *failure) publication() *publication {
 	if p := findPublication(f.history, v.Message); p != nil {
 		return p
 	}
+
 	p := &publication{topic: wire.ResourceOf(v.Queue)}
 	if p.topic.Kind != wire.TopicKind {
 		if v.Guarantee != model.FanOut {
@@ -44,6 +45,7 @@ func (f *failure) publication() *publication {
 		}
 		return &publication{}
 	}
+
 	for _, c := range f.history.Commits {
 		if resp, ok := c.Response.(*wire.PublishResponse); ok && p.covers(c.Request) {
 			for _, m := range resp.Messages {
@@ -86,6 +88,7 @@ func (f *failure) topicSteps() map[int]string {
 	if p == nil {
 		return texts
 	}
+
 	subscriptions, arrived := map[string]string{}, map[copyNumber]bool{}
 	for i := range f.history.Commits {
 		c, text := &f.history.Commits[i], ""
@@ -118,6 +121,7 @@ func (f *failure) topicSteps() map[int]string {
 				text = p.receives(resp, f.violation.Message)
 			}
 		}
+
 		if text != "" {
 			texts[i] = text
 		}
@@ -130,6 +134,7 @@ func (f *failure) lastArrival() int {
 	isCopy := func(t model.Transfer) bool {
 		return f.published != nil && t.Target == f.violation.Queue && slices.Contains(f.published.ids, t.MessageID)
 	}
+
 	for i, s := range slices.Backward(f.steps) {
 		if r, ok := s.request().(*model.Accept); ok && slices.ContainsFunc(r.Transfers, isCopy) {
 			return i
@@ -149,6 +154,7 @@ func (f *failure) fanOutSpan() (from, to time.Duration, ok bool) {
 			}
 		}
 	}
+
 	if f.brokenAt < f.end {
 		from, to = min(from, f.brokenAt), max(to, f.brokenAt)
 	}
@@ -169,6 +175,7 @@ func (p *publication) publishes(r *wire.PublishRequest) string {
 		}
 		return fmt.Sprintf("publishes to %v: %s", r.Resource(), strings.Join(messages, "; "))
 	}
+
 	for i := range r.Entries {
 		if m := &r.Entries[i].NewMessage; m.MessageBody == p.body {
 			var attributes wire.Pairs
@@ -188,6 +195,7 @@ func (p *publication) arrives(r *model.Accept, shard uint32, arrived map[copyNum
 		if !r.Deliveries || !p.isCopy(t) {
 			continue
 		}
+
 		n := copyNumber{r.From, shard, r.First + uint64(i)}
 		if p.body == "" {
 			t.Target += " of " + short(t.MessageID)
@@ -197,6 +205,7 @@ func (p *publication) arrives(r *model.Accept, shard uint32, arrived map[copyNum
 		}
 		queues, arrived[n] = append(queues, t.Target), true
 	}
+
 	if len(queues) == 0 {
 		return ""
 	}
@@ -211,6 +220,7 @@ func (p *publication) receives(resp *wire.ReceiveMessageResponse, own string) st
 			ids = append(ids, short(m.MessageID))
 		}
 	}
+
 	if len(ids) == 0 || (len(ids) == 1 && ids[0] == short(own)) {
 		return ""
 	}

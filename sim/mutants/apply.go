@@ -46,6 +46,7 @@ func Apply(root string, all []Mutant) (changed map[string]string, err error) {
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
+
 	changed = map[string]string{}
 	for dir, functions := range packages {
 		changed[filepath.Join(root, dir, addedFile)] = fmt.Sprintf(addedText, functions[0].file.name)
@@ -53,6 +54,7 @@ func Apply(root string, all []Mutant) (changed map[string]string, err error) {
 			if f.mutants == "" {
 				continue
 			}
+
 			text, ok := changed[f.file.path]
 			if !ok {
 				text = f.file.text
@@ -76,10 +78,12 @@ func (m *Mutant) apply(root string, packages map[string][]*function) error {
 			}
 			packages[e.Package] = functions
 		}
+
 		f, err := e.find(packages[e.Package])
 		if err != nil {
 			return fmt.Errorf("%s: %w", m.Name, err)
 		}
+
 		body, ok := bodies[f]
 		if !ok {
 			body, firstEdit[f] = f.body, len(f.body)
@@ -89,6 +93,7 @@ func (m *Mutant) apply(root string, packages map[string][]*function) error {
 			return fmt.Errorf("%s: function %s in %s must contain this code once, but contains it %d times:\n%s\n{%s}", m.Name, e.Function,
 				e.Package, len(found), e.Old, body)
 		}
+
 		replacement := strings.TrimSpace(e.New)
 		if original := places(f.body, e.Old); len(original) == 1 {
 			replacement += f.lineAt(original[0].end)
@@ -97,6 +102,7 @@ func (m *Mutant) apply(root string, packages map[string][]*function) error {
 		firstEdit[f] = min(firstEdit[f], found[0].begin)
 		f.countVisits(m.Name, e)
 	}
+
 	for f, body := range bodies {
 		end := ""
 		if !f.hasResults {
@@ -172,10 +178,12 @@ func functionsIn(dir string) (all []*function, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for _, path := range paths {
 		if strings.HasSuffix(path, "_test.go") {
 			continue
 		}
+
 		text, err := os.ReadFile(path)
 		if err != nil {
 			return nil, err
@@ -185,6 +193,7 @@ func functionsIn(dir string) (all []*function, err error) {
 		if err != nil {
 			return nil, err
 		}
+
 		file := &file{path, string(text), tree.Name.Name}
 		for _, d := range tree.Decls {
 			if d, ok := d.(*ast.FuncDecl); ok && d.Body != nil {
@@ -230,6 +239,7 @@ func split(code string) (words []word) {
 	var s scanner.Scanner
 	f := token.NewFileSet().AddFile("", 1, len(code))
 	s.Init(f, []byte(code), nil, 0)
+
 	for {
 		pos, kind, text := s.Scan()
 		if kind == token.EOF {
@@ -241,6 +251,7 @@ func split(code string) (words []word) {
 		begin := f.Offset(pos)
 		words = append(words, word{text, begin, begin + len(text)})
 	}
+
 	if last := len(words) - 1; last >= 0 && words[last].text == ";" {
 		words = words[:last]
 	}

@@ -17,6 +17,7 @@ func SourceRoot() (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	for ; ; dir = filepath.Dir(dir) {
 		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
 			return dir, nil
@@ -47,11 +48,13 @@ func compile(root, program, output string, changed, replaced map[string]string, 
 	if runtime.GOOS == "windows" && filepath.Ext(output) != ".exe" {
 		output += ".exe"
 	}
+
 	dir, err := os.MkdirTemp("", "mutants-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
+
 	overlay := struct{ Replace map[string]string }{map[string]string{}}
 	maps.Copy(overlay.Replace, replaced)
 	for file, text := range changed {
@@ -61,6 +64,7 @@ func compile(root, program, output string, changed, replaced map[string]string, 
 		}
 		overlay.Replace[file] = mutated
 	}
+
 	list, err := json.Marshal(overlay)
 	if err != nil {
 		return err
@@ -69,6 +73,7 @@ func compile(root, program, output string, changed, replaced map[string]string, 
 	if err := os.WriteFile(overlayFile, list, 0o644); err != nil {
 		return err
 	}
+
 	build := exec.Command("go", append(command, "-overlay", overlayFile, "-ldflags=-s -w", "-o", output, program)...)
 	build.Dir = root
 	build.Env = append(build.Environ(), "GOTMPDIR="+dir) // an interrupted go command leaves its work directory

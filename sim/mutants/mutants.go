@@ -64,6 +64,7 @@ func All() ([]Mutant, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var all []Mutant
 	for _, e := range entries {
 		text, err := files.ReadFile(e.Name())
@@ -76,6 +77,7 @@ func All() ([]Mutant, error) {
 		}
 		all = append(all, list...)
 	}
+
 	slices.SortFunc(all, func(a, b Mutant) int { return cmp.Compare(a.Name, b.Name) }) // digits come before letters
 	return all, nil
 }
@@ -96,11 +98,13 @@ func parse(text string) (all []Mutant, err error) {
 		if m.Class = strings.TrimLeft(class, "0"); !ok {
 			return nil, fmt.Errorf("invalid mutant name %q: want CLASS-NAME", head)
 		}
+
 		for line := range strings.SplitSeq(rest, "\n") {
 			if err := m.add(line); err != nil {
 				return nil, fmt.Errorf("%s: %w", m.Name, err)
 			}
 		}
+
 		if m.Description == "" || len(m.Headlines) == 0 || len(m.Edits) == 0 {
 			return nil, fmt.Errorf("mutant %s needs a description, headlines such as ! G1 G7, and at least one edit", m.Name)
 		}
@@ -121,6 +125,7 @@ func (m *Mutant) add(line string) error {
 		m.Headlines = append(m.Headlines, strings.Fields(text)...)
 		return nil
 	}
+
 	if sign == "@" {
 		dir, function, ok := strings.Cut(text, " ")
 		if !ok {
@@ -129,10 +134,12 @@ func (m *Mutant) add(line string) error {
 		m.Edits = append(m.Edits, Edit{Package: dir, Function: function})
 		return nil
 	}
+
 	if len(m.Edits) == 0 {
 		m.Description = strings.TrimSpace(m.Description + " " + line)
 		return nil
 	}
+
 	e := &m.Edits[len(m.Edits)-1]
 	switch sign {
 	case "-":

@@ -39,6 +39,7 @@ func (s Seeds) Write(path string, all []Mutant) error {
 			kept[m.Name] = seed
 		}
 	}
+
 	text, err := json.MarshalIndent(kept, "", "  ")
 	if err != nil {
 		return err

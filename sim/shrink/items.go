@@ -40,6 +40,7 @@ func keeping(p *sim.Plan, keep func(i int, it item) bool) sim.Plan {
 	kept := *p
 	kept.Script = &sim.Script{}
 	earlier := map[int]bool{}
+
 	for i, it := range itemsOf(p) {
 		switch {
 		case !keep(i, it):
@@ -70,6 +71,7 @@ func neededSteps(p *sim.Plan, wanted func(it item) bool) map[int]bool {
 			needed[step.Number] = true
 		}
 	}
+
 	latest := map[string]bool{} // whether the last creation is still to be found
 	for i := len(p.Script.Steps) - 1; i >= 0; i-- {
 		step := &p.Script.Steps[i]
@@ -78,6 +80,7 @@ func neededSteps(p *sim.Plan, wanted func(it item) bool) map[int]bool {
 			needed[step.Number] = true
 			delete(latest, queue)
 		}
+
 		if !needed[step.Number] && !wanted(item{step: step}) {
 			continue
 		}

@@ -15,6 +15,7 @@ func (s *shrinker) cut() {
 	if s.At == 0 || s.At+time.Second >= s.Plan.Chaos {
 		return
 	}
+
 	s.try(1, 2, func(i int) sim.Plan {
 		p := keeping(&s.Plan, func(_ int, it item) bool { return it.at() <= s.At })
 		if i == 0 { // this also moves the events that are spread over the phase
@@ -34,6 +35,7 @@ func (s *shrinker) focus() {
 			smaller = append(smaller, keeping(&s.Plan, func(_ int, it item) bool { return it.fault != nil || needed[it.step.Number] }))
 		}
 	}
+
 	s.try(s.effort, len(smaller), func(i int) sim.Plan { return smaller[i] })
 }
 
@@ -88,6 +90,7 @@ func (s *shrinker) sparing(group grouping) grouping {
 	if s.isSmall() {
 		return group
 	}
+
 	needed := neededSteps(&s.Plan, s.exposes)
 	return func(it item) string {
 		if it.step != nil && needed[it.step.Number] {
@@ -108,6 +111,7 @@ func (s *shrinker) remove(group grouping) {
 		}
 		return names
 	}
+
 	reduce(s, list, func(names []string) sim.Plan {
 		names = slices.Sorted(slices.Values(names))
 		return keeping(&s.Plan, func(_ int, it item) bool {
@@ -124,12 +128,14 @@ func (s *shrinker) removePairs() {
 		if n > maxPaired {
 			return
 		}
+
 		var pairs [][2]int
 		for a := range n {
 			for b := range a {
 				pairs = append(pairs, [2]int{a, b})
 			}
 		}
+
 		i := s.try(1, len(pairs), func(i int) sim.Plan {
 			return keeping(&s.Plan, func(at int, _ item) bool { return at != pairs[i][0] && at != pairs[i][1] })
 		})

@@ -53,6 +53,7 @@ func Minimize(failing Failing, attempt Attempt) sim.Plan {
 			s.effort = min(s.effort, maxSmallEffort)
 		}
 	}
+
 	if s.effort = 1; s.isSmall() {
 		s.simplifySteps()
 		s.removePairs()
@@ -66,6 +67,7 @@ func (s *shrinker) round() {
 	s.cut()
 	s.remove(byWorkload)
 	s.configure(sim.OptionalFeatures)
+
 	if !s.isSmall() {
 		s.remove(byResource)
 		s.focus()
@@ -73,6 +75,7 @@ func (s *shrinker) round() {
 		s.remove(s.sparing(byClient))
 		s.remove(s.sparing(byAction))
 	}
+
 	s.remove(byFault)
 	s.remove(s.sparing(byStep))
 	s.closeGaps()
@@ -97,6 +100,7 @@ func (s *shrinker) try(variations, candidates int, candidate func(i int) sim.Pla
 		}
 		return p
 	})
+
 	if i < 0 {
 		return -1
 	}
@@ -116,6 +120,7 @@ func reduce[T any](s *shrinker, list func() []T, apply func([]T) sim.Plan) {
 		if variations == 0 {
 			return
 		}
+
 		for len(chunks) > 0 {
 			i := s.try(variations, len(chunks), func(i int) sim.Plan { return apply(chunks[i]) })
 			if i < 0 {
@@ -123,6 +128,7 @@ func reduce[T any](s *shrinker, list func() []T, apply func([]T) sim.Plan) {
 			}
 			chunks = chunks[i+1:]
 		}
+
 		changes = list()
 	}
 }

@@ -16,10 +16,12 @@ func (s *shrinker) configure(simplifications []func(*sim.Plan)) {
 		}
 		return p
 	}
+
 	settings := func(p sim.Plan) string {
 		p.Script = &sim.Script{}
 		return p.Text("")
 	}
+
 	reduce(s, func() (effective []func(*sim.Plan)) {
 		before := settings(s.Plan)
 		for i, change := range simplifications {
@@ -55,6 +57,7 @@ func (s *shrinker) simplifySteps() {
 func (s *shrinker) closeGaps() {
 	const pause = time.Second
 	type gap struct{ end, excess time.Duration }
+
 	list := func() (gaps []gap) {
 		var previous time.Duration
 		for _, it := range itemsOf(&s.Plan) {
@@ -66,6 +69,7 @@ func (s *shrinker) closeGaps() {
 		slices.Reverse(gaps) // closing a gap moves only the later ones
 		return gaps
 	}
+
 	reduce(s, list, func(gaps []gap) sim.Plan {
 		p := clone(&s.Plan)
 		for _, g := range gaps {
@@ -99,6 +103,7 @@ func rounded(p *sim.Plan, unit time.Duration) sim.Plan {
 			}
 		}
 	}
+
 	r.Chaos = r.Chaos.Round(unit)
 	return r
 }

@@ -23,6 +23,7 @@ func checkTable(root string) (string, error) {
 		if err != nil || !strings.HasSuffix(name, ".go") || notChecks.MatchString(name) {
 			return err
 		}
+
 		tree, err := parser.ParseFile(token.NewFileSet(), filepath.Join(root, name), nil, parser.ParseComments|parser.SkipObjectResolution)
 		if err != nil {
 			return err
@@ -36,11 +37,13 @@ func checkTable(root string) (string, error) {
 		}
 		return nil
 	}
+
 	for _, dir := range []string{"sim", "model"} {
 		if err := fs.WalkDir(os.DirFS(root), dir, visit); err != nil {
 			return "", err
 		}
 	}
+
 	return "package explain\n\nfunc init() { checks = table }\n\nvar table = []checkSource{\n" + table.String() + "}\n", nil
 }
 

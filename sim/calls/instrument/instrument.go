@@ -35,6 +35,7 @@ func Overlay(root string, changed map[string]string) (err error) {
 		return err
 	}
 	changed[filepath.Join(root, "sim/calls/instrumented.go")] = "package calls\n\nfunc init() { Instrumented = true }\n"
+
 	return fs.WalkDir(os.DirFS(root), "node", func(name string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(name, ".go") || skipped.MatchString(name) {
 			return err
@@ -73,6 +74,7 @@ func File(name, text string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	for _, d := range tree.Decls {
 		if d, ok := d.(*ast.FuncDecl); ok && d.Body != nil {
 			f.function(d)
@@ -81,8 +83,10 @@ func File(name, text string) (string, error) {
 	if f.table == "" {
 		return text, nil
 	}
+
 	f.insert(tree.Name.End(), `; import _calls "sqsd/sim/calls"`)
 	slices.SortStableFunc(f.insertions, func(a, b insertion) int { return cmp.Compare(a.at, b.at) })
+
 	var out strings.Builder
 	done := 0
 	for _, i := range f.insertions {
@@ -104,6 +108,7 @@ func (f *file) function(d *ast.FuncDecl) {
 			}
 		}
 	}
+
 	if d.Recv != nil {
 		r := d.Recv.List[0]
 		kind, _, _ := strings.Cut(types.ExprString(r.Type), "[")
@@ -111,14 +116,17 @@ func (f *file) function(d *ast.FuncDecl) {
 			receiver, params = params[0], append(params[1:], params[0])
 		}
 	}
+
 	hash := xxhash.Sum64String(f.name + name)
 	variable := fmt.Sprintf("_function%x_%d", hash, len(f.insertions))
 	f.table += fmt.Sprintf("\nvar %s = _calls.Function{Name: %q, File: %q, Doc: %q, Params: %#v, Hash: %d, Muted: %t}\n",
 		variable, name, f.name, docOf(d), params, hash, muted.MatchString(d.Name.Name))
+
 	results, ends := f.nameResults(d.Type.Results)
 	f.insert(d.Body.Lbrace+1, "_c := _calls.Enter(&%s, %s); if _c != nil { if _c.Captures() { _c.Args(%s) }; "+
 		"defer func() { if _c.Captures() { _c.Results(%s) }; _c.Exit(%s) }() }; ",
 		variable, receiver, strings.Join(params, ", "), strings.Join(results, ", "), strings.Join(ends, ", "))
+
 	// A return statement is evaluated into copies of the results, because their names and those of their types may be shadowed there.
 	var copies []string
 	for i, result := range results {
@@ -126,6 +134,7 @@ func (f *file) function(d *ast.FuncDecl) {
 		f.insert(d.Body.Lbrace+1, "%s := %s; _ = %[1]s; ", copies[i], result)
 	}
 	f.statements(d.Body, strings.Join(copies, ", "))
+
 	if len(results) == 0 {
 		f.insert(d.Body.Rbrace, "; _c.Return(%d)", f.positions.Position(d.Body.Rbrace).Line)
 	}
@@ -148,6 +157,7 @@ func (f *file) nameResults(list *ast.FieldList) (names, ends []string) {
 			default:
 				name = result.Names[i].Name
 			}
+
 			switch names = append(names, name); types.ExprString(result.Type) {
 			case "error":
 				ends[0] = name
@@ -178,6 +188,7 @@ func (f *file) statements(body *ast.BlockStmt, copies string) {
 		case *ast.CaseClause:
 			list = n.Body
 		}
+
 		for _, s := range list {
 			f.assignments(s)
 		}
@@ -198,6 +209,7 @@ func (f *file) assignments(s ast.Stmt) {
 			}
 		}
 	}
+
 	// In "a.b, a.b.c = nil, 0", the second target cannot be read afterwards.
 	for _, target := range targets {
 		name := types.ExprString(target)

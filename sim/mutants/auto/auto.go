@@ -92,10 +92,12 @@ func newLoader(root string, dirs []string) (*loader, error) {
 	for _, dir := range dirs {
 		args = append(args, "./"+dir)
 	}
+
 	out, err := output(root, "go", args...)
 	if err != nil {
 		return nil, err
 	}
+
 	files, exports := map[string][]string{}, map[string]string{}
 	for list := json.NewDecoder(strings.NewReader(out)); list.More(); {
 		var p struct {
@@ -107,6 +109,7 @@ func newLoader(root string, dirs []string) (*loader, error) {
 		}
 		files[p.ImportPath], exports[p.ImportPath] = p.GoFiles, p.Export
 	}
+
 	open := func(name string) (io.ReadCloser, error) { return os.Open(exports[name]) }
 	return &loader{root, files, importer.ForCompiler(token.NewFileSet(), "gc", open)}, nil
 }
@@ -116,6 +119,7 @@ func (l *loader) sites(dir string) ([]Site, error) {
 		positions: token.NewFileSet(), ordinals: map[string]int{}, covered: map[ast.Node]bool{},
 		info: &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Uses: map[*ast.Ident]types.Object{}},
 	}
+
 	var trees []*ast.File
 	var sources []*source
 	for _, name := range l.files["sqsd/"+dir] {
@@ -129,9 +133,11 @@ func (l *loader) sites(dir string) ([]Site, error) {
 		}
 		trees, sources = append(trees, tree), append(sources, &source{string(text), tree.Name.Name, f.offset(tree.Name.End())})
 	}
+
 	if _, err := (&types.Config{Importer: l.compiled}).Check("sqsd/"+dir, f.positions, trees, f.info); err != nil {
 		return nil, err
 	}
+
 	for i, tree := range trees {
 		if f.source = sources[i]; !skippedFile.MatchString(f.positions.File(tree.Pos()).Name()) {
 			ast.Inspect(tree, f.declaration)

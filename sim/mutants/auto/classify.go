@@ -75,6 +75,7 @@ func (f *finder) callee(call *ast.CallExpr) string {
 	if selector, ok := call.Fun.(*ast.SelectorExpr); ok {
 		name = selector.Sel
 	}
+
 	switch object := f.info.Uses[name].(type) {
 	case *types.Func:
 		return withoutReceiverSyntax.Replace(object.FullName())

@@ -48,6 +48,7 @@ func Instrument(root string, sites []Site) (changed map[string]string) {
 			edit{r.replace, r.with, 0},
 			edit{span{r.end, r.end}, strings.ReplaceAll(r.after, self, name), -1 - r.order})
 	}
+
 	for _, s := range sites {
 		if file := filepath.Join(root, s.File); changed[file] == "" {
 			changed[file] = s.source.apply(edits[s.File])
@@ -61,6 +62,7 @@ func Instrument(root string, sites []Site) (changed map[string]string) {
 func (s *source) apply(edits []edit) string {
 	edits = append(edits, edit{span: span{s.afterName, s.afterName}, text: importToggle})
 	slices.SortFunc(edits, func(a, b edit) int { return cmp.Or(a.begin-b.begin, a.end-b.end, a.rank-b.rank) })
+
 	var out strings.Builder
 	done := 0
 	for _, e := range edits {

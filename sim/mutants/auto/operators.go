@@ -46,6 +46,7 @@ func (f *finder) visit(n ast.Node) bool {
 	if e, ok := n.(ast.Expr); (ok && f.constant(e)) || f.diagnostic(n) {
 		return false
 	}
+
 	switch n := n.(type) {
 	case *ast.BlockStmt:
 		f.statements(n.List)
@@ -114,6 +115,7 @@ func (f *finder) guard(e ast.Expr) {
 	if !f.boolean(e) || f.constant(e) || f.diagnostic(e) {
 		return
 	}
+
 	f.covered[e] = !logical(e)
 	f.add(e, "never", "treat "+f.quote(e)+" as false", rewrite{before: self + ".Force(", after: ", false)"})
 	if logical(e) || !strings.HasSuffix(types.ExprString(e), "err != nil") { // Failing every call is not a plausible bug.
@@ -139,6 +141,7 @@ var replacements = map[string]string{"<": "<=", "<=": "<", ">": ">=", ">=": ">",
 func (f *finder) binary(e *ast.BinaryExpr) {
 	op := e.Op.String()
 	asCall := rewrite{replace: span{f.offset(e.OpPos), f.offset(e.OpPos) + len(op)}, with: ",", after: ")"}
+
 	switch op {
 	case "&&", "||":
 		if !f.covered[e] && f.boolean(e) {
@@ -155,6 +158,7 @@ func (f *finder) binary(e *ast.BinaryExpr) {
 		if !f.is(e, types.IsInteger|types.IsFloat) || !f.inferable(e.X, e.Y) {
 			return
 		}
+
 		mutated, change := replacements[op], f.replacement(e, op)
 		if op == "*" && f.constant(e.X) {
 			mutated, change = "right", "replace "+f.quote(e)+" with "+f.quote(e.Y)
@@ -183,15 +187,18 @@ func (f *finder) dropOperands(chain *ast.BinaryExpr) {
 	for b, ok := chain, true; ok && b.Op == chain.Op; b, ok = b.X.(*ast.BinaryExpr) {
 		f.covered[b], operands = true, slices.Replace(operands, 0, 1, b.X, b.Y)
 	}
+
 	neutral := chain.Op == token.LAND
 	for i, e := range operands {
 		if f.covered[e] = !logical(e); f.diagnostic(e) {
 			continue
 		}
+
 		var later []string
 		for j := i + 1; j < len(operands) && f.pure(operands[j]); j++ {
 			later = append(later, types.ExprString(operands[j]))
 		}
+
 		r := rewrite{before: self + ".Force(", after: fmt.Sprintf(", %t)", neutral)}
 		if later != nil {
 			r.before = self + ".Operand("

@@ -33,6 +33,7 @@ func ChangedSince(root, commit string, sites []Site) ([]Site, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	type lines struct{ first, last int }
 	changed, added, file := map[string][]lines{}, strings.Fields(untracked), ""
 	for line := range strings.Lines(diff) {
@@ -44,6 +45,7 @@ func ChangedSince(root, commit string, sites []Site) ([]Site, error) {
 			changed[file] = append(changed[file], lines{first, first + cmp.Or(count, 2) - 1}) // A deletion selects its two neighbors.
 		}
 	}
+
 	return slices.DeleteFunc(sites, func(s Site) bool {
 		overlaps := func(l lines) bool { return l.first <= s.lastLine && s.Line <= l.last }
 		return !slices.Contains(added, s.File) && !slices.ContainsFunc(changed[s.File], overlaps)

@@ -44,6 +44,7 @@ func Count() (end func() map[string]int) {
 	for i, s := range all {
 		initial[i] = *s
 	}
+
 	return func() map[string]int {
 		hits := map[string]int{}
 		for i, s := range all {
@@ -79,6 +80,7 @@ func (s *Switch) Operand(value, forced bool, later func() bool) (result bool) {
 	if s.Active || s.panicked || value == forced {
 		return s.Force(value, forced)
 	}
+
 	defer func() {
 		if recover() != nil {
 			s.panicked, result = true, s.Force(value, forced)
