@@ -51,11 +51,13 @@ func (t *trial) prepareBacklogs() (resume func()) {
 	for shard := range t.backlogs {
 		resumes = append(resumes, t.prepareBacklog(shard))
 	}
+
 	if t.Backlog == expiry {
 		t.sleep((minRetention - 1) * time.Second)
 	} else {
 		t.sleep(simdisk.CacheTime + hiddenSeconds*time.Second)
 	}
+
 	return func() {
 		for _, resume := range resumes {
 			resume()
@@ -79,8 +81,10 @@ func (t *trial) prepareBacklog(shard int) (resume func()) {
 	case expiry:
 		attributes = attributes.With(wire.AttrMessageRetentionPeriod, strconv.Itoa(minRetention))
 	}
+
 	source := t.createQueue(shard, "backlog", attributes)
 	t.fill(source, t.messages, groups)
+
 	resume = func() { t.startConsumers(source, consumers) }
 	switch t.Backlog {
 	case redelivered:
@@ -113,6 +117,7 @@ func (t *trial) createQueue(shard int, prefix string, attributes wire.Pairs) wir
 	if _, isFIFO := attributes.Get(wire.AttrFIFOQueue); isFIFO {
 		suffix = ".fifo"
 	}
+
 	for i := 0; ; i++ {
 		if name := fmt.Sprint(prefix, i, suffix); t.shardOf(name) == shard {
 			t.do(&wire.CreateQueueRequest{QueueName: name, Attributes: attributes})
@@ -145,6 +150,7 @@ func (t *trial) failHalf(ref wire.QueueRef) {
 	for range t.messages / wire.MaxReceiveMessages {
 		receives = append(receives, receive(ref, hiddenSeconds, 0))
 	}
+
 	for _, r := range t.do(receives...) {
 		got := r.(*wire.ReceiveMessageResponse).Messages
 		t.random.Shuffle(len(got), func(i, j int) { got[i], got[j] = got[j], got[i] })

@@ -37,6 +37,7 @@ type machine struct {
 func (t *trial) newMachine(disks *simdisk.Env, id node.NodeID, peers []node.NodeID) *machine {
 	m := &machine{trial: t, id: id, disk: simdisk.New(disks, id, disks.Device.Latency), timers: map[time.Duration]bool{}}
 	m.replicas = make([]*node.Replica, t.shards)
+
 	c, clocks := t.config, node.ClockTable{}
 	c.Node, c.Shards, c.Peers, c.Incarnation, c.Account, c.Region = id, t.shards, peers, 1, namespace.Account, namespace.Region
 	c.Flow = flow.New(flow.Config{CallTimeout: c.CallTimeout, Runtime: poolClock{engine: t.Engine}, Logger: slog.New(slog.DiscardHandler)})
@@ -44,6 +45,7 @@ func (t *trial) newMachine(disks *simdisk.Env, id node.NodeID, peers []node.Node
 		PendingBytes: flow.DefaultBudget / 2, CheckpointBytes: 1 << 30, KeepBytes: 1 << 30, DueBatch: node.DefaultDueBudget,
 	}
 	c.Post = func(shard node.ShardID, f func(*node.Replica)) { m.post(0, func() { f(m.replicas[shard]) }) }
+
 	for c.Shard = range node.ShardID(t.shards) {
 		env := node.Env{
 			Clock: m, Network: m, Host: m, Clocks: clocks, Random: engine.NewByteStream(t.random.Uint64(), "replica"),
@@ -54,6 +56,7 @@ func (t *trial) newMachine(disks *simdisk.Env, id node.NodeID, peers []node.Node
 			m.Fail(c.Shard, err)
 		}
 	}
+
 	m.WakeAt(0)
 	return m
 }
@@ -74,6 +77,7 @@ func (m *machine) advance() {
 			r.Advance()
 		}
 	})
+
 	m.scheduled, m.busyUntil = false, m.trial.Now()+work.Cost()+wait
 	if work.DeviceReads > maxLoopReads {
 		m.trial.violate(model.GracefulOverload, "the event loop of node %d waited for %d cold reads", m.id, work.DeviceReads)

@@ -79,11 +79,13 @@ func (p Plan) Run(trace *engine.Trace) {
 	if p.ManyShards {
 		t.size = manyBacklogs[p.Backlog]
 	}
+
 	t.start()
 	neighbour := t.createQueue(0, "neighbour", nil)
 	t.fill(neighbour, 200, 0)
 	clear(t.stored)
 	resume := t.prepareBacklogs()
+
 	if terms := t.terms(); p.Hangs {
 		t.hangLeader(resume)
 	} else {
@@ -94,12 +96,14 @@ func (p Plan) Run(trace *engine.Trace) {
 			t.violate(model.GracefulOverload, "load alone caused an election")
 		}
 	}
+
 	trace.Hash(engine.KindPhase, 0, t.Trace.Sum())
 }
 
 func (t *trial) start() {
 	t.JitterSeed = t.Seed
 	engine.SwitchRaft(engine.NewByteStream(t.Seed, "cold elections"))
+
 	disks := &simdisk.Env{
 		Engine: t.Engine, Seed: t.Seed, Device: t.Device, Misused: func(err error) { t.violate(model.NoSilentCorruption, "%v", err) },
 	}
@@ -107,6 +111,7 @@ func (t *trial) start() {
 	for _, id := range peers {
 		t.machines = append(t.machines, t.newMachine(disks, id, peers))
 	}
+
 	t.sleep(2 * electionTime) // the preferred leaders take over, and upgrade the format
 }
 
@@ -123,6 +128,7 @@ func (t *trial) hangLeader(resume func()) {
 	leader := t.machines[slices.IndexFunc(t.machines, (*machine).leads)]
 	leader.disk.ReadsHangUntil = t.Now() + time.Hour
 	resume()
+
 	isReplaced := func() bool { return !leader.leads() && slices.ContainsFunc(t.machines, (*machine).leads) }
 	if limit := t.config.CallTimeout + electionTime; !t.Until(t.Now()+limit, isReplaced) {
 		t.violate(model.Live, "no other node leads %v after the leader's reads began to hang", limit)
@@ -133,6 +139,7 @@ func (t *trial) hangLeader(resume func()) {
 func (t *trial) useNeighbour(ref wire.QueueRef) {
 	req := engine.OneOf[wire.Request](t.random,
 		&wire.ReceiveMessageRequest{QueueRef: ref}, &wire.SendMessageRequest{QueueRef: ref, NewMessage: wire.NewMessage{MessageBody: "m"}})
+
 	served := false
 	t.call(req, func(wire.Response) { served = true })
 	t.After(t.neighbourLimit, func() {
@@ -140,6 +147,7 @@ func (t *trial) useNeighbour(ref wire.QueueRef) {
 			t.violate(model.GracefulOverload, "a light queue was starved: %s took over %v", req.Action(), t.neighbourLimit)
 		}
 	})
+
 	t.After(100*time.Millisecond, func() { t.useNeighbour(ref) })
 }
 
@@ -157,6 +165,7 @@ func (t *trial) call(req wire.Request, then func(wire.Response)) {
 			t.violate(model.GracefulOverload, "%s failed with %q", req.Action(), r.Err.Text)
 		}
 	}
+
 	m.post(linkLatency, func() { m.replicas[t.shardOf(req.Resource().Key())].Submit(c) })
 }
 

@@ -19,6 +19,7 @@ func (e *Engine) Jitter(purpose string, ids ...int) Random {
 	for _, id := range ids {
 		seed = mix(seed, uint64(id))
 	}
+
 	r, ok := e.jitters[seed]
 	if !ok {
 		r = Random{rand.New(&windowedSource{clock: &e.Scheduler, seed: seed})}

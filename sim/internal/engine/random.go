@@ -65,6 +65,7 @@ func (r Random) Pick(weights []int) int {
 	if total == 0 {
 		return -1
 	}
+
 	n := r.IntN(total)
 	for i, w := range weights {
 		if n -= w; n < 0 {

@@ -42,6 +42,7 @@ func (q *eventQueue) siftUp(i int, e event) {
 func (q *eventQueue) pop() event {
 	n := len(q.heap) - 1
 	first, last := q.heap[0], q.heap[n]
+
 	hole := 0
 	for child := 1; child < n; child = 2*hole + 1 {
 		if child+1 < n && q.heap[child+1].before(&q.heap[child]) {
@@ -50,6 +51,7 @@ func (q *eventQueue) pop() event {
 		q.heap[hole], hole = q.heap[child], child
 	}
 	q.siftUp(hole, last)
+
 	q.heap[n] = event{}
 	q.heap = q.heap[:n]
 	return first
@@ -93,6 +95,7 @@ func (s *Scheduler) Until(deadline time.Duration, done func() bool) bool {
 			s.now = max(s.now, deadline)
 			return done != nil && done()
 		}
+
 		e := s.queue.pop()
 		s.now = e.at
 		s.events++

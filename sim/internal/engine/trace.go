@@ -66,10 +66,12 @@ func (t *Trace) Printf(node uint64, format string, args ...any) {
 	if t.text == nil {
 		return
 	}
+
 	who := "world"
 	if node != 0 {
 		who = fmt.Sprintf("n%d", node)
 	}
+
 	text := fmt.Sprintf(format, args...)
 	if t.OnLine != nil {
 		t.OnLine(node, text)

@@ -90,6 +90,7 @@ func (l *Log) addLine(machine uint64, text string) {
 	if strings.HasPrefix(text, "applies ") { // the replica reports these for each operation
 		return
 	}
+
 	s := Step{Machine: node.NodeID(machine), Shard: NoShard, Operation: NoOperation, Text: text}
 	if m := namesOperation.FindStringSubmatch(text); m != nil {
 		s.Operation, _ = strconv.Atoi(m[1]) // digits
@@ -132,6 +133,7 @@ func (t tracer) Step(call any, kind node.StepKind, text string) {
 	if (call != nil && !ok) || (kind == node.StepWait && t.log.latest[call] == text) {
 		return
 	}
+
 	t.log.latest[call] = text
 	t.log.Add(Step{Machine: t.machine, Shard: t.shard, Operation: id, Kind: kind, Text: text})
 }
@@ -170,7 +172,7 @@ func (l *Log) Decode(f *Frame) (text string, operations []int) {
 }
 
 var (
-	// plumbing matches the functions that only report a step or pass a result on.
+	// plumbing matches the functions that only report a step or forward a result.
 	plumbing = regexp.MustCompile(`\.(trace[A-Zf]|raftLogger\.|(Sleep|reached|probe|finish|deliver|abandon|each|Fires|debug|Call\.respond)$)`)
 	syntax   = regexp.MustCompile(`^.*/|[(*)]|\[\.\.\.\]|(\.func|\.deferwrap|-range)\d.*|-fm$`)
 )

@@ -16,6 +16,7 @@ func Call(req wire.Request, resp wire.Response, err *wire.Error) string {
 	if name := req.Resource().Name; !strings.Contains(text, name) { // a decoded command has no URL
 		text = strings.Replace(text, " ", " "+name+" ", 1)
 	}
+
 	if resp == nil && err == nil {
 		return text
 	}

@@ -99,8 +99,10 @@ func contentOf(m *queue.Machine) shardContent {
 	_, c.hasUrgentWork = m.NextUrgent()
 	m.BackupQueues(func(q queue.BackupQueue) { c.queues = append(c.queues, q) })
 	m.BackupTopics(func(t *queue.BackupTopic) { c.topics = append(c.topics, *t) })
+
 	addSend := func(s *queue.BackupSend) bool { c.sends = append(c.sends, *s); return true }
 	new(queue.Backup).TopicSends(m, addSend)
+
 	for _, q := range c.queues {
 		new(queue.Backup).Sends(m, q.Name, addSend)
 		for req := (&wire.PeekRequest{QueueRef: wire.QueueRef{Name: q.Name}}); ; {
@@ -128,15 +130,18 @@ func CheckCheckpoint(run Run, config node.Config, open func() *store.State, r, m
 	if intact.Copying() != "" { // a frozen queue cannot be read
 		return
 	}
+
 	want := contentOf(intact)
 	checkSizeBounds(run, intact, want)
 	checkCopyBounds(run, intact, want, r)
 	checkChecksum(config, open)
 	checkGrowingBound(run, continueCopy(config, open()), want, r)
 	checkLosses(run, config, open, intact, want, recordsByClass(open()), r)
+
 	if config.Shards == 1 || len(want.messages) == 0 || !moves.Chance(50) {
 		return
 	}
+
 	open = interruptMoves(run, config, open(), want, moves)
 	if err := checkLateOutcomes(continueCopy(config, open())); err != nil {
 		engine.Violate(model.AtomicMoves, "", "a copy of %v fails when its transfers are settled late: %v", model.Shard(config.Shard), err)
@@ -156,6 +161,7 @@ func checkLosses(
 	isRouted := func(queue string) bool {
 		return run.Sharding.Owner(queue, max(config.Shards, int(config.Shard)+1)) == uint32(config.Shard)
 	}
+
 	for range Repairs {
 		c := checkpointRepair{
 			lost: drawLoss(records, r), messages: messages, want: want, returning: returning, isRouted: isRouted, isImported: run.IsImported,
@@ -207,6 +213,7 @@ func (c *checkpointRepair) run(config queue.Config, open func() *store.State) er
 		examined.Delete(record.Key)
 		repaired.Delete(record.Key)
 	}
+
 	var m *queue.Machine
 	announced, err := queue.Examine(examined, config)
 	if err == nil {
@@ -221,10 +228,12 @@ func (c *checkpointRepair) run(config queue.Config, open func() *store.State) er
 	if err != nil {
 		return err
 	}
+
 	named := slices.DeleteFunc(slices.Clone(c.reported), func(d queue.Corruption) bool { return d.Found })
 	if inspect.JSON(announced) != inspect.JSON(named) {
 		return fmt.Errorf("it reports %s, but sqsd check reports %s", inspect.JSON(named), inspect.JSON(announced))
 	}
+
 	c.got = contentOf(m)
 	for _, q := range c.want.queues {
 		if err := c.checkQueue(q); err != nil {
@@ -253,6 +262,7 @@ func (c *checkpointRepair) checkQueue(q queue.BackupQueue) error {
 	isHeir := func(d queue.Corruption) bool {
 		return d.Found && wire.IsFIFO(d.Queue) == wire.IsFIFO(q.Name) && holdsMessages(d.Queue) && c.isRouted(d.Queue)
 	}
+
 	switch lost, reported := len(c.want.messages[q.Name])-len(want), c.reportOf(q.Name).Lost; {
 	case c.lost.hasName(q.Name):
 		if len(want) > 0 && !slices.ContainsFunc(c.reported, isHeir) {
@@ -268,6 +278,7 @@ func (c *checkpointRepair) checkQueue(q queue.BackupQueue) error {
 	case reported != lost && (reported != queue.Unknown || !c.lost.hasAny(counterKeys)):
 		return fmt.Errorf("has lost %d messages, but the report says %d", lost, reported)
 	}
+
 	for i, got := range c.got.messages[q.Name] {
 		if want[i].State == wire.Visible && c.hasCurrentDelay(q, got) {
 			got.State, got.Until = wire.Visible, 0
@@ -282,6 +293,7 @@ func (c *checkpointRepair) checkQueue(q queue.BackupQueue) error {
 		if c.lost.hasAny(reprieveKeys) {
 			got, want[i] = withoutRetentionStart(got), withoutRetentionStart(want[i])
 		}
+
 		mayDiffer := c.lost.hasAny(timeKeys+namespaceKeys) || c.lost.has(messageStateKeys, position(got), nil)
 		if !mayDiffer && !reflect.DeepEqual(got, want[i]) {
 			return fmt.Errorf("has the message %.20q, whose %w", got.Message.Body, model.Compare("", got, want[i]))
@@ -324,11 +336,13 @@ func (c *checkpointRepair) checkOtherRecords() error {
 	if c.lost.hasAny(counterKeys) && !c.lost.hasAny(catalogKeys) && !slices.ContainsFunc(c.reported, isUncounted) {
 		return errors.New("it does not report the loss of counters")
 	}
+
 	for _, s := range c.want.sends {
 		if !slices.Contains(c.got.sends, s) && !c.lost.hasName(s.Queue) && !c.lost.has(dedupKeys, []byte(s.DeduplicationID), nil) {
 			return fmt.Errorf("%s has forgotten deduplication ID %q", wire.ResourceOf(s.Queue), s.DeduplicationID)
 		}
 	}
+
 	for _, want := range c.want.topics {
 		key, before := wire.Topic(want.Name).Key(), len(want.Subscriptions)
 		kept := slices.DeleteFunc(slices.Clone(want.Subscriptions), func(s queue.BackupSubscription) bool {
@@ -338,11 +352,13 @@ func (c *checkpointRepair) checkOtherRecords() error {
 			return got.Name == want.Name && inspect.JSON(got.Subscriptions) == inspect.JSON(kept) &&
 				(c.lost.hasAny(counterKeys) || (got.Published == want.Published && c.reportOf(key).Subscriptions == before-len(kept)))
 		}
+
 		sharesIDs := slices.ContainsFunc(c.want.topics, func(t queue.BackupTopic) bool { return c.isImported(t.Name) }) // with its imported copy
 		if !c.lost.hasName(key) && !(sharesIDs && len(kept) < before) && !slices.ContainsFunc(c.got.topics, isSame) {
 			return fmt.Errorf("topic %s lacks its sequence number or its %d readable subscriptions, or has a wrong report", want.Name, len(kept))
 		}
 	}
+
 	if !c.lost.hasAny(catalogKeys+moveTaskKeys+outboxKeys+namespaceKeys) && !reflect.DeepEqual(c.got.tasks, c.want.tasks) {
 		return fmt.Errorf("the move tasks differ: %w", model.Compare("tasks", c.got.tasks, c.want.tasks))
 	}

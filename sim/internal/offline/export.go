@@ -28,14 +28,17 @@ func CheckLostStores(config node.Config, log, state *memdisk.Content) {
 			engine.Violate(model.NoSilentCorruption, "", "sqsd check or export mishandles the loss of %s in %v", what, model.Shard(config.Shard))
 		}
 	}
+
 	l, _, _ := store.OpenLog(config.Shard, log, 0, config.Format) // it has been checked
 	meta := l.Meta()
+
 	if meta.Index > meta.FirstApplied().Index {
 		_, err := salvage.CheckState(config, log, salvage.Unreadable{})
 		require(err != nil, "the state")
 		m, _, err := salvage.Read(config, salvage.Unreadable{}, state)
 		require(err != nil && m != nil && salvage.HasData(config, salvage.Unreadable{}, state), "the log")
 	}
+
 	if l.Last() > meta.Index+1 {
 		log = log.Clone()
 		log.Tree.Delete(memdisk.Record{Key: entryKey(config.Shard, meta.Index+1)})
@@ -64,6 +67,7 @@ func CheckCorruptExport(config node.Config, log, state disk.Reader, repaired Rep
 		}
 		all, affected = append(all, m), append(affected, some...)
 	}
+
 	for shard, m := range all {
 		isHit := func(d queue.Corruption) bool { _, found := m.Lookup(d.Queue); return found }
 		if slices.Equal(affected, repaired.Affected) && slices.ContainsFunc(affected, isHit) {
@@ -82,6 +86,7 @@ func compareExport(initialShards, shard int, exported []*queue.Machine, repaired
 				delete(got, name)
 			}
 		}
+
 		// A corrupt shard may keep or recreate a queue that the later shard has deleted. A repair that finds the deletion sets this stale
 		// copy aside, and an export includes what a repair sets aside.
 		for _, c := range commits[later] {
@@ -90,6 +95,7 @@ func compareExport(initialShards, shard int, exported []*queue.Machine, repaired
 			}
 		}
 	}
+
 	if !reflect.DeepEqual(got, want) {
 		engine.Violate(model.Durable, "", "the export and the repair of a corrupt state have different messages in %v: %v", model.Shard(shard),
 			model.Compare("the export", got, want))
@@ -137,10 +143,12 @@ func CheckExportOfCopies(config node.Config, log, state *memdisk.Content, r engi
 	if err != nil || !found {
 		return
 	}
+
 	applied, _ := store.NewReadOnlyState(c.state, shard, l.Meta().Generation).LoadApplied(c.config.Format) // zero before a checkpoint
 	if c.raft, c.applied = l, max(applied.Index, 1); c.applied < l.Meta().Index || c.applied+3 > l.Last() {
 		return
 	}
+
 	c.want = c.export(c.without())
 	engine.OneOf(c.r, c.checkRedundantGaps, c.checkGap, c.checkFork, c.checkCorruptStates)()
 }
@@ -186,12 +194,14 @@ func (c *exportCopies) export(copies ...salvage.Copy) (got exported) {
 	if err != nil {
 		engine.Violate(model.Durable, "", "cannot export %v: %v", model.Shard(c.config.Shard), err)
 	}
+
 	m := e.Shards[c.config.Shard].Machine
 	b, _ := queue.NewBackup(e.Machines()) // the other shards are missing
 	for _, name := range m.Summary().Queues {
 		b.Queue(m, name, func(next *queue.BackupMessage) bool { got.stored = append(got.stored, *next); return true })
 	}
 	b.InTransfer(func(next *queue.BackupMessage) { got.inTransfer = append(got.inTransfer, *next) })
+
 	if got.now, got.ingested = m.Now(), m.Summary().Ingested; m.Err() != nil {
 		engine.Violate(model.Durable, "", "cannot write the export of %v: %v", model.Shard(c.config.Shard), m.Err())
 	}
@@ -250,9 +260,11 @@ func (c *exportCopies) checkFork() {
 		_ = log.Write(&b) // memory cannot fail
 		return salvage.Copy{Node: c.config.Node, Log: log, State: c.state}
 	}
+
 	election := &raftpb.Entry{Index: &index, Term: new(term + 1)}
 	tick := store.EntryHeader{Format: node.NewestFormat, Stamp: queue.Stamp{Time: c.want.now + 1, Limits: queue.DefaultLimits()}}
 	later := fork(election, &raftpb.Entry{Index: new(index + 1), Term: election.Term, Data: codec.Append(nil, &tick)})
+
 	common, alone := c.export(fork(election)), c.export(later)
 	hasExpired := func(body string) bool { return common.has(body) && !alone.has(body) }
 	c.requireAll(c.export(c.without(), later), "forked logs", hasExpired)
@@ -268,6 +280,7 @@ func (c *exportCopies) checkCorruptStates() {
 		}
 		return true
 	})
+
 	a, b := c.without(), c.without()
 	a.State, b.State = first, second
 	c.requireAll(c.export(a, b), "two corrupt states", func(string) bool { return false })

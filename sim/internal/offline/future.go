@@ -28,6 +28,7 @@ func beginEntry(m *queue.Machine, after wire.Time) {
 func interruptMoves(run Run, config node.Config, s *store.State, c shardContent, r engine.Random) (open func() *store.State) {
 	m, target := continueCopy(config, s), run.RemoteQueue
 	arnOf := func(name string) string { return wire.QueueARN(config.Region, config.Account, name) }
+
 	var later []wire.Request
 	for _, q := range c.queues {
 		start := &wire.StartMessageMoveTaskRequest{SourceARN: arnOf(q.Name), Source: q.Name, DestinationARN: arnOf(target), Destination: target}
@@ -39,6 +40,7 @@ func interruptMoves(run Run, config node.Config, s *store.State, c shardContent,
 			later = append(later, &wire.PurgeQueueRequest{QueueRef: wire.QueueRef{Name: q.Name}})
 		}
 	}
+
 	beginEntry(m, 1000)
 	for _, req := range later {
 		m.Apply(req, false)
@@ -47,6 +49,7 @@ func interruptMoves(run Run, config node.Config, s *store.State, c shardContent,
 		settleAll(m, nextBatches(m, 1), queue.Rejected)
 	}
 	m.Flush()
+
 	saved := Store{memdisk.New()}
 	copied := store.NewState(saved, config.Shard, 0)
 	_ = s.Scan(nil, []byte{0xff}, func(key, value []byte) bool { // memory cannot fail
@@ -96,6 +99,7 @@ func (c *checkpointRepair) checkFuture(m *queue.Machine) error {
 	case got > c.returning, got < c.returning && !c.lost.hasAny(catalogKeys+counterKeys):
 		return fmt.Errorf("%d rejected transfers return to their queues, want %d", got, c.returning)
 	}
+
 	before := storedMessages(m)
 	fresh := wire.QueueRef{Name: "after-the-repair"}
 	m.Apply(&wire.CreateQueueRequest{QueueName: fresh.Name}, false)
@@ -103,6 +107,7 @@ func (c *checkpointRepair) checkFuture(m *queue.Machine) error {
 	if storedMessages(m) != before {
 		return errors.New("the purge of a new queue affects another one")
 	}
+
 	return checkRunsOut(m, queue.Accepted)
 }
 
@@ -118,6 +123,7 @@ func checkRunsOut(m *queue.Machine, outcome queue.Outcome) error {
 			break
 		}
 	}
+
 	for _, t := range m.MoveTasks() {
 		if t.Status == wire.MoveTaskRunning || t.Status == wire.MoveTaskCancelling {
 			return cmp.Or(m.Err(), fmt.Errorf("a move task never ends: %s", inspect.JSON(t)))
@@ -126,6 +132,7 @@ func checkRunsOut(m *queue.Machine, outcome queue.Outcome) error {
 	if n := storedMessages(m) + m.Transfers(); n > 0 {
 		return cmp.Or(m.Err(), fmt.Errorf("%d messages never expire or leave", n))
 	}
+
 	return m.Check()
 }
 

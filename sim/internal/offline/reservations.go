@@ -16,6 +16,7 @@ func checkSizeBounds(run Run, m *queue.Machine, c shardContent) {
 	if !run.ExactSizes {
 		return
 	}
+
 	for _, q := range c.queues {
 		id, _ := m.Lookup(q.Name)
 		_, _, bound := m.MessageSizes(id)
@@ -34,6 +35,7 @@ func checkGrowingBound(run Run, m *queue.Machine, c shardContent, r engine.Rando
 	if i < 0 {
 		return
 	}
+
 	name, body, largest := c.queues[i].Name, strings.Repeat("-", wire.MinMaximumMessageSize), 0
 	id, _ := m.Lookup(name)
 	for n := range 60 {
@@ -58,6 +60,7 @@ func checkCopyBounds(run Run, m *queue.Machine, c shardContent, r engine.Random)
 			req.Entries = append(req.Entries, wire.PublishEntry{Excluded: make([]uint32, filtered)})
 			want += len(t.Subscriptions) - filtered
 		}
+
 		if copies, bytes := m.Copies(req, size*len(req.Entries)); copies < want || bytes < want*size {
 			run.Findings.Overloaded(req.Resource().Key(), "a Publish would reserve %d copies and %d bytes for %d copies of %d bytes each",
 				copies, bytes, want, size)

@@ -40,6 +40,7 @@ func (s *Store) Go(priority disk.Priority, reads []func() error, done func(waite
 		s.after(0, b.complete)
 		return
 	}
+
 	for range reads {
 		d.readers.waiting.Push(priority, b)
 	}
@@ -59,6 +60,7 @@ func (d *Disk) runRead(b *readBatch, read func() error) {
 	d.readers.current = b
 	work, wait := d.Meter(func() { b.err = cmp.Or(b.err, read()) })
 	d.readers.current, b.waited = nil, b.waited || wait > 0
+
 	b.store.after(work.Cost()+wait, func() {
 		d.readers.busy--
 		d.startReads()

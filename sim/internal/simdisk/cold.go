@@ -49,6 +49,7 @@ func (d *Disk) touch(key []byte) (wasCold bool) {
 	if d.cache.expires == nil {
 		d.cache.expires = map[string]time.Duration{}
 	}
+
 	wasCold = d.cache.expires[string(key)] <= d.env.Now()
 	d.cache.expires[string(key)] = d.env.Now() + CacheTime
 	return wasCold
@@ -69,6 +70,7 @@ func (d *Disk) Meter(do func()) (work Work, wait time.Duration) {
 	d.cache.metering = true
 	do()
 	d.cache.metering = false
+
 	work = d.env.Work.Since(before)
 	return work, d.readDevice(work.DeviceReads)
 }
@@ -78,6 +80,7 @@ func (d *Disk) readDevice(reads int) time.Duration {
 	if reads == 0 {
 		return 0
 	}
+
 	now, device, n := d.env.Now(), d.env.Device, time.Duration(reads)
 	start := max(now, d.cache.nextSlot, d.ReadsHangUntil)
 	if device.IOPS > 0 {

@@ -22,6 +22,7 @@ func NewCorruption(c *memdisk.Content, first, last int) *Corruption {
 	if n == 0 {
 		return nil
 	}
+
 	from, _ := c.Tree.GetAt(n * first / 1000)
 	to, _ := c.Tree.GetAt(max(n*first/1000, n*last/1000-1))
 	return &Corruption{lo: bytes.Clone(from.Key), hi: append(bytes.Clone(to.Key), 0)}
@@ -53,6 +54,7 @@ func (r corruptReader) Scan(lo, hi []byte, f func(key, value []byte) bool) error
 	if bytes.Compare(hi, r.corruption.lo) <= 0 || bytes.Compare(lo, r.corruption.hi) >= 0 {
 		return r.Reader.Scan(lo, hi, f)
 	}
+
 	more := true
 	if bytes.Compare(lo, r.corruption.lo) < 0 {
 		err := r.Reader.Scan(lo, r.corruption.lo, func(key, value []byte) bool {
@@ -63,6 +65,7 @@ func (r corruptReader) Scan(lo, hi []byte, f func(key, value []byte) bool) error
 			return err
 		}
 	}
+
 	r.store.readFailed(errCorrupt)
 	return errCorrupt
 }
@@ -87,6 +90,7 @@ func (s *Store) withCorruption(r disk.Reader) disk.Reader {
 	if d.observing {
 		return r
 	}
+
 	if r = (countedReader{r, &d.env.Work}); d.cache.metering && s.volume.mayBeCold() {
 		r = coldReader{r, d}
 	}

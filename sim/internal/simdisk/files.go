@@ -54,6 +54,7 @@ func (fs *files) cutPower(r engine.Random) {
 		fs.names = fs.syncedNames
 	}
 	fs.syncedNames = maps.Clone(fs.names)
+
 	for _, name := range fs.sortedNames() {
 		n := fs.names[name]
 		for _, e := range n.dirty {

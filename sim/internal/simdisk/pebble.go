@@ -95,6 +95,7 @@ func (m *pebbleMirror) restart(survived *memdisk.Content, lost bool) {
 		m.dir++
 	}
 	m.openDir()
+
 	if !lost {
 		return
 	}

@@ -61,6 +61,7 @@ func (d *Disk) CheckLog() {
 	if !holds(s.log, want) {
 		engine.Violate(model.Durable, "", "the %s does not return its synced writes", d.Log.name)
 	}
+
 	bytes, files := 0, 0
 	for name, n := range s.files.names { // order: sums commute
 		if strings.HasSuffix(name, ".seg") {
@@ -72,6 +73,7 @@ func (d *Disk) CheckLog() {
 		engine.Violate(model.GracefulOverload, "", "the %s has %d bytes in %d segments, want the %d that it reports in at most %d",
 			d.Log.name, bytes, files, s.log.Size(), most)
 	}
+
 	s.tryRelocation()
 }
 
@@ -82,6 +84,7 @@ func (s *segments) tryRelocation() {
 	files, want := s.files.clone(), s.volume.Durable().Clone()
 	log, err := steplog.Open(files, s.segmentBytes/4, r)
 	s.must(err)
+
 	files.onRead = func() {
 		var b disk.Batch
 		for _, record := range want.Tree.Items() {
@@ -95,6 +98,7 @@ func (s *segments) tryRelocation() {
 		files.onRead = nil
 		s.must(errors.Join(log.Apply(&b), want.Write(&b)))
 	}
+
 	s.must(log.Step())
 	if files.onRead = nil; !holds(log, want) {
 		engine.Violate(model.Durable, "", "the %s loses writes that arrive while it relocates values", s.volume.name)

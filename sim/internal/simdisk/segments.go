@@ -69,6 +69,7 @@ func (s *segments) commit(writes []write) (err error) {
 			}
 		}
 	}
+
 	for _, w := range writes {
 		err = cmp.Or(err, s.log.Apply(w.batch))
 	}
@@ -79,8 +80,10 @@ func (s *segments) commit(writes []write) (err error) {
 // of the writes have survived.
 func (s *segments) crash(writes []write) (kept int) {
 	_, _ = s.tryDamage(Damage(s.random.IntN(int(Damages))))
+
 	s.files.operationsLeft = s.random.IntN(8)
 	acknowledged := s.commit(writes) == nil
+
 	for s.log = nil; s.log == nil; {
 		if s.random.Chance(70) {
 			s.files.cutPower(s.random)
@@ -92,6 +95,8 @@ func (s *segments) crash(writes []write) (kept int) {
 		}
 	}
 	s.files.operationsLeft = -1
+
+	// The log must hold the durable content plus a prefix of the writes: all of them if the commit was acknowledged.
 	for want := s.volume.Durable().Clone(); (acknowledged && kept < len(writes)) || !holds(s.log, want); kept++ {
 		if kept == len(writes) {
 			engine.Violate(model.Durable, "", "the %s has not recovered its synced writes after a crash", s.volume.name)
@@ -146,6 +151,7 @@ func (fs *files) damage(name string, d Damage, r engine.Random) {
 	n := fs.names[name]
 	used := len(bytes.TrimRight(n.data, "\x00"))
 	at := max(0, used-1-r.IntN(1+used>>r.IntN(8))) // often in the last frames
+
 	switch {
 	case d == Truncated:
 		n.set(n.data[:at])
@@ -166,6 +172,7 @@ func (fs *files) damage(name string, d Damage, r engine.Random) {
 func (s *segments) tryDamage(d Damage) (damaged segments, err error) {
 	damaged = *s
 	damaged.files = s.files.clone()
+
 	names := s.files.sortedNames()
 	switch newest := len(names) - 2; { // the newest segment and the watermark sort last
 	case s.random.Chance(50):
@@ -178,6 +185,7 @@ func (s *segments) tryDamage(d Damage) (damaged segments, err error) {
 	for _, name := range names {
 		damaged.files.damage(name, d, s.random)
 	}
+
 	damaged.log, err = steplog.Open(damaged.files, s.segmentBytes, s.random)
 	if !errors.Is(err, disk.ErrCorrupt) && (err != nil || !holds(damaged.log, s.volume.Durable())) {
 		engine.Violate(model.OneBadNode, "", "the %s loses synced writes without reporting corruption if %v is %v (error: %v)",

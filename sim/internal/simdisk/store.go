@@ -49,12 +49,14 @@ func (s *Store) Sync(b *disk.Batch, done func(error)) {
 		s.after(0, func() { s.owner.Complete(done, err) })
 		return
 	}
+
 	v := s.volume
 	v.disk.trace(engine.KindSync, digest(b))
 	number := v.add(b)
 	if !v.disk.env.Late {
 		v.makeVisible(number)
 	}
+
 	s.after(v.delay(), func() {
 		err := s.writable()
 		if err == nil {
@@ -86,6 +88,7 @@ func (s *Store) writable() error {
 	if s.owner.Crashed() {
 		s.usedAfterCrash()
 	}
+
 	err := s.volume.disk.Failing
 	if err != nil {
 		s.owner.DiskFailed()
@@ -104,6 +107,7 @@ func (s *Store) reader() disk.Reader {
 	if s.owner.Restarted() {
 		s.usedAfterCrash()
 	}
+
 	if s.volume.mirror != nil {
 		return s.withCorruption(s.volume.mirror.db)
 	}

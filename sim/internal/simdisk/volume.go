@@ -63,6 +63,7 @@ func (v *Volume) Salvage() *memdisk.Content {
 	} else if c := v.Corruption; c != nil {
 		lost.DeleteRange(c.lo, c.hi)
 	}
+
 	rest := v.Durable().Clone()
 	_ = rest.Write(&lost) // only a single delete can fail
 	return rest
@@ -81,6 +82,7 @@ func (v *Volume) add(b *disk.Batch) (number uint64) {
 	if v.mayBeCold() {
 		v.disk.cacheWrites(b)
 	}
+
 	v.lastWrite++
 	v.pending = append(v.pending, write{number: v.lastWrite, batch: copied})
 	return v.lastWrite
@@ -123,6 +125,7 @@ func (v *Volume) makeDurable(number uint64) {
 	for n < len(v.pending) && v.pending[n].number <= number {
 		n++
 	}
+
 	if v.segments != nil {
 		v.segments.must(v.segments.commit(v.pending[:n]))
 	}
@@ -134,9 +137,11 @@ func (v *Volume) keep(n int) {
 	if n == 0 {
 		return
 	}
+
 	v.makeVisible(v.pending[n-1].number)
 	v.synced = append(v.synced, v.pending[:n]...)
 	v.pending = append(v.pending[:0], v.pending[n:]...)
+
 	const worthClone = 200 // writes; a clone makes Visible copy the tree nodes that it changes next
 	if len(v.synced) >= worthClone && len(v.pending) == 0 {
 		v.base, v.synced = v.Visible.Clone(), v.synced[:0]
@@ -165,12 +170,15 @@ func (v *Volume) crash() {
 	if v.segments != nil {
 		keep = v.segments.crash(v.pending[:keep])
 	}
+
 	lost := v.lastVisible > 0 && keep < len(v.pending) && v.lastVisible >= v.pending[keep].number
 	v.keep(keep)
+
 	v.disk.env.Trace.Hash(engine.KindCrash, 0, uint64(keep)<<32|uint64(len(v.pending)))
 	if n := len(v.pending); n > 0 {
 		v.disk.env.Trace.Printf(0, "%s loses %d unsynced writes", v.name, n)
 	}
+
 	v.Visible, v.pending, v.lastVisible, v.syncedAt = v.Durable().Clone(), v.pending[:0], v.lastWrite, v.disk.env.Now()
 	if v.mirror != nil {
 		v.mirror.restart(v.Visible, lost)

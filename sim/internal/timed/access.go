@@ -76,6 +76,7 @@ func (t Trial) CheckAccess(policies int) {
 	engine.SwitchRaft(engine.NewByteStream(t.Seed, "access elections"))
 	r := engine.NewRandom(t.Seed, "access trial")
 	c := &client{cluster: newCluster(t, "access", r, nodes), random: r, queue: "guarded"}
+
 	cache := iam.NewCache(iam.Account{ID: wire.DefaultAccount, Region: region})
 	for _, n := range c.replicas {
 		n.config.Authorize = func(req wire.Request, policy string) *wire.Error {
@@ -85,6 +86,7 @@ func (t Trial) CheckAccess(policies int) {
 	}
 	c.awaitLeaders()
 	c.create()
+
 	for range policies {
 		allow, deny := c.statement("Allow"), c.statement("Deny")
 		c.set(wire.AttrPolicy, `{"Version":"2012-10-17","Statement":[`+allow.text+","+deny.text+`]}`)
@@ -111,6 +113,7 @@ func (c *client) requestOfAnyCaller() wire.Request {
 	req := engine.OneOf[wire.Request](r,
 		&wire.SendMessageRequest{QueueRef: c.ref(), NewMessage: wire.NewMessage{MessageBody: c.unique("m-")}},
 		&wire.ReceiveMessageRequest{QueueRef: c.ref()}, &wire.GetQueueAttributesRequest{QueueRef: c.ref()})
+
 	principal := engine.OneOf(r, shop, billing, anonymous)
 	_, req.By().Identity, _ = strings.Cut(principal, "/")
 	req.By().Access = &wire.Access{
@@ -125,9 +128,11 @@ func (c *client) checkDecision(req wire.Request, allow, deny clause) {
 	caller, logged := *req.By().Access, len(c.history.Commits)
 	hasAllow := caller.Allowed || allow.covers(req)
 	mustServe := hasAllow && !deny.covers(req)
+
 	o := c.do(req)
 	isDenied := o.Err != nil && o.Err.Code == wire.AccessDenied
 	isLogged := slices.ContainsFunc(c.history.Commits[logged:], func(e model.Commit) bool { return e.Request.Action() == req.Action() })
+
 	fail := func(what string) {
 		engine.Violate(model.Linearizable, c.queue, "%s "+what+" (request %d of the trial of access): the caller is %s, under %s and %s",
 			req.Action(), o.ID, inspect.JSON(caller), allow.text, deny.text)

@@ -50,6 +50,7 @@ func newClient(t Trial) *client {
 	nodes := engine.OneOf(r, 1, 1, 3)
 	c := &client{cluster: newCluster(t, "timed states", r, nodes), random: r, isFIFO: r.Chance(55), aimed: make([]int, len(states))}
 	c.queue, c.other = c.name(fmt.Sprint("timed-", r.IntN(10))), c.name("timed-other")
+
 	for _, f := range commonFeatures {
 		c.weights = append(c.weights, f.weight*engine.OneOf(r, 1, 2, 6))
 	}
@@ -89,6 +90,7 @@ func (c *client) submit(req wire.Request, first *call) *call {
 	o := &call{sentAt: c.now, first: first}
 	o.Operation = model.Operation{ID: len(c.calls), Call: int64(elapsed(c.now)), Return: model.Never, Request: req, Unknown: true}
 	c.calls, c.open = append(c.calls, o), append(c.open, o)
+
 	n := c.replica(engine.OneOf(c.random, c.nodes...), c.shardOf(req))
 	if c.Trace.Writing() {
 		c.printf("request %d to node %d: %s", o.ID, n.config.Node, inspect.Request(req))
@@ -102,16 +104,19 @@ func (c *client) finish(o *call, r node.Result) {
 	text := inspect.Result(r.Response, r.Err)
 	c.printf("response %d: %s", o.ID, text)
 	c.Trace.Hash(engine.KindResponse, uint64(c.now), xxhash.Sum64String(text))
+
 	isRejected := r.Err != nil && r.Err.Code == wire.ServiceUnavailable
 	isAtLimit := r.Err.Reason() == wire.ReasonQueueSizeLimit || r.Err.Reason() == wire.ReasonDeadLetterLimit
 	if isRejected && !isAtLimit {
 		o.violate(model.Live, "%s failed with %q", o.Request.Action(), r.Err.Text)
 	}
+
 	c.open = slices.DeleteFunc(c.open, func(other *call) bool { return other == o })
 	o.Unknown, o.Return, o.Response, o.Err = false, int64(elapsed(c.now)), r.Response, r.Err
 	if r.At != (node.Position{}) {
 		o.At = new(inspect.ModelPosition(r.At))
 	}
+
 	if !isRejected && !o.isRecognized() {
 		c.history.Operations = append(c.history.Operations, o.Operation)
 	}
@@ -119,6 +124,7 @@ func (c *client) finish(o *call, r node.Result) {
 	for i := range received {
 		c.deliveries = append(c.deliveries, delivery{received[i].ReceiptHandle, o})
 	}
+
 	switch {
 	case o.isStored() && (o.At.Time < o.sentAt || o.At.Time > c.now):
 		o.violate(model.MonotonicTime, "a request from %d to %d took effect at queue time %d", o.sentAt, c.now, o.At.Time)
@@ -169,6 +175,7 @@ func (c *client) setTime(at wire.Time) {
 		if at > o.sentAt+o.wait() {
 			o.violate(model.PromptDelivery, "a long poll outlasts its wait time of %d ms", o.wait())
 		}
+
 		req, latest, until := *o.Request.(*wire.ReceiveMessageRequest), c.latest[c.shardOf(o.Request)], int64(elapsed(at-1))
 		req.ReceiveRequestAttemptID = ""
 		c.history.Operations = append(c.history.Operations, model.Operation{
@@ -176,16 +183,19 @@ func (c *client) setTime(at wire.Time) {
 			At: &model.Position{Shard: latest.Shard, Index: latest.Index, Time: latest.Time, Read: true},
 		})
 	}
+
 	c.now = at
 }
 
 // restart restarts one node or all of them, gracefully or not, so that timed states are read from the stores or pass to another leader.
 func (c *client) restart() {
 	c.awaitPolls()
+
 	nodes, isGraceful := engine.OneOf(c.random, c.nodes, []node.NodeID{engine.OneOf(c.random, c.nodes...)}), c.random.Chance(60)
 	if c.printf("nodes %v restart, gracefully: %t", nodes, isGraceful); !isGraceful {
 		c.crashedAt = c.now
 	}
+
 	for _, n := range c.replicas {
 		if !slices.Contains(nodes, n.config.Node) {
 			continue
@@ -195,6 +205,7 @@ func (c *client) restart() {
 		}
 		n.open()
 	}
+
 	c.awaitLeaders()
 }
 

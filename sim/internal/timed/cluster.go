@@ -45,9 +45,11 @@ func newCluster(t Trial, name string, r engine.Random, nodes int) *cluster {
 	config.Peers, config.Shards = []node.NodeID{1, 2, 3}[:nodes], r.Between(1, 2)
 	config.Account, config.Region = wire.DefaultAccount, region
 	config.TrustClock = true // the specification has no holds of expiry
+
 	l := &config.Limits
 	l.MaxInFlight, l.DueBatch = engine.OneOf(r, 3, l.MaxInFlight, l.MaxInFlight), engine.OneOf(r, 4, l.DueBatch, l.DueBatch)
 	l.PurgeWindow, l.DeletedQueueWindow = engine.OneOf(r, 500, l.PurgeWindow), engine.OneOf(r, 700, l.DeletedQueueWindow)
+
 	c := &cluster{
 		Trial: t, name: name, now: engine.Epoch + second, nodes: config.Peers,
 		commits: map[model.Location]int{}, latest: make([]model.Position, config.Shards),
@@ -60,6 +62,7 @@ func newCluster(t Trial, name string, r engine.Random, nodes int) *cluster {
 		exact := engine.Epoch + wire.Time(time.Duration(at).Milliseconds())
 		return exact, exact
 	}
+
 	for config.Shard = range node.ShardID(config.Shards) {
 		for _, config.Node = range c.nodes {
 			n := &replica{cluster: c, config: config}
@@ -67,6 +70,7 @@ func newCluster(t Trial, name string, r engine.Random, nodes int) *cluster {
 			c.replicas = append(c.replicas, n)
 		}
 	}
+
 	c.printf("%d nodes, %d shards, limits %+v", len(c.nodes), config.Shards, *l)
 	return c
 }
@@ -92,11 +96,13 @@ func (c *cluster) settle() {
 		if rounds == mostRounds {
 			engine.Violate(model.Live, "", "the replicas keep working at %d, although no time passes", c.now)
 		}
+
 		events := c.events
 		c.events = nil
 		for _, run := range events {
 			run()
 		}
+
 		for _, n := range c.replicas {
 			if n.hasEvents || n.wakeAt <= c.now {
 				n.hasEvents = false
@@ -166,6 +172,7 @@ func (n *replica) Applied(at node.Position, format node.Format, cmd wire.Request
 		At: inspect.ModelPosition(at), Format: byte(format), Response: inspect.ModelResponse(result.Response), Err: result.Err,
 		Request: inspect.ModelCommand(cmd, func(*queue.Transfer) *model.BackupMessage { return nil }),
 	}
+
 	i, isKnown := c.commits[got.At.Location()]
 	if !isKnown {
 		c.commits[got.At.Location()], c.latest[at.Shard] = len(c.history.Commits), got.At

@@ -68,6 +68,7 @@ func (c *client) setUp() {
 		n.open()
 	}
 	c.awaitLeaders()
+
 	for range 2 {
 		c.create()
 		c.do(&wire.CreateTopicRequest{Name: c.queue, Attributes: c.ifFIFO(wire.AttrFIFOTopic)})
@@ -85,6 +86,7 @@ func (c *client) wander() {
 	if c.count().Err != nil && c.create().Err != nil {
 		return
 	}
+
 	c.changeMaxDelay()
 	for range r.Between(2, 10) {
 		c.sleepUntil(c.now + engine.OneOf(r, 0, 0, 0, 1, second, wire.Time(r.IntN(300))))

@@ -14,7 +14,7 @@ import (
 // The client retries a request as if the response had been lost. The history keeps that response, so the checks know what the retry must
 // return.
 
-// retryWindow is how long docs/retries.md promises to recognize a retried send.
+// retryWindow is how long a retried send is guaranteed to be recognized (docs/retries.md).
 const retryWindow = 20 * second
 
 // retryKind names the mechanism that makes a retry safe.
@@ -78,6 +78,7 @@ func (c *client) retryAny() *call {
 	for _, kind := range retryKinds {
 		all = append(all, last(c.firstAttempts(kind, retryWindow), 2)...)
 	}
+
 	if len(all) == 0 {
 		return nil
 	}
@@ -90,6 +91,7 @@ func (c *client) retry(first *call) *call {
 	if first.retryKind() == byInvocationID && slices.ContainsFunc(since, func(o *call) bool { return o.first == first && o.isStored() }) {
 		return nil
 	}
+
 	req := first.Request
 	if send, ok := req.(wire.SendRequest); ok {
 		req = send.MapMessages(func(*wire.NewMessage) {})
@@ -98,11 +100,13 @@ func (c *client) retry(first *call) *call {
 			a.Number, a.Via = a.Number+uint8(first.retries), uint32(len(c.calls)+1)
 		}
 	}
+
 	for _, o := range since {
 		if o.feature != "" && o.isStored() && o.Request.Resource().Name == req.Resource().Name {
 			c.Probe(first.retryKind().probe(o.feature))
 		}
 	}
+
 	c.printf("retries request %d", first.ID)
 	o := c.submit(req, first)
 	if age := c.now - first.At.Time; o.retryKind() == byInvocationID && !o.isRecognized() && age <= retryWindow && c.crashedAt < first.sentAt {

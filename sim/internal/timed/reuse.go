@@ -18,6 +18,7 @@ func (c *client) reuseKeys() {
 	r := c.random
 	c.isFIFO, c.queue = true, "timed-reuse.fifo"
 	c.create()
+
 	kinds := []struct {
 		period wire.Time
 		use    func(key string)
@@ -27,6 +28,7 @@ func (c *client) reuseKeys() {
 		{spec.AttemptWindow, c.useAttemptID},
 	}
 	kind := engine.OneOf(r, kinds...)
+
 	for range reuseRounds {
 		for range r.Between(1, 2*reusedKeys) {
 			kind.use(fmt.Sprint("reused-", r.IntN(reusedKeys)))

@@ -58,6 +58,7 @@ func (c *client) aim() {
 	if !ok {
 		return
 	}
+
 	r := c.random
 	c.printf("aims at the end of a %s at %d", s.name, e.at)
 	if r.Chance(30) { // a request in the middle must not move the end, or must cancel its timer
@@ -66,21 +67,25 @@ func (c *client) aim() {
 			c.restart()
 		}
 	}
+
 	if r.Chance(25) { // the long poll ends about when the state does, or later
 		c.sleepUntil(e.at - engine.OneOf(r, second+1, second, second-1, 200, 200))
 		c.receiveWithin(1)
 	}
+
 	for _, i := range instants {
 		at := e.at + i.offset
 		if c.now > at || r.Chance(30) {
 			continue
 		}
+
 		switch c.sleepUntil(at); {
 		case r.Chance(4):
 			c.restart()
 		case r.Chance(20):
 			c.useFeature()
 		}
+
 		for range r.Between(1, 2) {
 			// A read or a recognized retry has no stamp of its own.
 			if o := e.request(); o != nil && o.At != nil && (o.At.Time == at || (o.At.Read && c.now == at)) {
@@ -113,6 +118,7 @@ func (v view) choose() (s state, e end, ok bool) {
 			weights[i] = 1 + 100/(1+v.aimed[i])
 		}
 	}
+
 	i := v.random.Pick(weights)
 	if i < 0 {
 		return s, e, false
@@ -143,7 +149,7 @@ func (v view) backoffStarts() (all []end) {
 	return all
 }
 
-// rateIntervals returns when the rate has made up for each of the latest deliveries.
+// rateIntervals returns, for each of the latest deliveries, when one interval of the rate limit has passed since.
 func (v view) rateIntervals() (all []end) {
 	rate, _ := wire.ParseRate(inspect.Attribute(v.attributes, wire.AttrDeliveryRate))
 	for _, d := range last(v.deliveries, rate.Burst) {

@@ -44,6 +44,7 @@ func (t Trial) CheckTenants() *model.Violation {
 		operator: engine.NewRandom(t.Seed, "tenant operator"),
 	}
 	r.Shuffle(len(c.tenants), func(i, j int) { c.tenants[i], c.tenants[j] = c.tenants[j], c.tenants[i] })
+
 	return c.verdict(engine.Catch(func() {
 		c.createQueue()
 		c.work()
@@ -62,6 +63,7 @@ func (c *tenantTrial) createQueue() {
 		n.open()
 	}
 	c.awaitLeaders()
+
 	c.next(&wire.CreateQueueRequest{
 		QueueName:  c.queue,
 		Attributes: wire.Pairs{{Name: wire.AttrMessageRetentionPeriod, Value: engine.OneOf(c.random, "60", "600")}},
@@ -77,12 +79,14 @@ func (c *tenantTrial) next(req wire.Request) *call {
 
 func (c *tenantTrial) work() {
 	const seconds, slowBacklog = 90, 20
+
 	r := c.random
 	consumers, batch := r.Between(6, 14), engine.OneOf(r, 1, 1, 5)
 	changesShare := c.operator.Chance(50)
 	for range slowBacklog {
 		c.sendFor(c.tenants[0])
 	}
+
 	for range seconds {
 		for range 2 {
 			if len(c.jobs) < consumers {
@@ -90,12 +94,14 @@ func (c *tenantTrial) work() {
 			}
 			c.sendFor(engine.OneOf(r, c.tenants...))
 		}
+
 		if changesShare && c.operator.Chance(12) {
 			c.changeShare()
 		}
 		if r.Chance(3) {
 			c.restart()
 		}
+
 		c.sleepUntil(c.now + second)
 		c.jobs = slices.DeleteFunc(c.jobs, c.attend)
 	}
@@ -132,6 +138,7 @@ func (c *tenantTrial) attend(j job) (hasEnded bool) {
 	change := func(seconds int32) {
 		c.next(&wire.ChangeMessageVisibilityRequest{QueueRef: c.ref(), ReceiptHandle: j.handle, VisibilityTimeout: wire.Int(seconds)})
 	}
+
 	switch n := c.random.IntN(100); {
 	case c.now < j.ends:
 		if n < 3 {

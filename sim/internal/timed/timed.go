@@ -41,6 +41,7 @@ type Trial struct {
 func (t Trial) Run() *model.Violation {
 	engine.SwitchRaft(engine.NewByteStream(t.Seed, "timed elections"))
 	c := newClient(t)
+
 	stopped := engine.Catch(func() {
 		c.setUp()
 		for range t.Ends {
@@ -58,10 +59,12 @@ func (c *client) verdict(stopped *model.Violation) *model.Violation {
 	for _, open := range c.open {
 		c.history.Operations = append(c.history.Operations, open.Operation)
 	}
+
 	v := cmp.Or(append(spec.Replay(&c.history), stopped)...)
 	if v == nil {
 		return nil
 	}
+
 	// Operations and locations would be taken for those of the run.
 	place := "the trial of " + c.cluster.name
 	if len(v.Operations) > 0 {
@@ -79,6 +82,7 @@ func Probes() (all []node.Probe) {
 			all = append(all, s.probe(i))
 		}
 	}
+
 	for _, kind := range retryKinds {
 		for _, f := range features {
 			all = append(all, kind.probe(f.name))
