@@ -106,7 +106,10 @@ func (r *Recorder) Record(run func()) {
 }
 
 func (r *Recorder) run(run func()) {
-	active, r.Now, r.top, r.owners = r, nil, nil, map[any]Place{}
+	active = r
+	r.Now = nil
+	r.top = nil
+	r.owners = map[any]Place{}
 	defer func() { active = nil }()
 	run()
 }
@@ -114,12 +117,16 @@ func (r *Recorder) run(run func()) {
 // Capture repeats the recorded run, and sets Call in the wanted outcomes, with depth levels of calls.
 func (r *Recorder) Capture(wanted []*Outcome, depth int, run func()) {
 	for _, o := range r.Outcomes {
-		o.owners, o.receiver = 0, nil
+		o.owners = 0
+		o.receiver = nil
 	}
 
-	r.depth, r.began = depth, map[start]bool{}
+	r.depth = depth
+	r.began = map[start]bool{}
 	for _, o := range wanted {
-		o.isWanted, o.Call, r.began[start{o.Function, o.Began}] = true, &Call{Key: o.Key}, true
+		o.isWanted = true
+		o.Call = &Call{Key: o.Key}
+		r.began[start{o.Function, o.Began}] = true
 	}
 	r.run(run)
 }
@@ -127,7 +134,8 @@ func (r *Recorder) Capture(wanted []*Outcome, depth int, run func()) {
 // Switch replaces the stack of calls with that of another coroutine, and returns the previous one. r may be nil.
 func (r *Recorder) Switch(to *Frame) (from *Frame) {
 	if r != nil {
-		from, r.top = r.top, to
+		from = r.top
+		r.top = to
 	}
 	return from
 }
@@ -165,8 +173,10 @@ func Enter(f *Function, receiver any) *Frame {
 		r.event = event
 		_, r.inFocus = slices.BinarySearch(r.Focus, event)
 	}
-	if c.key.InFocus = r.inFocus; r.top != nil {
-		c.key.Place, c.depth = r.top.key.Place, r.top.depth-1
+	c.key.InFocus = r.inFocus
+	if r.top != nil {
+		c.key.Place = r.top.key.Place
+		c.depth = r.top.depth - 1
 	}
 
 	if c.key.Machine == 0 && receiver != nil {
@@ -241,18 +251,23 @@ func (c *Frame) Exit(err error, flags ...bool) {
 	if r == nil {
 		return
 	}
-	if r.top, r.free = c.caller, append(r.free, c); c.muted {
+	r.top = c.caller
+	r.free = append(r.free, c)
+	if c.muted {
 		return
 	}
 
 	at, event, _ := r.Now()
 	for _, flag := range append(flags, err != nil) {
-		if c.key.flags <<= 1; flag {
+		c.key.flags <<= 1
+		if flag {
 			c.key.flags++
 		}
 	}
 	if at > r.To {
-		at, c.key.Line, c.key.flags = r.To, 0, 0
+		at = r.To
+		c.key.Line = 0
+		c.key.flags = 0
 	}
 
 	if c.call != nil {
@@ -274,7 +289,8 @@ func (c *Frame) Exit(err error, flags ...bool) {
 
 	// Long-lived receivers identify their node. The limit keeps the short-lived ones from filling the memory.
 	if c.receiver != o.receiver && c.key.Machine != 0 && o.owners < 300 {
-		o.receiver, r.owners[c.receiver] = c.receiver, c.key.Place
+		o.receiver = c.receiver
+		r.owners[c.receiver] = c.key.Place
 		o.owners++
 	}
 
@@ -284,12 +300,19 @@ func (c *Frame) Exit(err error, flags ...bool) {
 			o.Call = c.call
 		}
 	case at >= r.From:
-		if o.Count++; o.Count == 1 {
-			o.First, o.Error = at, errorText(err)
+		o.Count++
+		if o.Count == 1 {
+			o.First = at
+			o.Error = errorText(err)
 		}
-		o.Last, o.Ended, o.Began, o.Callers = at, event, c.began, [3]*Function{}
-		for i, caller := 0, c.caller; caller != nil && i < len(o.Callers); i, caller = i+1, caller.caller {
+		o.Last = at
+		o.Began, o.Ended = c.began, event
+
+		o.Callers = [3]*Function{}
+		caller := c.caller
+		for i := 0; caller != nil && i < len(o.Callers); i++ {
 			o.Callers[i] = caller.key.Function
+			caller = caller.caller
 		}
 	}
 }

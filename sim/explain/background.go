@@ -17,7 +17,8 @@ const before, maxEvents = 5 * time.Second, 24
 // background lists the events of the cluster before the violation.
 func (f *failure) background() []ClusterEvent {
 	var all []ClusterEvent
-	from, started := f.began()-before, map[node.NodeID]bool{}
+	from := f.began() - before
+	started := map[node.NodeID]bool{}
 	hooksFrom := f.latestHooks()
 
 	for i := range f.events {

@@ -65,7 +65,8 @@ func Calls(plan func() sim.Plan, q CallQuery) (lines []TraceLine, hash uint64, e
 // match returns the latest outcomes of the functions that match a pattern, grouped by function. If there are too many, each function has
 // an equal share.
 func (q *CallQuery) match(all []*calls.Outcome, pattern *regexp.Regexp) (shown []*calls.Outcome, note string) {
-	matching, total := map[*calls.Function][]*calls.Outcome{}, 0
+	matching := map[*calls.Function][]*calls.Outcome{}
+	total := 0
 	var functions []*calls.Function
 	for _, o := range all {
 		if (pattern.MatchString(o.Name) || pattern.MatchString(o.File)) && isAmong(q.Machines, o.Machine, 0) && isAmong(q.Shards, o.Shard, -1) {

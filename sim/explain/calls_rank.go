@@ -26,7 +26,8 @@ var (
 // addTerms adds the stems of the words and identifiers in a text to a set, unless they have a greater weight there.
 func addTerms(terms map[string]float64, text string, weight float64) {
 	for _, w := range word.FindAllString(text, -1) {
-		if w = strings.ToLower(w); !filler.MatchString(w) {
+		w = strings.ToLower(w)
+		if !filler.MatchString(w) {
 			if stem := suffix.ReplaceAllString(w, ""); len(stem) >= 3 {
 				w = stem
 			}
@@ -55,7 +56,8 @@ func checkOf(text string) (found checkSource) {
 			parts := formatVerb.Split(message, -1)
 			n := len(strings.Join(parts, ""))
 			if n > longest && !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(text, part) }) {
-				found, longest = c, n
+				found = c
+				longest = n
 			}
 		}
 	}
@@ -85,7 +87,8 @@ func suspectsOf(all []*calls.Outcome) (suspects []*suspect) {
 
 	for _, o := range all {
 		if s, caller := byFunction[o.Function], byFunction[o.Callers[0]]; caller != nil {
-			s.callers[caller], caller.callees[s] = true, true
+			s.callers[caller] = true
+			caller.callees[s] = true
 		}
 	}
 	return suspects
@@ -93,7 +96,8 @@ func suspectsOf(all []*calls.Outcome) (suspects []*suspect) {
 
 // search sets the relevance of each suspect to the query's words. Rare words count more, and long descriptions less.
 func (q *CallQuery) search(suspects []*suspect, c checkSource) {
-	query, frequency := map[string]float64{}, map[string]float64{}
+	query := map[string]float64{}
+	frequency := map[string]float64{}
 	addTerms(query, q.Text, 1)
 	addTerms(query, c.doc+" "+path.Base(c.file)+" "+c.uses, 0.6)
 	addTerms(query, q.Context, 0.3)
@@ -150,7 +154,8 @@ func (q *CallQuery) rank(all []*calls.Outcome, c checkSource) (shown []*calls.Ou
 
 	slices.SortStableFunc(suspects, func(a, b *suspect) int { return cmp.Compare(b.score, a.score) })
 	for i, s := range suspects[:min(len(suspects), rankedFunctions)] {
-		if shown = append(shown, s.outcomes[0]); i < rankedTwice && len(s.outcomes) > 1 {
+		shown = append(shown, s.outcomes[0])
+		if i < rankedTwice && len(s.outcomes) > 1 {
 			shown = append(shown, s.outcomes[1])
 		}
 	}
@@ -162,7 +167,8 @@ func (q *CallQuery) closeness(o *calls.Outcome) float64 {
 	recency := func(at time.Duration) float64 { return 1 / (1 + (q.To - at).Seconds()) }
 	weight := 1.0
 	if o.Line != 0 || o.Began == o.Ended { // else it is a task that ends with its node
-		if weight += 0.3*recency(o.Last) + 0.5*recency(o.First); o.Last == q.To {
+		weight += 0.3*recency(o.Last) + 0.5*recency(o.First)
+		if o.Last == q.To {
 			weight += 0.3
 		}
 	}

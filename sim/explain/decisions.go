@@ -22,7 +22,8 @@ func latestOfEach(steps []follow.Step, key func(*follow.Step) string) (latest []
 	seen := map[string]bool{}
 	for _, step := range slices.Backward(steps) {
 		if k := key(&step); !seen[k] {
-			seen[k], latest = true, append(latest, step)
+			seen[k] = true
+			latest = append(latest, step)
 		}
 	}
 	slices.Reverse(latest)
@@ -65,7 +66,8 @@ func (f *failure) readiness(r *Recording) (facts []Fact) {
 
 	named := f.namedMachines()
 	for _, id := range slices.Sorted(maps.Keys(latest)) {
-		step, isNamed := latest[id], slices.Contains(named, int(id))
+		step := latest[id]
+		isNamed := slices.Contains(named, int(id))
 		isSpare := !slices.ContainsFunc(r.log.Steps, func(s follow.Step) bool { // it has never started
 			return s.Machine == id && s.At <= f.brokenAt && s.Kind == node.StepDecision
 		}) && strings.HasSuffix(step.Text, "connection refused")
@@ -114,7 +116,8 @@ func (f *failure) evidence() []int {
 	}
 
 	for _, id := range f.violation.Operations {
-		if id = sim.ClientOperation(id); !slices.Contains(ids, id) {
+		id = sim.ClientOperation(id)
+		if !slices.Contains(ids, id) {
 			ids = append(ids, id)
 		}
 	}

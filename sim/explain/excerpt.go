@@ -50,8 +50,10 @@ func (f *failure) excerpt(trace []byte) []TraceLine {
 	}
 
 	var picked []TraceLine
-	began, shown := f.began(), map[string]int{}
-	for i, previous := 0, -1; i < len(lines); i++ {
+	began := f.began()
+	shown := map[string]int{}
+	previous := -1
+	for i := range lines {
 		near := i >= broke-linesBefore && i < broke+linesAfter
 		at, _ := timeOfLine(lines[i])
 		logged := at >= began && i < broke && !routine.Match(lines[i])
@@ -60,7 +62,8 @@ func (f *failure) excerpt(trace []byte) []TraceLine {
 		}
 
 		_, text, _ := strings.Cut(strings.TrimSpace(string(lines[i])), " ")
-		if shown[text]++; shown[text] > maxRepeats && !wanted[i] {
+		shown[text]++
+		if shown[text] > maxRepeats && !wanted[i] {
 			continue
 		}
 

@@ -145,14 +145,16 @@ func (f *failure) findBroken() {
 	for i := range f.steps {
 		s := &f.steps[i]
 		if reflect.DeepEqual(s.Violation, f.violation) {
-			f.broken, f.brokenAt = i, s.at
+			f.broken = i
+			f.brokenAt = s.at
 			return
 		}
 	}
 
 	// Clients can name only the Publish of a wrong copy, but the log shows when the copy arrived.
 	if i := f.lastArrival(); i >= 0 && f.violation.Guarantee == model.FanOut && f.violation.Check == model.ByInvariants {
-		f.broken, f.brokenAt = i, f.steps[i].at
+		f.broken = i
+		f.brokenAt = f.steps[i].at
 		return
 	}
 
@@ -172,7 +174,8 @@ func (f *failure) findBroken() {
 		}
 	}
 
-	if f.findBrokenStep(); f.brokenAt == 0 { // it concerns the run as a whole
+	f.findBrokenStep()
+	if f.brokenAt == 0 { // it concerns the run as a whole
 		f.brokenAt = f.end
 	}
 }
@@ -202,7 +205,8 @@ func (f *failure) findBrokenStep() {
 			break
 		}
 		if o := s.operation; o != nil && f.isEvidence(o) && o.Return > last {
-			f.broken, last = i, o.Return
+			f.broken = i
+			last = o.Return
 		}
 	}
 
@@ -265,7 +269,8 @@ func (f *failure) findClients() {
 		return // the other clients got responses
 	}
 
-	last, first := f.lastStep(), 0
+	last := f.lastStep()
+	first := 0
 	if f.violation.Message == "" {
 		first = max(0, last-stepsOfQueue/2)
 	}

@@ -42,9 +42,11 @@ const headerLines = 2
 
 // Check returns an error if a selection has a shard or a start that the run lacks.
 func (r *Recording) Check(s Selection) error {
-	shards, end := map[int]bool{}, time.Duration(0)
+	shards := map[int]bool{}
+	end := time.Duration(0)
 	for _, step := range r.log.Steps {
-		shards[step.Shard], end = true, step.At
+		shards[step.Shard] = true
+		end = step.At
 	}
 	delete(shards, follow.NoShard)
 
@@ -78,7 +80,10 @@ func (r *Recording) Follow(s Selection) (lines []TraceLine, err error) {
 	for _, step := range r.selected(s) {
 		own := s.Operation != NoOperation && step.Operation == s.Operation
 
-		mark, who, shard, code := " ", "client", "", step.Code(3)
+		mark := " "
+		who := "client"
+		shard := ""
+		code := step.Code(3)
 		if own {
 			mark = "*"
 		}
@@ -106,8 +111,10 @@ var chatter = regexp.MustCompile(`^(probe: queue|hook |membership: handled|raft:
 
 // selected returns the steps of a selection, with decoded frames. Of a repeated event it keeps the first and the last.
 func (r *Recording) selected(s Selection) (steps []follow.Step) {
-	counts, latest := map[string]int{}, map[string]int{}
-	ownEvents, waiting := map[uint64]bool{}, follow.Step{}
+	counts := map[string]int{}
+	latest := map[string]int{}
+	ownEvents := map[uint64]bool{}
+	waiting := follow.Step{}
 	for _, step := range r.stepsOf(s.Operation) {
 		ownEvents[step.Event] = true
 	}
@@ -139,7 +146,8 @@ func (r *Recording) selected(s Selection) (steps []follow.Step) {
 
 		if step.Frame == nil && (step.Operation == NoOperation || step.Kind == node.StepDecision) {
 			key := fmt.Sprint(step.Machine, step.Shard, step.Text)
-			if counts[key]++; counts[key] > 2 {
+			counts[key]++
+			if counts[key] > 2 {
 				steps[latest[key]].Text = ""
 				step.Text += fmt.Sprintf(" (%d times)", counts[key])
 			}
@@ -228,7 +236,8 @@ func (r *Recording) nodeIDs() string {
 
 // Waits summarizes an operation until its client stopped waiting: what it waited for last and longest, and where it failed.
 func (r *Recording) Waits(operation int) (facts []Fact) {
-	own, end := r.stepsOf(operation), r.endedAt(operation)
+	own := r.stepsOf(operation)
+	end := r.endedAt(operation)
 	if len(own) == 0 {
 		return nil
 	}
@@ -240,7 +249,8 @@ func (r *Recording) Waits(operation int) (facts []Fact) {
 		case step.Frame != nil:
 			frames = append(frames, step)
 		case step.Kind == node.StepWait && (failures == nil || step.Machine == failures[len(failures)-1].Machine): // only that node can retry
-			waits, failures = append(waits, step), nil
+			waits = append(waits, step)
+			failures = nil
 		case step.Kind == node.StepDecision:
 			decisions = append(decisions, step)
 		case step.Kind == node.StepFailure:
@@ -272,7 +282,8 @@ func (r *Recording) Waits(operation int) (facts []Fact) {
 			facts = facts[:1]
 			add("Longest wait", s, ", for "+elapsed(took))
 		}
-		longest, end = max(longest, end-s.At), s.At
+		longest = max(longest, end-s.At)
+		end = s.At
 	}
 
 	for _, s := range latestOfEach(decisions, func(s *follow.Step) string { name, _, _ := strings.Cut(s.Code(1), " "); return name }) {
@@ -355,7 +366,8 @@ func (f *failure) addFollowed(page *Page, r *Recording) {
 		return
 	}
 
-	s, end := Selection{Operation: f.followed()}, f.brokenAt
+	s := Selection{Operation: f.followed()}
+	end := f.brokenAt
 	var stall []Fact
 	if s.Operation != NoOperation {
 		page.FollowFlags = fmt.Sprintf("--follow %d", s.Operation)
@@ -382,7 +394,8 @@ func (f *failure) addFollowed(page *Page, r *Recording) {
 	gap := false
 	for i, line := range lines {
 		line.Gap = gap
-		if gap = i >= headerLines && i < len(lines)-maxLines && !line.Subject; !gap {
+		gap = i >= headerLines && i < len(lines)-maxLines && !line.Subject
+		if !gap {
 			page.Steps = append(page.Steps, line)
 		}
 	}

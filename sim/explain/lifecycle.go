@@ -112,7 +112,8 @@ func (f *failure) row(i int) Row {
 		r.Full = fmt.Sprintf("operation %d, sent at %s: ", o.ID, since(time.Duration(o.Call))) + r.Full
 	}
 
-	r.What, r.Response = f.what(s), f.responseText(s)
+	r.What = f.what(s)
+	r.Response = f.responseText(s)
 	if f.isDiscarded(s) {
 		r.What += " (later discarded by a recovery)"
 	}

@@ -36,14 +36,16 @@ func (f *failure) loadFacts() (facts []Fact) {
 		return nil
 	}
 
-	calls, bytes := map[string][]call{}, map[string]int{}
+	calls := map[string][]call{}
+	bytes := map[string]int{}
 	for _, c := range pending {
 		req := c.operation.Request
 		kind := req.Action()
 		if r := req.Resource(); r.Name != "" {
 			kind += fmt.Sprintf(" on %v", r)
 		}
-		if kind += c.via(); c.responded > 0 && c.responded <= f.brokenAt {
+		kind += c.via()
+		if c.responded > 0 && c.responded <= f.brokenAt {
 			kind += ", whose clients have yet to read the response"
 		}
 
@@ -94,9 +96,11 @@ func (f *failure) loadBand(calls []call) (band Band) {
 	}
 
 	level := func(n int) int { return bits.Len(uint(2 * n / manyPending)) }
-	pending, peak, from := 0, 0, time.Duration(0)
+	var pending, peak int
+	var from time.Duration
 	for _, at := range slices.Sorted(maps.Keys(changes)) {
-		if pending += changes[at]; level(pending) == level(peak) && at < f.end {
+		pending += changes[at]
+		if level(pending) == level(peak) && at < f.end {
 			peak = max(peak, pending)
 			continue
 		}
@@ -104,7 +108,8 @@ func (f *failure) loadBand(calls []call) (band Band) {
 		if label := fmt.Sprintf("≤ %d", peak); peak > 0 {
 			band.Bars = append(band.Bars, Bar{From: seconds(from), To: seconds(at), Class: "counts", Label: label, Title: label + " pending"})
 		}
-		peak, from = pending, at
+		peak = pending
+		from = at
 	}
 	return band
 }

@@ -47,7 +47,8 @@ type words struct {
 
 // learn collects the short forms of a run's IDs and the descriptions of its handles.
 func (w *words) learn(h *model.History) {
-	pairs, known := []string{"AWS.SimpleQueueService.", ""}, map[string]bool{"": true}
+	pairs := []string{"AWS.SimpleQueueService.", ""}
+	known := map[string]bool{"": true}
 	replace := func(name string, by func(string) string) {
 		if !known[name] {
 			known[name] = true

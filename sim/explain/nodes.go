@@ -67,7 +67,8 @@ func (f *failure) addToNode(n *nodeLane, e *sim.Event) {
 	}
 	switch e.Kind {
 	case sim.EventStart:
-		if n.up = len(n.process.Bars); !n.used {
+		n.up = len(n.process.Bars)
+		if !n.used {
 			n.unready.Bars = append(n.unready.Bars, Bar{From: at, To: seconds(f.end), Class: "unready", Label: "not ready", Title: "not ready"})
 		}
 		label := fmt.Sprintf("up, boot %d", e.Number)
@@ -82,7 +83,8 @@ func (f *failure) addToNode(n *nodeLane, e *sim.Event) {
 			Label: "paused", Title: "paused: the node handles no events, but its clock advances"})
 	case sim.EventResume:
 		if n.paused >= 0 {
-			n.process.Bars[n.paused].To, n.paused = at, -1
+			n.process.Bars[n.paused].To = at
+			n.paused = -1
 		}
 	case sim.EventLeads:
 		label := fmt.Sprintf("leads shard %d, term %d", e.Shard, e.Number)
@@ -128,7 +130,8 @@ func (f *failure) addFault(n *nodeLane, e *sim.Event, addMarker func(class, labe
 // addHealth ends the bar of the previous readiness result, and begins one if the node is up but not ready.
 func (n *nodeLane) addHealth(e *sim.Event, end float64) {
 	n.endUnready(seconds(e.At), end)
-	if n.used = e.Number == 1; !n.used && n.up >= 0 {
+	n.used = e.Number == 1
+	if !n.used && n.up >= 0 {
 		n.unready.Bars = append(n.unready.Bars, Bar{From: seconds(e.At), To: end, Class: "unready", Label: e.Text, Title: e.Text})
 	}
 }
@@ -144,7 +147,8 @@ func (n *nodeLane) endUnready(at, end float64) {
 func (n *nodeLane) close(at float64) {
 	for _, open := range []*int{&n.up, &n.paused} {
 		if *open >= 0 {
-			n.process.Bars[*open].To, *open = at, -1
+			n.process.Bars[*open].To = at
+			*open = -1
 		}
 	}
 	for shard := range n.leads {

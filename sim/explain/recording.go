@@ -18,12 +18,16 @@ type Recording struct {
 
 // Watch sets options so that the run is recorded in r.
 func (r *Recording) Watch(options *sim.Options) {
-	options.Trace, options.Follow = &r.Trace, &r.log
+	options.Trace = &r.Trace
+	options.Follow = &r.log
 	options.Watch = func(e sim.Event) { r.Events = append(r.Events, e) }
 }
 
 // BreakAt makes the run call stop before the event with a number that [Recording.Follow] has listed, and at each of its steps.
-func (r *Recording) BreakAt(event uint64, stop func()) { r.log.BreakAt, r.log.Break = event, stop }
+func (r *Recording) BreakAt(event uint64, stop func()) {
+	r.log.BreakAt = event
+	r.log.Break = stop
+}
 
 // position is a command of a shard's log.
 type position struct {
@@ -98,13 +102,17 @@ func newIndex(events []sim.Event) *index {
 			x.violations[e.Violation] = e.At
 			continue
 		case sim.EventRequest:
-			c.operation, c.node, c.balanced = e.Request, int(e.Node), e.Node == 0
+			c.operation = e.Request
+			c.node = int(e.Node)
+			c.balanced = e.Node == 0
 		case sim.EventResponse:
 			if c.ended == 0 {
-				c.errorCode, c.responded = e.Text, e.At
+				c.errorCode = e.Text
+				c.responded = e.At
 			}
 		case sim.EventEnd:
-			c.node, c.ended = int(e.Node), e.At
+			c.node = int(e.Node)
+			c.ended = e.At
 		default:
 			continue
 		}

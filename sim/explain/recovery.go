@@ -33,7 +33,8 @@ func (f *failure) committedAt(commit int) time.Duration {
 	var eraBegan time.Duration
 	for i := 0; c.At.Era > 0 && i <= commit; i++ {
 		if r, ok := f.history.Commits[i].Request.(*model.Rollback); ok && r.Kept.Shard == c.At.Shard {
-			if eraBegan = time.Duration(r.At); i == commit {
+			eraBegan = time.Duration(r.At)
+			if i == commit {
 				return eraBegan
 			}
 		}

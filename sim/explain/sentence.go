@@ -95,7 +95,8 @@ func (f *failure) wrongResponse() string {
 		return ""
 	}
 
-	s, answered := &f.steps[f.broken], model.Success
+	s := &f.steps[f.broken]
+	answered := model.Success
 	if _, err := s.response(); err != nil {
 		answered = codeOf(err)
 	}

@@ -20,19 +20,27 @@ var numbers = regexp.MustCompile(`\d+(\.\d+)?`)
 // made progress until shortly before end.
 func (r *Recording) stall(end time.Duration) (began time.Duration, facts []Fact) {
 	var last, mostRepeated follow.Step
-	seen, repeats, most := map[string]bool{}, map[string]int{}, 0
+	seen := map[string]bool{}
+	repeats := map[string]int{}
+	most := 0
 	for _, step := range r.log.Steps {
-		if step.At >= end || step.Machine == 0 || step.Operation != NoOperation || step.Frame != nil || chatter.MatchString(step.Text) ||
-			strings.HasPrefix(step.Text, "probe: ") {
+		if step.At >= end || !mayBeProgress(step) {
 			continue
 		}
 
 		key := fmt.Sprint(step.Machine, step.Shard, numbers.ReplaceAllString(step.Text, ""))
 		if !seen[key] {
-			seen[key], last, most = true, step, 0
+			seen[key] = true
+			last = step
+			most = 0
 			clear(repeats)
-		} else if repeats[key]++; repeats[key] > most {
-			mostRepeated, most = step, repeats[key]
+			continue
+		}
+
+		repeats[key]++
+		if repeats[key] > most {
+			mostRepeated = step
+			most = repeats[key]
 		}
 	}
 
@@ -45,6 +53,17 @@ func (r *Recording) stall(end time.Duration) (began time.Duration, facts []Fact)
 		facts = append(facts, factOf("Repeated since", mostRepeated, fmt.Sprintf(", %d times in all", most)))
 	}
 	return last.At, facts
+}
+
+// mayBeProgress reports whether a step is a node's own activity, and not routine.
+func mayBeProgress(step follow.Step) bool {
+	switch {
+	case step.Machine == 0: // a client or the simulator took it
+		return false
+	case step.Operation != NoOperation, step.Frame != nil: // requests and frames continue during a stall
+		return false
+	}
+	return !chatter.MatchString(step.Text) && !strings.HasPrefix(step.Text, "probe: ")
 }
 
 // controlPlane returns the faults of an outage, the latest node registry and the controller's latest decision up to an instant.

@@ -59,7 +59,8 @@ func (f *failure) addSteps() {
 func (f *failure) story() []spec.Step {
 	v := f.violation
 	story := spec.Story(f.history, v.Queue, v.Message)
-	told, shards := map[int]bool{}, map[uint32]bool{}
+	told := map[int]bool{}
+	shards := map[uint32]bool{}
 	for _, s := range story {
 		told[s.Commit] = true
 	}
@@ -69,7 +70,8 @@ func (f *failure) story() []spec.Step {
 		_, rollsBack := c.Request.(*model.Rollback)
 		named := v.Location != nil && c.At.Location() == *v.Location
 		if !told[i] && (named || f.topicTexts[i] != "" || (rollsBack && shards[c.At.Shard])) {
-			story, told[i] = append(story, spec.StepOfCommit(f.history, i)), true
+			story = append(story, spec.StepOfCommit(f.history, i))
+			told[i] = true
 			story[len(story)-1].Operation = slices.IndexFunc(f.history.Operations, func(o model.Operation) bool {
 				return o.At != nil && *o.At == c.At
 			})

@@ -86,7 +86,8 @@ func (f *failure) phases() []Bar {
 func (f *failure) subjectLane() (Lane, bool) {
 	lane := Lane{Label: f.subject(), Note: "visible / in flight / delayed", Kind: "message", Rows: make([]Band, 1)}
 	if f.violation.Message != "" {
-		lane.Label, lane.Note = "message "+short(f.violation.Message), "per the specification"
+		lane.Label = "message " + short(f.violation.Message)
+		lane.Note = "per the specification"
 	}
 
 	band := &lane.Rows[0]
@@ -146,7 +147,8 @@ func (f *failure) stateBars(s *step, row int, end time.Duration) []Bar {
 // networkLane shows when the network was partitioned.
 func (f *failure) networkLane() (Lane, bool) {
 	lane := Lane{Label: "network", Kind: "network", Rows: make([]Band, 1)}
-	band, open := &lane.Rows[0], -1
+	band := &lane.Rows[0]
+	open := -1
 	for i := range f.events {
 		e := &f.events[i]
 		if e.Kind != sim.EventLinks {
@@ -154,7 +156,8 @@ func (f *failure) networkLane() (Lane, bool) {
 		}
 
 		if open >= 0 {
-			band.Bars[open].To, open = seconds(e.At), -1
+			band.Bars[open].To = seconds(e.At)
+			open = -1
 		}
 		if e.Text != "" {
 			open = len(band.Bars)

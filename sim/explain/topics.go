@@ -58,7 +58,9 @@ func (f *failure) publication() *publication {
 
 // findPublication returns the publication with an ID, or whose copy has that ID. It returns nil for any other message.
 func findPublication(h *model.History, id string) *publication {
-	bodies, byBody := map[string]string{}, map[string]*publication{}
+	bodies := map[string]string{}
+	byBody := map[string]*publication{}
+
 	for i := range h.Commits {
 		switch resp := h.Commits[i].Response.(type) {
 		case *wire.ReceiveMessageResponse:
@@ -68,7 +70,8 @@ func findPublication(h *model.History, id string) *publication {
 		case *wire.PublishResponse:
 			req := h.Commits[i].Request.(*wire.PublishRequest)
 			for j := range min(len(req.Entries), len(resp.Messages)) {
-				body, given := req.Entries[j].MessageBody, resp.Messages[j].MessageID
+				body := req.Entries[j].MessageBody
+				given := resp.Messages[j].MessageID
 				if byBody[body] == nil {
 					byBody[body] = &publication{topic: req.Resource(), body: body}
 				}
@@ -79,19 +82,23 @@ func findPublication(h *model.History, id string) *publication {
 			}
 		}
 	}
+
 	return byBody[bodies[id]]
 }
 
 // topicSteps describes the commands that decide where the publication goes and take it there, by their index in the history.
 func (f *failure) topicSteps() map[int]string {
-	p, texts := f.published, map[int]string{}
+	p := f.published
+	texts := map[int]string{}
 	if p == nil {
 		return texts
 	}
 
-	subscriptions, arrived := map[string]string{}, map[copyNumber]bool{}
+	subscriptions := map[string]string{}
+	arrived := map[copyNumber]bool{}
 	for i := range f.history.Commits {
-		c, text := &f.history.Commits[i], ""
+		c := &f.history.Commits[i]
+		text := ""
 		switch r := c.Request.(type) {
 		case *wire.SubscribeRequest:
 			if resp, ok := c.Response.(*wire.SubscribeResponse); ok && p.covers(r) {
@@ -203,7 +210,8 @@ func (p *publication) arrives(r *model.Accept, shard uint32, arrived map[copyNum
 		if arrived[n] {
 			t.Target += " (again)"
 		}
-		queues, arrived[n] = append(queues, t.Target), true
+		queues = append(queues, t.Target)
+		arrived[n] = true
 	}
 
 	if len(queues) == 0 {

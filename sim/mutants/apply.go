@@ -86,7 +86,8 @@ func (m *Mutant) apply(root string, packages map[string][]*function) error {
 
 		body, ok := bodies[f]
 		if !ok {
-			body, firstEdit[f] = f.body, len(f.body)
+			body = f.body
+			firstEdit[f] = len(f.body)
 		}
 		found := places(body, e.Old)
 		if len(found) != 1 {

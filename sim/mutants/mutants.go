@@ -95,9 +95,10 @@ func parse(text string) (all []Mutant, err error) {
 		m := Mutant{}
 		m.Name, m.Profile, _ = strings.Cut(head, " ")
 		class, _, ok := strings.Cut(m.Name, "-")
-		if m.Class = strings.TrimLeft(class, "0"); !ok {
+		if !ok {
 			return nil, fmt.Errorf("invalid mutant name %q: want CLASS-NAME", head)
 		}
+		m.Class = strings.TrimLeft(class, "0")
 
 		for line := range strings.SplitSeq(rest, "\n") {
 			if err := m.add(line); err != nil {

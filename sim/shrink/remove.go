@@ -106,7 +106,8 @@ func (s *shrinker) remove(group grouping) {
 		seen := map[string]bool{"": true}
 		for _, it := range slices.Backward(itemsOf(&s.Plan)) {
 			if name := group(it); !seen[name] {
-				seen[name], names = true, append(names, name)
+				seen[name] = true
+				names = append(names, name)
 			}
 		}
 		return names

@@ -47,14 +47,16 @@ func Minimize(failing Failing, attempt Attempt) sim.Plan {
 	s := &shrinker{Failing: failing, attempt: attempt, effort: 1}
 	for s.effort <= maxSmallEffort || (!s.isSmall() && s.effort <= maxEffort) {
 		before := s.size()
-		if s.round(); s.size()*5 >= before*4 {
+		s.round()
+		if s.size()*5 >= before*4 {
 			s.effort *= 2
 		} else {
 			s.effort = min(s.effort, maxSmallEffort)
 		}
 	}
 
-	if s.effort = 1; s.isSmall() {
+	s.effort = 1
+	if s.isSmall() {
 		s.simplifySteps()
 		s.removePairs()
 		s.round()
@@ -113,7 +115,8 @@ func (s *shrinker) try(variations, candidates int, candidate func(i int) sim.Pla
 func reduce[T any](s *shrinker, list func() []T, apply func([]T) sim.Plan) {
 	changes := list()
 	for size := len(changes); size > 0; size = min((size+1)/2, size-1, len(changes)) {
-		chunks, variations := slices.Collect(slices.Chunk(changes, size)), s.effort
+		chunks := slices.Collect(slices.Chunk(changes, size))
+		variations := s.effort
 		if !s.isSmall() {
 			variations = min(variations, chunksPerEffort*s.effort/len(chunks))
 		}

@@ -98,7 +98,9 @@ func File(name, text string) (string, error) {
 }
 
 func (f *file) function(d *ast.FuncDecl) {
-	name, receiver, params := d.Name.Name, "nil", []string{}
+	name := d.Name.Name
+	receiver := "nil"
+	params := []string{}
 	for _, list := range []*ast.FieldList{d.Recv, d.Type.Params} {
 		for _, p := range cmp.Or(list, &ast.FieldList{}).List {
 			for _, n := range p.Names {
@@ -112,8 +114,10 @@ func (f *file) function(d *ast.FuncDecl) {
 	if d.Recv != nil {
 		r := d.Recv.List[0]
 		kind, _, _ := strings.Cut(types.ExprString(r.Type), "[")
-		if name = strings.TrimPrefix(kind, "*") + "." + name; kind[0] == '*' && len(r.Names) == 1 && r.Names[0].Name != "_" {
-			receiver, params = params[0], append(params[1:], params[0])
+		name = strings.TrimPrefix(kind, "*") + "." + name
+		if kind[0] == '*' && len(r.Names) == 1 && r.Names[0].Name != "_" {
+			receiver = params[0]
+			params = append(params[1:], params[0])
 		}
 	}
 
@@ -158,7 +162,8 @@ func (f *file) nameResults(list *ast.FieldList) (names, ends []string) {
 				name = result.Names[i].Name
 			}
 
-			switch names = append(names, name); types.ExprString(result.Type) {
+			names = append(names, name)
+			switch types.ExprString(result.Type) {
 			case "error":
 				ends[0] = name
 			case "bool":

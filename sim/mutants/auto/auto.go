@@ -98,7 +98,8 @@ func newLoader(root string, dirs []string) (*loader, error) {
 		return nil, err
 	}
 
-	files, exports := map[string][]string{}, map[string]string{}
+	files := map[string][]string{}
+	exports := map[string]string{}
 	for list := json.NewDecoder(strings.NewReader(out)); list.More(); {
 		var p struct {
 			ImportPath, Export string
@@ -107,7 +108,8 @@ func newLoader(root string, dirs []string) (*loader, error) {
 		if err := list.Decode(&p); err != nil {
 			return nil, err
 		}
-		files[p.ImportPath], exports[p.ImportPath] = p.GoFiles, p.Export
+		files[p.ImportPath] = p.GoFiles
+		exports[p.ImportPath] = p.Export
 	}
 
 	open := func(name string) (io.ReadCloser, error) { return os.Open(exports[name]) }
@@ -131,7 +133,8 @@ func (l *loader) sites(dir string) ([]Site, error) {
 		if err != nil {
 			return nil, err
 		}
-		trees, sources = append(trees, tree), append(sources, &source{string(text), tree.Name.Name, f.offset(tree.Name.End())})
+		trees = append(trees, tree)
+		sources = append(sources, &source{string(text), tree.Name.Name, f.offset(tree.Name.End())})
 	}
 
 	if _, err := (&types.Config{Importer: l.compiled}).Check("sqsd/"+dir, f.positions, trees, f.info); err != nil {
@@ -139,7 +142,8 @@ func (l *loader) sites(dir string) ([]Site, error) {
 	}
 
 	for i, tree := range trees {
-		if f.source = sources[i]; !skippedFile.MatchString(f.positions.File(tree.Pos()).Name()) {
+		f.source = sources[i]
+		if !skippedFile.MatchString(f.positions.File(tree.Pos()).Name()) {
 			ast.Inspect(tree, f.declaration)
 		}
 	}
@@ -150,7 +154,8 @@ func (l *loader) sites(dir string) ([]Site, error) {
 func output(dir, program string, args ...string) (string, error) {
 	var stderr bytes.Buffer
 	command := exec.Command(program, args...)
-	command.Dir, command.Stderr = dir, &stderr
+	command.Dir = dir
+	command.Stderr = &stderr
 	out, err := command.Output()
 	if err != nil {
 		return "", fmt.Errorf("%s %s: %w: %s", program, args[0], err, bytes.TrimSpace(stderr.Bytes()))

@@ -39,9 +39,11 @@ type edit struct {
 // come from one call of [Find].
 func Instrument(root string, sites []Site) (changed map[string]string) {
 	changed = map[string]string{}
-	ids, edits := map[string][]string{}, map[string][]edit{}
+	ids := map[string][]string{}
+	edits := map[string][]edit{}
 	for _, s := range sites {
-		r, name := s.rewrite, fmt.Sprintf("autoSwitches[%d]", len(ids[s.Package()]))
+		r := s.rewrite
+		name := fmt.Sprintf("autoSwitches[%d]", len(ids[s.Package()]))
 		ids[s.Package()] = append(ids[s.Package()], s.ID)
 		edits[s.File] = append(edits[s.File],
 			edit{span{r.begin, r.begin}, strings.ReplaceAll(r.before, self, name), r.order},

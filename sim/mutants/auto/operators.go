@@ -30,7 +30,8 @@ func (f *finder) declaration(n ast.Node) bool {
 		ast.Inspect(n.Body, f.visit)
 		return false
 	case *ast.FuncDecl:
-		if f.function = n.Name.Name; n.Recv != nil {
+		f.function = n.Name.Name
+		if n.Recv != nil {
 			receiver, _, _ := strings.Cut(types.ExprString(n.Recv.List[0].Type), "[")
 			f.function = strings.TrimPrefix(receiver, "*") + "." + f.function
 		}
@@ -159,11 +160,14 @@ func (f *finder) binary(e *ast.BinaryExpr) {
 			return
 		}
 
-		mutated, change := replacements[op], f.replacement(e, op)
+		mutated := replacements[op]
+		change := f.replacement(e, op)
 		if op == "*" && f.constant(e.X) {
-			mutated, change = "right", "replace "+f.quote(e)+" with "+f.quote(e.Y)
+			mutated = "right"
+			change = "replace " + f.quote(e) + " with " + f.quote(e.Y)
 		} else if mutated == "" || f.equals(e.Y, "1") {
-			mutated, change = "left", "replace "+f.quote(e)+" with "+f.quote(e.X)
+			mutated = "left"
+			change = "replace " + f.quote(e) + " with " + f.quote(e.X)
 		}
 		asCall.before = fmt.Sprintf("autoToggle.Arithmetic(%s, %q, %q, ", self, op, mutated)
 		f.add(e, "arithmetic", change, asCall)
@@ -185,12 +189,14 @@ func (f *finder) extreme(e *ast.CallExpr) {
 func (f *finder) dropOperands(chain *ast.BinaryExpr) {
 	operands := []ast.Expr{chain}
 	for b, ok := chain, true; ok && b.Op == chain.Op; b, ok = b.X.(*ast.BinaryExpr) {
-		f.covered[b], operands = true, slices.Replace(operands, 0, 1, b.X, b.Y)
+		f.covered[b] = true
+		operands = slices.Replace(operands, 0, 1, b.X, b.Y)
 	}
 
 	neutral := chain.Op == token.LAND
 	for i, e := range operands {
-		if f.covered[e] = !logical(e); f.diagnostic(e) {
+		f.covered[e] = !logical(e)
+		if f.diagnostic(e) {
 			continue
 		}
 
@@ -212,7 +218,9 @@ func (f *finder) add(n ast.Node, operator, change string, r rewrite) {
 	begin, end := f.positions.Position(n.Pos()), f.positions.Position(n.End())
 	kind := strings.ReplaceAll(path.Dir(begin.Filename), "/", "-") + "." + f.function + "." + operator
 	f.ordinals[kind]++
-	r.span, r.order = span{begin.Offset, end.Offset}, len(f.sites)
+
+	r.span = span{begin.Offset, end.Offset}
+	r.order = len(f.sites)
 	f.sites = append(f.sites, Site{
 		ID: fmt.Sprintf("%s.%d", kind, f.ordinals[kind]), File: begin.Filename, Line: begin.Line, Change: change,
 		lastLine: end.Line, source: f.source, rewrite: r,

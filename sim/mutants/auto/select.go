@@ -35,7 +35,9 @@ func ChangedSince(root, commit string, sites []Site) ([]Site, error) {
 	}
 
 	type lines struct{ first, last int }
-	changed, added, file := map[string][]lines{}, strings.Fields(untracked), ""
+	changed := map[string][]lines{}
+	added := strings.Fields(untracked)
+	file := ""
 	for line := range strings.Lines(diff) {
 		if name, ok := strings.CutPrefix(line, "+++ "); ok {
 			file = strings.TrimSpace(name)

@@ -62,7 +62,8 @@ func (s *Switch) Hit(differs bool) bool {
 	if !differs {
 		return false
 	}
-	if s.hits++; s.hits == 1 && os.Getenv(HitMarker) != "" {
+	s.hits++
+	if s.hits == 1 && os.Getenv(HitMarker) != "" {
 		fmt.Fprintf(os.Stderr, "\n%s %s\n", HitMarker, s.id)
 	}
 	return s.Active
@@ -83,7 +84,8 @@ func (s *Switch) Operand(value, forced bool, later func() bool) (result bool) {
 
 	defer func() {
 		if recover() != nil {
-			s.panicked, result = true, s.Force(value, forced)
+			s.panicked = true
+			result = s.Force(value, forced)
 		}
 	}()
 	s.Hit(later() == forced)
@@ -108,7 +110,8 @@ type Number interface {
 
 // Arithmetic applies op to a and b, or mutated in the mutant. The operations "left" and "right" return that operand.
 func Arithmetic[T Number](s *Switch, op, mutated string, a, b T) T {
-	value, other := apply(op, a, b), apply(mutated, a, b)
+	value := apply(op, a, b)
+	other := apply(mutated, a, b)
 	if s.Hit(value != other) {
 		return other
 	}
