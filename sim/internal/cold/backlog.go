@@ -67,13 +67,15 @@ func (t *trial) prepareBacklogs() (resume func()) {
 
 func (t *trial) prepareBacklog(shard int) (resume func()) {
 	target := t.createQueue(t.random.IntN(t.shards), fmt.Sprint("target", shard, "-"), nil)
-	groups, consumers := engine.OneOf(t.random, 0, manyGroups), t.consumers
+	groups := engine.OneOf(t.random, 0, manyGroups)
+	consumers := t.consumers
 	var attributes wire.Pairs
 	switch t.Backlog {
 	case standard:
 		groups = 0
 	case fifo:
-		groups, attributes = manyGroups, attributes.With(wire.AttrFIFOQueue, "true").With(wire.AttrContentBasedDedup, "true")
+		groups = manyGroups
+		attributes = attributes.With(wire.AttrFIFOQueue, "true").With(wire.AttrContentBasedDedup, "true")
 	case fair:
 		groups = manyGroups
 	case deadLetters:

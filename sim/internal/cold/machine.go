@@ -38,14 +38,20 @@ func (t *trial) newMachine(disks *simdisk.Env, id node.NodeID, peers []node.Node
 	m := &machine{trial: t, id: id, disk: simdisk.New(disks, id, disks.Device.Latency), timers: map[time.Duration]bool{}}
 	m.replicas = make([]*node.Replica, t.shards)
 
-	c, clocks := t.config, node.ClockTable{}
-	c.Node, c.Shards, c.Peers, c.Incarnation, c.Account, c.Region = id, t.shards, peers, 1, namespace.Account, namespace.Region
+	c := t.config
+	c.Node = id
+	c.Shards = t.shards
+	c.Peers = peers
+	c.Incarnation = 1
+	c.Account = namespace.Account
+	c.Region = namespace.Region
 	c.Flow = flow.New(flow.Config{CallTimeout: c.CallTimeout, Runtime: poolClock{engine: t.Engine}, Logger: slog.New(slog.DiscardHandler)})
 	c.Budget = &node.Budget{
 		PendingBytes: flow.DefaultBudget / 2, CheckpointBytes: 1 << 30, KeepBytes: 1 << 30, DueBatch: node.DefaultDueBudget,
 	}
 	c.Post = func(shard node.ShardID, f func(*node.Replica)) { m.post(0, func() { f(m.replicas[shard]) }) }
 
+	clocks := node.ClockTable{}
 	for c.Shard = range node.ShardID(t.shards) {
 		env := node.Env{
 			Clock: m, Network: m, Host: m, Clocks: clocks, Random: engine.NewByteStream(t.random.Uint64(), "replica"),
@@ -64,7 +70,8 @@ func (t *trial) newMachine(disks *simdisk.Env, id node.NodeID, peers []node.Node
 // post runs an event after a delay, and then a round of the loop.
 func (m *machine) post(delay time.Duration, event func()) {
 	m.trial.After(delay, func() {
-		if event(); !m.scheduled {
+		event()
+		if !m.scheduled {
 			m.scheduled = true
 			m.trial.At(max(m.trial.Now(), m.busyUntil), m.advance)
 		}
@@ -78,7 +85,8 @@ func (m *machine) advance() {
 		}
 	})
 
-	m.scheduled, m.busyUntil = false, m.trial.Now()+work.Cost()+wait
+	m.scheduled = false
+	m.busyUntil = m.trial.Now() + work.Cost() + wait
 	if work.DeviceReads > maxLoopReads {
 		m.trial.violate(model.GracefulOverload, "the event loop of node %d waited for %d cold reads", m.id, work.DeviceReads)
 	}

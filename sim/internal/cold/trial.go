@@ -153,7 +153,8 @@ func (t *trial) useNeighbour(ref wire.QueueRef) {
 
 // call sends a request to any node, and retries it while it is rejected for overload.
 func (t *trial) call(req wire.Request, then func(wire.Response)) {
-	m, c := engine.OneOf(t.random, t.machines...), &node.Call{Request: req}
+	m := engine.OneOf(t.random, t.machines...)
+	c := &node.Call{Request: req}
 	c.Done = func(r node.Result) {
 		c.Memory.Release()
 		switch {
@@ -171,9 +172,13 @@ func (t *trial) call(req wire.Request, then func(wire.Response)) {
 
 // do sends requests concurrently, and waits for their responses.
 func (t *trial) do(requests ...wire.Request) []wire.Response {
-	responses, left := make([]wire.Response, len(requests)), len(requests)
+	responses := make([]wire.Response, len(requests))
+	left := len(requests)
 	for i, req := range requests {
-		t.call(req, func(r wire.Response) { responses[i], left = r, left-1 })
+		t.call(req, func(r wire.Response) {
+			responses[i] = r
+			left--
+		})
 	}
 	t.await("a request is not served", func() bool { return left == 0 })
 	return responses

@@ -68,7 +68,8 @@ func (r Random) Pick(weights []int) int {
 
 	n := r.IntN(total)
 	for i, w := range weights {
-		if n -= w; n < 0 {
+		n -= w
+		if n < 0 {
 			return i
 		}
 	}

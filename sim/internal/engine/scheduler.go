@@ -48,7 +48,8 @@ func (q *eventQueue) pop() event {
 		if child+1 < n && q.heap[child+1].before(&q.heap[child]) {
 			child++
 		}
-		q.heap[hole], hole = q.heap[child], child
+		q.heap[hole] = q.heap[child]
+		hole = child
 	}
 	q.siftUp(hole, last)
 

@@ -58,9 +58,13 @@ type Log struct {
 
 // Start begins to record a run.
 func (l *Log) Start(e *engine.Engine) {
-	l.engine, l.Differences = e, map[string][]string{}
-	l.operations, l.latest, l.frames = map[any]int{}, map[any]string{}, map[*byte]*Frame{}
-	e.Trace.OnLine, e.BeforeEvent = l.addLine, l.mayBreak
+	l.engine = e
+	l.Differences = map[string][]string{}
+	l.operations = map[any]int{}
+	l.latest = map[any]string{}
+	l.frames = map[*byte]*Frame{}
+	e.Trace.OnLine = l.addLine
+	e.BeforeEvent = l.mayBreak
 }
 
 func (l *Log) mayBreak() {
@@ -71,7 +75,8 @@ func (l *Log) mayBreak() {
 
 // Add records a step, with the current time and stack.
 func (l *Log) Add(s Step) {
-	s.At, s.Event = l.engine.Now(), l.engine.Events()
+	s.At = l.engine.Now()
+	s.Event = l.engine.Events()
 	if s.Frame == nil {
 		var stack [24]uintptr
 		s.stack = slices.Clone(stack[:runtime.Callers(2, stack[:])])
@@ -181,10 +186,12 @@ var (
 func (s *Step) Code(depth int) string {
 	var names []string
 	previous := "" // a closure has the name of its function
-	for frames, more := runtime.CallersFrames(s.stack), true; more && len(names) < depth; {
+	frames := runtime.CallersFrames(s.stack)
+	for more := true; more && len(names) < depth; {
 		var f runtime.Frame
 		f, more = frames.Next()
-		name, at := syntax.ReplaceAllString(f.Function, ""), strings.LastIndex(f.File, "/node/")
+		name := syntax.ReplaceAllString(f.Function, "")
+		at := strings.LastIndex(f.File, "/node/")
 		if strings.HasPrefix(f.Function, "sqsd/node") && at >= 0 && !plumbing.MatchString(name) && name != previous {
 			previous = name
 			name = fmt.Sprintf("%s (%s:%d)", strings.TrimPrefix(path.Ext(name), "."), f.File[at+1:], f.Line)

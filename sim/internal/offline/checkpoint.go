@@ -112,9 +112,11 @@ func contentOf(m *queue.Machine) shardContent {
 			}
 			for _, seen := range page.Messages {
 				if seen.State == wire.Delayed && seen.Until <= m.Now() { // it awaits its step
-					seen.State, seen.Until = wire.Visible, 0
+					seen.State = wire.Visible
+					seen.Until = 0
 				}
-				c.messages[q.Name], req.After = append(c.messages[q.Name], seen), seen.Position
+				c.messages[q.Name] = append(c.messages[q.Name], seen)
+				req.After = seen.Position
 			}
 		}
 	}
@@ -147,7 +149,8 @@ func CheckCheckpoint(run Run, config node.Config, open func() *store.State, r, m
 		engine.Violate(model.AtomicMoves, "", "a copy of %v fails when its transfers are settled late: %v", model.Shard(config.Shard), err)
 	}
 	intact, _ = queue.Open(open(), config.Machine(nil)) // it has just been opened
-	records, classes := recordsByClass(open()), outboxKeys+counterKeys+engine.OneOf(moves, "", "", moveTaskKeys+catalogKeys+timeKeys)
+	records := recordsByClass(open())
+	classes := outboxKeys + counterKeys + engine.OneOf(moves, "", "", moveTaskKeys+catalogKeys+timeKeys)
 	maps.DeleteFunc(records, func(class byte, _ []memdisk.Record) bool { return strings.IndexByte(classes, class) < 0 })
 	checkLosses(run, config, open, intact, contentOf(intact), records, moves)
 }
@@ -157,7 +160,8 @@ func checkLosses(
 	run Run, config node.Config, open func() *store.State, intact *queue.Machine, want shardContent, records map[byte][]memdisk.Record,
 	r engine.Random,
 ) {
-	returning, messages := rejectTransfers(intact), recordsByClass(open())[messageKeys[0]]
+	returning := rejectTransfers(intact)
+	messages := recordsByClass(open())[messageKeys[0]]
 	isRouted := func(queue string) bool {
 		return run.Sharding.Owner(queue, max(config.Shards, int(config.Shard)+1)) == uint32(config.Shard)
 	}
@@ -263,7 +267,9 @@ func (c *checkpointRepair) checkQueue(q queue.BackupQueue) error {
 		return d.Found && wire.IsFIFO(d.Queue) == wire.IsFIFO(q.Name) && holdsMessages(d.Queue) && c.isRouted(d.Queue)
 	}
 
-	switch lost, reported := len(c.want.messages[q.Name])-len(want), c.reportOf(q.Name).Lost; {
+	lost := len(c.want.messages[q.Name]) - len(want)
+	reported := c.reportOf(q.Name).Lost
+	switch {
 	case c.lost.hasName(q.Name):
 		if len(want) > 0 && !slices.ContainsFunc(c.reported, isHeir) {
 			return fmt.Errorf("has lost its name, and no new queue has its %d readable messages", len(want))
@@ -281,7 +287,8 @@ func (c *checkpointRepair) checkQueue(q queue.BackupQueue) error {
 
 	for i, got := range c.got.messages[q.Name] {
 		if want[i].State == wire.Visible && c.hasCurrentDelay(q, got) {
-			got.State, got.Until = wire.Visible, 0
+			got.State = wire.Visible
+			got.Until = 0
 		}
 		if got.State == wire.Visible {
 			want[i] = endOverdueTimeout(q.Name, want[i], c.want.now)
@@ -311,7 +318,9 @@ func withoutRetentionStart(m wire.PeekedMessage) wire.PeekedMessage {
 // rebuilds the queue does not wait for that step.
 func endOverdueTimeout(queue string, m wire.PeekedMessage, now wire.Time) wire.PeekedMessage {
 	if m.State == wire.InFlight && m.Until <= now {
-		m.State, m.Until, m.InBackoff = wire.Visible, 0, false
+		m.State = wire.Visible
+		m.Until = 0
+		m.InBackoff = false
 		if wire.IsFIFO(queue) {
 			m.Message.ReceiptHandle = ""
 		}
@@ -344,7 +353,8 @@ func (c *checkpointRepair) checkOtherRecords() error {
 	}
 
 	for _, want := range c.want.topics {
-		key, before := wire.Topic(want.Name).Key(), len(want.Subscriptions)
+		key := wire.Topic(want.Name).Key()
+		before := len(want.Subscriptions)
 		kept := slices.DeleteFunc(slices.Clone(want.Subscriptions), func(s queue.BackupSubscription) bool {
 			return c.lost.has(subscriptionKeys, []byte(s.ID), nil)
 		})

@@ -65,7 +65,8 @@ func CheckCorruptExport(config node.Config, log, state disk.Reader, repaired Rep
 		if err != nil {
 			return
 		}
-		all, affected = append(all, m), append(affected, some...)
+		all = append(all, m)
+		affected = append(affected, some...)
 	}
 
 	for shard, m := range all {
@@ -145,7 +146,9 @@ func CheckExportOfCopies(config node.Config, log, state *memdisk.Content, r engi
 	}
 
 	applied, _ := store.NewReadOnlyState(c.state, shard, l.Meta().Generation).LoadApplied(c.config.Format) // zero before a checkpoint
-	if c.raft, c.applied = l, max(applied.Index, 1); c.applied < l.Meta().Index || c.applied+3 > l.Last() {
+	c.raft = l
+	c.applied = max(applied.Index, 1)
+	if c.applied < l.Meta().Index || c.applied+3 > l.Last() {
 		return
 	}
 
@@ -202,7 +205,9 @@ func (c *exportCopies) export(copies ...salvage.Copy) (got exported) {
 	}
 	b.InTransfer(func(next *queue.BackupMessage) { got.inTransfer = append(got.inTransfer, *next) })
 
-	if got.now, got.ingested = m.Now(), m.Summary().Ingested; m.Err() != nil {
+	got.now = m.Now()
+	got.ingested = m.Summary().Ingested
+	if m.Err() != nil {
 		engine.Violate(model.Durable, "", "cannot write the export of %v: %v", model.Shard(c.config.Shard), m.Err())
 	}
 	return got
@@ -218,7 +223,8 @@ func (c *exportCopies) requireAll(got exported, what string, mayLack func(body s
 
 // checkRedundantGaps loses only entries that the checkpoint covers or that the other copy has, so nothing may change.
 func (c *exportCopies) checkRedundantGaps() {
-	covered, first := c.index(c.raft.Meta().Index, c.applied), c.index(c.applied+1, c.raft.Last()-2)
+	covered := c.index(c.raft.Meta().Index, c.applied)
+	first := c.index(c.applied+1, c.raft.Last()-2)
 	a, b := c.without(covered, first), c.without(c.index(first+2, c.raft.Last()))
 	if got := c.withoutIncomingQueue(c.export(a, b)); !reflect.DeepEqual(got, c.want) {
 		engine.Violate(model.Durable, "", "two copies of %v that lack different entries export %d messages, which differ from its %d: %v",
@@ -265,7 +271,8 @@ func (c *exportCopies) checkFork() {
 	tick := store.EntryHeader{Format: node.NewestFormat, Stamp: queue.Stamp{Time: c.want.now + 1, Limits: queue.DefaultLimits()}}
 	later := fork(election, &raftpb.Entry{Index: new(index + 1), Term: election.Term, Data: codec.Append(nil, &tick)})
 
-	common, alone := c.export(fork(election)), c.export(later)
+	common := c.export(fork(election))
+	alone := c.export(later)
 	hasExpired := func(body string) bool { return common.has(body) && !alone.has(body) }
 	c.requireAll(c.export(c.without(), later), "forked logs", hasExpired)
 }

@@ -26,7 +26,8 @@ func beginEntry(m *queue.Machine, after wire.Time) {
 // interruptMoves returns a later checkpoint in which move tasks have messages in transfer. Some tasks are failing or being cancelled, and
 // some queues are purged. A cluster passes through these states too quickly to save them.
 func interruptMoves(run Run, config node.Config, s *store.State, c shardContent, r engine.Random) (open func() *store.State) {
-	m, target := continueCopy(config, s), run.RemoteQueue
+	m := continueCopy(config, s)
+	target := run.RemoteQueue
 	arnOf := func(name string) string { return wire.QueueARN(config.Region, config.Account, name) }
 
 	var later []wire.Request
@@ -138,9 +139,11 @@ func checkRunsOut(m *queue.Machine, outcome queue.Outcome) error {
 
 // checkLateOutcomes checks responses to transfers that arrive after a recovery, which must have no effect, or after their messages' expiry.
 func checkLateOutcomes(m *queue.Machine) error {
-	stale, pending := nextBatches(m, wholeBatch), m.Transfers()
+	stale := nextBatches(m, wholeBatch)
+	pending := m.Transfers()
 	m.Apply(&queue.RecoverCommand{}, false)
-	if settleAll(m, stale, queue.Accepted); m.Transfers() != pending {
+	settleAll(m, stale, queue.Accepted)
+	if m.Transfers() != pending {
 		return errors.New("a response from before a recovery settles transfers")
 	}
 	return checkRunsOut(m, queue.Rejected)

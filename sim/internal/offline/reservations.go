@@ -36,7 +36,9 @@ func checkGrowingBound(run Run, m *queue.Machine, c shardContent, r engine.Rando
 		return
 	}
 
-	name, body, largest := c.queues[i].Name, strings.Repeat("-", wire.MinMaximumMessageSize), 0
+	name := c.queues[i].Name
+	body := strings.Repeat("-", wire.MinMaximumMessageSize)
+	largest := 0
 	id, _ := m.Lookup(name)
 	for n := range 60 {
 		send := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: name}}
@@ -54,7 +56,9 @@ func checkGrowingBound(run Run, m *queue.Machine, c shardContent, r engine.Rando
 // checkCopyBounds checks that a Publish would reserve memory for all its copies.
 func checkCopyBounds(run Run, m *queue.Machine, c shardContent, r engine.Random) {
 	for _, t := range c.topics {
-		req, size, want := &wire.PublishRequest{TopicRef: wire.TopicRef{Name: t.Name}}, engine.OneOf(r, 10, 100_000), 0
+		req := &wire.PublishRequest{TopicRef: wire.TopicRef{Name: t.Name}}
+		size := engine.OneOf(r, 10, 100_000)
+		want := 0
 		for range r.Between(1, 3) {
 			filtered := r.Between(0, len(t.Subscriptions))
 			req.Entries = append(req.Entries, wire.PublishEntry{Excluded: make([]uint32, filtered)})

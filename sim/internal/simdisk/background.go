@@ -35,7 +35,8 @@ type readBatch struct {
 
 // Go implements disk.Background.
 func (s *Store) Go(priority disk.Priority, reads []func() error, done func(waited bool, err error)) {
-	d, b := s.volume.disk, &readBatch{store: s, unstarted: reads, unfinished: len(reads), done: done}
+	d := s.volume.disk
+	b := &readBatch{store: s, unstarted: reads, unfinished: len(reads), done: done}
 	if len(reads) == 0 {
 		s.after(0, b.complete)
 		return
@@ -59,12 +60,14 @@ func (d *Disk) startReads() {
 func (d *Disk) runRead(b *readBatch, read func() error) {
 	d.readers.current = b
 	work, wait := d.Meter(func() { b.err = cmp.Or(b.err, read()) })
-	d.readers.current, b.waited = nil, b.waited || wait > 0
+	d.readers.current = nil
+	b.waited = b.waited || wait > 0
 
 	b.store.after(work.Cost()+wait, func() {
 		d.readers.busy--
 		d.startReads()
-		if b.unfinished--; b.unfinished == 0 {
+		b.unfinished--
+		if b.unfinished == 0 {
 			b.complete()
 		}
 	})

@@ -81,7 +81,9 @@ func (d *Disk) readDevice(reads int) time.Duration {
 		return 0
 	}
 
-	now, device, n := d.env.Now(), d.env.Device, time.Duration(reads)
+	now := d.env.Now()
+	device := d.env.Device
+	n := time.Duration(reads)
 	start := max(now, d.cache.nextSlot, d.ReadsHangUntil)
 	if device.IOPS > 0 {
 		d.cache.nextSlot = start + n*time.Second/time.Duration(device.IOPS)

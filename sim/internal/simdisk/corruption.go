@@ -91,7 +91,8 @@ func (s *Store) withCorruption(r disk.Reader) disk.Reader {
 		return r
 	}
 
-	if r = (countedReader{r, &d.env.Work}); d.cache.metering && s.volume.mayBeCold() {
+	r = countedReader{r, &d.env.Work}
+	if d.cache.metering && s.volume.mayBeCold() {
 		r = coldReader{r, d}
 	}
 	if c := s.volume.Corruption; c != nil {

@@ -71,8 +71,10 @@ type Disk struct {
 // New returns an empty disk whose syncs take latency on average.
 func New(env *Env, machine node.NodeID, latency time.Duration) *Disk {
 	d := &Disk{env: env, machine: machine, latency: latency}
-	d.Log, d.State = d.newVolume("log", pebbledisk.Log), d.newVolume("state", pebbledisk.State)
-	d.Log.segments, d.snapshots = newSegments(d.Log), map[*countedSnapshot]bool{}
+	d.Log = d.newVolume("log", pebbledisk.Log)
+	d.State = d.newVolume("state", pebbledisk.State)
+	d.Log.segments = newSegments(d.Log)
+	d.snapshots = map[*countedSnapshot]bool{}
 	return d
 }
 
@@ -99,13 +101,15 @@ func (d *Disk) SyncedAt() time.Duration { return max(d.Log.syncedAt, d.State.syn
 
 // Fail makes all further writes and syncs fail.
 func (d *Disk) Fail(err error, repair time.Duration) {
-	d.Failing, d.RepairTime = fmt.Errorf("injected: %w", err), repair
+	d.Failing = fmt.Errorf("injected: %w", err)
+	d.RepairTime = repair
 }
 
 // Crash discards a random suffix of the unsynced writes of each volume.
 func (d *Disk) Crash() {
 	clear(d.snapshots)
-	d.cache, d.readers = cache{}, readers{}
+	d.cache = cache{}
+	d.readers = readers{}
 	for _, v := range d.volumes() {
 		v.crash()
 	}

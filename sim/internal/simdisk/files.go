@@ -45,7 +45,9 @@ func (fs *files) clone() *files {
 }
 
 func (n *inode) set(data []byte) {
-	n.data, n.synced, n.dirty = slices.Clone(data), slices.Clone(data), nil
+	n.data = slices.Clone(data)
+	n.synced = slices.Clone(data)
+	n.dirty = nil
 }
 
 // cutPower keeps or discards the unsynced changes of the directory. Each unsynced write is kept, discarded, torn or garbled.
@@ -70,7 +72,8 @@ func (fs *files) cutPower(r engine.Random) {
 			}
 			n.synced = writeAt(n.synced, n.data[e.from:e.to], e.from)
 		}
-		n.data, n.dirty = append(n.data[:0], n.synced...), nil
+		n.data = append(n.data[:0], n.synced...)
+		n.dirty = nil
 	}
 }
 

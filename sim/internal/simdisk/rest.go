@@ -56,16 +56,18 @@ const spareSegments = 20
 
 // CheckLog checks that the segment log returns what was written to it, knows the size of its files, and has reclaimed its garbage.
 func (d *Disk) CheckLog() {
-	s, want := d.Log.segments, d.Log.Durable()
+	s := d.Log.segments
+	want := d.Log.Durable()
 	s.must(s.log.Step()) // the last commit may have retired segments, and woken the reclaimer
 	if !holds(s.log, want) {
 		engine.Violate(model.Durable, "", "the %s does not return its synced writes", d.Log.name)
 	}
 
-	bytes, files := 0, 0
+	var bytes, files int
 	for name, n := range s.files.names { // order: sums commute
 		if strings.HasSuffix(name, ".seg") {
-			bytes, files = bytes+len(n.data), files+1
+			bytes += len(n.data)
+			files++
 		}
 	}
 	live := batchOf(want).Size() + 8*want.Tree.Len()
@@ -81,7 +83,8 @@ func (d *Disk) CheckLog() {
 // reclaimer relocate values.
 func (s *segments) tryRelocation() {
 	r := engine.NewNumberedRandom(s.volume.disk.env.Seed, "relocation", int(s.volume.disk.machine))
-	files, want := s.files.clone(), s.volume.Durable().Clone()
+	files := s.files.clone()
+	want := s.volume.Durable().Clone()
 	log, err := steplog.Open(files, s.segmentBytes/4, r)
 	s.must(err)
 
@@ -100,7 +103,8 @@ func (s *segments) tryRelocation() {
 	}
 
 	s.must(log.Step())
-	if files.onRead = nil; !holds(log, want) {
+	files.onRead = nil
+	if !holds(log, want) {
 		engine.Violate(model.Durable, "", "the %s loses writes that arrive while it relocates values", s.volume.name)
 	}
 }

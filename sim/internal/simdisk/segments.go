@@ -60,7 +60,8 @@ func batchOf(c *memdisk.Content) *disk.Batch {
 // commit makes writes durable.
 func (s *segments) commit(writes []write) (err error) {
 	if now := s.volume.disk.env.Now(); now-s.watermarkAt >= steplog.WatermarkInterval {
-		s.watermarkAt, err = now, s.log.SyncWatermark()
+		s.watermarkAt = now
+		err = s.log.SyncWatermark()
 		if s.random.Chance(20) {
 			for _, n := range s.files.names { // order: any
 				if !bytes.Equal(n.older, n.data) { // most segments are sealed
@@ -108,9 +109,11 @@ func (s *segments) crash(writes []write) (kept int) {
 
 // holds reports whether a log has exactly the wanted content.
 func holds(log disk.Reader, want *memdisk.Content) bool {
-	rest, equal := want.Tree.Items(), true
+	rest := want.Tree.Items()
+	equal := true
 	err := log.Scan(nil, []byte{0xff}, func(key, value []byte) bool {
-		if equal = len(rest) > 0 && bytes.Equal(key, rest[0].Key) && bytes.Equal(value, rest[0].Value); equal {
+		equal = len(rest) > 0 && bytes.Equal(key, rest[0].Key) && bytes.Equal(value, rest[0].Value)
+		if equal {
 			rest = rest[1:]
 		}
 		return equal
@@ -197,7 +200,8 @@ func (s *segments) tryDamage(d Damage) (damaged segments, err error) {
 // DamageLog damages the log's files while the node is down. If the log then fails to open, LogError returns why.
 func (d *Disk) DamageLog(how Damage) {
 	damaged, err := d.Log.segments.tryDamage(how)
-	if d.Log.openErr = err; err == nil {
+	d.Log.openErr = err
+	if err == nil {
 		*d.Log.segments = damaged
 	}
 }

@@ -46,8 +46,15 @@ func (d *Disk) newVolume(what string, role pebbledisk.Role) *Volume {
 
 // Restore replaces the volume's data with a copy of c. The node must be down.
 func (v *Volume) Restore(c *memdisk.Content) {
-	v.Visible, v.base, v.synced, v.pending, v.lastVisible, v.Corruption = c.Clone(), c.Clone(), nil, nil, v.lastWrite, nil
-	if v.openErr = nil; v.segments != nil {
+	v.Visible = c.Clone()
+	v.base = c.Clone()
+	v.synced = nil
+	v.pending = nil
+	v.lastVisible = v.lastWrite
+	v.Corruption = nil
+	v.openErr = nil
+
+	if v.segments != nil {
 		v.segments.reset()
 	}
 	if v.mirror != nil {
@@ -144,7 +151,8 @@ func (v *Volume) keep(n int) {
 
 	const worthClone = 200 // writes; a clone makes Visible copy the tree nodes that it changes next
 	if len(v.synced) >= worthClone && len(v.pending) == 0 {
-		v.base, v.synced = v.Visible.Clone(), v.synced[:0]
+		v.base = v.Visible.Clone()
+		v.synced = v.synced[:0]
 	}
 }
 
@@ -179,7 +187,10 @@ func (v *Volume) crash() {
 		v.disk.env.Trace.Printf(0, "%s loses %d unsynced writes", v.name, n)
 	}
 
-	v.Visible, v.pending, v.lastVisible, v.syncedAt = v.Durable().Clone(), v.pending[:0], v.lastWrite, v.disk.env.Now()
+	v.Visible = v.Durable().Clone()
+	v.pending = v.pending[:0]
+	v.lastVisible = v.lastWrite
+	v.syncedAt = v.disk.env.Now()
 	if v.mirror != nil {
 		v.mirror.restart(v.Visible, lost)
 	}

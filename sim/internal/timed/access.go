@@ -88,7 +88,8 @@ func (t Trial) CheckAccess(policies int) {
 	c.create()
 
 	for range policies {
-		allow, deny := c.statement("Allow"), c.statement("Deny")
+		allow := c.statement("Allow")
+		deny := c.statement("Deny")
 		c.set(wire.AttrPolicy, `{"Version":"2012-10-17","Statement":[`+allow.text+","+deny.text+`]}`)
 		if r.Chance(10) {
 			c.restart()
@@ -100,7 +101,8 @@ func (t Trial) CheckAccess(policies int) {
 }
 
 func (c *client) statement(effect string) clause {
-	who, what := engine.OneOf(c.random, principalClauses...), engine.OneOf(c.random, actionClauses...)
+	who := engine.OneOf(c.random, principalClauses...)
+	what := engine.OneOf(c.random, actionClauses...)
 	when := engine.OneOf(c.random, conditionClauses...)
 	return clause{
 		fmt.Sprintf(`{"Effect":%q,%s,%s,"Condition":{%s}}`, effect, who.text, what.text, when.text),
@@ -125,7 +127,8 @@ func (c *client) requestOfAnyCaller() wire.Request {
 
 // checkDecision checks that a request is served if it has an Allow and no Deny, and that it otherwise stays out of the log.
 func (c *client) checkDecision(req wire.Request, allow, deny clause) {
-	caller, logged := *req.By().Access, len(c.history.Commits)
+	caller := *req.By().Access
+	logged := len(c.history.Commits)
 	hasAllow := caller.Allowed || allow.covers(req)
 	mustServe := hasAllow && !deny.covers(req)
 

@@ -49,12 +49,14 @@ func newClient(t Trial) *client {
 	r := engine.NewRandom(t.Seed, "timed states")
 	nodes := engine.OneOf(r, 1, 1, 3)
 	c := &client{cluster: newCluster(t, "timed states", r, nodes), random: r, isFIFO: r.Chance(55), aimed: make([]int, len(states))}
-	c.queue, c.other = c.name(fmt.Sprint("timed-", r.IntN(10))), c.name("timed-other")
+	c.queue = c.name(fmt.Sprint("timed-", r.IntN(10)))
+	c.other = c.name("timed-other")
 
 	for _, f := range commonFeatures {
 		c.weights = append(c.weights, f.weight*engine.OneOf(r, 1, 2, 6))
 	}
-	if c.hasLimits = engine.NewRandom(t.Seed, "timed limits").Chance(40); c.hasLimits {
+	c.hasLimits = engine.NewRandom(t.Seed, "timed limits").Chance(40)
+	if c.hasLimits {
 		for _, f := range limitFeatures {
 			c.weights = append(c.weights, f.weight)
 		}
@@ -89,7 +91,8 @@ func (c *client) do(req wire.Request) *call {
 func (c *client) submit(req wire.Request, first *call) *call {
 	o := &call{sentAt: c.now, first: first}
 	o.Operation = model.Operation{ID: len(c.calls), Call: int64(elapsed(c.now)), Return: model.Never, Request: req, Unknown: true}
-	c.calls, c.open = append(c.calls, o), append(c.open, o)
+	c.calls = append(c.calls, o)
+	c.open = append(c.open, o)
 
 	n := c.replica(engine.OneOf(c.random, c.nodes...), c.shardOf(req))
 	if c.Trace.Writing() {
@@ -112,7 +115,10 @@ func (c *client) finish(o *call, r node.Result) {
 	}
 
 	c.open = slices.DeleteFunc(c.open, func(other *call) bool { return other == o })
-	o.Unknown, o.Return, o.Response, o.Err = false, int64(elapsed(c.now)), r.Response, r.Err
+	o.Unknown = false
+	o.Return = int64(elapsed(c.now))
+	o.Response = r.Response
+	o.Err = r.Err
 	if r.At != (node.Position{}) {
 		o.At = new(inspect.ModelPosition(r.At))
 	}
@@ -157,7 +163,8 @@ func (c *client) awaitPolls() {
 // like a suspended machine, and then find all their timers overdue.
 func (c *client) sleepUntil(at wire.Time) {
 	for c.now < at {
-		if c.settle(); len(c.open) > 0 {
+		c.settle()
+		if len(c.open) > 0 {
 			c.setTime(min(at, c.nextWake()))
 		} else {
 			c.setTime(at)
@@ -176,7 +183,9 @@ func (c *client) setTime(at wire.Time) {
 			o.violate(model.PromptDelivery, "a long poll outlasts its wait time of %d ms", o.wait())
 		}
 
-		req, latest, until := *o.Request.(*wire.ReceiveMessageRequest), c.latest[c.shardOf(o.Request)], int64(elapsed(at-1))
+		req := *o.Request.(*wire.ReceiveMessageRequest)
+		latest := c.latest[c.shardOf(o.Request)]
+		until := int64(elapsed(at - 1))
 		req.ReceiveRequestAttemptID = ""
 		c.history.Operations = append(c.history.Operations, model.Operation{
 			ID: o.ID, Call: until, Return: until, Request: &req, Response: &wire.ReceiveMessageResponse{},
@@ -191,8 +200,10 @@ func (c *client) setTime(at wire.Time) {
 func (c *client) restart() {
 	c.awaitPolls()
 
-	nodes, isGraceful := engine.OneOf(c.random, c.nodes, []node.NodeID{engine.OneOf(c.random, c.nodes...)}), c.random.Chance(60)
-	if c.printf("nodes %v restart, gracefully: %t", nodes, isGraceful); !isGraceful {
+	nodes := engine.OneOf(c.random, c.nodes, []node.NodeID{engine.OneOf(c.random, c.nodes...)})
+	isGraceful := c.random.Chance(60)
+	c.printf("nodes %v restart, gracefully: %t", nodes, isGraceful)
+	if !isGraceful {
 		c.crashedAt = c.now
 	}
 

@@ -42,13 +42,17 @@ type replica struct {
 
 func newCluster(t Trial, name string, r engine.Random, nodes int) *cluster {
 	config := node.DefaultConfig()
-	config.Peers, config.Shards = []node.NodeID{1, 2, 3}[:nodes], r.Between(1, 2)
-	config.Account, config.Region = wire.DefaultAccount, region
+	config.Peers = []node.NodeID{1, 2, 3}[:nodes]
+	config.Shards = r.Between(1, 2)
+	config.Account = wire.DefaultAccount
+	config.Region = region
 	config.TrustClock = true // the specification has no holds of expiry
 
 	l := &config.Limits
-	l.MaxInFlight, l.DueBatch = engine.OneOf(r, 3, l.MaxInFlight, l.MaxInFlight), engine.OneOf(r, 4, l.DueBatch, l.DueBatch)
-	l.PurgeWindow, l.DeletedQueueWindow = engine.OneOf(r, 500, l.PurgeWindow), engine.OneOf(r, 700, l.DeletedQueueWindow)
+	l.MaxInFlight = engine.OneOf(r, 3, l.MaxInFlight, l.MaxInFlight)
+	l.DueBatch = engine.OneOf(r, 4, l.DueBatch, l.DueBatch)
+	l.PurgeWindow = engine.OneOf(r, 500, l.PurgeWindow)
+	l.DeletedQueueWindow = engine.OneOf(r, 700, l.DeletedQueueWindow)
 
 	c := &cluster{
 		Trial: t, name: name, now: engine.Epoch + second, nodes: config.Peers,
@@ -175,7 +179,8 @@ func (n *replica) Applied(at node.Position, format node.Format, cmd wire.Request
 
 	i, isKnown := c.commits[got.At.Location()]
 	if !isKnown {
-		c.commits[got.At.Location()], c.latest[at.Shard] = len(c.history.Commits), got.At
+		c.commits[got.At.Location()] = len(c.history.Commits)
+		c.latest[at.Shard] = got.At
 		c.history.Commits = append(c.history.Commits, got)
 	} else if want := &c.history.Commits[i]; !reflect.DeepEqual(&got, want) {
 		engine.Violate(model.Linearizable, cmd.Resource().Key(), "replicas diverged: node %d applied %s at %d, want %s at %d", n.config.Node,

@@ -90,7 +90,8 @@ func (c *client) wander() {
 	c.changeMaxDelay()
 	for range r.Between(2, 10) {
 		c.sleepUntil(c.now + engine.OneOf(r, 0, 0, 0, 1, second, wire.Time(r.IntN(300))))
-		if c.useFeature(); r.Chance(1) {
+		c.useFeature()
+		if r.Chance(1) {
 			c.restart()
 		}
 		if r.Chance(35) {

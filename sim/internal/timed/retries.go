@@ -97,7 +97,8 @@ func (c *client) retry(first *call) *call {
 		req = send.MapMessages(func(*wire.NewMessage) {})
 		if a := &req.By().Attempt; c.random.Chance(80) { // otherwise a proxy replays the first attempt
 			first.retries++
-			a.Number, a.Via = a.Number+uint8(first.retries), uint32(len(c.calls)+1)
+			a.Number += uint8(first.retries)
+			a.Via = uint32(len(c.calls) + 1)
 		}
 	}
 

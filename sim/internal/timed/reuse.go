@@ -16,7 +16,8 @@ const reusedKeys, reuseRounds = 6, 4
 // reuseKeys does that for one kind of key.
 func (c *client) reuseKeys() {
 	r := c.random
-	c.isFIFO, c.queue = true, "timed-reuse.fifo"
+	c.isFIFO = true
+	c.queue = "timed-reuse.fifo"
 	c.create()
 
 	kinds := []struct {
@@ -41,7 +42,8 @@ func (c *client) reuseKeys() {
 }
 
 func (c *client) useQueueName(name string) {
-	if c.queue = c.name(name); c.create().Err == nil {
+	c.queue = c.name(name)
+	if c.create().Err == nil {
 		c.do(&wire.DeleteQueueRequest{QueueRef: c.ref()})
 	}
 }

@@ -63,7 +63,8 @@ func (c *client) aim() {
 	c.printf("aims at the end of a %s at %d", s.name, e.at)
 	if r.Chance(30) { // a request in the middle must not move the end, or must cancel its timer
 		c.sleepUntil(c.now + wire.Time(r.Int64N(int64(e.at-c.now))))
-		if e.request(); r.Chance(25) {
+		e.request()
+		if r.Chance(25) {
 			c.restart()
 		}
 	}
@@ -79,7 +80,8 @@ func (c *client) aim() {
 			continue
 		}
 
-		switch c.sleepUntil(at); {
+		c.sleepUntil(at)
+		switch {
 		case r.Chance(4):
 			c.restart()
 		case r.Chance(20):
@@ -112,9 +114,11 @@ func (c *client) look() view {
 
 // choose draws a future end. It favors the states at which the client has aimed least, because some are seldom in effect.
 func (v view) choose() (s state, e end, ok bool) {
-	ends, weights := make([][]end, len(states)), make([]int, len(states))
+	ends := make([][]end, len(states))
+	weights := make([]int, len(states))
 	for i, s := range states {
-		if ends[i] = slices.DeleteFunc(s.ends(v), func(e end) bool { return e.at <= v.now }); len(ends[i]) > 0 {
+		ends[i] = slices.DeleteFunc(s.ends(v), func(e end) bool { return e.at <= v.now })
+		if len(ends[i]) > 0 {
 			weights[i] = 1 + 100/(1+v.aimed[i])
 		}
 	}
@@ -240,7 +244,9 @@ func (c *client) recent(period wire.Time) (all []*call) {
 
 // touch sends a request whose result depends on whether a message is hidden, visible or gone. The message may have no receipt handle.
 func (c *client) touch(handle string) *call {
-	switch n, receive := c.random.IntN(100), c.issuer(handle); {
+	n := c.random.IntN(100)
+	receive := c.issuer(handle)
+	switch {
 	case receive != nil && n < 12:
 		return c.delete(handle)
 	case receive != nil && n < 30:

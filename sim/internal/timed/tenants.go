@@ -57,9 +57,11 @@ func (t Trial) CheckTenants() *model.Violation {
 
 func (c *tenantTrial) createQueue() {
 	limits := node.DefaultConfig().Limits
-	c.history.Config.MaxInFlight, c.history.Config.DueBatch = limits.MaxInFlight, limits.DueBatch
+	c.history.Config.MaxInFlight = limits.MaxInFlight
+	c.history.Config.DueBatch = limits.DueBatch
 	for _, n := range c.replicas {
-		n.config.Limits.MaxInFlight, n.config.Limits.DueBatch = limits.MaxInFlight, limits.DueBatch
+		n.config.Limits.MaxInFlight = limits.MaxInFlight
+		n.config.Limits.DueBatch = limits.DueBatch
 		n.open()
 	}
 	c.awaitLeaders()
@@ -81,7 +83,8 @@ func (c *tenantTrial) work() {
 	const seconds, slowBacklog = 90, 20
 
 	r := c.random
-	consumers, batch := r.Between(6, 14), engine.OneOf(r, 1, 1, 5)
+	consumers := r.Between(6, 14)
+	batch := engine.OneOf(r, 1, 1, 5)
 	changesShare := c.operator.Chance(50)
 	for range slowBacklog {
 		c.sendFor(c.tenants[0])
