@@ -274,6 +274,7 @@ func (c *Frame) Exit(err error, flags ...bool) {
 		c.call.Key = c.key
 	}
 	if caller := c.caller; caller != nil {
+		// The path is a 64-bit Bloom filter: the top six bits of the hash select this callee's bit.
 		const mix = 0x9e3779b97f4a7c15
 		caller.key.path |= 1 << ((c.key.Hash + uint64(c.key.Line)<<8 + c.key.flags) * mix >> 58)
 		if caller.depth > 1 {
@@ -288,7 +289,8 @@ func (c *Frame) Exit(err error, flags ...bool) {
 	}
 
 	// Long-lived receivers identify their node. The limit keeps the short-lived ones from filling the memory.
-	if c.receiver != o.receiver && c.key.Machine != 0 && o.owners < 300 {
+	const maxOwners = 300
+	if c.receiver != o.receiver && c.key.Machine != 0 && o.owners < maxOwners {
 		o.receiver = c.receiver
 		r.owners[c.receiver] = c.key.Place
 		o.owners++

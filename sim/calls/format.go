@@ -13,6 +13,7 @@ const (
 	maxFields   = 24
 	maxElements = 6
 	maxText     = 240
+	maxDepth    = 3 // of nested structs and lists
 )
 
 // pause keeps the product's String and Error methods out of the record, until the returned function is called.
@@ -35,7 +36,7 @@ func formatAll(names []string, values []any) string {
 	defer pause()()
 	var texts []string
 	for i, value := range values {
-		text := format(reflect.ValueOf(value), 3)
+		text := format(reflect.ValueOf(value), maxDepth)
 		if len(text) > maxText {
 			text = strings.ToValidUTF8(text[:maxText], "") + "…"
 		}

@@ -31,6 +31,8 @@ const (
 	rankedTwice     = 6 // the first functions also have a second outcome, for comparison
 	rankedCallees   = 10
 	matchedOutcomes = 40
+	rankedDepth     = 2 // levels of captured calls, including the listed one
+	matchedDepth    = 3
 )
 
 // Calls runs a plan twice, and returns the latest calls of the selected functions and the run's trace hash. The binary must be
@@ -50,16 +52,16 @@ func Calls(plan func() sim.Plan, q CallQuery) (lines []TraceLine, hash uint64, e
 	if q.Pattern == "" {
 		c := checkOf(q.Text)
 		shown := q.rank(all, c)
-		r.Capture(shown, 2, run)
+		r.Capture(shown, rankedDepth, run)
 		if c.doc != "" {
 			lines = []TraceLine{{Text: fmt.Sprintf("The check is in %s: %s", c.file, c.doc)}}
 		}
-		return append(lines, listCalls(shown, 1, rankedCallees)...), hash, nil
+		return append(lines, listCalls(shown, rankedDepth-1, rankedCallees)...), hash, nil
 	}
 
 	shown, note := q.match(all, pattern)
-	r.Capture(shown, 3, run)
-	return append(listCalls(shown, 2, 3*rankedCallees), TraceLine{Text: note}), hash, nil
+	r.Capture(shown, matchedDepth, run)
+	return append(listCalls(shown, matchedDepth-1, 3*rankedCallees), TraceLine{Text: note}), hash, nil
 }
 
 // match returns the latest outcomes of the functions that match a pattern, grouped by function. If there are too many, each function has

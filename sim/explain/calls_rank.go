@@ -23,6 +23,32 @@ var (
 		`this|with|which|although|than|so|from|go|node|true|false|s|ms|n)$`)
 )
 
+// The weights of a word, by where it occurs. Those of the violation's text and of a function's comment and fields are 1.
+const (
+	checkWeight   = 0.6 // in the check that reported the violation
+	contextWeight = 0.3 // in the other facts that the page leads with
+	nameWeight    = 1.5 // in a function's name or file
+	errorWeight   = 0.7 // in an error that a function returned
+)
+
+// What a function's relevance gains from the page and from its neighbors in the call graph.
+const (
+	topOfStackBonus = 8 // a stack on the page begins with it
+	inStackBonus    = 3 // it is further down in such a stack
+	calleeShare     = 0.6
+	callerShare     = 0.3
+)
+
+// What an outcome's closeness gains or loses. It starts at 1.
+const (
+	recentCallBonus    = 0.3 // at most, for a latest call shortly before the violation
+	newPathBonus       = 0.5 // at most, for a first call shortly before the violation
+	sameInstantBonus   = 0.3
+	inFocusBonus       = 0.7 // it ran during the failing request
+	otherMachineFactor = 0.6
+	otherShardFactor   = 0.7
+)
+
 // addTerms adds the stems of the words and identifiers in a text to a set, unless they have a greater weight there.
 func addTerms(terms map[string]float64, text string, weight float64) {
 	for _, w := range word.FindAllString(text, -1) {
@@ -50,7 +76,8 @@ var formatVerb = regexp.MustCompile(`%[-+#.\d\[\]]*[a-zA-Z]`)
 
 // checkOf returns the check that has most of a violation's text, or the zero value.
 func checkOf(text string) (found checkSource) {
-	longest := 12
+	const shortMatch = 12 // characters; so little text could match by accident
+	longest := shortMatch
 	for _, c := range checks {
 		for _, message := range c.messages {
 			parts := formatVerb.Split(message, -1)
@@ -99,16 +126,16 @@ func (q *CallQuery) search(suspects []*suspect, c checkSource) {
 	query := map[string]float64{}
 	frequency := map[string]float64{}
 	addTerms(query, q.Text, 1)
-	addTerms(query, c.doc+" "+path.Base(c.file)+" "+c.uses, 0.6)
-	addTerms(query, q.Context, 0.3)
+	addTerms(query, c.doc+" "+path.Base(c.file)+" "+c.uses, checkWeight)
+	addTerms(query, q.Context, contextWeight)
 
 	terms := make([]map[string]float64, len(suspects))
 	for i, s := range suspects {
 		terms[i] = map[string]float64{}
-		addTerms(terms[i], s.Name+" "+s.File, 1.5)
+		addTerms(terms[i], s.Name+" "+s.File, nameWeight)
 		addTerms(terms[i], s.Doc+" "+strings.Join(s.Fields, " "), 1)
 		for _, o := range s.outcomes {
-			addTerms(terms[i], o.Error, 0.7)
+			addTerms(terms[i], o.Error, errorWeight)
 		}
 		for term := range terms[i] {
 			frequency[term]++
@@ -125,10 +152,10 @@ func (q *CallQuery) search(suspects []*suspect, c checkSource) {
 			s.relevance += query[term] * terms[i][term] * math.Log(float64(len(suspects))/(1+frequency[term])) / length
 		}
 
-		if named := shortName(s.Function) + " (" + s.File; strings.Contains(q.Context, "\n"+named) { // the top of a stack
-			s.relevance += 8
+		if named := shortName(s.Function) + " (" + s.File; strings.Contains(q.Context, "\n"+named) {
+			s.relevance += topOfStackBonus
 		} else if strings.Contains(q.Context, named) {
-			s.relevance += 3
+			s.relevance += inStackBonus
 		}
 	}
 }
@@ -149,7 +176,7 @@ func (q *CallQuery) rank(all []*calls.Outcome, c checkSource) (shown []*calls.Ou
 		}
 
 		slices.SortStableFunc(s.outcomes, func(a, b *calls.Outcome) int { return cmp.Compare(q.closeness(b), q.closeness(a)) })
-		s.score = (s.relevance + 0.6*callee + 0.3*caller) * q.closeness(s.outcomes[0])
+		s.score = (s.relevance + calleeShare*callee + callerShare*caller) * q.closeness(s.outcomes[0])
 	}
 
 	slices.SortStableFunc(suspects, func(a, b *suspect) int { return cmp.Compare(b.score, a.score) })
@@ -167,21 +194,21 @@ func (q *CallQuery) closeness(o *calls.Outcome) float64 {
 	recency := func(at time.Duration) float64 { return 1 / (1 + (q.To - at).Seconds()) }
 	weight := 1.0
 	if o.Line != 0 || o.Began == o.Ended { // else it is a task that ends with its node
-		weight += 0.3*recency(o.Last) + 0.5*recency(o.First)
+		weight += recentCallBonus*recency(o.Last) + newPathBonus*recency(o.First)
 		if o.Last == q.To {
-			weight += 0.3
+			weight += sameInstantBonus
 		}
 	}
 
 	if o.InFocus {
-		weight += 0.7
+		weight += inFocusBonus
 	}
 
 	if !isAmong(q.Machines, o.Machine, 0) {
-		weight *= 0.6
+		weight *= otherMachineFactor
 	}
 	if !isAmong(q.Shards, o.Shard, -1) {
-		weight *= 0.7
+		weight *= otherShardFactor
 	}
 	return weight
 }

@@ -14,6 +14,7 @@ import (
 
 // facts returns where and when the violation occurred, and which requests were involved.
 func (f *failure) facts() []Fact {
+	const maxFacts = 7 // further evidence is omitted
 	phase := cmp.Or(f.index.phase(f.brokenAt), "start")
 	facts := []Fact{{"When", fmt.Sprintf("%s, in the %s phase", since(f.brokenAt), phase)}}
 	if where := f.where(); where != "" {
@@ -21,7 +22,7 @@ func (f *failure) facts() []Fact {
 	}
 
 	for _, id := range f.violation.Operations {
-		if o := f.operation(id); o != nil && len(facts) < 7 {
+		if o := f.operation(id); o != nil && len(facts) < maxFacts {
 			facts = append(facts, Fact{"Evidence", f.describe(o)})
 		}
 	}

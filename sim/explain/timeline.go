@@ -46,7 +46,8 @@ func seconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1e6 }
 
 // focus returns how many seconds before the violation the initial view shows.
 func (f *failure) focus() float64 {
-	const steps, least, most = 6, 0.12, 12.0
+	const steps = 6
+	const least, most = 0.12, 12.0 // seconds
 	if f.isStall() {
 		return seconds(f.brokenAt - f.began() + before)
 	}

@@ -34,6 +34,7 @@ const (
 	chunksPerEffort = 8
 	maxEffort       = 32
 	maxSmallEffort  = 4
+	stalledPercent  = 80 // a round that leaves this much of the plan has made no progress
 )
 
 type shrinker struct {
@@ -48,7 +49,7 @@ func Minimize(failing Failing, attempt Attempt) sim.Plan {
 	for s.effort <= maxSmallEffort || (!s.isSmall() && s.effort <= maxEffort) {
 		before := s.size()
 		s.round()
-		if s.size()*5 >= before*4 {
+		if s.size()*100 >= before*stalledPercent {
 			s.effort *= 2
 		} else {
 			s.effort = min(s.effort, maxSmallEffort)

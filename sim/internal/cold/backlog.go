@@ -39,6 +39,8 @@ const (
 	// hiddenSeconds outlasts the receives that prepare a backlog.
 	hiddenSeconds = 5
 	minRetention  = 60 // seconds
+	// backlogPerTarget is the ratio of a backlog's consumers to those of the queue that its messages move to.
+	backlogPerTarget = 10
 )
 
 var namespace = queue.Namespace{Account: "000000000000", Region: "us-east-1"}
@@ -95,14 +97,14 @@ func (t *trial) prepareBacklog(shard int) (resume func()) {
 		t.failHalf(source)
 		resume = func() {
 			t.startConsumers(source, consumers)
-			t.startConsumers(target, consumers/10)
+			t.startConsumers(target, consumers/backlogPerTarget)
 		}
 	case redrive:
 		t.createQueue(shard, "origin", redrivePolicy(source)) // only a dead-letter queue can have a move task
 		move := &wire.StartMessageMoveTaskRequest{
 			SourceARN: namespace.ARN(source.Name), Source: source.Name, DestinationARN: namespace.ARN(target.Name), Destination: target.Name,
 		}
-		resume = func() { t.call(move, func(wire.Response) { t.startConsumers(target, consumers/10) }) }
+		resume = func() { t.call(move, func(wire.Response) { t.startConsumers(target, consumers/backlogPerTarget) }) }
 	case expiry:
 		resume = func() { t.watchExpiry(source) }
 	}
@@ -191,7 +193,8 @@ func (t *trial) startConsumers(ref wire.QueueRef, n int) {
 
 // consume hides messages for longer than the trial lasts, so that the backlog does not drain if a response is lost.
 func (t *trial) consume(ref wire.QueueRef) {
-	t.call(receive(ref, 3600, 20), func(r wire.Response) {
+	const visibility, wait = 3600, 20 // seconds
+	t.call(receive(ref, visibility, wait), func(r wire.Response) {
 		if got := r.(*wire.ReceiveMessageResponse).Messages; len(got) > 0 {
 			t.call(t.process(ref, got), func(wire.Response) { t.consume(ref) })
 		} else {

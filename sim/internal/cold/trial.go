@@ -24,6 +24,9 @@ const (
 	stepLimit = 30 * time.Second
 	// electionTime allows for a few split votes.
 	electionTime = 6 * time.Second
+
+	neighbourMessages = 200
+	neighbourInterval = 100 * time.Millisecond // between its requests
 )
 
 // The volumes of docs/sizing.md.
@@ -82,7 +85,7 @@ func (p Plan) Run(trace *engine.Trace) {
 
 	t.start()
 	neighbour := t.createQueue(0, "neighbour", nil)
-	t.fill(neighbour, 200, 0)
+	t.fill(neighbour, neighbourMessages, 0)
 	clear(t.stored)
 	resume := t.prepareBacklogs()
 
@@ -148,7 +151,7 @@ func (t *trial) useNeighbour(ref wire.QueueRef) {
 		}
 	})
 
-	t.After(100*time.Millisecond, func() { t.useNeighbour(ref) })
+	t.After(neighbourInterval, func() { t.useNeighbour(ref) })
 }
 
 // call sends a request to any node, and retries it while it is rejected for overload.

@@ -123,6 +123,9 @@ func contentOf(m *queue.Machine) shardContent {
 	return c
 }
 
+// interruptPercent is the chance that a checkpoint is also checked with interrupted move tasks, if it can have any.
+const interruptPercent = 50
+
 // CheckCheckpoint removes records from copies of a checkpoint, and repairs them. Each call of open returns a new copy.
 func CheckCheckpoint(run Run, config node.Config, open func() *store.State, r, moves engine.Random) {
 	intact, err := queue.Open(open(), config.Machine(nil))
@@ -140,7 +143,7 @@ func CheckCheckpoint(run Run, config node.Config, open func() *store.State, r, m
 	checkGrowingBound(run, continueCopy(config, open()), want, r)
 	checkLosses(run, config, open, intact, want, recordsByClass(open()), r)
 
-	if config.Shards == 1 || len(want.messages) == 0 || !moves.Chance(50) {
+	if config.Shards == 1 || len(want.messages) == 0 || !moves.Chance(interruptPercent) {
 		return
 	}
 

@@ -26,6 +26,12 @@ func beginEntry(m *queue.Machine, after wire.Time) {
 // interruptMoves returns a later checkpoint in which move tasks have messages in transfer. Some tasks are failing or being cancelled, and
 // some queues are purged. A cluster passes through these states too quickly to save them.
 func interruptMoves(run Run, config node.Config, s *store.State, c shardContent, r engine.Random) (open func() *store.State) {
+	const (
+		cancelPercent = 30 // of started tasks
+		purgePercent  = 50 // of queues
+		rejectPercent = 40 // of checkpoints, in which the first transfers are rejected
+	)
+
 	m := continueCopy(config, s)
 	target := run.RemoteQueue
 	arnOf := func(name string) string { return wire.QueueARN(config.Region, config.Account, name) }
@@ -33,11 +39,11 @@ func interruptMoves(run Run, config node.Config, s *store.State, c shardContent,
 	var later []wire.Request
 	for _, q := range c.queues {
 		start := &wire.StartMessageMoveTaskRequest{SourceARN: arnOf(q.Name), Source: q.Name, DestinationARN: arnOf(target), Destination: target}
-		if started, ok := m.Apply(start, true).Response.(*wire.StartMessageMoveTaskResponse); ok && r.Chance(30) {
+		if started, ok := m.Apply(start, true).Response.(*wire.StartMessageMoveTaskResponse); ok && r.Chance(cancelPercent) {
 			handle, _ := wire.ParseTaskHandle(started.TaskHandle)
 			later = append(later, &wire.CancelMessageMoveTaskRequest{Task: handle, Source: q.Name})
 		}
-		if r.Chance(50) {
+		if r.Chance(purgePercent) {
 			later = append(later, &wire.PurgeQueueRequest{QueueRef: wire.QueueRef{Name: q.Name}})
 		}
 	}
@@ -46,7 +52,7 @@ func interruptMoves(run Run, config node.Config, s *store.State, c shardContent,
 	for _, req := range later {
 		m.Apply(req, false)
 	}
-	if r.Chance(40) {
+	if r.Chance(rejectPercent) {
 		settleAll(m, nextBatches(m, 1), queue.Rejected)
 	}
 	m.Flush()

@@ -36,11 +36,12 @@ func checkGrowingBound(run Run, m *queue.Machine, c shardContent, r engine.Rando
 		return
 	}
 
+	const sends = 60
 	name := c.queues[i].Name
 	body := strings.Repeat("-", wire.MinMaximumMessageSize)
 	largest := 0
 	id, _ := m.Lookup(name)
-	for n := range 60 {
+	for n := range sends {
 		send := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: name}}
 		send.MessageBody = body[:r.Between(1, len(body))/(1+n/8)] // the largest is early, so that merges of sizes must keep it
 		if _, stored := m.Apply(send, true).Response.(*wire.SendMessageResponse); stored {

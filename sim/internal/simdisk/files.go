@@ -50,9 +50,22 @@ func (n *inode) set(data []byte) {
 	n.dirty = nil
 }
 
+// loseDirectoryPercent is the chance that a power cut discards the unsynced changes of the directory.
+const loseDirectoryPercent = 50
+
+// What a power cut does to an unsynced write, each equally likely, and the number of these cases.
+const (
+	writeLost = iota
+	writeLosesEnd
+	writeLosesStart
+	writeGarbled
+	writeKept
+	writeFates
+)
+
 // cutPower keeps or discards the unsynced changes of the directory. Each unsynced write is kept, discarded, torn or garbled.
 func (fs *files) cutPower(r engine.Random) {
-	if r.Chance(50) {
+	if r.Chance(loseDirectoryPercent) {
 		fs.names = fs.syncedNames
 	}
 	fs.syncedNames = maps.Clone(fs.names)
@@ -60,14 +73,14 @@ func (fs *files) cutPower(r engine.Random) {
 	for _, name := range fs.sortedNames() {
 		n := fs.names[name]
 		for _, e := range n.dirty {
-			switch at := r.Between(e.from, e.to-1); r.IntN(5) {
-			case 0:
+			switch at := r.Between(e.from, e.to-1); r.IntN(writeFates) {
+			case writeLost:
 				continue
-			case 1:
+			case writeLosesEnd:
 				e.to = at
-			case 2:
+			case writeLosesStart:
 				e.from = at
-			case 3:
+			case writeGarbled:
 				n.data[at] ^= 1
 			}
 			n.synced = writeAt(n.synced, n.data[e.from:e.to], e.from)

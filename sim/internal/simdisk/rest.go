@@ -91,7 +91,7 @@ func (s *segments) tryRelocation() {
 	files.onRead = func() {
 		var b disk.Batch
 		for _, record := range want.Tree.Items() {
-			switch r.IntN(4) {
+			switch r.IntN(4) { // a quarter of the records is deleted, and a quarter overwritten
 			case 0:
 				b.Delete(record.Key)
 			case 1:

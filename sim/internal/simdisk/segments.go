@@ -15,6 +15,19 @@ import (
 	"sqsd/sim/internal/engine"
 )
 
+const (
+	minSegmentBits, maxSegmentBits = 12, 16 // segments have 4 to 64 KiB
+
+	// The process dies after fewer file operations than these, unless its work ends first.
+	commitOperations   = 8
+	recoveryOperations = 50
+
+	powerCutPercent      = 70 // of crashes; the others only kill the process
+	keepVersionPercent   = 20 // of watermark syncs, which save the versions to which Outdated reverts files
+	damageNewestPercent  = 50 // of damages, which hit the newest segment
+	damageLastTwoPercent = 30 // of the other damages, which hit it and the watermark
+)
+
 // segments stores the durable writes of a log volume in the production segment log. What that log recovers decides what a crash keeps.
 // The volume's own content is the oracle for it, and serves the reads.
 type segments struct {
@@ -28,7 +41,7 @@ type segments struct {
 
 func newSegments(v *Volume) *segments {
 	r := engine.NewNumberedRandom(v.disk.env.Seed, "segments", int(v.disk.machine))
-	s := &segments{volume: v, random: r, segmentBytes: 1 << r.Between(12, 16)}
+	s := &segments{volume: v, random: r, segmentBytes: 1 << r.Between(minSegmentBits, maxSegmentBits)}
 	s.reset()
 	return s
 }
@@ -62,7 +75,7 @@ func (s *segments) commit(writes []write) (err error) {
 	if now := s.volume.disk.env.Now(); now-s.watermarkAt >= steplog.WatermarkInterval {
 		s.watermarkAt = now
 		err = s.log.SyncWatermark()
-		if s.random.Chance(20) {
+		if s.random.Chance(keepVersionPercent) {
 			for _, n := range s.files.names { // order: any
 				if !bytes.Equal(n.older, n.data) { // most segments are sealed
 					n.older = slices.Clone(n.data)
@@ -82,14 +95,14 @@ func (s *segments) commit(writes []write) (err error) {
 func (s *segments) crash(writes []write) (kept int) {
 	_, _ = s.tryDamage(Damage(s.random.IntN(int(Damages))))
 
-	s.files.operationsLeft = s.random.IntN(8)
+	s.files.operationsLeft = s.random.IntN(commitOperations)
 	acknowledged := s.commit(writes) == nil
 
 	for s.log = nil; s.log == nil; {
-		if s.random.Chance(70) {
+		if s.random.Chance(powerCutPercent) {
 			s.files.cutPower(s.random)
 		}
-		s.files.operationsLeft = s.random.IntN(50)
+		s.files.operationsLeft = s.random.IntN(recoveryOperations)
 		var err error
 		if s.log, err = steplog.Open(s.files, s.segmentBytes, s.random); !errors.Is(err, errDied) {
 			s.must(err)
@@ -178,9 +191,9 @@ func (s *segments) tryDamage(d Damage) (damaged segments, err error) {
 
 	names := s.files.sortedNames()
 	switch newest := len(names) - 2; { // the newest segment and the watermark sort last
-	case s.random.Chance(50):
+	case s.random.Chance(damageNewestPercent):
 		names = names[newest:][:1]
-	case d != Outdated && d != Flipped && s.random.Chance(30): // those two could roll the log back consistently
+	case d != Outdated && d != Flipped && s.random.Chance(damageLastTwoPercent): // those two could roll the log back consistently
 		names = names[newest:]
 	default:
 		names = names[s.random.IntN(len(names)):][:1]

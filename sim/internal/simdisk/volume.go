@@ -119,8 +119,9 @@ func (v *Volume) delay() time.Duration {
 
 // stalled prolongs an operation that begins during a stall.
 func (v *Volume) stalled(took time.Duration) time.Duration {
+	const maxSlowdown = 100
 	if now := v.disk.env.Now(); v.disk.StalledUntil > now {
-		took = min(100*took, v.disk.StalledUntil-now+took)
+		took = min(maxSlowdown*took, v.disk.StalledUntil-now+took)
 		v.slowUntil = max(v.slowUntil, v.syncedAt, now+took)
 	}
 	return took
@@ -169,7 +170,7 @@ func (v *Volume) Durable() *memdisk.Content {
 func (v *Volume) crash() {
 	r := v.disk.env.Jitter("crash of the " + v.name)
 	keep := 0
-	switch r.IntN(3) {
+	switch r.IntN(3) { // all, some or none, equally often
 	case 0:
 		keep = len(v.pending)
 	case 1:

@@ -72,7 +72,12 @@ func sentFrom(addresses ...string) func(wire.Request) bool {
 
 // CheckAccess runs the trial of access with some policies. It requires [engine.SeedRaft], and ends the run at a violation.
 func (t Trial) CheckAccess(policies int) {
-	const nodes, requestsPerPolicy = 3, 8
+	const (
+		nodes             = 3
+		requestsPerPolicy = 8
+		restartPercent    = 10 // after a change of the policy
+	)
+
 	engine.SwitchRaft(engine.NewByteStream(t.Seed, "access elections"))
 	r := engine.NewRandom(t.Seed, "access trial")
 	c := &client{cluster: newCluster(t, "access", r, nodes), random: r, queue: "guarded"}
@@ -91,7 +96,7 @@ func (t Trial) CheckAccess(policies int) {
 		allow := c.statement("Allow")
 		deny := c.statement("Deny")
 		c.set(wire.AttrPolicy, `{"Version":"2012-10-17","Statement":[`+allow.text+","+deny.text+`]}`)
-		if r.Chance(10) {
+		if r.Chance(restartPercent) {
 			c.restart()
 		}
 		for range requestsPerPolicy {

@@ -13,6 +13,13 @@ import (
 	"sqsd/wire"
 )
 
+// The chances of the client's choices.
+const (
+	fifoPercent     = 55 // of trials
+	limitsPercent   = 40 // of trials, which use limitFeatures
+	gracefulPercent = 60 // of restarts
+)
+
 // client sends the trial's requests one at a time, but does not wait for long polls. It also decides when time passes.
 type client struct {
 	*cluster
@@ -48,14 +55,14 @@ type delivery struct {
 func newClient(t Trial) *client {
 	r := engine.NewRandom(t.Seed, "timed states")
 	nodes := engine.OneOf(r, 1, 1, 3)
-	c := &client{cluster: newCluster(t, "timed states", r, nodes), random: r, isFIFO: r.Chance(55), aimed: make([]int, len(states))}
+	c := &client{cluster: newCluster(t, "timed states", r, nodes), random: r, isFIFO: r.Chance(fifoPercent), aimed: make([]int, len(states))}
 	c.queue = c.name(fmt.Sprint("timed-", r.IntN(10)))
 	c.other = c.name("timed-other")
 
 	for _, f := range commonFeatures {
 		c.weights = append(c.weights, f.weight*engine.OneOf(r, 1, 2, 6))
 	}
-	c.hasLimits = engine.NewRandom(t.Seed, "timed limits").Chance(40)
+	c.hasLimits = engine.NewRandom(t.Seed, "timed limits").Chance(limitsPercent)
 	if c.hasLimits {
 		for _, f := range limitFeatures {
 			c.weights = append(c.weights, f.weight)
@@ -201,7 +208,7 @@ func (c *client) restart() {
 	c.awaitPolls()
 
 	nodes := engine.OneOf(c.random, c.nodes, []node.NodeID{engine.OneOf(c.random, c.nodes...)})
-	isGraceful := c.random.Chance(60)
+	isGraceful := c.random.Chance(gracefulPercent)
 	c.printf("nodes %v restart, gracefully: %t", nodes, isGraceful)
 	if !isGraceful {
 		c.crashedAt = c.now

@@ -58,6 +58,14 @@ var (
 	backoffs   = []string{"300ms max=3s", "1 factor=1.5 max=4 jitter=0", "60s factor=3 jitter=1", "5h max=12h jitter=0", "off"}
 )
 
+// The chances that a request has an optional part.
+const (
+	backoffTagPercent = 30 // of created queues
+	groupPercent      = 30 // of messages for a standard queue
+	delayPercent      = 30 // of messages for a standard queue
+	ownTimeoutPercent = 75 // of receives
+)
+
 func (c *client) timeout() int32 {
 	return engine.OneOf[int32](c.random, 0, 0, 1, 1, 2, 30, 60, 300, 301, 900, wire.MaxVisibilityTimeout)
 }
@@ -79,8 +87,14 @@ func (c *client) setUp() {
 
 // wander uses some features, and retries earlier requests in between.
 func (c *client) wander() {
+	const (
+		swapPercent    = 15
+		restartPercent = 1  // after each feature
+		retryPercent   = 35 // after each feature
+	)
+
 	r := c.random
-	if r.Chance(15) {
+	if r.Chance(swapPercent) {
 		c.swapQueues()
 	}
 	if c.count().Err != nil && c.create().Err != nil {
@@ -91,10 +105,10 @@ func (c *client) wander() {
 	for range r.Between(2, 10) {
 		c.sleepUntil(c.now + engine.OneOf(r, 0, 0, 0, 1, second, wire.Time(r.IntN(300))))
 		c.useFeature()
-		if r.Chance(1) {
+		if r.Chance(restartPercent) {
 			c.restart()
 		}
-		if r.Chance(35) {
+		if r.Chance(retryPercent) {
 			c.retryAny()
 		}
 	}
@@ -139,7 +153,7 @@ func arnOf(queue string) string { return wire.QueueARN(region, wire.DefaultAccou
 func (c *client) create() *call {
 	r := &wire.CreateQueueRequest{QueueName: c.queue, Attributes: c.ifFIFO(wire.AttrFIFOQueue)}
 	r.Attributes = r.Attributes.With(wire.AttrMessageRetentionPeriod, engine.OneOf(c.random, retentions...))
-	if c.random.Chance(30) {
+	if c.random.Chance(backoffTagPercent) {
 		r.Tags = wire.Pairs{{Name: wire.RetryBackoffTag, Value: engine.OneOf(c.random, backoffs...)}}
 	}
 	return c.do(r)
@@ -147,7 +161,7 @@ func (c *client) create() *call {
 
 func (c *client) message() wire.NewMessage {
 	m := wire.NewMessage{MessageBody: c.unique("m-")}
-	if c.isFIFO || c.random.Chance(30) {
+	if c.isFIFO || c.random.Chance(groupPercent) {
 		m.MessageGroupID = fmt.Sprint("g", c.random.IntN(4))
 	}
 	if c.isFIFO {
@@ -160,7 +174,7 @@ func (c *client) send() *call {
 	batch := &wire.SendMessageBatchRequest{QueueRef: c.ref()}
 	for i := range engine.OneOf(c.random, 1, 1, 1, 2, 5) {
 		m := c.message()
-		if !c.isFIFO && c.random.Chance(30) {
+		if !c.isFIFO && c.random.Chance(delayPercent) {
 			m.DelaySeconds = wire.Int(engine.OneOf[int32](c.random, 0, 1, 2, 60, 900))
 		}
 		c.delayLong(&m)
@@ -183,7 +197,7 @@ func (c *client) receiveWithin(seconds int32) *call {
 		QueueRef: c.ref(), WaitTimeSeconds: wire.Int(seconds), MaxNumberOfMessages: wire.Int(engine.OneOf[int32](c.random, 1, 2, 10)),
 		ReceiveRequestAttemptID: c.unique("a-"),
 	}
-	if c.random.Chance(75) {
+	if c.random.Chance(ownTimeoutPercent) {
 		r.VisibilityTimeout = wire.Int(c.timeout())
 	}
 	return c.do(r)

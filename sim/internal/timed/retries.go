@@ -17,6 +17,9 @@ import (
 // retryWindow is how long a retried send is guaranteed to be recognized (docs/retries.md).
 const retryWindow = 20 * second
 
+// nextAttemptPercent is the chance that a retried send has a new attempt number. Otherwise a proxy replays the first attempt.
+const nextAttemptPercent = 80
+
 // retryKind names the mechanism that makes a retry safe.
 type retryKind string
 
@@ -95,7 +98,7 @@ func (c *client) retry(first *call) *call {
 	req := first.Request
 	if send, ok := req.(wire.SendRequest); ok {
 		req = send.MapMessages(func(*wire.NewMessage) {})
-		if a := &req.By().Attempt; c.random.Chance(80) { // otherwise a proxy replays the first attempt
+		if a := &req.By().Attempt; c.random.Chance(nextAttemptPercent) {
 			first.retries++
 			a.Number += uint8(first.retries)
 			a.Via = uint32(len(c.calls) + 1)

@@ -11,7 +11,11 @@ import (
 // A queue name or an ID is free again when its period ends, but a server may delete the expired record much later. That must not affect the
 // key's next period. The client therefore uses a few keys over and over, and lets many of their periods end at once.
 
-const reusedKeys, reuseRounds = 6, 4
+const (
+	reusedKeys          = 6
+	reuseRounds         = 4
+	reuseRestartPercent = 15 // after each round
+)
 
 // reuseKeys does that for one kind of key.
 func (c *client) reuseKeys() {
@@ -34,7 +38,7 @@ func (c *client) reuseKeys() {
 		for range r.Between(1, 2*reusedKeys) {
 			kind.use(fmt.Sprint("reused-", r.IntN(reusedKeys)))
 		}
-		if r.Chance(15) {
+		if r.Chance(reuseRestartPercent) {
 			c.restart()
 		}
 		c.sleepUntil(c.now + engine.OneOf(r, kind.period/2, kind.period, kind.period+1))

@@ -52,6 +52,16 @@ func (s state) probe(i instant) node.Probe {
 	return node.Probe("timed: " + s.name + ", " + i.name + " its end")
 }
 
+// The chances of what the client does while it aims at the end of a state.
+const (
+	midwayPercent         = 30 // a request before the end
+	midwayRestartPercent  = 25 // a restart after that request
+	longPollPercent       = 25
+	omitInstantPercent    = 30
+	instantRestartPercent = 4  // a restart at an instant, before its requests
+	instantFeaturePercent = 20 // or else a feature
+)
+
 // aim sends requests around the end of one state. It omits some instants, because an earlier request often ends the state itself.
 func (c *client) aim() {
 	s, e, ok := c.look().choose()
@@ -61,30 +71,30 @@ func (c *client) aim() {
 
 	r := c.random
 	c.printf("aims at the end of a %s at %d", s.name, e.at)
-	if r.Chance(30) { // a request in the middle must not move the end, or must cancel its timer
+	if r.Chance(midwayPercent) { // a request in the middle must not move the end, or must cancel its timer
 		c.sleepUntil(c.now + wire.Time(r.Int64N(int64(e.at-c.now))))
 		e.request()
-		if r.Chance(25) {
+		if r.Chance(midwayRestartPercent) {
 			c.restart()
 		}
 	}
 
-	if r.Chance(25) { // the long poll ends about when the state does, or later
+	if r.Chance(longPollPercent) { // the long poll ends about when the state does, or later
 		c.sleepUntil(e.at - engine.OneOf(r, second+1, second, second-1, 200, 200))
 		c.receiveWithin(1)
 	}
 
 	for _, i := range instants {
 		at := e.at + i.offset
-		if c.now > at || r.Chance(30) {
+		if c.now > at || r.Chance(omitInstantPercent) {
 			continue
 		}
 
 		c.sleepUntil(at)
 		switch {
-		case r.Chance(4):
+		case r.Chance(instantRestartPercent):
 			c.restart()
-		case r.Chance(20):
+		case r.Chance(instantFeaturePercent):
 			c.useFeature()
 		}
 
@@ -200,11 +210,12 @@ func (v view) pollEnds() (all []end) {
 }
 
 func (v view) taskSteps() (all []end) {
+	const cancelPercent = 25
 	for _, o := range v.recent(3 * taskInterval) {
 		if task, ok := o.Response.(*wire.StartMessageMoveTaskResponse); ok {
 			source := o.Request.(*wire.StartMessageMoveTaskRequest).SourceARN
 			all = append(all, end{v.now + taskInterval - (v.now-o.At.Time)%taskInterval, func() *call {
-				if v.random.Chance(25) {
+				if v.random.Chance(cancelPercent) {
 					return v.do(&wire.CancelMessageMoveTaskRequest{TaskHandle: task.TaskHandle})
 				}
 				return v.do(&wire.ListMessageMoveTasksRequest{SourceARN: source})
@@ -244,14 +255,15 @@ func (c *client) recent(period wire.Time) (all []*call) {
 
 // touch sends a request whose result depends on whether a message is hidden, visible or gone. The message may have no receipt handle.
 func (c *client) touch(handle string) *call {
+	const deletePercent, changePercent, retryPercent = 12, 18, 20 // of the requests for a message that has a handle
 	n := c.random.IntN(100)
 	receive := c.issuer(handle)
 	switch {
-	case receive != nil && n < 12:
+	case receive != nil && n < deletePercent:
 		return c.delete(handle)
-	case receive != nil && n < 30:
+	case receive != nil && n < deletePercent+changePercent:
 		return c.changeTo(handle, c.timeout())
-	case receive != nil && n < 50 && c.isFIFO:
+	case receive != nil && n < deletePercent+changePercent+retryPercent && c.isFIFO:
 		return c.retry(receive)
 	}
 	return engine.OneOf(c.random, c.receive, c.receive, c.count, c.browse)()

@@ -80,12 +80,18 @@ func (c *tenantTrial) next(req wire.Request) *call {
 }
 
 func (c *tenantTrial) work() {
-	const seconds, slowBacklog = 90, 20
+	const (
+		seconds            = 90
+		slowBacklog        = 20 // messages
+		operatorPercent    = 50 // of trials
+		changeSharePercent = 12 // per second
+		restartPercent     = 3  // per second
+	)
 
 	r := c.random
 	consumers := r.Between(6, 14)
 	batch := engine.OneOf(r, 1, 1, 5)
-	changesShare := c.operator.Chance(50)
+	changesShare := c.operator.Chance(operatorPercent)
 	for range slowBacklog {
 		c.sendFor(c.tenants[0])
 	}
@@ -98,10 +104,10 @@ func (c *tenantTrial) work() {
 			c.sendFor(engine.OneOf(r, c.tenants...))
 		}
 
-		if changesShare && c.operator.Chance(12) {
+		if changesShare && c.operator.Chance(changeSharePercent) {
 			c.changeShare()
 		}
-		if r.Chance(3) {
+		if r.Chance(restartPercent) {
 			c.restart()
 		}
 
@@ -138,19 +144,21 @@ func (c *tenantTrial) startJobs(n int) {
 
 // attend reports whether a job has ended. Most succeed, some fail, and a few are abandoned. A running one may send a heartbeat.
 func (c *tenantTrial) attend(j job) (hasEnded bool) {
+	const heartbeatPercent = 3                    // of running jobs
+	const successPercent, failurePercent = 80, 17 // of ended jobs
 	change := func(seconds int32) {
 		c.next(&wire.ChangeMessageVisibilityRequest{QueueRef: c.ref(), ReceiptHandle: j.handle, VisibilityTimeout: wire.Int(seconds)})
 	}
 
 	switch n := c.random.IntN(100); {
 	case c.now < j.ends:
-		if n < 3 {
+		if n < heartbeatPercent {
 			change(c.timeout)
 		}
 		return false
-	case n < 80:
+	case n < successPercent:
 		c.next(&wire.DeleteMessageRequest{QueueRef: c.ref(), ReceiptHandle: j.handle})
-	case n < 97:
+	case n < successPercent+failurePercent:
 		change(0)
 	}
 	return true
