@@ -27,11 +27,13 @@ func (c *connection) admitHeader(ctx context.Context, bytes int) {
 	if c.headerRead.Load() {
 		return
 	}
+
 	c.header.Progress(bytes)
 	before := c.headerBytes
 	if c.headerBytes += bytes; before > smallHeader || c.headerBytes <= smallHeader {
 		return
 	}
+
 	err := c.admit(readHeaderTimeout, func() *wire.Error {
 		return c.header.AdmitUnauthenticated(ctx, "headers of "+c.Client(), maxHeaderBytes)
 	})
@@ -50,6 +52,7 @@ func (c *connection) Admit(r *http.Request, u httpapi.Upload) *wire.Error {
 			return err
 		}
 	}
+
 	err := c.admit(readTimeout, func() *wire.Error {
 		if trusted {
 			return c.body.Admit(ctx, c.lineOf(ctx, u), u.Bytes)
@@ -57,6 +60,7 @@ func (c *connection) Admit(r *http.Request, u httpapi.Upload) *wire.Error {
 		// The access key separates a user's new connections from unsigned requests behind the same address.
 		return c.body.AdmitUnauthenticated(ctx, c.address(ctx)+" "+u.AccessKey, u.Bytes)
 	})
+
 	if err != nil {
 		c.discarding.Store(true)
 		c.countShed(ctx)

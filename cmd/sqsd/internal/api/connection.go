@@ -133,6 +133,7 @@ func (c *connection) admit(timeout time.Duration, admission func() *wire.Error) 
 	c.admitting = true
 	err := admission()
 	c.admitting = false
+
 	if c.waited = c.watchDone != nil; c.waited {
 		c.SetReadDeadline(time.Unix(1, 0)) // interrupts the goroutine
 		<-c.watchDone

@@ -83,6 +83,7 @@ func New(cfg Config) *Endpoint {
 	if cfg.Clients == nil {
 		cfg.Clients = clients.NewTable()
 	}
+
 	e := &Endpoint{
 		cfg: cfg, metrics: newMetrics(cfg.Metrics), requests: limit.NewShares(cfg.MaxConnections), pace: pace.New().Wait,
 		overShare:   limit.NewLoggedCounter(cfg.Logger, "rejected a request: the client exceeds its share of concurrent requests"),
@@ -98,6 +99,7 @@ func New(cfg Config) *Endpoint {
 		MaxHeaderBytes:    maxHeaderBytes,
 		ErrorLog:          limit.ErrorLog(cfg.Logger),
 	}
+
 	forwarded := IgnoreForwarded
 	if cfg.TrustForwarded {
 		forwarded = TrustForwarded
@@ -116,14 +118,17 @@ func (e *Endpoint) Serve(l net.Listener, backend wire.Backend, operations http.H
 	if _, err := e.front.Load().handler(); err != nil {
 		return err
 	}
+
 	socket.LimitUnread(l, maxUnread)
 	limited := limit.Listen(l, e.cfg.MaxConnections, e.cfg.Logger)
 	e.registerLimits(limited)
+
 	routes := e.handler(http.HandlerFunc(e.serveSQS), e.peekHandler(backend), operations)
 	e.http.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		connectionOf(r.Context()).begin(r)
 		routes.ServeHTTP(w, r)
 	})
+
 	fast := fastpath.Listen(e.cfg.Certificate.Listen(listener{limited, e}), &e.http, mayWait)
 	e.fastPath.Store(fast)
 	return e.http.Serve(fast)
@@ -142,12 +147,15 @@ func (e *Endpoint) Shutdown(drain time.Duration) {
 	time.Sleep(drain)
 	e.drained.Store(true)
 	e.cfg.Flow.EndWaits()
+
 	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
 	defer cancel()
+
 	// A load balancer aborts the requests in progress once the port refuses its health checks, and their outcome would be unknown.
 	for end := time.Now().Add(shutdownTimeout / 2); drain > 0 && e.early.Load() > 0 && time.Now().Before(end); {
 		time.Sleep(10 * time.Millisecond)
 	}
+
 	err := e.http.Shutdown(ctx)
 	if fast := e.fastPath.Load(); fast != nil {
 		err = errors.Join(err, fast.Shutdown(ctx))
@@ -167,6 +175,7 @@ func (e *Endpoint) handler(sqs, peek, operations http.Handler) http.Handler {
 		sqs = byPrefix(e.cfg.ControlPath+"console/", limit.Multipart(e.cfg.Console), sqs)
 	}
 	sqs = e.forwarded(sqs)
+
 	// SQS requests are not routed by a mux, which would clean their paths.
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer e.abortOnPanic(r)
@@ -174,6 +183,7 @@ func (e *Endpoint) handler(sqs, peek, operations http.Handler) http.Handler {
 		if e.leaving.Load() || len(r.TransferEncoding) > 0 || !r.ProtoAtLeast(1, 1) {
 			w.Header().Set("Connection", "close")
 		}
+
 		reads := r.Method == http.MethodGet || r.Method == http.MethodHead
 		switch path := r.URL.Path; {
 		case reads && path == "/health" && !r.URL.Query().Has("Action"): // ElasticMQ's health check, unless it addresses a queue of that name

@@ -21,12 +21,14 @@ func (f fair) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Er
 	if r := req.Resource(); r != c.previous && r.Name != "" && len(r.Name) <= wire.MaxTopicNameLength {
 		c.previous = wire.Resource{Kind: r.Kind, Name: strings.Clone(r.Name)} // the name may be a substring of a large body
 	}
+
 	if err := c.hold(ctx); err != nil {
 		return nil, err
 	}
 	if !c.isTrusted(c.identity) {
 		defer c.release() // before the response, which the client may never read
 	}
+
 	if _, polls := req.(*wire.ReceiveMessageRequest); polls && c.request != nil {
 		if user := c.e.userOf(c.identity); user != "" {
 			defer c.e.cfg.Clients.BeginPoll(clients.NewCall(c.request, user, req.Resource())).End()
@@ -51,11 +53,13 @@ func (c *connection) hold(ctx context.Context) *wire.Error {
 	if c.holder == client {
 		return nil
 	}
+
 	c.release() // an upload uses the share of the previous signer until its own signature is verified
 	if !c.e.requests.Take(client) {
 		c.e.overShare.Add("client", client)
 		return wire.ReasonClientShare.Err(client)
 	}
+
 	if c.holder = client; !c.Hold() {
 		c.release()
 		return wire.ReasonConnectionLimit.Err()

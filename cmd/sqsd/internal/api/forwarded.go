@@ -50,6 +50,7 @@ func trustForwarded(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		scheme, host := r.Header.Get("X-Forwarded-Proto"), r.Header.Get("X-Forwarded-Host")
 		seen := *r
+
 		if by := r.Header.Values("X-Forwarded-For"); len(by) > 0 {
 			client, ok := forwardedFor(by[len(by)-1])
 			if !ok {
@@ -59,6 +60,7 @@ func trustForwarded(next http.Handler) http.Handler {
 			seen = *r.WithContext(context.WithValue(r.Context(), forwardedKey{}, limit.Client(client)))
 			seen.RemoteAddr = client.String()
 		}
+
 		seen.URL = new(url.URL)
 		*seen.URL = *r.URL
 		if scheme == "http" || scheme == "https" {
@@ -70,6 +72,7 @@ func trustForwarded(next http.Handler) http.Handler {
 		if _, err := url.Parse("http://" + host); err == nil && forwardedHost.MatchString(host) { // brackets need an address
 			seen.Host = host
 		}
+
 		next.ServeHTTP(w, &seen)
 	})
 }

@@ -51,6 +51,7 @@ func newMetrics(registry prometheus.Registerer) *metrics {
 			Buckets: prometheus.ExponentialBuckets(0.00025, 2, 18),
 		}, []string{"action"}),
 	}
+
 	registry.MustRegister(m.requests, m.seconds)
 	m.startAtZero()
 	return m
@@ -67,6 +68,7 @@ func (m *metrics) startAtZero() {
 			m.requests.WithLabelValues(action, code)
 		}
 	}
+
 	for _, code := range []wire.Code{
 		wire.ExpiredToken, wire.IncompleteSignature, wire.InvalidSecurity, wire.InvalidSignature, wire.UnrecognizedClient,
 	} {
@@ -75,6 +77,7 @@ func (m *metrics) startAtZero() {
 	for _, code := range []wire.Code{wire.ExpiredIdentityToken, wire.IDPCommunicationError, wire.InvalidIdentityToken} {
 		m.requests.WithLabelValues(wire.AssumeRoleWithWebIdentity, code.Query())
 	}
+
 	m.seconds.WithLabelValues("SendMessage")
 	m.seconds.WithLabelValues("Publish")
 }
@@ -88,9 +91,11 @@ func (e *Endpoint) observe(r *http.Request, c *httpapi.Observed) {
 func (e *Endpoint) observeAs(r *http.Request, c *httpapi.Observed, user string) {
 	e.recordClient(r, c, user)
 	action, outcome := cmp.Or(c.Action, unknownAction), c.Outcome()
+
 	s := e.metrics.seriesOf(action, c)
 	s.requests.Inc()
 	s.seconds.Observe(c.Duration.Seconds())
+
 	if c.Audited {
 		e.cfg.Audit(r, c)
 	}
@@ -109,6 +114,7 @@ func (e *Endpoint) registerLimits(l *limit.Listener) {
 			ConstLabels: prometheus.Labels{"reason": reason},
 		}, count(n))
 	}
+
 	e.cfg.Metrics.MustRegister(refused("client", e.overShare), refused("memory", e.outOfMemory),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "sqsd_connections", Help: "Open connections to the SQS endpoint."},
 			func() float64 { return float64(l.Connections()) }),

@@ -19,6 +19,7 @@ func (e *Endpoint) ForOperators(backend wire.Backend, publicURL string) http.Han
 		if !e.cfg.Gate.AdmitOr(w, r, httpapi.Reject) || !e.awaitSettings(w, r) {
 			return
 		}
+
 		agreed := e.front.Load().sqs
 		sqs, err := httpapi.NewHandler(backend, httpapi.Config{
 			Account: agreed.Account, Region: agreed.Region, PublicURL: publicURL, Clients: agreed.Clients,
@@ -31,6 +32,7 @@ func (e *Endpoint) ForOperators(backend wire.Backend, publicURL string) http.Han
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return
 		}
+
 		sqs.ServeHTTP(w, r)
 	})
 }

@@ -31,6 +31,7 @@ func (e *Endpoint) peekHandler(backend wire.Backend) http.Handler {
 			http.Error(w, "this endpoint is available only while authentication is off, "+onlyLocally, http.StatusForbidden)
 			return
 		}
+
 		query := r.URL.Query()
 		o := &peekBackend{backend: backend, turn: turn, hidden: isSet(query.Get("ShowInvisible")), delayed: isSet(query.Get("ShowDelayed"))}
 		config := e.front.Load().sqs
@@ -40,6 +41,7 @@ func (e *Endpoint) peekHandler(backend wire.Backend) http.Handler {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return
 		}
+
 		query.Set("Action", "ReceiveMessage")
 		r = r.Clone(r.Context())
 		r.URL.RawQuery = query.Encode()
@@ -69,12 +71,14 @@ func (o *peekBackend) Do(ctx context.Context, req wire.Request) (wire.Response, 
 	if !ok {
 		return nil, wire.Errorf(wire.UnknownOperation, "This endpoint supports only ReceiveMessage.")
 	}
+
 	select {
 	case o.turn <- struct{}{}:
 		defer func() { <-o.turn }()
 	case <-ctx.Done():
 		return nil, wire.ReasonWaitAbandoned.Err()
 	}
+
 	receive.AttributeNames, receive.MessageAttributeNames = wire.Names{"All"}, wire.Names{"All"}
 	answer := &wire.ReceiveMessageResponse{}
 	peek := &wire.PeekRequest{QueueRef: receive.QueueRef, MaxResults: wire.Int(wire.MaxPeekResults)}
@@ -83,11 +87,13 @@ func (o *peekBackend) Do(ctx context.Context, req wire.Request) (wire.Response, 
 		if err != nil {
 			return nil, err
 		}
+
 		page, shown := resp.(*wire.PeekResponse), len(answer.Messages)
 		for i := range page.Messages {
 			o.show(answer, &page.Messages[i])
 			peek.After = page.Messages[i].Position
 		}
+
 		bytes += flow.ResponseBytes(&wire.ReceiveMessageResponse{Messages: answer.Messages[shown:]})
 		if !page.More || len(answer.Messages) >= maxPeek || bytes >= maxPeekBytes {
 			return answer, nil
@@ -100,6 +106,7 @@ func (o *peekBackend) show(answer *wire.ReceiveMessageResponse, seen *wire.Peeke
 	if (seen.State == wire.InFlight && !o.hidden) || (seen.State == wire.Delayed && !o.delayed) {
 		return
 	}
+
 	m := seen.Message
 	m.ReceiptHandle = cmp.Or(m.ReceiptHandle, "none")
 	if o.hidden {
@@ -108,5 +115,6 @@ func (o *peekBackend) show(answer *wire.ReceiveMessageResponse, seen *wire.Peeke
 	if o.delayed {
 		m.Attributes = m.Attributes.With("IsDelayed", strconv.FormatBool(seen.State == wire.Delayed))
 	}
+
 	answer.Messages = append(answer.Messages, m)
 }

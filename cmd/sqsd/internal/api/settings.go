@@ -32,6 +32,7 @@ func (e *Endpoint) serveSQS(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
+
 	c := connectionOf(r.Context())
 	c.request = r
 	h.ServeHTTP(w, r)

@@ -109,11 +109,13 @@ func (a *Authorizer) do(ctx context.Context, req wire.Request) (wire.Response, *
 		by.Access = nil
 		return a.cfg().Backend.Do(ctx, req)
 	}
+
 	if err := a.checkPolicy(ctx, req); err != nil && a.cfg().inDoubt { // mode Off accepts any policy
 		return nil, settings.Unavailable(settings.ErrModeInDoubt)
 	} else if err != nil {
 		return nil, err
 	}
+
 	switch user, invalid := a.lookup(by.Identity); {
 	case invalid != nil: // the key was removed or has expired since the signature check
 		return nil, invalid
@@ -134,6 +136,7 @@ func (a *Authorizer) do(ctx context.Context, req wire.Request) (wire.Response, *
 		}
 		by.Access = nil
 	}
+
 	return a.cfg().Backend.Do(ctx, req)
 }
 
@@ -161,6 +164,7 @@ func (a *Authorizer) authorize(ctx context.Context, req wire.Request, user *iam.
 	if err := a.checkPermissions(ctx, req, needs); err != nil || users.IsReplicatedKey(by.Identity) {
 		return err
 	}
+
 	d := a.decide(user, by, need, "")
 	if d.Effect == iam.Deny || (d.Effect == iam.ImplicitDeny && need.Name == "") {
 		return a.cfg().Policies.AccessDenied(by.Access.Principal, need, d)
@@ -176,6 +180,7 @@ func (a *Authorizer) checkPermissions(ctx context.Context, req wire.Request, nee
 	if err != nil || len(needs) == 0 {
 		return err
 	}
+
 	by := req.By()
 	if err := a.cfg().Users.Confirm(ctx, by.Identity); err != nil {
 		return err
@@ -185,6 +190,7 @@ func (a *Authorizer) checkPermissions(ctx context.Context, req wire.Request, nee
 			return err
 		}
 	}
+
 	if start, ok := req.(*wire.StartMessageMoveTaskRequest); ok && start.Destination == "" { // last, because this queries every shard
 		return a.permitReturns(ctx, start)
 	}
@@ -219,6 +225,7 @@ func (a *Authorizer) attributeOf(ctx context.Context, r wire.Resource, name stri
 	if r.Name == "" {
 		return "", nil
 	}
+
 	var req wire.Request = &wire.GetQueueAttributesRequest{QueueRef: wire.QueueRef{Name: r.Name}}
 	if r.Kind == wire.TopicKind {
 		req = &wire.GetTopicAttributesRequest{TopicRef: wire.TopicRef{Name: r.Name}}
@@ -227,6 +234,7 @@ func (a *Authorizer) attributeOf(ctx context.Context, r wire.Resource, name stri
 	if err != nil && err.Code != wire.QueueDoesNotExist && err.Code != wire.NotFound {
 		return "", err
 	}
+
 	var text string
 	switch got := resp.(type) {
 	case *wire.GetQueueAttributesResponse:
@@ -294,10 +302,12 @@ func (a *Authorizer) checkPolicy(ctx context.Context, req wire.Request) *wire.Er
 	case *wire.SetTopicAttributesRequest:
 		attributes = wire.Pairs{req.Attribute}
 	}
+
 	text, _ := attributes.Get(wire.AttrPolicy)
 	if text == "" {
 		return nil
 	}
+
 	p, err := a.cfg().Policies.QueuePolicy(text)
 	if err == nil {
 		err = a.cfg().Users.CheckSupported(ctx, p)

@@ -39,6 +39,7 @@ func (a *Authorizer) FilterClients(ctx context.Context, by *wire.Caller, resourc
 	if err := a.cfg().Users.Confirm(ctx, by.Identity); err != nil || !a.Restricts(by) {
 		return err
 	}
+
 	candidates := make(chan wire.Resource, len(resources))
 	for r := range resources {
 		if a.Decide(by, clientsPermission(r), "").Allowed() {
@@ -47,6 +48,7 @@ func (a *Authorizer) FilterClients(ctx context.Context, by *wire.Caller, resourc
 	}
 	close(candidates)
 	clear(resources)
+
 	var mu sync.Mutex
 	var readers sync.WaitGroup
 	for range min(policyReaders, len(candidates)) {

@@ -17,13 +17,14 @@ type Explanation struct {
 }
 
 // Explain decides an action, which may have its service's prefix, on a queue or a topic. With both, Subscribe is about subscribing that
-// queue, and SendMessage about the topic's deliveries to it. The caller may be a role, as role/NAME.
+// queue, and SendMessage about the topic's copies for it. The caller may be a role, as role/NAME.
 func (a *Authorizer) Explain(ctx context.Context, by *wire.Caller, action, queue, topic string) (Explanation, *wire.Error) {
 	if role, isRole := strings.CutPrefix(by.Identity, iam.RolePrefix); isRole {
 		if by.Identity = a.cfg().Users.RoleKey(role); by.Identity == "" {
 			return Explanation{}, wire.Errorf(wire.InvalidParameterValue, "role %q does not exist", role)
 		}
 	}
+
 	action = strings.TrimPrefix(strings.TrimPrefix(action, "sqs:"), "sns:")
 	_, ofQueue := wire.NewRequest(action)
 	_, ofTopic := wire.LookUpAction(wire.TopicKind, action)
@@ -57,10 +58,12 @@ func (a *Authorizer) explain(ctx context.Context, by *wire.Caller, needs []iam.P
 	case user.ARN == "" && by.Identity != "":
 		return e, wire.Errorf(wire.UnrecognizedClient, "The access key %s is unknown, revoked or expired, or its user is disabled.", by.Identity)
 	}
+
 	policy, err := a.PolicyOf(ctx, needs[0].Resource())
 	if err != nil {
 		return e, err
 	}
+
 	for i, need := range needs {
 		d := a.Decide(by, need, policy)
 		if i == 0 || !d.Allowed() {
@@ -70,6 +73,7 @@ func (a *Authorizer) explain(ctx context.Context, by *wire.Caller, needs []iam.P
 			break
 		}
 	}
+
 	if e.Allowed && needs[0].Endpoint == iam.AnyEndpoint {
 		e.Reason += "; name a queue to evaluate any conditions on sns:Endpoint"
 	}

@@ -21,6 +21,7 @@ func (a *Authorizer) permitReturns(ctx context.Context, start *wire.StartMessage
 		if err != nil {
 			return wire.MissingARN(err, "SourceArn", start.SourceARN)
 		}
+
 		for _, name := range names {
 			switch err := a.permit(ctx, start.By(), iam.Permission{Action: "SendMessage", Name: name}); {
 			case err == nil:
@@ -32,6 +33,7 @@ func (a *Authorizer) permitReturns(ctx context.Context, start *wire.StartMessage
 			}
 		}
 	}
+
 	if len(permitted) == 0 {
 		return cmp.Or(denied, wire.NotDeadLetterQueue(start.SourceARN))
 	}
@@ -66,11 +68,13 @@ func (a *Authorizer) deadLetterPermissions(ctx context.Context, req wire.Request
 	case *wire.SetQueueAttributesRequest:
 		attributes = req.Attributes
 	}
+
 	text, _ := attributes.Get(wire.AttrRedrivePolicy)
 	target := deadLetterTarget(text)
 	if target == "" || !a.cfg().Users.CrossesQuota(req.Resource().Name, target) {
 		return nil, nil
 	}
+
 	// Applications declare their queues at every start, which a later quota must not break.
 	stored, err := a.attributeOf(ctx, req.Resource(), wire.AttrRedrivePolicy)
 	if err != nil || deadLetterTarget(stored) == target {

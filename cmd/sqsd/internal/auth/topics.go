@@ -37,6 +37,7 @@ func (a *Authorizer) nameSubscriber(ctx context.Context, req wire.Request) *wire
 	if action, _ := wire.LookUpAction(wire.TopicKind, req.Action()); !action.Audited {
 		return nil
 	}
+
 	s := change.Subscription()
 	resp, err := a.cfg().Backend.Do(ctx, &wire.GetSubscriptionAttributesRequest{
 		SubscriptionRef: wire.SubscriptionRef{TopicRef: wire.TopicRef{Name: s.Name}, ID: s.ID},

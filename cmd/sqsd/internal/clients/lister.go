@@ -46,8 +46,10 @@ func (l *Lister) List(ctx context.Context, req *httpapi.ClientsRequest) (*Report
 	if err := validate(req); err != nil {
 		return nil, err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
+
 	resource, exact := selected(req)
 	slots := l.prefixSlots
 	if !l.authorizer.Restricts(req.By()) {
@@ -59,16 +61,19 @@ func (l *Lister) List(ctx context.Context, req *httpapi.ClientsRequest) (*Report
 		}
 		slots = l.nameSlots
 	}
+
 	select {
 	case slots <- struct{}{}:
 		defer func() { <-slots }()
 	case <-ctx.Done():
 		return nil, wire.ReasonSearchLimit.Err()
 	}
+
 	all, missing := l.gather(ctx, req)
 	if exact {
 		return newReport(req, all, missing, time.Now()), nil
 	}
+
 	now, visible := time.Now(), map[wire.Resource]bool{}
 	for i := range all.Records {
 		visible[all.Records[i].Resource] = true
@@ -107,6 +112,7 @@ func (l *Lister) gather(ctx context.Context, req *httpapi.ClientsRequest) (all e
 	for i, id := range others {
 		asked.Go(func() { excerpts[i], errs[i] = ask(ctx, l.network, id, req) })
 	}
+
 	all = l.excerpt(req)
 	asked.Wait()
 	for i, x := range excerpts {

@@ -32,6 +32,7 @@ func (m *userMetrics) of(user string) *counters {
 	if m.byUser == nil {
 		m.byUser = map[string]*counters{}
 	}
+
 	if user = strings.ToValidUTF8(user, replacement); m.byUser[user] == nil && len(m.byUser) >= maxLabels {
 		user = otherUsers
 	}

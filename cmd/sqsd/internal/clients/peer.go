@@ -59,6 +59,7 @@ func (t *Table) excerpt(req *httpapi.ClientsRequest) (x excerpt) {
 			}
 			return now - at + 1
 		}
+
 		for k, e := range u.entries {
 			if (exact && k.resource == only) || (!exact && strings.HasPrefix(k.resource.Name, req.Prefix)) {
 				x.Records = append(x.Records, record{
@@ -70,6 +71,7 @@ func (t *Table) excerpt(req *httpapi.ClientsRequest) (x excerpt) {
 			}
 		}
 	})
+
 	evicted := time.Duration(t.evictedPoll(req.Queue).Load())
 	x.Uptime = t.now() - time.Duration(t.since.Load())
 	x.PollsKnown = min(x.Uptime, t.now()-evicted)
@@ -93,6 +95,7 @@ func ask(ctx context.Context, network Network, id node.NodeID, req *httpapi.Clie
 	if !network.Reaches(id) {
 		return x, errors.New("the node is unreachable")
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	query := url.Values{"queue": {req.Queue}, "topic": {req.Topic}, "prefix": {req.Prefix}}

@@ -93,6 +93,7 @@ func (c Client) Software() string {
 func newReport(req *httpapi.ClientsRequest, all excerpt, missing []MissingNode, now time.Time) *Report {
 	now = now.UTC()
 	report := &Report{Now: now, Since: now.Add(-all.Uptime), Missing: missing}
+
 	polls, byClient := &Polls{KnownSince: now.Add(-all.PollsKnown)}, map[identity][]*record{}
 	for i := range all.Records {
 		r := &all.Records[i]
@@ -108,6 +109,7 @@ func newReport(req *httpapi.ClientsRequest, all excerpt, missing []MissingNode, 
 	if req.Queue != "" {
 		report.Polls = polls
 	}
+
 	for id, records := range byClient {
 		report.Clients = append(report.Clients, sum(id, records, now))
 	}
@@ -130,6 +132,7 @@ func sum(id identity, records []*record, now time.Time) Client {
 		c.Errors += r.Errors
 		c.Waiting += r.Waiting
 		age = max(age, r.First)
+
 		if r.Resource.Name != "" {
 			names[r.Resource] = true
 		}
@@ -140,6 +143,7 @@ func sum(id identity, records []*record, now time.Time) Client {
 			c.LastErrorAt, c.LastError = at, r.Failure
 		}
 	}
+
 	c.Rate /= min(max(age, time.Second), rateWindow).Seconds() // a new client has not had a whole window
 	c.Names = len(names)
 	return c
@@ -168,6 +172,7 @@ func (r *Report) coverage(span func(time.Duration) string) string {
 	if len(r.Missing) > 0 {
 		where = " at the nodes that responded"
 	}
+
 	switch covered := r.Now.Sub(r.Since); {
 	case p == nil && covered < retention:
 		return fmt.Sprintf("A node started %s ago, and its earlier clients are unknown.", span(covered))

@@ -71,6 +71,7 @@ func (t *Table) now() time.Duration { return time.Since(t.epoch) + 1 }
 func (t *Table) Record(c Call, action string, err *wire.Error) {
 	u, e, now := t.lock(c)
 	defer u.mu.Unlock()
+
 	e.advance(now, action)
 	e.requests++
 	e.current++
@@ -117,6 +118,7 @@ func (e *entry) advance(now time.Duration, action string) {
 	if action == e.action {
 		return
 	}
+
 	e.action = intern(action)
 	switch strings.TrimSuffix(action, "Batch") {
 	case "SendMessage", "Publish":
@@ -158,6 +160,7 @@ func (t *Table) lock(c Call) (*user, *entry, time.Duration) {
 	if c.user == Anonymous {
 		pool = &t.anonymous
 	}
+
 	for {
 		found, ok := t.users.Load(c.user)
 		if !ok {
@@ -170,12 +173,14 @@ func (t *Table) lock(c Call) (*user, *entry, time.Duration) {
 			u.mu.Unlock()
 			continue
 		}
+
 		e, now := u.entries[c.key], t.now()
 		if e == nil && pool.Load() > int64(t.capacity) { // known clients never wait for an eviction to end
 			u.mu.Unlock()
 			t.evict(pool)
 			continue
 		}
+
 		if e == nil {
 			e = &entry{first: now}
 			u.entries[c.key.clone()] = e
@@ -206,6 +211,7 @@ func (t *Table) evict(pool *atomic.Int64) {
 	if pool.Load() <= int64(t.capacity) {
 		return
 	}
+
 	var sizes []int
 	expiry := t.now() - retention
 	t.eachUser(func(_ string, u *user) {
@@ -215,6 +221,7 @@ func (t *Table) evict(pool *atomic.Int64) {
 		t.removeUntil(u, expiry)
 		sizes = append(sizes, len(u.entries))
 	})
+
 	share := sort.Search(t.capacity, func(share int) bool {
 		total := 0
 		for _, size := range sizes {
@@ -222,6 +229,7 @@ func (t *Table) evict(pool *atomic.Int64) {
 		}
 		return total > t.capacity-t.capacity/4
 	})
+
 	t.eachUser(func(name string, u *user) {
 		if u.pool == pool {
 			t.shrink(name, u, share)
@@ -239,6 +247,7 @@ func (t *Table) shrink(name string, u *user, keep int) {
 		slices.Sort(times)
 		t.removeUntil(u, times[excess-1])
 	}
+
 	switch size := len(u.entries); {
 	case size == 0:
 		u.entries = nil
@@ -256,6 +265,7 @@ func (t *Table) removeUntil(u *user, cutoff time.Duration) {
 		}
 		delete(u.entries, k)
 		u.pool.Add(-1)
+
 		polled, evicted := e.lastPoll, t.evictedPoll(k.resource.Name)
 		if e.waiting > 0 {
 			polled = t.now()

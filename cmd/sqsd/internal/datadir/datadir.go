@@ -54,6 +54,7 @@ func Open(path string) (*Dir, error) {
 	if err := pebbledisk.MakeDir(vfs.Default, path); err != nil {
 		return nil, fmt.Errorf("cannot create data directory %q: %w", path, explainMkdir(err))
 	}
+
 	lock, err := pebbledisk.LockDir(vfs.Default, path)
 	if errors.Is(err, pebbledisk.ErrLocked) {
 		return nil, fmt.Errorf("data directory %q is in use by another sqsd: stop that process or choose another --data-dir", path)
@@ -61,6 +62,7 @@ func Open(path string) (*Dir, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot lock data directory %q: %w", path, err)
 	}
+
 	d := &Dir{path: path, lock: lock, live: newLiveFS()}
 	if err := d.resumeCommit(); err != nil {
 		return nil, errors.Join(err, lock.Close())
@@ -82,6 +84,7 @@ func OpenStopped(path string) (*Dir, error) {
 	} else if !isDataDir(path) {
 		return nil, fmt.Errorf("%q is not a data directory: %w", path, err)
 	}
+
 	lock, err := pebbledisk.LockDir(vfs.Default, path)
 	if errors.Is(err, pebbledisk.ErrLocked) {
 		return nil, fmt.Errorf("data directory %q is in use: stop the server first", path)
@@ -89,6 +92,7 @@ func OpenStopped(path string) (*Dir, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot lock data directory %q: %w", path, err)
 	}
+
 	d := &Dir{path: path, lock: lock}
 	err = d.Inspect(func(e daemon.MarkerEvidence) (err error) {
 		var defect error
@@ -98,6 +102,7 @@ func OpenStopped(path string) (*Dir, error) {
 		d.checkStaged(e)
 		return err
 	})
+
 	if found := (*markerError)(nil); errors.Is(err, errLogLost) && errors.As(err, &found) {
 		d.Shards, d.Defects, err = max(1, found.shards.Max), append(d.Defects, found.Error()), nil
 	} else if errors.Is(err, ErrCorrupt) {
@@ -132,11 +137,13 @@ func (d *Dir) Claim(c Claim) error {
 	if err != nil {
 		return fmt.Errorf("data directory %q: %w", d.path, err)
 	}
+
 	m, err := daemon.DecodeMarker(data)
 	if err != nil {
 		return fmt.Errorf("data directory %q: %w", d.path, err)
 	}
 	d.Marker, d.stored = m, m
+
 	grows := d.Cluster == (cluster.ID{}) && slices.Equal(c.Peers.IDs(), d.BootstrapMembers)
 	if err := d.compare(c, grows); err != nil || !grows {
 		return err
@@ -151,6 +158,7 @@ func (d *Dir) compare(c Claim, grows bool) error {
 	differ := func(name string, was, is any) {
 		differences = append(differences, fmt.Sprintf("%s was \"%v\" and is now \"%v\"", name, was, is))
 	}
+
 	if c.Node != 0 && c.Node != d.Node && !slices.Contains(d.FormerIDs, c.Node) {
 		differ("--id", d.Node, c.Node)
 	}
@@ -164,6 +172,7 @@ func (d *Dir) compare(c Claim, grows bool) error {
 	case !alone && c.Address == "":
 		differences = append(differences, "it belongs to a cluster node, but --peer-address is missing")
 	}
+
 	if len(differences) == 0 {
 		return nil
 	}
@@ -190,6 +199,7 @@ func (d *Dir) checkEmpty() error {
 	if err != nil {
 		return fmt.Errorf("data directory %q: %w", d.path, err)
 	}
+
 	own := []string{lockName, SocketName, markerName + ".new", nextName, nextName + ".new", QuarantineDir}
 	for _, e := range entries {
 		if !slices.Contains(own, e.Name()) && !isSystemFile(e.Name()) {
@@ -222,12 +232,14 @@ func WriteFile(name string, mode os.FileMode, write func(io.Writer) error) error
 	if err != nil {
 		return err
 	}
+
 	if err = write(f); err == nil {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err == nil {
 		err = os.Rename(part, name)
 	}
+
 	if err != nil {
 		os.Remove(part)
 		return err

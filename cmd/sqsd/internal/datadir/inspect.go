@@ -39,6 +39,7 @@ func (d *Dir) inspect(visit func(daemon.MarkerEvidence) error) error {
 	if pebbledisk.IsDenied(err) {
 		return err
 	}
+
 	state := lazyState{dir: d.path}
 	defer state.close()
 	log, logErr := d.openEvidenceLog(file)
@@ -47,6 +48,7 @@ func (d *Dir) inspect(visit func(daemon.MarkerEvidence) error) error {
 		defer log.Close()
 		e.Log, e.LogErr = log, log.Skipped
 	}
+
 	switch err = visit(e); {
 	case !errors.Is(err, ErrCorrupt):
 		return err
@@ -65,12 +67,14 @@ func (d *Dir) openEvidenceLog(file []byte) (*pebbledisk.Salvaged, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	copied, _ := log.Get([]byte(store.MarkerKey)) // a missing copy does not decode
 	if _, err := daemon.DecodeMarker(copied); err == nil {
 		if _, _, err := (daemon.MarkerEvidence{File: file, Log: log}).Resolve(); err == nil {
 			return log, nil
 		}
 	}
+
 	log.Close() // nothing was written
 	return pebbledisk.Salvage(vfs.Default, dir, pebbledisk.Log)
 }
@@ -103,6 +107,7 @@ func isDataDir(path string) bool {
 		_, err := os.Lstat(filepath.Join(path, filepath.Join(name...)))
 		return err == nil
 	}
+
 	log, state := has(logDir, lockName), has(stateDir, lockName)
 	return has(markerName) || has(QuarantineDir, markerName) || has(QuarantineDir, logDir, lockName) ||
 		(log && state) || ((log || state) && has(ballastName)) || (state && hasShardState(path))

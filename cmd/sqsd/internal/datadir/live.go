@@ -71,6 +71,7 @@ func (l *liveFS) checkFile(name string) error {
 	was := l.files[name]
 	l.mu.Unlock()
 	now, err := os.Stat(name)
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {

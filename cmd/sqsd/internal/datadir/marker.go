@@ -45,6 +45,7 @@ func AdviseCorrupt(err error, path string) error {
 		return fmt.Errorf(advice+`restore a copy of the whole data directory, or save the readable data with "sqsd export %s FILE" and `+
 			"import it into a new server; the latest changes may be lost", err, text.ShellQuote(path))
 	}
+
 	const recipe = advice + "restore this file from a copy of the directory, or recreate it as " +
 		`{"format":%d,"node":1,"shards":%v,"founders":[1]}`
 	format := 1

@@ -58,6 +58,7 @@ func (d *Dir) resumeCommit() error {
 	if !isDataDir(d.path) && d.checkEmpty() != nil {
 		return nil // the file belongs to another program, and Claim rejects the directory
 	}
+
 	err := d.inspect(func(e daemon.MarkerEvidence) error {
 		if d.checkStaged(e) {
 			return nil
@@ -89,10 +90,12 @@ func (d *Dir) CommitMarker() error {
 	if _, err := os.Stat(next); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
+
 	entries, err := os.ReadDir(d.path)
 	if err == nil {
 		err = pebbledisk.MakeDir(vfs.Default, d.quarantineDir())
 	}
+
 	stay := []string{nextName, QuarantineDir, lockName, SocketName, ballastName}
 	for _, e := range entries {
 		if err == nil && !slices.Contains(stay, e.Name()) && !isKept(e.Name()) && !isSystemFile(e.Name()) {
@@ -102,6 +105,7 @@ func (d *Dir) CommitMarker() error {
 	if err == nil {
 		err = pebbledisk.SyncDir(vfs.Default, d.quarantineDir())
 	}
+
 	if err == nil {
 		_ = os.Remove(d.quarantineDir()) // succeeds only if it is empty, as on a new node
 		err = os.Rename(next, filepath.Join(d.path, markerName))
@@ -109,6 +113,7 @@ func (d *Dir) CommitMarker() error {
 	if err == nil {
 		err = pebbledisk.SyncDir(vfs.Default, d.path)
 	}
+
 	if err != nil {
 		return fmt.Errorf("data directory %q: cannot quarantine the old data: %w", d.path, err)
 	}
@@ -123,6 +128,7 @@ func (d *Dir) Quarantines() (latest string, all []string) {
 	if err != nil {
 		dir = d.path
 	}
+
 	for _, name := range d.Kept(true) {
 		if name == QuarantineDir {
 			latest = filepath.Join(dir, name)

@@ -23,6 +23,7 @@ func (g *ReserveGuard) Read(p []byte) (int, error) {
 	if g.usage == nil {
 		g.usage = vfs.Default.GetDiskUsage
 	}
+
 	if g.allowed == 0 {
 		disk, err := g.usage(g.Dir)
 		if err != nil {
@@ -33,6 +34,7 @@ func (g *ReserveGuard) Read(p []byte) (int, error) {
 		}
 		g.allowed = guardStep
 	}
+
 	n, err := g.Reader.Read(p[:min(len(p), g.allowed)])
 	g.allowed -= n
 	return n, err

@@ -59,6 +59,7 @@ func OpenSpace(dir string, logger *slog.Logger) (*Space, error) {
 	if err := s.look(); err != nil {
 		return nil, err
 	}
+
 	s.reserve = reserveOf(s.total)
 	if s.free.Load() < s.mostBallast() {
 		if err := os.Remove(filepath.Join(dir, ballastName)); err == nil {
@@ -110,6 +111,7 @@ func (s *Space) Watch(ctx context.Context, stored func() uint64, report func(nod
 			}
 			s.keepBallast(stored)
 		}
+
 		wait := interval
 		if s.Free() > 2*s.reserve+much {
 			wait = idleInterval
@@ -142,10 +144,12 @@ func (s *Space) updateLevel() (changed bool) {
 			left = at.space
 		}
 	}
+
 	if left == was {
 		return false
 	}
 	s.left.Store(uint32(left))
+
 	level := slog.LevelInfo
 	if left > was {
 		level = slog.LevelWarn
@@ -164,6 +168,7 @@ func (s *Space) keepBallast(stored func() uint64) {
 	if s.kept == s.mostBallast() || s.Level() != node.SpaceOK || s.Free() < 2*s.reserve {
 		return
 	}
+
 	size, needed := max(s.kept, minBallast), 2*stored()
 	for size < needed {
 		size *= 2
@@ -171,6 +176,7 @@ func (s *Space) keepBallast(stored func() uint64) {
 	if size = min(size, s.mostBallast()); size == s.kept {
 		return
 	}
+
 	s.kept = size
 	name := filepath.Join(s.dir, ballastName)
 	if err := allocate(name, int64(size)); err != nil {
@@ -198,6 +204,7 @@ func fillWithZeros(name string, size int64) error {
 	if err != nil {
 		return err
 	}
+
 	zeros := make([]byte, 1<<20)
 	end, err := f.Seek(0, io.SeekEnd)
 	for ; err == nil && end < size; end += int64(len(zeros)) {

@@ -63,6 +63,7 @@ func (d *Dialer) DialContext(ctx context.Context, network, address string) (net.
 	if !IsName(address) {
 		return d.connect(ctx, network, address)
 	}
+
 	host, port, _ := net.SplitHostPort(address)
 	l := d.lookUp(host)
 	select {
@@ -70,6 +71,7 @@ func (d *Dialer) DialContext(ctx context.Context, network, address string) (net.
 	case <-ctx.Done():
 	case <-time.After(HeadStart - time.Since(l.began)):
 	}
+
 	var tried []netip.Addr
 	var failure error
 	if l.needsPrevious() {
@@ -79,6 +81,7 @@ func (d *Dialer) DialContext(ctx context.Context, network, address string) (net.
 		}
 		tried, failure = l.previous.ips, err
 	}
+
 	select {
 	case <-l.done:
 	case <-ctx.Done():
@@ -92,6 +95,7 @@ func (d *Dialer) DialContext(ctx context.Context, network, address string) (net.
 	case slices.Equal(l.ips, tried):
 		return nil, failure
 	}
+
 	return d.race(ctx, network, l.ips, port)
 }
 
@@ -103,6 +107,7 @@ func (d *Dialer) lookUp(host string) *lookup {
 	if latest != nil && !latest.isDone() {
 		return latest
 	}
+
 	l := &lookup{began: time.Now(), done: make(chan struct{})}
 	if latest != nil {
 		known := latest.result
@@ -113,10 +118,12 @@ func (d *Dialer) lookUp(host string) *lookup {
 			l.previous = known
 		}
 	}
+
 	if d.lookups == nil {
 		d.lookups = map[string]*lookup{}
 	}
 	d.lookups[host] = l
+
 	resolve := d.Lookup
 	if resolve == nil {
 		resolve = net.DefaultResolver.LookupNetIP
@@ -157,6 +164,7 @@ func (d *Dialer) race(ctx context.Context, network string, ips []netip.Addr, por
 	defer cancel()
 	returned := make(chan struct{})
 	defer close(returned)
+
 	errs, ended := make([]error, len(ips)), make(chan net.Conn)
 	for begun, failed := 0, 0; failed < len(ips); {
 		var next <-chan time.Time
@@ -174,6 +182,7 @@ func (d *Dialer) race(ctx context.Context, network string, ips []netip.Addr, por
 				}
 			}()
 		}
+
 		select {
 		case conn := <-ended:
 			if conn != nil {

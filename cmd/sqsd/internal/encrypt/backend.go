@@ -21,6 +21,7 @@ func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wir
 	if err := b.Keys.ring.Load().cluster.admit(ctx, req); err != nil {
 		return nil, err
 	}
+
 	resp, err := b.Backend.Do(ctx, b.Keys.Encrypt(req))
 	switch got := resp.(type) {
 	case *wire.ReceiveMessageResponse:
@@ -51,6 +52,7 @@ func (k *Keys) Encrypt(req wire.Request) wire.Request {
 	if keys.active == nil || !ok {
 		return req
 	}
+
 	keys.dedup = cmp.Or(keys.dedup, r.keys[0])
 	fifo := wire.IsFIFO(req.Resource().Name)
 	return send.MapMessages(func(m *wire.NewMessage) { keys.encrypt(m, fifo) })
@@ -73,6 +75,7 @@ func (k *Keys) decrypt(got *wire.ReceiveMessageResponse, queue string) (failed *
 		if fifo && slices.Contains(held, group) {
 			continue
 		}
+
 		if err := r.decrypt(&m); err != nil {
 			k.failed.Add("reason", err.Text)
 			k.latest.Store(&Failure{At: time.Now(), Queue: strings.Clone(queue), Reason: err.Text, ring: r})
@@ -81,6 +84,7 @@ func (k *Keys) decrypt(got *wire.ReceiveMessageResponse, queue string) (failed *
 		}
 		kept = append(kept, m)
 	}
+
 	if got.Messages = kept; len(kept) > 0 {
 		return nil
 	}

@@ -56,6 +56,7 @@ func (c *cluster) choose(v *settings.View) {
 	if next.active == nil && v.ActiveKey != settings.NoKey { // new sends are rejected, but those in progress must still be encrypted
 		next.active = c.choice.Load().active
 	}
+
 	for _, id := range v.Keys {
 		if k := c.held[id]; k != nil {
 			next.all = append(next.all, k)
@@ -80,6 +81,7 @@ func (c *cluster) admit(ctx context.Context, req wire.Request) (err *wire.Error)
 	if err := c.Admit(ctx, req); err != nil {
 		return err
 	}
+
 	if keys := c.choice.Load(); keys.active != nil && keys.dedup == nil && wire.IsSend(req) && wire.IsFIFO(req.Resource().Name) {
 		req.(wire.SendRequest).MapMessages(func(m *wire.NewMessage) {
 			if isDeduplicatedByContent(m) {
@@ -99,6 +101,7 @@ func (b *Backend) leaveToPeers(ctx context.Context, got *wire.ReceiveMessageResp
 		if id == "" || r.cluster == nil || !slices.Contains(r.cluster.View().Keys, id) {
 			continue
 		}
+
 		r.cluster.Configure(func(own *settings.Local) { own.NeededKey = id })
 		release := &queue.ReleaseCommand{QueueName: queueName}
 		for _, m := range got.Messages {

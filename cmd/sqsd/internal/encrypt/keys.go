@@ -45,11 +45,13 @@ func Open(ctx context.Context, name string, agreement *settings.Agreement, logge
 	if name == "" {
 		return k, nil
 	}
+
 	return k, reload.Watch(ctx, logger, reload.All(func(contents []string) error {
 		r, err := parse(contents[0])
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
+
 		r.cluster = c
 		k.ring.Store(r)
 		c.vote(r)
@@ -100,6 +102,7 @@ func parse(content string) (*ring, error) {
 			first = cmp.Or(first, number)
 		}
 	}
+
 	if len(r.keys) == 0 {
 		return nil, errors.New("the file contains no key")
 	}

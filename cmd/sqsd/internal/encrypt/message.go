@@ -52,11 +52,13 @@ func (c choice) encrypt(o *wire.NewMessage, fifo bool) {
 			o.MessageDeduplicationID = head.ContentID
 		}
 	}
+
 	var salt [saltLength]byte
 	rand.Read(salt[:])
 	b := make([]byte, 0, head.Size+len(head.ContentID)+overhead+8*len(o.MessageAttributes))
 	b = append(append(head.Append(b), k.id...), salt[:]...)
 	ahead := len(b)
+
 	b = codec.Append(b, &content{o.MessageAttributes, o.MessageBody})
 	b = k.cipher(string(salt[:])).Seal(b[:ahead], nonce[:], b[ahead:], b[:ahead])
 	o.MessageBody, o.MessageAttributes = unsafe.String(&b[0], len(b)), nil // nothing else refers to b
@@ -68,10 +70,12 @@ func (r *ring) decrypt(m *wire.Message) *wire.Error {
 	if !sealed {
 		return nil
 	}
+
 	c, err := r.content(m.Body, rest)
 	if err != nil {
 		return wire.ReasonUndecryptable.Err(m.MessageID, err)
 	}
+
 	m.Body, m.MessageAttributes = c.body, c.attributes
 	if id, _ := m.Attributes.Get(dedupID); id != "" && id == head.ContentID {
 		m.Attributes = m.Attributes.With(dedupID, contentID(c.body))
@@ -88,11 +92,13 @@ func (r *ring) content(body, rest string) (c content, err error) {
 	if len(rest) < idLength+saltLength {
 		return c, errCorrupt
 	}
+
 	id, salt := rest[:idLength], rest[idLength:idLength+saltLength]
 	k := r.find(id)
 	if k == nil {
 		return c, fmt.Errorf("it is encrypted with key %x, which is not in this node's --encryption-keys file", id)
 	}
+
 	b, ahead := []byte(body), len(body)-len(rest)+idLength+saltLength
 	plain, err := k.cipher(salt).Open(b[ahead:ahead], nonce[:], b[ahead:], b[:ahead])
 	if err != nil {

@@ -40,6 +40,7 @@ func (k *Keys) WatchUse(ctx context.Context, store Store) {
 		if interval == checkAtLeast && len(checked.keys) == 0 { // a node that does not encrypt stops searching once it has caught up
 			due = nil
 		}
+
 		select {
 		case <-ctx.Done():
 			return
@@ -47,9 +48,11 @@ func (k *Keys) WatchUse(ctx context.Context, store Store) {
 			interval = firstCheck
 		case <-due:
 		}
+
 		r, began := k.ring.Load(), time.Now()
 		isKeyRemoved = isKeyRemoved || slices.ContainsFunc(checked.keys, func(old *key) bool { return !r.hasID(old.String()) })
 		checked = r
+
 		missing, err := r.findMissing(ctx, store, true)
 		if err == nil && len(missing) == 0 && isKeyRemoved {
 			missing, err = r.findMissing(ctx, store, false)
@@ -58,6 +61,8 @@ func (k *Keys) WatchUse(ctx context.Context, store Store) {
 		if err == nil {
 			k.report(missing)
 		}
+
+		// Back off, and spend at most about a twentieth of the time on checks.
 		if interval, rest = min(3*interval, checkAtLeast), min(20*time.Since(began), checkAtLeast); err != nil || len(missing) > 0 {
 			interval = min(interval, checkWhileMissing)
 		}

@@ -28,6 +28,7 @@ func (s *Loops) Deliver(ctx context.Context, from node.NodeID, frames []transpor
 			full = append(full, l)
 		}
 	}
+
 	for _, l := range full {
 		l.awaitRoom(ctx, s.cfg.Budget/8/len(loops))
 	}
@@ -66,6 +67,7 @@ func (l *loop) deliver(from node.NodeID, frames []transport.Frame, all *members,
 		added = true
 	}
 	l.mu.Unlock()
+
 	if added {
 		l.rouse()
 	}
@@ -89,6 +91,7 @@ func (l *loop) awaitRoom(ctx context.Context, limit int) {
 	}
 	taken := l.frames.taken
 	l.mu.Unlock()
+
 	if taken != nil {
 		select {
 		case <-taken:

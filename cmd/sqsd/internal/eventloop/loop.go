@@ -93,6 +93,7 @@ func (l *loop) run(failed <-chan struct{}, broken func(m *member, p any, stack [
 			broken(l.working, recover(), debug.Stack())
 		}
 	}()
+
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	var events []event
@@ -112,12 +113,14 @@ func (l *loop) run(failed <-chan struct{}, broken func(m *member, p any, stack [
 			runtime.Gosched()
 		case <-timer.C:
 		}
+
 		events = l.take(events)
 		for i := range events {
 			l.working = events[i].member
 			events[i].dispatch()
 		}
 		clear(events)
+
 		l.advance()
 		l.working = nil
 		l.flush()

@@ -80,6 +80,7 @@ func (s *Loops) Open(cfg node.Config) (err error) {
 	if cfg.Shard == node.ControlShard { // it is nearly idle, and needs no thread of its own
 		l = s.loops[0]
 	}
+
 	m := &member{loop: l, shard: cfg.Shard, wakeAt: never}
 	m.replica, err = node.Open(cfg, node.Env{
 		Clock: m, Network: network{s, l, cfg.Node}, Host: reports{s}, Random: rand.Reader, Clocks: s.clocks,
@@ -88,6 +89,7 @@ func (s *Loops) Open(cfg node.Config) (err error) {
 	if err != nil {
 		return err
 	}
+
 	l.post(event{member: m, run: func() { l.members = append(l.members, m) }})
 	s.replicas.Store(s.replicas.Load().with(m))
 	return nil
@@ -106,6 +108,7 @@ func (s *Loops) Inspect(shards []node.ShardID, f func(int, *node.Replica), done 
 	loops := s.loopsOf(members)
 	var left atomic.Int64
 	left.Store(int64(len(loops)))
+
 	for _, l := range loops {
 		l.post(event{look: func() {
 			for i, shard := range shards {

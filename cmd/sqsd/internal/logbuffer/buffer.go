@@ -93,6 +93,7 @@ func (b *Buffer) Flush() {
 	if b.awaitDrained() {
 		return
 	}
+
 	b.mu.Lock()
 	for _, s := range b.streams {
 		s.trim(lastBytes)
@@ -105,6 +106,7 @@ func (b *Buffer) awaitDrained() bool {
 	b.mu.Lock()
 	drained := b.drained
 	b.mu.Unlock()
+
 	if drained == nil {
 		return true
 	}
@@ -120,9 +122,11 @@ func (s *stream) Write(text []byte) (int, error) {
 	b, text := s.buffer, bytes.Clone(text)
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	b.sequence++
 	s.lines, s.bytes = append(s.lines, line{b.sequence, text}), s.bytes+len(text)+lineOverhead
 	s.trim(streamBytes)
+
 	if b.drained == nil {
 		b.drained = make(chan struct{})
 		go b.drain()
@@ -157,6 +161,7 @@ func (b *Buffer) drain() {
 		if s == nil {
 			return
 		}
+
 		if isLast || time.Since(b.noticedAt) >= noticeInterval {
 			b.noticeDrops()
 		}
@@ -172,12 +177,14 @@ func (b *Buffer) drain() {
 func (b *Buffer) take() (oldest *stream, text []byte, isLast bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	queued := 0
 	for _, s := range b.streams {
 		if queued += len(s.lines); len(s.lines) > 0 && (oldest == nil || s.lines[0].sequence < oldest.lines[0].sequence) {
 			oldest = s
 		}
 	}
+
 	if oldest == nil {
 		close(b.drained)
 		b.drained = nil
@@ -193,6 +200,7 @@ func (b *Buffer) noticeDrops() {
 	if lines+auditLines == 0 {
 		return
 	}
+
 	notice := slog.NewRecord(time.Now(), slog.LevelWarn, "dropped log lines because standard error was blocked or failed", 0)
 	notice.Add("lines", lines, "audit_lines", auditLines)
 	if b.direct.Handle(context.Background(), notice) == nil {

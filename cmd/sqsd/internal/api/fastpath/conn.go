@@ -38,10 +38,12 @@ func newConn(accepted net.Conn, l *Listener) *conn {
 	c := &conn{Conn: accepted, l: l, in: bufio.NewReaderSize(accepted, bufferBytes)}
 	c.body.conn, c.out.conn = c, c
 	c.head.header = http.Header{}
+
 	r := &http.Request{
 		Method: http.MethodPost, URL: &url.URL{}, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Header: c.head.header, Body: &c.body,
 		RemoteAddr: accepted.RemoteAddr().String(),
 	}
+
 	ctx, cancel := context.WithCancel(l.server.ConnContext(context.Background(), accepted))
 	c.req, c.cancel = r.WithContext(ctx), cancel
 	return c
@@ -55,6 +57,7 @@ func (c *conn) serve() {
 		c.l.fallBack(c.Conn)
 		return
 	}
+
 	server := c.l.server
 	headerDeadline := time.Now().Add(server.ReadHeaderTimeout)
 	for first := true; ; first = false {
@@ -67,6 +70,7 @@ func (c *conn) serve() {
 		if c.l.isClosed() || c.SetReadDeadline(deadline) != nil {
 			break
 		}
+
 		c.body.awaitWatcher()
 		if _, err := c.in.Peek(1); err != nil {
 			break
@@ -75,6 +79,7 @@ func (c *conn) serve() {
 			c.writableAt = time.Now()
 			c.SetWriteDeadline(c.writableAt.Add(server.WriteTimeout))
 		}
+
 		c.busy.Store(true)
 		if !first {
 			c.skipEmptyLines()
@@ -84,10 +89,12 @@ func (c *conn) serve() {
 			c.l.fallBack(c.withInput(headerDeadline))
 			return
 		}
+
 		if !c.respond() {
 			break
 		}
 	}
+
 	if c.body.remaining > 0 {
 		time.Sleep(linger)
 	}
@@ -100,6 +107,7 @@ func (c *conn) handshake() bool {
 	if !ok {
 		return true
 	}
+
 	c.SetDeadline(time.Now().Add(c.l.server.ReadHeaderTimeout))
 	if secure.Handshake() != nil {
 		return false
@@ -136,6 +144,7 @@ func (c *conn) readHead() (simple bool) {
 			_, err := c.in.Discard(from + end + len(endOfHead))
 			return err == nil
 		}
+
 		if !bytes.HasPrefix(text, []byte("POST ")) {
 			return false
 		}
@@ -158,11 +167,13 @@ func (c *conn) respond() (keepAlive bool) {
 	if int64(c.in.Buffered()) < r.ContentLength {
 		c.SetReadDeadline(time.Now().Add(c.l.server.ReadTimeout))
 	}
+
 	c.out.reset()
 	c.l.server.Handler.ServeHTTP(&c.out, r)
 	if c.out.finish() != nil {
 		return false
 	}
+
 	if c.out.drainBody {
 		c.body.skip()
 	}
@@ -191,6 +202,7 @@ func (b *body) Read(p []byte) (n int, err error) {
 		b.failed = err != nil
 		return n, err
 	}
+
 	if b.mayBlock {
 		b.Watch()
 	}
@@ -212,6 +224,7 @@ func (b *body) Watch() {
 	if b.remaining > 0 || b.watchDone != nil {
 		return
 	}
+
 	b.conn.SetReadDeadline(time.Time{})
 	b.watchDone = make(chan struct{})
 	go func() {
@@ -239,6 +252,7 @@ func (b *body) skip() bool {
 	if b.conn.SetReadDeadline(time.Now().Add(b.conn.l.server.ReadTimeout)) != nil {
 		return false
 	}
+
 	n, err := b.conn.in.Discard(int(b.remaining))
 	b.remaining -= int64(n)
 	return err == nil

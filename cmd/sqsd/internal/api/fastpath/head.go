@@ -38,12 +38,14 @@ func (h *head) parse(text []byte) bool {
 	if (h.requestLine != string(first) || h.requestLine == "") && !h.parseRequestLine(string(first)) {
 		return false
 	}
+
 	n, sameNames := 0, true
 	for more := true; more; n++ {
 		var line []byte
 		if line, text, more = bytes.Cut(text, crlf); n == maxFields || len(line) == 0 {
 			return false
 		}
+
 		if n == len(h.fields) {
 			h.fields, sameNames = append(h.fields, field{}), false
 		}
@@ -51,12 +53,14 @@ func (h *head) parse(text []byte) bool {
 		if f.line == string(line) {
 			continue
 		}
+
 		before := f.name
 		if !f.parse(string(line)) {
 			return false
 		}
 		sameNames = sameNames && f.name == before
 	}
+
 	if sameNames = sameNames && n == len(h.fields); !sameNames {
 		h.fields = h.fields[:n]
 	}
@@ -72,11 +76,13 @@ func (h *head) parseRequestLine(line string) bool {
 	if !ok || !isHTTP11 || path == "" || path[0] != '/' || strings.Contains(path, "//") || strings.Contains(path, "/.") {
 		return false
 	}
+
 	for i := range len(path) {
 		if !isPathByte[path[i]] {
 			return false
 		}
 	}
+
 	h.requestLine, h.path = line, path
 	return true
 }
@@ -106,12 +112,14 @@ func (f *field) parse(line string) bool {
 			f.name, f.value = name, make([]string, 1)
 		}
 	}
+
 	value := line[f.colon+1:]
 	for i := range len(value) {
 		if (value[i] < ' ' && value[i] != '\t') || value[i] > '~' {
 			return false
 		}
 	}
+
 	f.line, f.value[0] = line, strings.TrimSpace(value)
 	return true
 }
@@ -121,6 +129,7 @@ func (h *head) applyFields(sameNames bool) bool {
 	if !sameNames {
 		clear(h.header)
 	}
+
 	hosts := 0
 	h.length = -1
 	for i := range h.fields {
@@ -143,6 +152,7 @@ func (h *head) applyFields(sameNames bool) bool {
 		case "Transfer-Encoding", "Expect", "Upgrade", "Trailer", "Te", "Pragma":
 			return false
 		}
+
 		if sameNames {
 			continue // h.header already aliases the value
 		}
@@ -151,6 +161,7 @@ func (h *head) applyFields(sameNames bool) bool {
 		}
 		h.header[f.name] = f.value
 	}
+
 	return hosts == 1 && h.length >= 0
 }
 
@@ -162,12 +173,14 @@ func parseLength(text string) (n int64) {
 	if text == "" || len(text) > len("2097152") {
 		return -1
 	}
+
 	for i := range len(text) {
 		if text[i] < '0' || text[i] > '9' {
 			return -1
 		}
 		n = 10*n + int64(text[i]-'0')
 	}
+
 	if n > maxBodyBytes {
 		return -1
 	}

@@ -43,6 +43,7 @@ func (l *Listener) acceptLoop() {
 			l.startConn(newConn(accepted, l))
 			continue
 		}
+
 		select {
 		case l.acceptErrs <- err: // the caller of Accept decides whether to retry
 		case <-l.closed:
@@ -77,11 +78,13 @@ func (l *Listener) Shutdown(ctx context.Context) error {
 		l.serving.Wait()
 		close(done)
 	}()
+
 	l.forEachConn(func(c *conn) {
 		if !c.busy.Load() {
 			c.Close()
 		}
 	})
+
 	select {
 	case <-done:
 		return nil

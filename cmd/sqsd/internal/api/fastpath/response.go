@@ -50,12 +50,14 @@ func (w *response) WriteHeader(status int) {
 		return
 	}
 	w.status = status
+
 	request := &w.conn.body
 	closes := slices.Contains(w.header["Connection"], "close") || request.failed
 	w.drainBody = !closes && request.remaining >= maxUnread
 	if w.closeAfter = closes || w.drainBody || !request.skip(); w.closeAfter {
 		w.header["Connection"] = []string{"close"}
 	}
+
 	w.buf = append(w.buf, "HTTP/1.1 "...)
 	w.buf = strconv.AppendInt(w.buf, int64(status), 10)
 	w.buf = append(append(append(w.buf, ' '), http.StatusText(status)...), "\r\nDate: "...)
@@ -65,6 +67,7 @@ func (w *response) WriteHeader(status int) {
 			w.appendField(name, value)
 		}
 	}
+
 	if w.headerPending = !w.has("Content-Length") || !w.has("Content-Type"); !w.headerPending {
 		w.buf = append(w.buf, "\r\n"...)
 	}
@@ -102,6 +105,7 @@ func (w *response) Write(p []byte) (int, error) {
 		w.flush()
 		w.send(p)
 	}
+
 	if w.err != nil {
 		return 0, w.err
 	}
@@ -147,6 +151,7 @@ func (w *response) finish() error {
 		}
 		w.buf, w.body = append(append(w.buf, "\r\n"...), w.body...), nil
 	}
+
 	w.flush()
 	return w.err
 }

@@ -66,6 +66,7 @@ func (c *Conn) Hold() bool {
 	if c == nil {
 		return true
 	}
+
 	c.listener.mu.Lock()
 	defer c.listener.mu.Unlock()
 	c.leaveLine()
@@ -77,6 +78,7 @@ func (c *Conn) Release(known bool) {
 	if c == nil {
 		return
 	}
+
 	c.listener.mu.Lock()
 	defer c.listener.mu.Unlock()
 	c.leaveLine()
@@ -87,6 +89,7 @@ func (c *Conn) Release(known bool) {
 	default:
 		c.enter(&c.listener.idleUnknown)
 	}
+
 	select {
 	case c.listener.rested <- struct{}{}:
 	default:
@@ -119,6 +122,7 @@ func (c *Conn) Close() error {
 	lingers, isFirst := c.isHTTP && canHalfClose && !c.gone && !c.listener.isClosed(), !c.lingering
 	c.lingering = lingers
 	c.listener.mu.Unlock()
+
 	if !lingers || (isFirst && half.CloseWrite() != nil) {
 		return c.CloseNow()
 	}

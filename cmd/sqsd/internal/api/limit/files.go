@@ -35,6 +35,7 @@ func DivideFiles(limit uint64, maxConnections int) Files {
 	if limit > 0 {
 		files = int(min(limit, uint64(files)))
 	}
+
 	reserved := max(files-maxConnections, min(files/2, ReservedFiles), least)
 	part := func(from, to int) int { return from + (to-from)*(reserved-least)/(most-least) }
 	l, m := leastFiles, mostFiles

@@ -54,9 +54,11 @@ func (l *Listener) Accept() (net.Conn, error) {
 		conn.Close()
 		return nil, net.ErrClosed
 	}
+
 	l.open.Add(1)
 	from, _ := conn.RemoteAddr().(*net.TCPAddr) // nil on a Unix socket
 	c := &Conn{Conn: conn, listener: l, client: Client(from.AddrPort().Addr()), accepted: time.Now()}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c.enter(&l.idleUnknown)
@@ -73,10 +75,12 @@ func (l *Listener) accept() (net.Conn, error) {
 		if err == nil || errors.Is(err, net.ErrClosed) {
 			return conn, err
 		}
+
 		l.failed.Add("address", l.Addr(), "error", err)
 		if c := l.dispensable(); c != nil {
 			c.CloseNow()
 		}
+
 		select {
 		case <-l.closed:
 			return nil, net.ErrClosed
@@ -103,12 +107,14 @@ func (l *Listener) takePlace() bool {
 	default:
 		l.Full.Add("address", l.Addr(), "connections", cap(l.places))
 	}
+
 	for {
 		if c := l.dispensable(); c != nil {
 			c.CloseNow()
 			l.places <- struct{}{} // the slot that it has just freed; the select below might instead evict another connection
 			return true
 		}
+
 		select {
 		case l.places <- struct{}{}:
 			return true
@@ -132,6 +138,7 @@ func (l *Listener) dispensable() *Conn {
 	if first == nil || time.Since(first.Value.(*Conn).accepted) < l.Grace {
 		return nil
 	}
+
 	c := first.Value.(*Conn)
 	c.leaveLine()
 	c.gone = true

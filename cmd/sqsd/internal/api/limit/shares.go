@@ -20,6 +20,7 @@ func (s *Shares) Take(client string) bool {
 	if s.taken[client] >= s.left {
 		return false
 	}
+
 	s.left--
 	s.taken[client]++
 	return true

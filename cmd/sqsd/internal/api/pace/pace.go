@@ -52,10 +52,12 @@ func (p *Pacer) enter(r wire.Resource) (turn chan struct{}) {
 		p.running = true
 		go p.refill()
 	}
+
 	if p.left > 0 {
 		p.left--
 		return nil
 	}
+
 	if p.lines[r] == nil {
 		p.turns = append(p.turns, r)
 	}
@@ -77,6 +79,7 @@ func (p *Pacer) startBatch() bool {
 	if p.left = p.batch; len(p.turns) == 0 {
 		p.left *= calmBatches
 	}
+
 	for ; p.left > 0 && len(p.turns) > 0; p.left-- {
 		r := p.turns[0]
 		line := p.lines[r]
@@ -87,6 +90,7 @@ func (p *Pacer) startBatch() bool {
 			p.lines[r], p.turns = line[1:], append(p.turns, r)
 		}
 	}
+
 	p.running = len(p.turns) > 0
 	return p.running
 }

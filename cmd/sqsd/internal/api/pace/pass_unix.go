@@ -16,6 +16,7 @@ func newPass() func() {
 		r, w, _ = os.Pipe() // on an error, SyscallConn fails too
 		return r, w
 	})
+
 	return func() {
 		r, w := pipe()
 		raw, err := r.SyscallConn()
@@ -23,6 +24,7 @@ func newPass() func() {
 			runtime.Gosched()
 			return
 		}
+
 		b, written := []byte{0}, false
 		_ = raw.Read(func(fd uintptr) (done bool) {
 			if written {

@@ -48,6 +48,7 @@ func (g *Gate) AdmitOr(w http.ResponseWriter, r *http.Request, reject func(http.
 	if g.IsOpen() {
 		return true
 	}
+
 	select {
 	case <-g.decided:
 	case <-r.Context().Done():
@@ -56,6 +57,7 @@ func (g *Gate) AdmitOr(w http.ResponseWriter, r *http.Request, reject func(http.
 	if g.IsOpen() {
 		return true
 	}
+
 	w.Header().Set("Connection", "close") // the body is unread, and the process may be about to restart
 	reject(w, r, wire.ReasonStarting.Err())
 	return false

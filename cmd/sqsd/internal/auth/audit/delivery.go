@@ -8,10 +8,10 @@ import (
 	"sqsd/wire"
 )
 
-// route groups denied deliveries for rate limiting.
+// route groups denied copies for rate limiting.
 type route struct{ topic, queue string }
 
-// A publisher never learns of a denied delivery, so denials continue until an operator acts, possibly for thousands of subscriptions.
+// A publisher never learns of a denied copy, so denials continue until an operator acts, possibly for thousands of subscriptions.
 const (
 	deliveryInterval = time.Minute // between two lines for one route
 	maxRoutes        = 100         // any further routes share one line
@@ -24,6 +24,7 @@ func (l *Log) Delivery(topic, queue string, isEnforced bool, reason func() strin
 		outcome = wouldBeDenied
 		l.UnenforcedDeliveries.Add(1)
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	r := route{topic, queue}
@@ -34,6 +35,7 @@ func (l *Log) Delivery(topic, queue string, isEnforced bool, reason func() strin
 		*count++
 		return
 	}
+
 	r = route{strings.Clone(r.topic), strings.Clone(r.queue)} // the names may share memory with messages
 	l.denied[r] = new(1)
 	l.logRouteAfter(rejectionInterval, r,
@@ -49,6 +51,7 @@ func (l *Log) logRouteAfter(delay time.Duration, r route, line []any) {
 			delete(l.denied, r)
 		}
 		l.mu.Unlock()
+
 		if count > 0 {
 			l.logger.Info("audit", append(line, "callers", count)...)
 			l.logRouteAfter(deliveryInterval, r, line)

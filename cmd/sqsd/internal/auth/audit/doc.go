@@ -2,5 +2,5 @@
 // Programs parse them, so their fields must not change.
 //
 // Package wire's action table selects the API requests that are audited. Package api records those, and package admin records operator
-// actions. The leader of a queue's shard records the deliveries that the queue's policy denies.
+// actions. The leader of a queue's shard records the copies that the queue's policy denies.
 package audit

@@ -24,7 +24,7 @@ type Log struct {
 
 	logger   *slog.Logger
 	mu       sync.Mutex        // never held while logging, because event loops take it
-	denied   map[route]*int    // denied deliveries since the route's last line
+	denied   map[route]*int    // denied copies since the route's last line
 	rejected map[rejection]int // rejected requests that are not logged yet
 	peeks    map[peek]bool     // those of the last peekInterval
 }
@@ -51,6 +51,7 @@ func (l *Log) Request(r *http.Request, a *httpapi.Observed) {
 		l.exchange(a, append(line, "action", a.Action, "role", a.Role))
 		return
 	}
+
 	line = append(line, "action", a.Action, resource(a), "changes", a.Changes)
 	if a.Messages > 0 {
 		line = append(line, "messages", a.Messages)
@@ -103,6 +104,7 @@ func (l *Log) beginsPeeking(r *http.Request, a *httpapi.Observed) bool {
 	if l.peeks[group] {
 		return false
 	}
+
 	l.peeks[group] = true
 	time.AfterFunc(peekInterval, func() {
 		l.mu.Lock()
@@ -155,6 +157,7 @@ func (l *Log) reject(why rejection, line []any) {
 	if l.rejected[why] > 1 {
 		return
 	}
+
 	time.AfterFunc(rejectionInterval, func() {
 		l.mu.Lock()
 		count := l.rejected[why]

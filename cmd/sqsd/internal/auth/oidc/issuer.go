@@ -66,6 +66,7 @@ func (i *Issuer) Complete(ctx context.Context) (skipped []string, err error) {
 			return nil, fmt.Errorf("this node has no Kubernetes service account: mount its token in the pod, or give the issuer's URL (%w)", err)
 		}
 		i.CA = string(ca)
+
 		var c configuration
 		if err := i.getJSON(ctx, apiServer()+configurationPath, &c); err != nil {
 			return nil, err
@@ -132,10 +133,12 @@ func (i *Issuer) keysAddress(ctx context.Context) (string, error) {
 	if i.Source == Kubernetes {
 		return apiServer() + "/openid/v1/jwks", nil // not the discovered address, which must not get the node's token
 	}
+
 	var c configuration
 	if err := i.getJSON(ctx, strings.TrimSuffix(i.URL, "/")+configurationPath, &c); err != nil {
 		return "", err
 	}
+
 	if c.Issuer != i.URL {
 		return "", fmt.Errorf("the issuer calls itself %q, so that must be its URL instead of %q", wire.Clip(c.Issuer), i.URL)
 	}
@@ -150,6 +153,7 @@ func (i *Issuer) getJSON(ctx context.Context, address string, into any) error {
 	if err != nil {
 		return err
 	}
+
 	if err := checkShape(text); err != nil {
 		return fmt.Errorf("%s %w", address, err)
 	}
@@ -163,6 +167,7 @@ func (i *Issuer) get(ctx context.Context, address string) ([]byte, error) {
 	if !strings.HasPrefix(address, "https://") && !isLoopback(address) {
 		return nil, fmt.Errorf("%q must be an https URL, or one on loopback", wire.Clip(address))
 	}
+
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
 		return nil, err
@@ -171,6 +176,7 @@ func (i *Issuer) get(ctx context.Context, address string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	resp, err := client.Do(req)
 	if _, isUnknown := errors.AsType[x509.UnknownAuthorityError](err); isUnknown {
 		return nil, fmt.Errorf("%w: run sqsd issuer set with --issuer-ca, or again with --kubernetes", err)
@@ -179,6 +185,7 @@ func (i *Issuer) get(ctx context.Context, address string) ([]byte, error) {
 		return nil, err
 	}
 	defer resp.Body.Close()
+
 	if resp.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("%s responded with status %d", address, resp.StatusCode)
 	}
@@ -195,12 +202,14 @@ func (i *Issuer) client(req *http.Request) (*http.Client, error) {
 	transport := &http.Transport{
 		Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true, MaxResponseHeaderBytes: maxHeaderBytes, TLSClientConfig: &tls.Config{},
 	}
+
 	if i.CA != "" || i.Source == Kubernetes {
 		transport.TLSClientConfig.RootCAs = x509.NewCertPool()
 		if !transport.TLSClientConfig.RootCAs.AppendCertsFromPEM([]byte(i.CA)) {
 			return nil, errors.New("the issuer's CA has no certificate in PEM")
 		}
 	}
+
 	if i.Source == Kubernetes {
 		token, err := os.ReadFile(filepath.Join(serviceAccountDir, "token")) // the kubelet renews it
 		if err != nil {
@@ -209,6 +218,7 @@ func (i *Issuer) client(req *http.Request) (*http.Client, error) {
 		transport.Proxy = nil
 		req.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
 	}
+
 	return &http.Client{
 		Transport: transport, Timeout: fetchTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },

@@ -70,6 +70,7 @@ func NewKeyring(store func(since Record, keys string), logger *slog.Logger) *Key
 func (k *Keyring) Update(all []Record) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+
 	issuers := map[string]*entry{}
 	for _, i := range all {
 		e := k.issuers[i.Name]
@@ -154,6 +155,7 @@ func (k *Keyring) Run(ctx context.Context) {
 			return
 		case <-tick:
 		}
+
 		for _, e := range k.due() {
 			k.refresh(e)
 		}

@@ -94,6 +94,7 @@ func (k *Keyring) checkSignature(text, issuerURL string, keys []jose.JSONWebKey)
 		if areNamed && header.KeyID != key.KeyID {
 			continue
 		}
+
 		s.isKeyKnown = s.isKeyKnown || areNamed
 		allowsAlgorithm := key.Algorithm == "" || key.Algorithm == header.Algorithm
 		if allowsAlgorithm && token.Claims(key.Key) == nil {
@@ -108,10 +109,12 @@ func parseToken(text string) (*jwt.JSONWebToken, *jwt.Claims, *wire.Error) {
 	if err := checkTokenShape(text); err != nil {
 		return nil, nil, err
 	}
+
 	token, err := jwt.ParseSigned(text, algorithms)
 	if other, ok := errors.AsType[*jose.ErrUnexpectedSignatureAlgorithm](err); ok {
 		return nil, nil, invalid("The header alg is %q, but must be one of %v.", wire.Truncate(string(other.Got), maxClaimEcho), algorithms)
 	}
+
 	claims := &jwt.Claims{}
 	if err != nil || token.UnsafeClaimsWithoutVerification(claims) != nil {
 		return nil, nil, malformed()

@@ -57,6 +57,7 @@ func (c *Change) String() string {
 			words = append(words, detail[0]+"="+detail[1])
 		}
 	}
+
 	if c.SetsPolicies {
 		var names []string
 		for _, p := range c.Policies {
@@ -73,6 +74,7 @@ func (c *Change) String() string {
 	if c.made != nil {
 		words = append(words, c.made.ID)
 	}
+
 	return strings.Join(slices.DeleteFunc(words, func(w string) bool { return w == "" }), " ")
 }
 
@@ -134,11 +136,13 @@ func (c *Change) check(account iam.Account) error {
 	if err := CheckImport(c.Users); err != nil {
 		return err
 	}
+
 	for _, u := range c.Users {
 		if _, err := rights(account, "", u.Policies); err != nil {
 			return fmt.Errorf("user %s: %w", u.Name, err)
 		}
 	}
+
 	for _, r := range c.Roles {
 		if r == nil {
 			return errors.New("invalid role list: each role needs a name")
@@ -147,6 +151,7 @@ func (c *Change) check(account iam.Account) error {
 			return fmt.Errorf("role %s: %w", r.Name, err)
 		}
 	}
+
 	_, err := rights(account, "", c.Policies)
 	return err
 }
@@ -157,6 +162,7 @@ func (c *Change) next(before queue.Users, now time.Time) (after queue.Users, err
 	if d.Document, err = parse(before.Document); err != nil {
 		return after, err
 	}
+
 	change := changes[c.Do]
 	if change == nil {
 		return after, fmt.Errorf("unknown user operation %q", c.Do)
@@ -166,6 +172,7 @@ func (c *Change) next(before queue.Users, now time.Time) (after queue.Users, err
 			return after, err
 		}
 	}
+
 	for _, u := range d.Users {
 		u.Keys = slices.DeleteFunc(u.Keys, func(k *Key) bool { return k.Ended(d.now.Add(-forgotten)) })
 	}
@@ -190,6 +197,7 @@ func (d *draft) key(c *Change) (*User, *Key, error) {
 				found = append(found, k)
 			}
 		}
+
 		switch {
 		case len(found) == 1:
 			c.User, c.Key = u.Name, found[0].ID
@@ -269,10 +277,12 @@ func (d *draft) rotateKey(c *Change) error {
 	case !k.Ends.IsZero():
 		return errors.New("an access key with an expiry time cannot be rotated: create a new one")
 	}
+
 	keep, err := c.life()
 	if err != nil {
 		return err
 	}
+
 	d.add(u, c, 0)
 	if k.Ends = d.now.Add(keep); keep == 0 {
 		k.revoke(d.now)

@@ -31,11 +31,13 @@ func (r *Registry) Change(ctx context.Context, accessKey string, c *Change) (mad
 	if err != nil {
 		return nil, nil, wire.Errorf(wire.InvalidParameterValue, "%v", err)
 	}
+
 	behind, rejected = r.db.Change(ctx, func(before queue.Users) (queue.Users, *wire.Error) {
 		// The holders are at least as new as before. If they are newer, the compare-and-swap fails.
 		if IsReplicatedKey(accessKey) && !(*r.replicated.Load())[accessKey].Admin {
 			return before, wire.Errorf(wire.AccessDenied, "Only admins can change users and quotas.")
 		}
+
 		if err := c.fetchKeys(ctx, before); err != nil {
 			return before, wire.Errorf(wire.InvalidParameterValue, "%v", err)
 		}
@@ -57,8 +59,10 @@ func (r *Registry) List(ctx context.Context) (d *Document, behind []node.ShardID
 	defer cancel()
 	r.db.Refresh(ctx) // if this fails, Replicate reports shard 0
 	behind = r.db.Replicate(ctx)
+
 	all, err := parse(r.db.Latest().Document)
 	d = all.public()
+
 	r.learnUses(ctx)
 	r.noteUses(*r.replicated.Load())
 	r.uses.tell(d)

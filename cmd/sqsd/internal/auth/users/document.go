@@ -99,6 +99,7 @@ func (d *Document) public() *Document {
 		shown.Key.Secret = ""
 		all.Roles = append(all.Roles, &shown)
 	}
+
 	for _, u := range d.Users {
 		shown := *u
 		shown.Keys = nil

@@ -43,6 +43,7 @@ func (r *Registry) useFile(name string, read reload.Read) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
+
 	texts := map[string]string{} // of the policy files
 	policy := func(file string) (_ string, err error) {
 		if _, known := texts[file]; !known {
@@ -50,6 +51,7 @@ func (r *Registry) useFile(name string, read reload.Read) error {
 		}
 		return texts[file], err
 	}
+
 	var file []settings.Profile
 	var names []string
 	for _, p := range profiles {
@@ -60,6 +62,7 @@ func (r *Registry) useFile(name string, read reload.Read) error {
 			r.logger.Warn("a secret is quoted; the quotes are part of it, but some SDKs strip them: remove them from all copies of the file",
 				"file", name, "profile", p.name)
 		}
+
 		rights := settings.Rights{Name: p.name, Expires: p.Expires}
 		for _, name := range p.policies() {
 			rights.Policies = append(rights.Policies, settings.Policy{Name: name, Text: texts[name]})
@@ -67,6 +70,7 @@ func (r *Registry) useFile(name string, read reload.Read) error {
 		file = append(file, settings.Profile{AccessKey: p.accessKey, Secret: p.Secret, SessionToken: p.SessionToken, Rights: rights})
 		names = append(names, p.name)
 	}
+
 	if r.agreement != nil {
 		r.agreement.Configure(func(own *settings.Local) { own.SetProfiles(file) })
 	} else {
@@ -74,6 +78,7 @@ func (r *Registry) useFile(name string, read reload.Read) error {
 		alone.Own.SetProfiles(file)
 		r.indexFile(&alone)
 	}
+
 	slices.Sort(names)
 	r.logger.Info("loaded credentials file", "file", name, "profiles", names)
 	return nil

@@ -14,7 +14,7 @@ import (
 // formatWait covers the time that a node needs after its start to learn the cluster's format.
 const formatWait = 3 * time.Second
 
-// CheckSupported rejects a new policy that some node may be unable to parse. That node would deny every request and drop every delivery.
+// CheckSupported rejects a new policy that some node may be unable to parse. That node would deny every request and drop every copy.
 func (r *Registry) CheckSupported(ctx context.Context, p *iam.Policy) error {
 	format, element := p.RequiredFormat()
 	if element == "" {
@@ -44,6 +44,7 @@ func (c *Change) addBuiltInTexts() {
 			policies[i].Text = cmp.Or(p.Text, iam.BuiltInText(p.Name))
 		}
 	}
+
 	add(c.Policies)
 	for _, u := range c.Users {
 		add(u.Policies)
@@ -54,6 +55,7 @@ func (r *Registry) checkChangeSupported(ctx context.Context, c *Change) error {
 	if c.addsQuotas() { // an older node would not enforce them, and would drop them with its next change
 		return r.awaitFormat(ctx, codec.FormatQuotas, "a quota")
 	}
+
 	all := slices.Clone(c.Policies)
 	for _, u := range c.Users {
 		all = append(all, u.Policies...)

@@ -20,6 +20,7 @@ func (d *Document) issuerRecord(name string) oidc.Record {
 	if !found {
 		return oidc.Record{}
 	}
+
 	var epoch strings.Builder
 	for _, r := range d.Roles {
 		if r.Issuer == name {
@@ -56,10 +57,12 @@ func (c *Change) fetchKeys(ctx context.Context, before queue.Users) error {
 	if c.Do != "SetIssuer" && c.Do != "RevokeRole" {
 		return nil
 	}
+
 	d, err := parse(before.Document)
 	if err != nil {
 		return err
 	}
+
 	if c.Do == "SetIssuer" {
 		return c.completeIssuer(ctx, d.issuerRecord(c.Issuer.Name))
 	}
@@ -109,6 +112,7 @@ func (r *Registry) storeIssuerKeys(since oidc.Record, keys string) {
 		if err != nil || d.issuerRecord(since.Name) != since {
 			return before, outdated
 		}
+
 		d.setIssuerKeys(since.Name, keys)
 		next, err := d.encode(before)
 		if err != nil {
@@ -116,6 +120,7 @@ func (r *Registry) storeIssuerKeys(since oidc.Record, keys string) {
 		}
 		return next, nil
 	})
+
 	if err == nil {
 		r.logger.Info("stored the new signing keys of an issuer", "issuer", since.Name)
 	} else if err != outdated {

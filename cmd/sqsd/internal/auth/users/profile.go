@@ -71,6 +71,7 @@ func parseProfiles(content string) ([]profile, error) {
 			return nil, err
 		}
 	}
+
 	if err := p.endProfile(); err != nil {
 		return nil, err
 	}
@@ -97,6 +98,7 @@ func (p *parser) read(text string) error {
 	case text[0] == '[':
 		return p.startProfile(text)
 	}
+
 	name, given, found := strings.Cut(text, "=")
 	if !found {
 		return p.errorf("expected [name] or a setting such as %s = value", accessKeySetting)
@@ -111,6 +113,7 @@ func (p *parser) startProfile(text string) error {
 	if err := p.endProfile(); err != nil {
 		return err
 	}
+
 	header := strings.TrimSpace(strings.TrimSuffix(text[1:], "]"))
 	name := value.Unquote(strings.TrimPrefix(header, "profile ")) // the syntax of ~/.aws/config
 	if !strings.HasSuffix(text, "]") || name == "" || strings.ContainsAny(name, "[]") {
@@ -122,6 +125,7 @@ func (p *parser) startProfile(text string) error {
 	if len(p.profiles) == maxProfiles {
 		return p.errorf("there are more than %d profiles", maxProfiles)
 	}
+
 	p.names[header] = p.line
 	p.given = map[string]bool{}
 	p.profiles = append(p.profiles, profile{name: name, line: p.line})
@@ -134,12 +138,14 @@ func (p *parser) set(name, given string) error {
 		return p.errorf("the profile already has this setting")
 	}
 	p.given[name] = true
+
 	if value.Unquote(given) != given && name != secretSetting && name != tokenSetting { // see isQuoted
 		return p.errorf("%s is quoted, and some AWS tools treat quotes as part of the value: remove them", name)
 	}
 	if placeholder.MatchString(value.Unquote(given)) {
 		return p.errorf("%s is a placeholder: replace it with the real value", name)
 	}
+
 	pair := &p.profiles[len(p.profiles)-1]
 	var err error
 	switch name {
@@ -163,6 +169,7 @@ func (p *parser) set(name, given string) error {
 		return p.errorf("unknown setting: the valid settings are %s, %s, %s, %s and %s",
 			accessKeySetting, secretSetting, tokenSetting, expirationSetting, policySetting)
 	}
+
 	if err != nil {
 		return p.errorf("%s %w", name, err)
 	}
@@ -181,12 +188,14 @@ func (p *parser) endProfile() error {
 	if len(p.profiles) == 0 {
 		return nil
 	}
+
 	pair := p.profiles[len(p.profiles)-1]
 	for _, name := range []string{accessKeySetting, secretSetting} {
 		if !p.given[name] {
 			return fmt.Errorf("line %d: the profile has no %s", pair.line, name)
 		}
 	}
+
 	if first, twice := p.keys[pair.accessKey]; twice {
 		return fmt.Errorf("line %d: the profile has the same access key as the profile on line %d", pair.line, first)
 	}

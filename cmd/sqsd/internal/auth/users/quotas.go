@@ -37,10 +37,12 @@ func (d *draft) setQuota(c *Change) error {
 	if c.MaxBytes == "" && c.MaxQueues == "" {
 		return errors.New("a quota needs a limit on bytes, on queues, or both")
 	}
+
 	at, found := d.findQuota(prefix)
 	if !found {
 		d.Quotas = slices.Insert(d.Quotas, at, quota.Quota{Prefix: prefix})
 	}
+
 	q := &d.Quotas[at]
 	if c.MaxBytes != "" {
 		if q.MaxBytes, err = parseMaxBytes(c.MaxBytes); err != nil {
@@ -60,6 +62,7 @@ func parseMaxBytes(text string) (uint64, error) {
 	if isOff(text) {
 		return 0, nil
 	}
+
 	digits, err := wire.CanonicalSetting(wire.SizeLimitTag, text)
 	if err != nil {
 		return 0, fmt.Errorf("invalid limit on bytes %q: %w", text, err)
@@ -74,6 +77,7 @@ func parseMaxQueues(text string) (int, error) {
 	if isOff(text) {
 		return 0, nil
 	}
+
 	n, err := strconv.Atoi(strings.TrimSpace(text))
 	switch {
 	case err != nil || n < 0:
@@ -91,6 +95,7 @@ func (d *draft) removeQuota(c *Change) error {
 	if err != nil {
 		return err
 	}
+
 	at, found := d.findQuota(prefix)
 	if !found {
 		return fmt.Errorf("there is no quota for %s*", prefix)

@@ -57,6 +57,7 @@ func New(account iam.Account, logger *slog.Logger) *Registry {
 	r := &Registry{logger: logger, uses: uses{known: Usage{Days: map[string]string{}}, saved: true}}
 	r.account.Store(&account)
 	r.Now = time.Now
+
 	r.db = userdb.New(goroutine.Runtime{}, r.install)
 	r.quotas.Store(new([]quota.Quota))
 	r.roles.Store(&roleIndex{})
@@ -80,11 +81,13 @@ func (r *Registry) indexReplicated() {
 		r.logger.Error("cannot parse the user database; all its users are denied", "version", r.latest.Version)
 		d = Document{}
 	}
+
 	before, index := *r.replicated.Load(), &roleIndex{roles.Index{}, map[string]*roles.Role{}}
 	for _, role := range d.Roles {
 		index.byKey.Add(&role.Role)
 		index.byName[role.Name] = &role.Role
 	}
+
 	holders := r.holdersOf(&d, before)
 	r.issuers.Update(d.issuerRecords()) // first, or a withdrawn signing key could start a session with a role's new key
 	r.replicated.Store(&holders)
@@ -100,6 +103,7 @@ func (r *Registry) holdersOf(d *Document, before map[string]holder) map[string]h
 		c.Used = cmp.Or(before[id].Used, new(atomic.Bool))
 		holders[id] = holder{c, user}
 	}
+
 	for _, u := range d.Users {
 		user := r.compile(account.UserARN(u.Name), u.Policies)
 		for _, k := range u.Keys {
@@ -165,6 +169,7 @@ func (r *Registry) Resolve(accessKey string) (iam.User, *wire.Error) {
 			return iam.User{}, err
 		}
 	}
+
 	switch h, known := r.holder(accessKey); {
 	case !known:
 		return iam.User{}, wire.InvalidToken()

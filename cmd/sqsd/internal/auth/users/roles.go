@@ -106,9 +106,11 @@ func (d *draft) setRole(c *Change) error {
 	if !found && c.Trust.Issuer == "" {
 		return fmt.Errorf("role %q does not exist, and a new role needs an issuer and a subject", c.Role)
 	}
+
 	if !found {
 		d.Roles = slices.Insert(d.Roles, at, &Role{Role: roles.Role{Name: c.Role}})
 	}
+
 	r, trust := d.Roles[at], c.Trust
 	trust.Issuer, trust.Audience = cmp.Or(trust.Issuer, r.Issuer), cmp.Or(trust.Audience, r.Audience, DefaultAudience)
 	if len(trust.Subjects) == 0 {
@@ -119,11 +121,13 @@ func (d *draft) setRole(c *Change) error {
 			c.warn("subject %q names no owner or namespace in full, so anybody who uses the issuer may be able to assume role %s", subject, r.Name)
 		}
 	}
+
 	before := r.Key
 	r.SetTrust(trust, roles.NewKey(rand.Reader))
 	if found && r.Key != before {
 		c.warnOfEndedSessions(r.Name)
 	}
+
 	if c.SetsPolicies {
 		r.Policies = c.Policies
 	}
@@ -134,6 +138,7 @@ func (d *draft) setRole(c *Change) error {
 		}
 		r.SessionSeconds = int(session.Seconds())
 	}
+
 	return d.checkRole(r)
 }
 
@@ -180,11 +185,13 @@ func (d *draft) setIssuer(c *Change) error {
 	if !found {
 		d.Issuers = slices.Insert(d.Issuers, at, c.Issuer)
 	}
+
 	before := d.Issuers[at]
 	isAnother := before.URL != c.Issuer.URL
 	if !isAnother && !before.IsSameParty(c.Issuer) && before.Keys != c.Issuer.Keys { // a routine rotation must not end sessions
 		c.warn("the sessions from issuer %s's previous keys continue: if those were leaked, run sqsd role revoke", before.Name)
 	}
+
 	for _, r := range d.Roles {
 		if isAnother && r.Issuer == c.Issuer.Name {
 			c.endSessions(r)
@@ -209,6 +216,7 @@ func (d *draft) removeIssuer(c *Change) error {
 	if i := slices.IndexFunc(d.Roles, func(r *Role) bool { return r.Issuer == c.Issuer.Name }); i >= 0 {
 		return fmt.Errorf("role %s trusts issuer %s: remove the role first", d.Roles[i].Name, c.Issuer.Name)
 	}
+
 	d.Issuers = slices.Delete(d.Issuers, at, at+1)
 	return nil
 }
@@ -223,6 +231,7 @@ func (d *draft) importRoles(c *Change) error {
 			d.Issuers = slices.Insert(d.Issuers, at, i)
 		}
 	}
+
 	for _, r := range c.Roles {
 		if err := d.importRole(c, r); err != nil {
 			return err
@@ -236,12 +245,14 @@ func (d *draft) importRole(c *Change, r *Role) error {
 	if exists {
 		return nil
 	}
+
 	if err := d.checkRole(r); err != nil {
 		return err
 	}
 	if slices.ContainsFunc(d.Roles, func(other *Role) bool { return other.Key.ID == r.Key.ID }) {
 		return fmt.Errorf("role %s has the key of another role", r.Name)
 	}
+
 	issuer, _ := d.findIssuer(r.Issuer)
 	if slices.ContainsFunc(c.Issuers, func(i oidc.Issuer) bool { return i.Name == r.Issuer && !i.IsSameParty(d.Issuers[issuer]) }) {
 		c.warn("role %s is not imported, because issuer %s is another one here: to trust it, run sqsd role set", r.Name, r.Issuer)

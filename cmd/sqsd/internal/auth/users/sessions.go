@@ -28,10 +28,12 @@ func (r *Registry) Exchange(ctx context.Context, req *httpapi.ExchangeRequest) (
 	refreshing, cancel := context.WithTimeout(ctx, exchangeRefresh)
 	refreshErr := r.db.Refresh(refreshing)
 	cancel()
+
 	role := r.roles.Load().byName[req.Role]
 	if role == nil {
 		return nil, cmp.Or(refreshErr, wire.Errorf(wire.AccessDenied, "The role %s does not exist. Create it with sqsd role set.", req.Role))
 	}
+
 	claims, err := r.issuers.Verify(ctx, role.Issuer, role.Audience, req.Token, r.Now)
 	if err != nil {
 		return nil, err
@@ -39,6 +41,7 @@ func (r *Registry) Exchange(ctx context.Context, req *httpapi.ExchangeRequest) (
 	if !role.Admits(claims.Subject) {
 		return nil, wire.Errorf(wire.AccessDenied, "The claim sub is %q, which matches no subject of the role %s.", claims.Subject, role.Name)
 	}
+
 	length := min(role.Session(), cmp.Or(req.Duration, role.Session()))
 	c := role.Open(wire.Session{Name: req.SessionName, Subject: claims.Subject, Ends: r.Now().Add(length)}, rand.Reader)
 	return &httpapi.Exchanged{
@@ -57,6 +60,7 @@ func (r *Registry) Resume(ctx context.Context, accessKey, token string) (sigv4.C
 			return sigv4.Credential{}, err
 		}
 	}
+
 	c, err := r.roles.Load().byKey.Resume(accessKey, token, r.Now())
 	if err != nil {
 		return sigv4.Credential{}, err

@@ -49,16 +49,19 @@ func (u *uses) read() error {
 	if err != nil {
 		return err
 	}
+
 	var f usesFile
 	if err := json.Unmarshal(text, &f); err != nil {
 		return err
 	}
+
 	if f.Format > usesFormat {
 		return fmt.Errorf("%s has format %d, but this sqsd supports formats up to %d", u.cfg.File, f.Format, usesFormat)
 	}
 	if f.Checksum != 0 && f.Checksum != f.checksum() {
 		return fmt.Errorf("%s does not match its checksum", u.cfg.File)
 	}
+
 	u.known = f.Usage
 	return nil
 }
@@ -101,12 +104,14 @@ func (r *Registry) OpenUsage(cfg UsageConfig) {
 	u := &r.uses
 	u.mu.Lock()
 	defer u.mu.Unlock()
+
 	u.cfg = cfg
 	err := u.read()
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		r.logger.Warn("cannot read the access key usage file; last-used dates are lost", "error", err)
 	}
 	u.saved = err == nil
+
 	switch {
 	case err == nil && u.known.Since != "":
 	case cfg.New:
@@ -188,12 +193,14 @@ func (r *Registry) saveUses() {
 		u.mu.Unlock()
 		return
 	}
+
 	if d, err := parse(r.db.Latest().Document); err == nil && len(d.Users)+len(d.Roles) > 0 {
 		maps.DeleteFunc(u.known.Days, func(key, _ string) bool { return !d.has(key) })
 	}
 	text, err := json.Marshal(usesFile{usesFormat, u.known, u.known.checksum()}, json.Deterministic(true))
 	u.saved = true // a failed write is retried at the next change
 	u.mu.Unlock()  // others need not wait for the disk
+
 	if err == nil {
 		err = datadir.WriteFile(u.cfg.File, 0o600, datadir.Bytes(text))
 	}
@@ -217,6 +224,7 @@ func (u *uses) tell(all *Document) {
 	for _, r := range all.Roles {
 		r.LastUsed = u.known.Days[r.Key.ID]
 	}
+
 	for _, user := range all.Users {
 		for _, k := range user.Keys {
 			if k.LastUsed = u.known.Days[k.ID]; k.LastUsed == "" && u.known.Since <= today() {

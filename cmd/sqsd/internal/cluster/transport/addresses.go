@@ -13,6 +13,7 @@ import (
 func (t *Transport) follow() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	known, before := t.cfg.Table.Candidates(), t.cluster
 	t.cluster = t.cfg.Table.Cluster()
 	for id, addresses := range known {
@@ -21,6 +22,7 @@ func (t *Transport) follow() {
 			s = t.newSender(id, addresses, s)
 			t.senders[id] = s
 		}
+
 		if t.listener != nil && s.end == nil && t.ctx.Err() == nil {
 			var ctx context.Context
 			ctx, s.end = context.WithCancel(t.ctx)
@@ -30,6 +32,7 @@ func (t *Transport) follow() {
 			}
 		}
 	}
+
 	for id, s := range t.senders {
 		if known[id] == nil {
 			s.stop()
@@ -47,15 +50,18 @@ func (t *Transport) newSender(id node.NodeID, addresses []string, before *sender
 		transport: t, to: id, addresses: addresses, outbox: newOutbox(t.cfg.Budget), logger: t.logger.With("peer", id),
 		retry: make(chan struct{}, 1), trail: trail{changed: make(chan struct{}, 1)},
 	}
+
 	if s.hasName() && before == nil {
 		s.trail.route = t.cfg.Routes[id]
 	} else if s.hasName() {
 		s.trail.source, s.trail.route = before.trail.clues()
 	}
+
 	if before == nil {
 		s.hear()
 		return s
 	}
+
 	before.stop()
 	s.outbox = before.outbox
 	s.heard.Store(before.heard.Load())

@@ -33,10 +33,12 @@ func Ask(ctx context.Context, d *dial.Dialer, as *certs.Pair, address string, qu
 func askBy(ctx context.Context, d *dial.Dialer, as *certs.Pair, address string, question []byte) (net.Conn, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
+
 	conn, err := connect(ctx, d, as, address)
 	if err != nil {
 		return nil, nil, err
 	}
+
 	stop := context.AfterFunc(ctx, func() { conn.Close() }) // may run after the return, so conn must not be a named result
 	answer, err := exchange(conn, question)
 	if !stop() && err == nil {
@@ -74,6 +76,7 @@ func (t *Transport) AskAll(ctx context.Context, peers []node.NodeID, question st
 	var mu sync.Mutex
 	var asked sync.WaitGroup
 	answers, failures := map[node.NodeID][]byte{}, map[node.NodeID]error{}
+
 	for _, id := range peers {
 		asked.Go(func() {
 			answer, err := t.Ask(ctx, id, []byte(question))
@@ -108,15 +111,18 @@ func (t *Transport) serveRequest(ctx context.Context, conn net.Conn) error {
 	if err != nil {
 		return fmt.Errorf("read request: %w", unexpected(err))
 	}
+
 	if string(f.Body) == httpQuestion {
 		return t.serveHTTP(conn)
 	}
+
 	var answer []byte
 	if peer, ok := strings.CutPrefix(string(f.Body), whereQuestion); ok {
 		answer = t.answerWhere(peer)
 	} else {
 		answer = t.cfg.Respond(ctx, f.Body)
 	}
+
 	if err := conn.SetDeadline(time.Now().Add(writeTimeout)); err != nil {
 		return err
 	}

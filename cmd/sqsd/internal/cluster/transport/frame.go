@@ -47,14 +47,17 @@ func readFrame(r *bufio.Reader, limit uint32) (Frame, error) {
 	if _, err := io.ReadFull(r, h[:]); err != nil {
 		return Frame{}, err
 	}
+
 	length := binary.LittleEndian.Uint32(h[0:])
 	if length > limit {
 		return Frame{}, fmt.Errorf("%w: length %d exceeds the limit of %d", errBadFrame, length, limit)
 	}
+
 	body := make([]byte, length)
 	if _, err := io.ReadFull(r, body); err != nil {
 		return Frame{}, unexpected(err)
 	}
+
 	sum := crc32.Update(crc32.Checksum(h[8:], castagnoli), castagnoli, body)
 	if want := binary.LittleEndian.Uint32(h[4:]); sum != want {
 		return Frame{}, fmt.Errorf("%w: checksum %08x does not match %08x", errBadFrame, sum, want)

@@ -49,6 +49,7 @@ func readOpening(r io.Reader) (opening, error) {
 	if _, err := io.ReadFull(r, b[:]); err != nil {
 		return "", brokenOff(err)
 	}
+
 	o := opening(b[:len(peerOpening)])
 	if strings.HasPrefix(string(o), tlsHandshake) {
 		return "", errUnexpectedTLS
@@ -113,15 +114,18 @@ func readHelloBody(r io.Reader) (h peers.Hello, err error) {
 	if err != nil {
 		return peers.Hello{}, brokenOff(err)
 	}
+
 	addresses, sum := rest[:head.AddressBytes], binary.LittleEndian.Uint32(rest[head.AddressBytes:])
 	if crc32.Update(crc32.Checksum(b, castagnoli), castagnoli, addresses) != sum {
 		return peers.Hello{}, fmt.Errorf("%w: handshake checksum mismatch", errNotPeer)
 	}
+
 	h = peers.Hello{Cluster: head.Cluster, From: head.From, To: head.To}
 	h.Self, h.New, h.Peer = head.Self, head.New, head.Peer
 	if err := codec.Read(addresses, &h.Addresses); err != nil {
 		return peers.Hello{}, fmt.Errorf("%w: addresses in the handshake: %w", errNotPeer, err)
 	}
+
 	for _, p := range h.Addresses {
 		if err := cluster.CheckAddress(p.Address); err != nil {
 			return peers.Hello{}, fmt.Errorf("%w: address %q of node %d %w", errNotPeer, p.Address, p.Node, err)

@@ -38,16 +38,19 @@ func (t *Transport) Request(ctx context.Context, id node.NodeID, path string, bo
 	if err != nil {
 		return nil, err
 	}
+
 	if err := t.requests.Acquire(ctx, 1); err != nil {
 		return nil, err
 	}
 	release := sync.OnceFunc(func() { t.requests.Release(1) })
+
 	resp, err := t.client.Do(req)
 	if err != nil {
 		release()
 		return nil, errors.Unwrap(err) // without the URL
 	}
 	resp.Body = releasingBody{resp.Body, release}
+
 	switch resp.StatusCode {
 	case http.StatusOK:
 		return resp.Body, nil
@@ -81,10 +84,12 @@ func (t *Transport) dialHTTP(ctx context.Context, _, address string) (net.Conn, 
 	if err != nil {
 		return nil, err
 	}
+
 	conn, answer, err := askBy(ctx, t.cfg.Dialer, t.cfg.Certificate, t.Route(t.cfg.Table.Known()[node.NodeID(id)]), []byte(httpQuestion))
 	if err != nil {
 		return nil, err
 	}
+
 	if string(answer) != httpAnswer {
 		conn.Close()
 		return nil, errOldVersion
@@ -100,6 +105,7 @@ func (t *Transport) serveHTTP(conn net.Conn) error {
 	if err := conn.SetDeadline(time.Time{}); err != nil {
 		return err
 	}
+
 	limit.Of(conn).Hold()
 	err := t.http.Serve(&onlyConn{Conn: conn, closed: make(chan struct{})})
 	if errors.Is(err, net.ErrClosed) {

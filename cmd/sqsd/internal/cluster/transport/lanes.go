@@ -33,16 +33,19 @@ func (s *sender) runLanes(ctx, attempt context.Context, address string, establis
 	healthy, fail := context.WithCancelCause(context.Background())
 	defer fail(nil)
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(stopGrace, func() { fail(nil) }) })()
+
 	control, err := s.dial(attempt, healthy, address)
 	if err != nil {
 		return false, err
 	}
+
 	s.outbox.writing.Lock()
 	defer s.outbox.writing.Unlock()
 	if ctx.Err() != nil {
 		control.Close()
 		return true, ctx.Err()
 	}
+
 	if s.hasName() {
 		s.trail.found(remote(control))
 		address = remote(control).String()
@@ -51,6 +54,7 @@ func (s *sender) runLanes(ctx, attempt context.Context, address string, establis
 	s.failure.Store(nil)
 	s.setConnected(true)
 	defer s.setConnected(false)
+
 	var lanes sync.WaitGroup
 	var connected atomic.Int32
 	run := func(lane link.Lane, conn net.Conn) {
@@ -59,6 +63,7 @@ func (s *sender) runLanes(ctx, attempt context.Context, address string, establis
 		if connected.Add(1) == int32(link.Lanes) {
 			established()
 		}
+
 		lanes.Go(func() {
 			if err := s.watchBeats(conn); ctx.Err() == nil {
 				fail(err)
@@ -68,6 +73,7 @@ func (s *sender) runLanes(ctx, attempt context.Context, address string, establis
 			fail(err)
 		}
 	}
+
 	for lane := link.Control + 1; lane < link.Lanes; lane++ {
 		lanes.Go(func() {
 			if conn, err := s.dial(healthy, healthy, address); err != nil {
@@ -77,6 +83,7 @@ func (s *sender) runLanes(ctx, attempt context.Context, address string, establis
 			}
 		})
 	}
+
 	run(link.Control, control)
 	lanes.Wait()
 	return true, context.Cause(healthy)
@@ -91,6 +98,7 @@ func (s *sender) setConnected(connected bool) {
 func (o *outbox) writeLane(ctx context.Context, lane link.Lane, conn net.Conn, failed <-chan struct{}) error {
 	keepalive := time.NewTicker(keepaliveEvery)
 	defer keepalive.Stop()
+
 	w := frameWriter{conn: conn}
 	var frames []Frame
 	for {
@@ -107,6 +115,7 @@ func (o *outbox) writeLane(ctx context.Context, lane link.Lane, conn net.Conn, f
 				frames = append(frames, Frame{})
 			}
 		}
+
 		if err := w.writeFrames(frames); err != nil || ctx.Err() != nil {
 			return err
 		}
@@ -129,6 +138,7 @@ func (w *frameWriter) writeFrames(frames []Frame) error {
 			}
 		}
 	}
+
 	if len(w.pending) == 0 {
 		return nil
 	}

@@ -54,6 +54,7 @@ func (r *trail) begin(ctx context.Context, address string) (attempt context.Cont
 		r.interrupt()
 	}
 	attempt, r.interrupt = context.WithCancel(ctx)
+
 	if r.current {
 		return attempt, r.route.String()
 	}
@@ -116,6 +117,7 @@ func (s *sender) locate(ctx context.Context) {
 			s.tryGuesses(ctx)
 			again, pause = time.After(pause), min(2*pause, maxLocatePause)
 		}
+
 		select {
 		case <-s.trail.changed:
 			pause = dial.HeadStart
@@ -132,11 +134,13 @@ func (s *sender) tryGuesses(ctx context.Context) {
 	if !allLocate { // the moved node would otherwise become ready and lead shards that the older peer cannot reach yet
 		return
 	}
+
 	source, route := s.trail.clues()
 	_, port, _ := net.SplitHostPort(s.addresses[0])
 	atSource, _ := netip.ParseAddrPort(net.JoinHostPort(source.String(), port))
 	guesses = append(guesses, route, atSource)
 	slices.SortFunc(guesses, netip.AddrPort.Compare)
+
 	for _, at := range slices.Compact(guesses) {
 		if at.IsValid() {
 			t.running.Go(func() { s.try(ctx, at) })
@@ -156,8 +160,10 @@ func (s *sender) try(ctx context.Context, at netip.AddrPort) {
 func (t *Transport) askWhere(ctx context.Context, id node.NodeID) (routes []netip.AddrPort, allLocate bool) {
 	ctx, cancel := context.WithTimeout(ctx, whereTimeout)
 	defer cancel()
+
 	connected := slices.DeleteFunc(t.cfg.Table.Known().IDs(), func(peer node.NodeID) bool { return !t.Reaches(peer) })
 	answers, _ := t.AskAll(ctx, connected, whereQuestion+strconv.Itoa(int(id))) // a hung peer must not prevent the guesses
+
 	for _, answer := range answers {
 		var at netip.AddrPort
 		if at.UnmarshalText(answer) != nil {

@@ -23,6 +23,7 @@ func Probe(ctx context.Context, d *dial.Dialer, as *certs.Pair, address string, 
 			err = silentError{err}
 		}
 	}()
+
 	conn, err := connect(ctx, d, as, address)
 	if err != nil {
 		return peers.Hello{}, err
@@ -75,6 +76,7 @@ func AnswerProbes(listener *net.TCPListener, as *certs.Pair, notYet []byte, repl
 				time.Sleep(limit.RetryPause)
 				continue
 			}
+
 			slots <- struct{}{}
 			go func() {
 				defer func() { <-slots }()
@@ -83,6 +85,7 @@ func AnswerProbes(listener *net.TCPListener, as *certs.Pair, notYet []byte, repl
 			}()
 		}
 	})
+
 	return func() {
 		listener.SetDeadline(time.Now()) // interrupts Accept
 		accepting.Wait()

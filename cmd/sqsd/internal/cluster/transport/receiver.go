@@ -39,6 +39,7 @@ func (t *Transport) accept(ctx context.Context, listener net.Listener) {
 func (t *Transport) serve(ctx context.Context, conn net.Conn) {
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
+
 	from, err := t.open(ctx, conn)
 	if err != nil {
 		t.logRejection(conn, err)
@@ -46,10 +47,12 @@ func (t *Transport) serve(ctx context.Context, conn net.Conn) {
 	if from == 0 || err != nil {
 		return
 	}
+
 	limit.Of(conn).Hold()
 	if s := t.sender(from); s != nil {
 		s.sighted(conn)
 	}
+
 	opened := elapsed()
 	alive, stop := context.WithCancel(ctx)
 	defer stop()
@@ -57,6 +60,7 @@ func (t *Transport) serve(ctx context.Context, conn net.Conn) {
 		defer stop()
 		beat(alive, conn)
 	})
+
 	if err := t.receive(alive, conn, from); err != nil && ctx.Err() == nil && t.noteFailure(from, opened) {
 		t.logger.Warn("incoming peer connection failed", "address", conn.RemoteAddr().String(), "peer", from, "error", err)
 	}
@@ -82,6 +86,7 @@ func (t *Transport) open(ctx context.Context, conn net.Conn) (node.NodeID, error
 			return 0, markProbe(err)
 		}
 	}
+
 	o, err := readOpening(conn)
 	if errors.Is(err, errOtherVersion) {
 		conn.Write(peerOpening.encode()) // tells the dialer this node's version
@@ -89,6 +94,7 @@ func (t *Transport) open(ctx context.Context, conn net.Conn) (node.NodeID, error
 	if err != nil {
 		return 0, markProbe(err)
 	}
+
 	if o == askOpening {
 		return 0, t.serveRequest(ctx, conn)
 	}
@@ -104,6 +110,7 @@ func (t *Transport) acceptHandshake(conn net.Conn) (node.NodeID, error) {
 	if err := t.respondToHello(conn, h); err != nil {
 		return 0, err
 	}
+
 	var b [1]byte
 	if _, err := io.ReadFull(conn, b[:]); err != nil {
 		return 0, fmt.Errorf("node %d did not confirm the handshake; check its log: %w", h.From, unexpected(err))
@@ -111,6 +118,7 @@ func (t *Transport) acceptHandshake(conn net.Conn) (node.NodeID, error) {
 	if b[0] != confirmation {
 		return 0, fmt.Errorf("%w: node %d sent the invalid confirmation %q", errNotPeer, h.From, b)
 	}
+
 	if err := t.record(h); err != nil {
 		return 0, err
 	}
@@ -144,6 +152,7 @@ func (t *Transport) receive(ctx context.Context, conn net.Conn, from node.NodeID
 		if err != nil {
 			return err
 		}
+
 		if len(f.Body) > 0 { // not a keepalive
 			frames = append(frames, f)
 		}

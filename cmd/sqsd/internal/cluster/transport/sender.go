@@ -47,6 +47,7 @@ func (s *sender) run(ctx context.Context) {
 	backoff := minBackoff
 	silent, expired := false, false // whether the connection failure and the certificate's expiry have been logged
 	broken := false                 // a connection has broken, and OnPeerDown has not been called yet
+
 	for failures := 0; ctx.Err() == nil; {
 		address := s.addresses[failures%len(s.addresses)]
 		attempt, target := s.trail.begin(ctx, address)
@@ -56,6 +57,7 @@ func (s *sender) run(ctx context.Context) {
 			}
 			silent, expired, backoff = false, false, minBackoff
 		})
+
 		switch {
 		case accepted: // the peer will probably return at the same address
 			broken = true
@@ -68,6 +70,7 @@ func (s *sender) run(ctx context.Context) {
 			broken = false
 			s.transport.cfg.OnPeerDown(s.to)
 		}
+
 		if ctx.Err() != nil {
 			return
 		}
@@ -76,6 +79,7 @@ func (s *sender) run(ctx context.Context) {
 			s.logger.Log(ctx, level(err), "peer is unreachable", "address", address, "error", err)
 			silent, expired = !errors.Is(err, peers.ErrBootstrapping), has
 		}
+
 		select {
 		case <-time.After(backoff/2 + rand.N(backoff)):
 		case <-s.retry:
@@ -91,6 +95,7 @@ func (s *sender) dial(ctx, handshake context.Context, address string) (net.Conn,
 	if err != nil {
 		return nil, err
 	}
+
 	defer context.AfterFunc(handshake, func() { conn.Close() })()
 	if err := s.shake(conn); err != nil {
 		conn.Close()
@@ -108,9 +113,11 @@ func (s *sender) shake(conn net.Conn) error {
 	if err := s.transport.cfg.Table.CheckReply(s.to, h); err != nil {
 		return err
 	}
+
 	if err := s.transport.record(h); err != nil {
 		return err
 	}
+
 	if _, err := conn.Write([]byte{confirmation}); err != nil {
 		return err
 	}
@@ -118,6 +125,7 @@ func (s *sender) shake(conn net.Conn) error {
 	if _, err := conn.Read(beat[:]); err != nil {
 		return fmt.Errorf("the peer did not accept the connection; check its log: %w", unexpected(err))
 	}
+
 	s.hear()
 	return conn.SetDeadline(time.Time{})
 }

@@ -76,11 +76,13 @@ func New(cfg Config) *Transport {
 		rejected: limit.NewLoggedCounter(cfg.Logger, "rejected a peer connection"),
 		requests: semaphore.NewWeighted(int64(cmp.Or(cfg.MaxRequests, math.MaxInt)))}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
+
 	t.client.Transport = &http.Transport{DialContext: t.dialHTTP, IdleConnTimeout: httpIdle, DisableCompression: true}
 	t.http = http.Server{
 		Handler: cfg.HTTP, ReadHeaderTimeout: 2 * httpIdle, IdleTimeout: 2 * httpIdle, ErrorLog: limit.ErrorLog(cfg.Logger),
 		BaseContext: func(net.Listener) context.Context { return t.ctx },
 	}
+
 	cfg.Table.OnChange(t.follow)
 	t.follow()
 	return t
@@ -106,6 +108,7 @@ func (t *Transport) Send(to node.NodeID, frames []Frame) {
 		t.logger.Debug("dropped frames for a node that has no known address", "peer", to)
 		return
 	}
+
 	for i, f := range frames {
 		if f.Len() > maxFrameBytes {
 			t.logger.Error("dropped a frame that exceeds the size limit", "bytes", f.Len(), "limit", maxFrameBytes, "peer", to)
@@ -160,6 +163,7 @@ func (t *Transport) Close() {
 		t.listener.Close()
 	}
 	t.mu.Unlock()
+
 	t.client.CloseIdleConnections()
 	t.running.Wait()
 }

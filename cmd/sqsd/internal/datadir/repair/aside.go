@@ -36,11 +36,13 @@ func rebuildInto(to store.Backend, dir string, cfg node.Config, log disk.Reader,
 	}
 	defer os.Remove(buffer.Name())
 	defer buffer.Close()
+
 	spool := backup.NewSpool(buffer, io.NewSectionReader(buffer, 0, math.MaxInt64))
 	affected, stored, err := salvage.Rebuild(cfg, log, from, to, spool)
 	if err != nil {
 		return affected, err
 	}
+
 	var written backup.Summary
 	path := filepath.Join(dir, stateDir, asideName)
 	err = datadir.WriteFile(path, 0o600, func(w io.Writer) (err error) {

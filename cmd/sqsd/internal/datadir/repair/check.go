@@ -57,10 +57,12 @@ func Check(path string) (*Findings, error) {
 		return nil, err
 	}
 	defer dir.Close()
+
 	f := &Findings{Marker: strings.Join(dir.Defects, "; ")}
 	if err := f.check(path, dir.Shards); err != nil {
 		return nil, err
 	}
+
 	switch alone := dir.Cluster == (cluster.ID{}); {
 	case f.IsIntact():
 		f.Next = "no action is needed"
@@ -98,28 +100,33 @@ func (f *Findings) check(path string, shards int) error {
 		return unlessCorruption(err)
 	}
 	defer log.Close()
+
 	state, err := openState(vfs.Default, path)
 	if err != nil {
 		f.State, f.Unverified = err.Error(), "log"
 		return unlessCorruption(err)
 	}
 	defer state.Close()
+
 	if err := verify(log); err != nil {
 		f.Log = err.Error()
 	}
 	if err := verify(state); err != nil {
 		f.State = err.Error()
 	}
+
 	readable := state.Readable()
 	for shard := range node.ControlShard + 1 {
 		if int(shard) >= shards && !store.HasShard(log, shard) {
 			continue
 		}
+
 		cfg := node.Config{Shard: shard, Shards: shards, Format: node.NewestFormat}
 		if err := salvage.CheckLog(cfg, log); err != nil {
 			f.Log, f.Unverified = fmt.Sprintf("%s: %v", shard.Name(), err), "state"
 			continue
 		}
+
 		hit, err := salvage.CheckState(cfg, log, readable)
 		if f.Queues = append(f.Queues, hit...); errors.Is(err, salvage.ErrLogBehind) {
 			f.Log, f.Unverified = fmt.Sprintf("%s: %v", shard.Name(), err), "state"

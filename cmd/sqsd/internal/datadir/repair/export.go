@@ -47,6 +47,7 @@ func Export(paths []string, account, region string, out io.Writer) (*ExportResul
 	if err := from.openAll(paths); err != nil {
 		return nil, err
 	}
+
 	cfg := node.Config{Shards: from.first.Shards, Format: node.NewestFormat, Account: account, Region: region}
 	found, err := salvage.Export(cfg, from.copies)
 	if err != nil {
@@ -56,6 +57,7 @@ func Export(paths []string, account, region string, out io.Writer) (*ExportResul
 	if len(all) == 0 {
 		return nil, fmt.Errorf("found no readable shard in %s: run sqsd check, or export the data of other nodes", strings.Join(paths, ", "))
 	}
+
 	got := &ExportResult{Rescued: map[string]int{}, Backups: from.backups, Corruption: from.problems}
 	for i, n := range found.Rescued {
 		got.Rescued[from.paths[i]] = n
@@ -67,10 +69,12 @@ func Export(paths []string, account, region string, out io.Writer) (*ExportResul
 	for _, name := range found.Recreated {
 		got.Corruption = append(got.Corruption, fmt.Sprintf("queue %s: its attributes and policy were not found; set them again", name))
 	}
+
 	var stored queue.Namespace
 	for _, m := range all {
 		stored = cmp.Or(stored, m.Namespace())
 	}
+
 	uneven := func(err error) {
 		got.Corruption = append(got.Corruption, fmt.Sprintf("messages in transfer between queues may be duplicated or missing: %v", err))
 	}
@@ -83,6 +87,7 @@ func Export(paths []string, account, region string, out io.Writer) (*ExportResul
 	for _, shard := range got.Missing {
 		o.Missing = append(o.Missing, backup.MissingShard{Shard: shard})
 	}
+
 	got.Summary, err = backup.Write(out, header, parts, o)
 	return got, err
 }
@@ -107,6 +112,7 @@ func (e *ExportResult) describe(id node.ShardID, s salvage.Shard, alone bool) {
 		e.Missing = append(e.Missing, id)
 		return
 	}
+
 	if s.IsStale {
 		e.Stale = append(e.Stale, id)
 	}
@@ -114,6 +120,7 @@ func (e *ExportResult) describe(id node.ShardID, s salvage.Shard, alone bool) {
 		e.Corruption = append(e.Corruption, fmt.Sprintf("%v: %v", wire.ResourceOf(d.Queue), d))
 		e.lost = append(e.lost, backup.Lost{Queue: d.Queue, Messages: max(0, d.Lost)})
 	}
+
 	if now := s.Machine.Now(); now > 0 && (s.Err != nil || !alone) {
 		if until := time.UnixMilli(int64(now)).UTC(); e.Until.IsZero() || until.Before(e.Until) {
 			e.Until = until

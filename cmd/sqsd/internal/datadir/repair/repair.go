@@ -35,10 +35,12 @@ func Run(dir string, cfg node.Config, free uint64) (*Result, error) {
 		}
 		return read(damaged), nil
 	}
+
 	r := read(state)
 	if r == nil {
 		return nil, os.RemoveAll(next)
 	}
+
 	err := checkSpace(state, free)
 	if err == nil {
 		r.Queues, err = makeState(dir, cfg)
@@ -46,6 +48,7 @@ func Run(dir string, cfg node.Config, free uint64) (*Result, error) {
 	if err == nil {
 		err = errors.Join(r.write(state), datadir.RecordRepair(dir))
 	}
+
 	if err == nil && exists(damaged) { // from an earlier repair
 		err = move(dir, damaged, unusedName(damaged))
 	}
@@ -93,6 +96,7 @@ func checkSpace(state string, free uint64) error {
 		}
 		return err
 	})
+
 	if err == nil && free < size {
 		return fmt.Errorf("%w: repairing the corrupt state store needs %d MB of free disk space, but only %d MB are free: free some space "+
 			"and restart", disk.ErrNoSpace, size>>20+1, free>>20)
@@ -112,10 +116,12 @@ func makeState(dir string, cfg node.Config) ([]queue.Corruption, error) {
 	if err := log.VerifyTables(); err != nil { // a new state store would not help
 		return nil, fmt.Errorf("log store: %w", err)
 	}
+
 	contents, err := pebbledisk.Versions(vfs.Default, filepath.Join(dir, stateDir))
 	if err != nil {
 		return nil, err
 	}
+
 	var first error
 	for _, mayBeCorrupt := range []bool{false, true} {
 		for i, fs := range contents {
@@ -131,6 +137,7 @@ func makeState(dir string, cfg node.Config) ([]queue.Corruption, error) {
 			}
 		}
 	}
+
 	hit, err := rebuild(dir, cfg, log, salvage.Unreadable{})
 	if err != nil && first != nil {
 		err = first
@@ -156,6 +163,7 @@ func rebuild(dir string, cfg node.Config, log disk.Reader, from salvage.CorruptS
 	if err := os.RemoveAll(path); err != nil {
 		return nil, err
 	}
+
 	next, err := pebbledisk.Open(pebbledisk.Options{Dir: path}, pebbledisk.State)
 	if err != nil {
 		return nil, err

@@ -40,6 +40,7 @@ func read(state string) *Result {
 	if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) { // the store reports the latter
 		return nil
 	}
+
 	data, err := os.ReadFile(name)
 	r := &Result{}
 	if err == nil {

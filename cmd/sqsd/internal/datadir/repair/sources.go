@@ -40,6 +40,7 @@ func (s *sources) openAll(paths []string) error {
 			kept = append(kept, filepath.Join(path, name))
 		}
 	}
+
 	for _, path := range kept {
 		switch name := filepath.Base(path); {
 		case strings.HasPrefix(name, datadir.QuarantineDir):
@@ -60,6 +61,7 @@ func (s *sources) open(path string) (kept []string, err error) {
 	if slices.ContainsFunc(s.paths, func(other string) bool { return isSameFile(path, other) }) {
 		return nil, nil
 	}
+
 	dir, err := datadir.OpenStopped(path)
 	if err != nil {
 		return nil, err
@@ -71,10 +73,12 @@ func (s *sources) open(path string) (kept []string, err error) {
 	} else if dir.Cluster != s.first.Cluster || dir.Cluster == (cluster.ID{}) {
 		return nil, fmt.Errorf("%s and %s do not belong to the same cluster", s.paths[0], path)
 	}
+
 	log, state := s.openStore(path, logDir, pebbledisk.Log), s.openStore(path, stateDir, pebbledisk.State)
 	if err := errors.Join(log.Skipped, state.Skipped); errors.Is(err, node.ErrNewerFormat) || errors.Is(err, os.ErrPermission) {
 		return nil, err
 	}
+
 	s.paths = append(s.paths, path)
 	s.copies = append(s.copies, salvage.Copy{Node: dir.Node, Log: log.Reader, State: state.Reader, LogErr: log.Skipped})
 	return dir.Kept(true), nil
