@@ -30,7 +30,8 @@ func (c *connection) admitHeader(ctx context.Context, bytes int) {
 
 	c.header.Progress(bytes)
 	before := c.headerBytes
-	if c.headerBytes += bytes; before > smallHeader || c.headerBytes <= smallHeader {
+	c.headerBytes += bytes
+	if before > smallHeader || c.headerBytes <= smallHeader {
 		return
 	}
 
@@ -45,7 +46,8 @@ func (c *connection) admitHeader(ctx context.Context, bytes int) {
 
 // Admit implements httpapi.Flow.
 func (c *connection) Admit(r *http.Request, u httpapi.Upload) *wire.Error {
-	ctx, trusted := r.Context(), c.isTrusted(u.AccessKey)
+	ctx := r.Context()
+	trusted := c.isTrusted(u.AccessKey)
 	if trusted {
 		if err := c.hold(ctx); err != nil {
 			c.discarding.Store(true)

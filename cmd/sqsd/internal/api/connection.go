@@ -134,7 +134,8 @@ func (c *connection) admit(timeout time.Duration, admission func() *wire.Error) 
 	err := admission()
 	c.admitting = false
 
-	if c.waited = c.watchDone != nil; c.waited {
+	c.waited = c.watchDone != nil
+	if c.waited {
 		c.SetReadDeadline(time.Unix(1, 0)) // interrupts the goroutine
 		<-c.watchDone
 		c.watchDone = nil

@@ -18,10 +18,12 @@ const AnyOrigin = "*"
 func (e *Endpoint) cors(next http.Handler) http.Handler {
 	isOpen := slices.Contains(e.cfg.WebOrigins, AnyOrigin)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		origin, isSigned := httpapi.Field(r.Header, "Origin"), e.isSigned()
+		origin := httpapi.Field(r.Header, "Origin")
+		isSigned := e.isSigned()
 		switch {
 		case origin != "" && (isSigned || isOpen || slices.Contains(e.cfg.WebOrigins, origin)):
-			if allowOrigin(w.Header(), r, origin); r.Method == http.MethodOptions {
+			allowOrigin(w.Header(), r, origin)
+			if r.Method == http.MethodOptions {
 				return
 			}
 		case !isSigned && (isFromPage(r) || (r.Method == http.MethodGet && !e.cfg.Trusts(r))):

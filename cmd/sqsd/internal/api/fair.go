@@ -60,7 +60,8 @@ func (c *connection) hold(ctx context.Context) *wire.Error {
 		return wire.ReasonClientShare.Err(client)
 	}
 
-	if c.holder = client; !c.Hold() {
+	c.holder = client
+	if !c.Hold() {
 		c.release()
 		return wire.ReasonConnectionLimit.Err()
 	}

@@ -90,7 +90,8 @@ func (e *Endpoint) observe(r *http.Request, c *httpapi.Observed) {
 // observeAs counts and times a user's call, and writes it to the applicable logs.
 func (e *Endpoint) observeAs(r *http.Request, c *httpapi.Observed, user string) {
 	e.recordClient(r, c, user)
-	action, outcome := cmp.Or(c.Action, unknownAction), c.Outcome()
+	action := cmp.Or(c.Action, unknownAction)
+	outcome := c.Outcome()
 
 	s := e.metrics.seriesOf(action, c)
 	s.requests.Inc()

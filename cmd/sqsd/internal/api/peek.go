@@ -88,7 +88,8 @@ func (o *peekBackend) Do(ctx context.Context, req wire.Request) (wire.Response, 
 			return nil, err
 		}
 
-		page, shown := resp.(*wire.PeekResponse), len(answer.Messages)
+		page := resp.(*wire.PeekResponse)
+		shown := len(answer.Messages)
 		for i := range page.Messages {
 			o.show(answer, &page.Messages[i])
 			peek.After = page.Messages[i].Position

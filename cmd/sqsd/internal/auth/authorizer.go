@@ -50,7 +50,9 @@ func (a *Authorizer) cfg() *Config { return a.current.Load() }
 // Reconfigure replaces Mode, Unsigned and Policies with the cluster's settings.
 func (a *Authorizer) Reconfigure(v *settings.View) {
 	next := *a.cfg()
-	next.Mode, next.Unsigned, next.Policies = ModeOf(v.EntryAccess()), v.EntryAccess() == settings.Unsigned, v.Policies
+	next.Mode = ModeOf(v.EntryAccess())
+	next.Unsigned = v.EntryAccess() == settings.Unsigned
+	next.Policies = v.Policies
 	next.inDoubt = v.DoubtsAccess()
 	a.current.Store(&next)
 }
@@ -156,7 +158,9 @@ func (o Operator) Do(ctx context.Context, req wire.Request) (wire.Response, *wir
 // authorize evaluates the caller's identity policies and records the result for the shard's leader. For a replicated user the leader
 // evaluates them itself.
 func (a *Authorizer) authorize(ctx context.Context, req wire.Request, user *iam.User) *wire.Error {
-	by, need, needs := req.By(), iam.PermissionOf(req), iam.PrecheckedPermissions(req)
+	by := req.By()
+	need := iam.PermissionOf(req)
+	needs := iam.PrecheckedPermissions(req)
 	by.Access.Principal = user.ARN
 	if users.IsReplicatedKey(by.Identity) && need.Name == "" {
 		needs = append(needs, need)
@@ -264,7 +268,8 @@ func (a *Authorizer) decide(user *iam.User, by *wire.Caller, need iam.Permission
 // LeaderCheck is the authorization hook that a shard's leader runs (see node.Config). It evaluates the queue policy and the identity
 // policies of replicated users.
 func LeaderCheck(policies *iam.Cache, known *users.Registry, req wire.Request, policy string) *wire.Error {
-	by, user := req.By(), iam.User{}
+	by := req.By()
+	user := iam.User{}
 	if users.IsReplicatedKey(by.Identity) {
 		var err *wire.Error
 		if user, err = known.Resolve(by.Identity); err != nil {

@@ -20,7 +20,8 @@ type Explanation struct {
 // queue, and SendMessage about the topic's copies for it. The caller may be a role, as role/NAME.
 func (a *Authorizer) Explain(ctx context.Context, by *wire.Caller, action, queue, topic string) (Explanation, *wire.Error) {
 	if role, isRole := strings.CutPrefix(by.Identity, iam.RolePrefix); isRole {
-		if by.Identity = a.cfg().Users.RoleKey(role); by.Identity == "" {
+		by.Identity = a.cfg().Users.RoleKey(role)
+		if by.Identity == "" {
 			return Explanation{}, wire.Errorf(wire.InvalidParameterValue, "role %q does not exist", role)
 		}
 	}
@@ -53,7 +54,8 @@ func (a *Authorizer) explain(ctx context.Context, by *wire.Caller, needs []iam.P
 	user := a.user(by.Identity)
 	switch {
 	case user.Admin:
-		e.Allowed, e.Reason = true, "the caller is an admin, and policies do not apply to admins"
+		e.Allowed = true
+		e.Reason = "the caller is an admin, and policies do not apply to admins"
 		return e, nil
 	case user.ARN == "" && by.Identity != "":
 		return e, wire.Errorf(wire.UnrecognizedClient, "The access key %s is unknown, revoked or expired, or its user is disabled.", by.Identity)
@@ -67,7 +69,8 @@ func (a *Authorizer) explain(ctx context.Context, by *wire.Caller, needs []iam.P
 	for i, need := range needs {
 		d := a.Decide(by, need, policy)
 		if i == 0 || !d.Allowed() {
-			e.Allowed, e.Reason = d.Allowed(), reason(need, d)
+			e.Allowed = d.Allowed()
+			e.Reason = reason(need, d)
 		}
 		if !d.Allowed() {
 			break

@@ -37,7 +37,8 @@ func (a *Authorizer) permitReturns(ctx context.Context, start *wire.StartMessage
 	if len(permitted) == 0 {
 		return cmp.Or(denied, wire.NotDeadLetterQueue(start.SourceARN))
 	}
-	if slices.Sort(permitted); a.Restricts(start.By()) {
+	slices.Sort(permitted)
+	if a.Restricts(start.By()) {
 		start.Permitted = slices.Compact(permitted)
 	}
 	return nil
@@ -52,7 +53,9 @@ func (a *Authorizer) sourcesOf(ctx context.Context, deadLetterQueue string, subs
 			return nil, err
 		}
 		page := resp.(*wire.ListDeadLetterSourceQueuesResponse)
-		if names, after = append(names, page.QueueURLs...), page.NextToken; after == "" {
+		names = append(names, page.QueueURLs...)
+		after = page.NextToken
+		if after == "" {
 			return names, nil
 		}
 	}

@@ -74,7 +74,8 @@ func (l *Lister) List(ctx context.Context, req *httpapi.ClientsRequest) (*Report
 		return newReport(req, all, missing, time.Now()), nil
 	}
 
-	now, visible := time.Now(), map[wire.Resource]bool{}
+	now := time.Now()
+	visible := map[wire.Resource]bool{}
 	for i := range all.Records {
 		visible[all.Records[i].Resource] = true
 	}

@@ -33,7 +33,8 @@ func (m *userMetrics) of(user string) *counters {
 		m.byUser = map[string]*counters{}
 	}
 
-	if user = strings.ToValidUTF8(user, replacement); m.byUser[user] == nil && len(m.byUser) >= maxLabels {
+	user = strings.ToValidUTF8(user, replacement)
+	if m.byUser[user] == nil && len(m.byUser) >= maxLabels {
 		user = otherUsers
 	}
 	if m.byUser[user] == nil {

@@ -94,7 +94,8 @@ func newReport(req *httpapi.ClientsRequest, all excerpt, missing []MissingNode, 
 	now = now.UTC()
 	report := &Report{Now: now, Since: now.Add(-all.Uptime), Missing: missing}
 
-	polls, byClient := &Polls{KnownSince: now.Add(-all.PollsKnown)}, map[identity][]*record{}
+	polls := &Polls{KnownSince: now.Add(-all.PollsKnown)}
+	byClient := map[identity][]*record{}
 	for i := range all.Records {
 		r := &all.Records[i]
 		polls.Waiting += r.Waiting
@@ -123,10 +124,12 @@ func newReport(req *httpapi.ClientsRequest, all excerpt, missing []MissingNode, 
 func valid(text string) string { return strings.ToValidUTF8(text, replacement) }
 
 func sum(id identity, records []*record, now time.Time) Client {
-	c, names := Client{identity: id}, map[wire.Resource]bool{}
+	c := Client{identity: id}
+	names := map[wire.Resource]bool{}
 	var age time.Duration
 	for _, r := range records {
-		c.Producer, c.Consumer = c.Producer || r.Produces, c.Consumer || r.Consumes
+		c.Producer = c.Producer || r.Produces
+		c.Consumer = c.Consumer || r.Consumes
 		c.Rate += r.Recent
 		c.Requests += r.Requests
 		c.Errors += r.Errors
@@ -137,10 +140,13 @@ func sum(id identity, records []*record, now time.Time) Client {
 			names[r.Resource] = true
 		}
 		if at := now.Add(-r.Last); at.After(c.LastRequest) {
-			c.LastRequest, c.LastAction, c.LastName = at, r.Action, valid(r.Resource.Name)
+			c.LastRequest = at
+			c.LastAction = r.Action
+			c.LastName = valid(r.Resource.Name)
 		}
 		if at := now.Add(-r.LastFailure); r.LastFailure != 0 && at.After(c.LastErrorAt) {
-			c.LastErrorAt, c.LastError = at, r.Failure
+			c.LastErrorAt = at
+			c.LastError = r.Failure
 		}
 	}
 
@@ -168,7 +174,8 @@ func (r *Report) Summary(span func(time.Duration) string) string {
 }
 
 func (r *Report) coverage(span func(time.Duration) string) string {
-	p, where := r.Polls, ""
+	p := r.Polls
+	where := ""
 	if len(r.Missing) > 0 {
 		where = " at the nodes that responded"
 	}

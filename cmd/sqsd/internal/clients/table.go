@@ -77,7 +77,8 @@ func (t *Table) Record(c Call, action string, err *wire.Error) {
 	e.current++
 	if err != nil {
 		e.errors++
-		e.lastFailure, e.failure = now, err.Code.Query()
+		e.lastFailure = now
+		e.failure = err.Code.Query()
 		u.counters.failed.Add(1)
 		return
 	}
@@ -174,7 +175,8 @@ func (t *Table) lock(c Call) (*user, *entry, time.Duration) {
 			continue
 		}
 
-		e, now := u.entries[c.key], t.now()
+		e := u.entries[c.key]
+		now := t.now()
 		if e == nil && pool.Load() > int64(t.capacity) { // known clients never wait for an eviction to end
 			u.mu.Unlock()
 			t.evict(pool)
@@ -253,7 +255,8 @@ func (t *Table) shrink(name string, u *user, keep int) {
 		u.entries = nil
 		t.users.Delete(name)
 	case size < u.peak/2: // a map never returns its memory
-		u.entries, u.peak = maps.Collect(maps.All(u.entries)), size
+		u.entries = maps.Collect(maps.All(u.entries))
+		u.peak = size
 	}
 }
 
@@ -266,7 +269,8 @@ func (t *Table) removeUntil(u *user, cutoff time.Duration) {
 		delete(u.entries, k)
 		u.pool.Add(-1)
 
-		polled, evicted := e.lastPoll, t.evictedPoll(k.resource.Name)
+		polled := e.lastPoll
+		evicted := t.evictedPoll(k.resource.Name)
 		if e.waiting > 0 {
 			polled = t.now()
 		}

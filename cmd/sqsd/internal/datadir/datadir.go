@@ -104,7 +104,9 @@ func OpenStopped(path string) (*Dir, error) {
 	})
 
 	if found := (*markerError)(nil); errors.Is(err, errLogLost) && errors.As(err, &found) {
-		d.Shards, d.Defects, err = max(1, found.shards.Max), append(d.Defects, found.Error()), nil
+		d.Shards = max(1, found.shards.Max)
+		d.Defects = append(d.Defects, found.Error())
+		err = nil
 	} else if errors.Is(err, ErrCorrupt) {
 		err = AdviseCorrupt(err, path)
 	}
@@ -142,13 +144,15 @@ func (d *Dir) Claim(c Claim) error {
 	if err != nil {
 		return fmt.Errorf("data directory %q: %w", d.path, err)
 	}
-	d.Marker, d.stored = m, m
+	d.Marker = m
+	d.stored = m
 
 	grows := d.Cluster == (cluster.ID{}) && slices.Equal(c.Peers.IDs(), d.BootstrapMembers)
 	if err := d.compare(c, grows); err != nil || !grows {
 		return err
 	}
-	m.Peers, m.Cluster = c.Peers, cluster.New(c.Peers, m.Shards).Unique(rand.Reader)
+	m.Peers = c.Peers
+	m.Cluster = cluster.New(c.Peers, m.Shards).Unique(rand.Reader)
 	return d.setMarker(m)
 }
 
@@ -215,7 +219,8 @@ func (d *Dir) setMarker(m Marker) error {
 	if err := d.write(markerName, m); err != nil {
 		return fmt.Errorf("data directory %q: %w", d.path, err)
 	}
-	d.Marker, d.stored = m, m
+	d.Marker = m
+	d.stored = m
 	return nil
 }
 

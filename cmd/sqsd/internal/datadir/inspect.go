@@ -109,8 +109,17 @@ func isDataDir(path string) bool {
 	}
 
 	log, state := has(logDir, lockName), has(stateDir, lockName)
-	return has(markerName) || has(QuarantineDir, markerName) || has(QuarantineDir, logDir, lockName) ||
-		(log && state) || ((log || state) && has(ballastName)) || (state && hasShardState(path))
+	switch {
+	case has(markerName):
+		return true
+	case has(QuarantineDir, markerName) || has(QuarantineDir, logDir, lockName): // a rejoin has quarantined the data
+		return true
+	case log && state:
+		return true
+	case (log || state) && has(ballastName): // one store needs a second sign of sqsd
+		return true
+	}
+	return state && hasShardState(path)
 }
 
 func hasShardState(path string) bool {

@@ -132,7 +132,8 @@ var spaceText = map[node.Space]string{
 
 // updateLevel recomputes the level, and reports whether it changed.
 func (s *Space) updateLevel() (changed bool) {
-	was, left := s.Level(), node.SpaceOK
+	was := s.Level()
+	left := node.SpaceOK
 	for _, at := range []struct {
 		space node.Space
 		free  uint64
@@ -169,11 +170,13 @@ func (s *Space) keepBallast(stored func() uint64) {
 		return
 	}
 
-	size, needed := max(s.kept, minBallast), 2*stored()
+	size := max(s.kept, minBallast)
+	needed := 2 * stored()
 	for size < needed {
 		size *= 2
 	}
-	if size = min(size, s.mostBallast()); size == s.kept {
+	size = min(size, s.mostBallast())
+	if size == s.kept {
 		return
 	}
 

@@ -79,7 +79,8 @@ func (d *Dialer) DialContext(ctx context.Context, network, address string) (net.
 		if err == nil {
 			return conn, nil
 		}
-		tried, failure = l.previous.ips, err
+		tried = l.previous.ips
+		failure = err
 	}
 
 	select {
@@ -165,11 +166,13 @@ func (d *Dialer) race(ctx context.Context, network string, ips []netip.Addr, por
 	returned := make(chan struct{})
 	defer close(returned)
 
-	errs, ended := make([]error, len(ips)), make(chan net.Conn)
+	errs := make([]error, len(ips))
+	ended := make(chan net.Conn)
 	for begun, failed := 0, 0; failed < len(ips); {
 		var next <-chan time.Time
 		if i := begun; i < len(ips) {
-			begun, next = i+1, time.After(HeadStart)
+			begun = i + 1
+			next = time.After(HeadStart)
 			go func() {
 				var conn net.Conn
 				conn, errs[i] = d.connect(ctx, network, net.JoinHostPort(ips[i].Unmap().String(), port))

@@ -36,7 +36,8 @@ func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wir
 		for i := range got.Messages {
 			m := &got.Messages[i].Message
 			if err := r.decrypt(m); err != nil {
-				m.Body, got.Messages[i].Undecryptable = err.Text, true
+				m.Body = err.Text
+				got.Messages[i].Undecryptable = true
 			}
 		}
 	}
@@ -68,7 +69,9 @@ func (k *Keys) Verify(body string) error {
 // decrypt handles a receive response. It omits a message that cannot be decrypted, and in a FIFO queue the later messages of its group.
 // They become visible again after their visibility timeout, as if the consumer had failed. It returns an error if no message remains.
 func (k *Keys) decrypt(got *wire.ReceiveMessageResponse, queue string) (failed *wire.Error) {
-	r, kept, fifo := k.ring.Load(), got.Messages[:0], wire.IsFIFO(queue)
+	r := k.ring.Load()
+	kept := got.Messages[:0]
+	fifo := wire.IsFIFO(queue)
 	var held []string
 	for _, m := range got.Messages {
 		group, _ := m.Attributes.Get("MessageGroupId")
@@ -79,13 +82,15 @@ func (k *Keys) decrypt(got *wire.ReceiveMessageResponse, queue string) (failed *
 		if err := r.decrypt(&m); err != nil {
 			k.failed.Add("reason", err.Text)
 			k.latest.Store(&Failure{At: time.Now(), Queue: strings.Clone(queue), Reason: err.Text, ring: r})
-			failed, held = err, append(held, group)
+			failed = err
+			held = append(held, group)
 			continue
 		}
 		kept = append(kept, m)
 	}
 
-	if got.Messages = kept; len(kept) > 0 {
+	got.Messages = kept
+	if len(kept) > 0 {
 		return nil
 	}
 	return failed

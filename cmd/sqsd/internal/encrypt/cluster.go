@@ -42,9 +42,12 @@ func (c *cluster) vote(r *ring) {
 		return
 	}
 	c.Configure(func(own *settings.Local) {
-		own.Keys, own.ActiveKey, own.DedupKey = nil, r.activeKey().String(), r.keys[0].String()
+		own.Keys = nil
+		own.ActiveKey = r.activeKey().String()
+		own.DedupKey = r.keys[0].String()
 		for _, k := range r.keys {
-			own.Keys, c.held[k.String()] = append(own.Keys, k.String()), k
+			own.Keys = append(own.Keys, k.String())
+			c.held[k.String()] = k
 		}
 		slices.Sort(own.Keys)
 		own.RetiredKeys = slices.DeleteFunc(slices.Sorted(maps.Keys(c.held)), func(id string) bool { return slices.Contains(own.Keys, id) })

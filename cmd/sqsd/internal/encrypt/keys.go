@@ -83,14 +83,17 @@ type ring struct {
 const secretLength = 32
 
 func parse(content string) (*ring, error) {
-	r, first, off := &ring{}, 0, 0 // first and off are the line numbers of the first key and of the word off
+	r := &ring{}
+	first := 0 // the line number of the first key
+	off := 0   // the line number of the word off
 	for number, line := range text.Lines(content) {
 		line = value.Unquote(line)
 		secret, err := base64.StdEncoding.DecodeString(line)
 		switch {
 		case line == "" || line[0] == '#':
 		case strings.EqualFold(line, "off"):
-			r.off, off = true, number
+			r.off = true
+			off = number
 		case err != nil || len(secret) != secretLength:
 			return nil, fmt.Errorf("line %d is not a base64-encoded %d-byte key: restore the line if messages are encrypted with it, "+
 				"or generate a new key with openssl rand -base64 %d", number, secretLength, secretLength)

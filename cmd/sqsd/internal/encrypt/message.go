@@ -45,7 +45,8 @@ func (k *key) cipher(salt string) cipher.AEAD {
 
 // encrypt encrypts a message in place.
 func (c choice) encrypt(o *wire.NewMessage, fifo bool) {
-	k, head := c.active, wire.EncryptedHeader{Size: wire.ContentSize(o)}
+	k := c.active
+	head := wire.EncryptedHeader{Size: wire.ContentSize(o)}
 	if fifo && isDeduplicatedByContent(o) {
 		head.ContentID = c.dedup.contentID(o.MessageBody)
 		if o.MessageDeduplicationID != "" { // a plain hash would let an attacker confirm a guessed body
@@ -61,7 +62,8 @@ func (c choice) encrypt(o *wire.NewMessage, fifo bool) {
 
 	b = codec.Append(b, &content{o.MessageAttributes, o.MessageBody})
 	b = k.cipher(string(salt[:])).Seal(b[:ahead], nonce[:], b[ahead:], b[:ahead])
-	o.MessageBody, o.MessageAttributes = unsafe.String(&b[0], len(b)), nil // nothing else refers to b
+	o.MessageBody = unsafe.String(&b[0], len(b)) // nothing else refers to b
+	o.MessageAttributes = nil
 }
 
 // decrypt decrypts a message in place. It leaves an unencrypted message unchanged.
@@ -99,7 +101,8 @@ func (r *ring) content(body, rest string) (c content, err error) {
 		return c, fmt.Errorf("it is encrypted with key %x, which is not in this node's --encryption-keys file", id)
 	}
 
-	b, ahead := []byte(body), len(body)-len(rest)+idLength+saltLength
+	b := []byte(body)
+	ahead := len(body) - len(rest) + idLength + saltLength
 	plain, err := k.cipher(salt).Open(b[ahead:ahead], nonce[:], b[ahead:], b[:ahead])
 	if err != nil {
 		return c, errCorrupt

@@ -34,7 +34,8 @@ const firstCheck, checkWhileMissing, checkAtLeast = 500 * time.Millisecond, 10 *
 // WatchUse compares the keys with the stored messages until ctx ends. It reads only a sample, unless a key has left the file while the node
 // ran: a restart must not cost more with a larger backlog.
 func (k *Keys) WatchUse(ctx context.Context, store Store) {
-	checked, isKeyRemoved := k.ring.Load(), false
+	checked := k.ring.Load()
+	isKeyRemoved := false
 	for interval, rest := firstCheck, time.Duration(0); ; {
 		due := time.After(max(interval, rest))
 		if interval == checkAtLeast && len(checked.keys) == 0 { // a node that does not encrypt stops searching once it has caught up
@@ -49,7 +50,8 @@ func (k *Keys) WatchUse(ctx context.Context, store Store) {
 		case <-due:
 		}
 
-		r, began := k.ring.Load(), time.Now()
+		r := k.ring.Load()
+		began := time.Now()
 		isKeyRemoved = isKeyRemoved || slices.ContainsFunc(checked.keys, func(old *key) bool { return !r.hasID(old.String()) })
 		checked = r
 
@@ -63,7 +65,9 @@ func (k *Keys) WatchUse(ctx context.Context, store Store) {
 		}
 
 		// Back off, and spend at most about a twentieth of the time on checks.
-		if interval, rest = min(3*interval, checkAtLeast), min(20*time.Since(began), checkAtLeast); err != nil || len(missing) > 0 {
+		interval = min(3*interval, checkAtLeast)
+		rest = min(20*time.Since(began), checkAtLeast)
+		if err != nil || len(missing) > 0 {
 			interval = min(interval, checkWhileMissing)
 		}
 	}

@@ -119,12 +119,14 @@ func (b *Buffer) awaitDrained() bool {
 }
 
 func (s *stream) Write(text []byte) (int, error) {
-	b, text := s.buffer, bytes.Clone(text)
+	b := s.buffer
+	text = bytes.Clone(text)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
 	b.sequence++
-	s.lines, s.bytes = append(s.lines, line{b.sequence, text}), s.bytes+len(text)+lineOverhead
+	s.lines = append(s.lines, line{b.sequence, text})
+	s.bytes += len(text) + lineOverhead
 	s.trim(streamBytes)
 
 	if b.drained == nil {
@@ -145,7 +147,8 @@ func (s *stream) trim(limit int) {
 func (s *stream) pop() []byte {
 	text := s.lines[0].text
 	s.lines[0] = line{}
-	s.lines, s.bytes = s.lines[1:], s.bytes-len(text)-lineOverhead
+	s.lines = s.lines[1:]
+	s.bytes -= len(text) + lineOverhead
 	return text
 }
 
@@ -180,7 +183,8 @@ func (b *Buffer) take() (oldest *stream, text []byte, isLast bool) {
 
 	queued := 0
 	for _, s := range b.streams {
-		if queued += len(s.lines); len(s.lines) > 0 && (oldest == nil || s.lines[0].sequence < oldest.lines[0].sequence) {
+		queued += len(s.lines)
+		if len(s.lines) > 0 && (oldest == nil || s.lines[0].sequence < oldest.lines[0].sequence) {
 			oldest = s
 		}
 	}
@@ -196,7 +200,8 @@ func (b *Buffer) take() (oldest *stream, text []byte, isLast bool) {
 // noticeDrops logs the drops since the last notice that the output has accepted, whatever the log level.
 func (b *Buffer) noticeDrops() {
 	all := b.Dropped()
-	lines, auditLines := all.Lines-b.noticed.Lines, all.AuditLines-b.noticed.AuditLines
+	lines := all.Lines - b.noticed.Lines
+	auditLines := all.AuditLines - b.noticed.AuditLines
 	if lines+auditLines == 0 {
 		return
 	}
@@ -204,6 +209,7 @@ func (b *Buffer) noticeDrops() {
 	notice := slog.NewRecord(time.Now(), slog.LevelWarn, "dropped log lines because standard error was blocked or failed", 0)
 	notice.Add("lines", lines, "audit_lines", auditLines)
 	if b.direct.Handle(context.Background(), notice) == nil {
-		b.noticed, b.noticedAt = all, time.Now()
+		b.noticed = all
+		b.noticedAt = time.Now()
 	}
 }

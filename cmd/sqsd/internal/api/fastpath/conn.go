@@ -45,7 +45,8 @@ func newConn(accepted net.Conn, l *Listener) *conn {
 	}
 
 	ctx, cancel := context.WithCancel(l.server.ConnContext(context.Background(), accepted))
-	c.req, c.cancel = r.WithContext(ctx), cancel
+	c.req = r.WithContext(ctx)
+	c.cancel = cancel
 	return c
 }
 
@@ -162,8 +163,13 @@ func (c *conn) readHead() (simple bool) {
 func (c *conn) respond() (keepAlive bool) {
 	defer func() { _ = recover() }() // the handler logs its own panics; the connection closes
 	r := c.req
-	r.URL.Path, r.RequestURI, r.Host, r.ContentLength = c.head.path, c.head.path, c.head.host, c.head.length
-	c.body.remaining, c.body.failed, c.body.mayBlock = c.head.length, false, c.l.mayBlock(r)
+	r.URL.Path = c.head.path
+	r.RequestURI = c.head.path
+	r.Host = c.head.host
+	r.ContentLength = c.head.length
+	c.body.remaining = c.head.length
+	c.body.failed = false
+	c.body.mayBlock = c.l.mayBlock(r)
 	if int64(c.in.Buffered()) < r.ContentLength {
 		c.SetReadDeadline(time.Now().Add(c.l.server.ReadTimeout))
 	}
@@ -192,7 +198,8 @@ type body struct {
 func (b *body) Read(p []byte) (n int, err error) {
 	if b.remaining > 0 {
 		n, err = b.conn.in.Read(p[:min(int64(len(p)), b.remaining)])
-		if b.remaining -= int64(n); b.remaining == 0 {
+		b.remaining -= int64(n)
+		if b.remaining == 0 {
 			return n, nil // TLS can return the last bytes together with the error of an alert that follows them, such as close_notify
 		}
 		if err == io.EOF {

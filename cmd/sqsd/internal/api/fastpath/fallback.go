@@ -37,7 +37,8 @@ func (b *bufferedConn) OnRead(f func(bytes int)) { b.onRead = f }
 // SetReadDeadline implements net.Conn.
 func (b *bufferedConn) SetReadDeadline(t time.Time) error {
 	if !b.headerDeadline.IsZero() {
-		t, b.headerDeadline = b.headerDeadline, time.Time{}
+		t = b.headerDeadline
+		b.headerDeadline = time.Time{}
 	}
 	return b.Conn.SetReadDeadline(t)
 }

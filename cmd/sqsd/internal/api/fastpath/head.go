@@ -39,15 +39,18 @@ func (h *head) parse(text []byte) bool {
 		return false
 	}
 
-	n, sameNames := 0, true
+	n := 0
+	sameNames := true
 	for more := true; more; n++ {
 		var line []byte
-		if line, text, more = bytes.Cut(text, crlf); n == maxFields || len(line) == 0 {
+		line, text, more = bytes.Cut(text, crlf)
+		if n == maxFields || len(line) == 0 {
 			return false
 		}
 
 		if n == len(h.fields) {
-			h.fields, sameNames = append(h.fields, field{}), false
+			h.fields = append(h.fields, field{})
+			sameNames = false
 		}
 		f := &h.fields[n]
 		if f.line == string(line) {
@@ -61,7 +64,8 @@ func (h *head) parse(text []byte) bool {
 		sameNames = sameNames && f.name == before
 	}
 
-	if sameNames = sameNames && n == len(h.fields); !sameNames {
+	sameNames = sameNames && n == len(h.fields)
+	if !sameNames {
 		h.fields = h.fields[:n]
 	}
 	return h.applyFields(sameNames)
@@ -73,10 +77,16 @@ var crlf = []byte("\r\n")
 func (h *head) parseRequestLine(line string) bool {
 	path, ok := strings.CutPrefix(line, "POST ")
 	path, isHTTP11 := strings.CutSuffix(path, " HTTP/1.1")
-	if !ok || !isHTTP11 || path == "" || path[0] != '/' || strings.Contains(path, "//") || strings.Contains(path, "/.") {
+	if !ok || !isHTTP11 {
 		return false
 	}
 
+	if path == "" || path[0] != '/' { // not an absolute path
+		return false
+	}
+	if strings.Contains(path, "//") || strings.Contains(path, "/.") { // it may need cleaning
+		return false
+	}
 	for i := range len(path) {
 		if !isPathByte[path[i]] {
 			return false
@@ -109,7 +119,8 @@ func (f *field) parse(line string) bool {
 		}
 		f.colon = colon
 		if name := textproto.CanonicalMIMEHeaderKey(line[:colon]); name != f.name {
-			f.name, f.value = name, make([]string, 1)
+			f.name = name
+			f.value = make([]string, 1)
 		}
 	}
 
@@ -120,7 +131,8 @@ func (f *field) parse(line string) bool {
 		}
 	}
 
-	f.line, f.value[0] = line, strings.TrimSpace(value)
+	f.line = line
+	f.value[0] = strings.TrimSpace(value)
 	return true
 }
 
@@ -136,13 +148,15 @@ func (h *head) applyFields(sameNames bool) bool {
 		f := &h.fields[i]
 		switch value := f.value[0]; f.name {
 		case "Host":
-			if hosts++; hosts > 1 || (value != h.host && strings.Trim(value, hostChars) != "") || value == "" {
+			hosts++
+			if hosts > 1 || (value != h.host && strings.Trim(value, hostChars) != "") || value == "" {
 				return false
 			}
 			h.host = value
 			continue
 		case "Content-Length":
-			if h.length = parseLength(value); h.length < 0 {
+			h.length = parseLength(value)
+			if h.length < 0 {
 				return false
 			}
 		case "Connection":

@@ -54,7 +54,8 @@ func (w *response) WriteHeader(status int) {
 	request := &w.conn.body
 	closes := slices.Contains(w.header["Connection"], "close") || request.failed
 	w.drainBody = !closes && request.remaining >= maxUnread
-	if w.closeAfter = closes || w.drainBody || !request.skip(); w.closeAfter {
+	w.closeAfter = closes || w.drainBody || !request.skip()
+	if w.closeAfter {
 		w.header["Connection"] = []string{"close"}
 	}
 
@@ -68,7 +69,8 @@ func (w *response) WriteHeader(status int) {
 		}
 	}
 
-	if w.headerPending = !w.has("Content-Length") || !w.has("Content-Type"); !w.headerPending {
+	w.headerPending = !w.has("Content-Length") || !w.has("Content-Type")
+	if !w.headerPending {
 		w.buf = append(w.buf, "\r\n"...)
 	}
 }
@@ -116,7 +118,8 @@ var joinBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // FlushError writes the buffered output, unless the header depends on the rest of the body.
 func (w *response) FlushError() error {
-	if w.WriteHeader(http.StatusOK); !w.headerPending {
+	w.WriteHeader(http.StatusOK)
+	if !w.headerPending {
 		w.flush()
 	}
 	return w.err
@@ -134,7 +137,8 @@ func (w *response) send(p []byte) {
 
 func (w *response) flush() {
 	w.send(w.buf)
-	if w.buf = w.buf[:0]; cap(w.buf) > maxBuffered {
+	w.buf = w.buf[:0]
+	if cap(w.buf) > maxBuffered {
 		w.buf = nil
 	}
 }
@@ -149,7 +153,8 @@ func (w *response) finish() error {
 		if !w.has("Content-Type") && len(w.body) > 0 {
 			w.appendField("Content-Type", http.DetectContentType(w.body))
 		}
-		w.buf, w.body = append(append(w.buf, "\r\n"...), w.body...), nil
+		w.buf = append(append(w.buf, "\r\n"...), w.body...)
+		w.body = nil
 	}
 
 	w.flush()

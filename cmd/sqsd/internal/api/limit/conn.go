@@ -96,7 +96,10 @@ func (c *Conn) Release(known bool) {
 	}
 }
 
-func (c *Conn) enter(line *list.List) { c.line, c.place = line, line.PushBack(c) }
+func (c *Conn) enter(line *list.List) {
+	c.line = line
+	c.place = line.PushBack(c)
+}
 
 func (c *Conn) leaveLine() {
 	if c.line != nil {
@@ -119,7 +122,8 @@ const (
 func (c *Conn) Close() error {
 	half, canHalfClose := c.Conn.(interface{ CloseWrite() error })
 	c.listener.mu.Lock()
-	lingers, isFirst := c.isHTTP && canHalfClose && !c.gone && !c.listener.isClosed(), !c.lingering
+	lingers := c.isHTTP && canHalfClose && !c.gone && !c.listener.isClosed()
+	isFirst := !c.lingering
 	c.lingering = lingers
 	c.listener.mu.Unlock()
 

@@ -30,7 +30,8 @@ func (f Files) Total() int {
 // DivideFiles divides an open file limit, which is 0 if there is none. If it is short, the other uses shrink first, to ReservedFiles or
 // half of the limit, and then the SQS endpoint gets fewer than maxConnections.
 func DivideFiles(limit uint64, maxConnections int) Files {
-	least, most := leastFiles.Total(), mostFiles.Total()
+	least := leastFiles.Total()
+	most := mostFiles.Total()
 	files := maxConnections + most
 	if limit > 0 {
 		files = int(min(limit, uint64(files)))

@@ -31,7 +31,8 @@ func (s *Shares) Give(client string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.left++
-	if s.taken[client]--; s.taken[client] == 0 {
+	s.taken[client]--
+	if s.taken[client] == 0 {
 		delete(s.taken, client)
 	}
 }

@@ -76,7 +76,8 @@ func (p *Pacer) refill() {
 func (p *Pacer) startBatch() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.left = p.batch; len(p.turns) == 0 {
+	p.left = p.batch
+	if len(p.turns) == 0 {
 		p.left *= calmBatches
 	}
 
@@ -84,10 +85,12 @@ func (p *Pacer) startBatch() bool {
 		r := p.turns[0]
 		line := p.lines[r]
 		close(line[0])
-		if p.turns = p.turns[1:]; len(line) == 1 {
+		p.turns = p.turns[1:]
+		if len(line) == 1 {
 			delete(p.lines, r)
 		} else {
-			p.lines[r], p.turns = line[1:], append(p.turns, r)
+			p.lines[r] = line[1:]
+			p.turns = append(p.turns, r)
 		}
 	}
 

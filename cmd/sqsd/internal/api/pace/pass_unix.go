@@ -25,7 +25,8 @@ func newPass() func() {
 			return
 		}
 
-		b, written := []byte{0}, false
+		b := []byte{0}
+		written := false
 		_ = raw.Read(func(fd uintptr) (done bool) {
 			if written {
 				_, _ = syscall.Read(int(fd), b)

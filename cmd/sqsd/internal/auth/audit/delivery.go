@@ -29,7 +29,8 @@ func (l *Log) Delivery(topic, queue string, isEnforced bool, reason func() strin
 	defer l.mu.Unlock()
 	r := route{topic, queue}
 	if l.denied[r] == nil && len(l.denied) >= maxRoutes {
-		r, reason = route{"*", "*"}, func() string { return "further queues deny their topics: run sqsd doctor" }
+		r = route{"*", "*"}
+		reason = func() string { return "further queues deny their topics: run sqsd doctor" }
 	}
 	if count := l.denied[r]; count != nil {
 		*count++
@@ -47,7 +48,8 @@ func (l *Log) logRouteAfter(delay time.Duration, r route, line []any) {
 	time.AfterFunc(delay, func() {
 		l.mu.Lock()
 		count := *l.denied[r]
-		if *l.denied[r] = 0; count == 0 {
+		*l.denied[r] = 0
+		if count == 0 {
 			delete(l.denied, r)
 		}
 		l.mu.Unlock()

@@ -110,8 +110,10 @@ func (k *Keyring) refresh(e *entry) *fetch {
 
 func (k *Keyring) run(e *entry) {
 	k.mu.Lock()
-	f, since := e.next, e.stored
-	e.next, e.started = nil, time.Now()
+	f := e.next
+	since := e.stored
+	e.next = nil
+	e.started = time.Now()
 	k.mu.Unlock()
 
 	set, err := since.CurrentKeys(context.Background())

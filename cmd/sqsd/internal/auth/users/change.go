@@ -284,7 +284,8 @@ func (d *draft) rotateKey(c *Change) error {
 	}
 
 	d.add(u, c, 0)
-	if k.Ends = d.now.Add(keep); keep == 0 {
+	k.Ends = d.now.Add(keep)
+	if keep == 0 {
 		k.revoke(d.now)
 	}
 	return nil

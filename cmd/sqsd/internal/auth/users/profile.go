@@ -150,21 +150,25 @@ func (p *parser) set(name, given string) error {
 	var err error
 	switch name {
 	case accessKeySetting:
-		pair.accessKey, err = given, check(given, accessKeyPattern, maxKeyBytes, "letters, digits and _.-")
+		pair.accessKey = given
+		err = check(given, accessKeyPattern, maxKeyBytes, "letters, digits and _.-")
 		if err == nil && IsReplicatedKey(given) {
 			err = errors.New("starts with " + prefix + ", which is reserved for keys from sqsd key create")
 		}
 	case secretSetting:
-		pair.Secret, err = given, check(given, visiblePattern, maxSecretBytes, "visible ASCII characters without spaces")
+		pair.Secret = given
+		err = check(given, visiblePattern, maxSecretBytes, "visible ASCII characters without spaces")
 	case tokenSetting:
-		pair.SessionToken, err = given, check(given, visiblePattern, maxTokenBytes, "visible ASCII characters without spaces")
+		pair.SessionToken = given
+		err = check(given, visiblePattern, maxTokenBytes, "visible ASCII characters without spaces")
 	case expirationSetting:
 		pair.Expires, err = time.Parse(time.RFC3339, given)
 		if err != nil {
 			err = errors.New("must be a time such as 2030-12-31T23:59:59Z")
 		}
 	case policySetting:
-		pair.policy, err = given, check(given, policyPattern, maxPolicyBytes, "letters, digits and _.-, with commas between several names")
+		pair.policy = given
+		err = check(given, policyPattern, maxPolicyBytes, "letters, digits and _.-, with commas between several names")
 	default:
 		return p.errorf("unknown setting: the valid settings are %s, %s, %s, %s and %s",
 			accessKeySetting, secretSetting, tokenSetting, expirationSetting, policySetting)

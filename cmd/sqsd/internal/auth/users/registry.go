@@ -82,7 +82,8 @@ func (r *Registry) indexReplicated() {
 		d = Document{}
 	}
 
-	before, index := *r.replicated.Load(), &roleIndex{roles.Index{}, map[string]*roles.Role{}}
+	before := *r.replicated.Load()
+	index := &roleIndex{roles.Index{}, map[string]*roles.Role{}}
 	for _, role := range d.Roles {
 		index.byKey.Add(&role.Role)
 		index.byName[role.Name] = &role.Role
@@ -98,7 +99,8 @@ func (r *Registry) indexReplicated() {
 
 // holdersOf indexes the usable access keys. The key of a role has no secret here, so it signs nothing.
 func (r *Registry) holdersOf(d *Document, before map[string]holder) map[string]holder {
-	holders, account := map[string]holder{}, *r.account.Load()
+	holders := map[string]holder{}
+	account := *r.account.Load()
 	add := func(id string, c sigv4.Credential, user iam.User) {
 		c.Used = cmp.Or(before[id].Used, new(atomic.Bool))
 		holders[id] = holder{c, user}

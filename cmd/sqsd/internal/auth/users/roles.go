@@ -111,8 +111,10 @@ func (d *draft) setRole(c *Change) error {
 		d.Roles = slices.Insert(d.Roles, at, &Role{Role: roles.Role{Name: c.Role}})
 	}
 
-	r, trust := d.Roles[at], c.Trust
-	trust.Issuer, trust.Audience = cmp.Or(trust.Issuer, r.Issuer), cmp.Or(trust.Audience, r.Audience, DefaultAudience)
+	r := d.Roles[at]
+	trust := c.Trust
+	trust.Issuer = cmp.Or(trust.Issuer, r.Issuer)
+	trust.Audience = cmp.Or(trust.Audience, r.Audience, DefaultAudience)
 	if len(trust.Subjects) == 0 {
 		trust.Subjects = r.Subjects
 	}

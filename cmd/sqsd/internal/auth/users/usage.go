@@ -127,7 +127,8 @@ func (r *Registry) OpenUsage(cfg UsageConfig) {
 // TrackUsage records key usage until ctx ends.
 func (r *Registry) TrackUsage(ctx context.Context) {
 	for round, goesOn := 1, true; goesOn; round++ {
-		if goesOn = task.Pause(ctx, goroutine.Runtime{}, noteEvery); goesOn && round%int(learnEvery/noteEvery) == 0 {
+		goesOn = task.Pause(ctx, goroutine.Runtime{}, noteEvery)
+		if goesOn && round%int(learnEvery/noteEvery) == 0 {
 			r.learnUses(ctx)
 		}
 		r.noteUses(*r.replicated.Load())
@@ -167,11 +168,13 @@ func (u *uses) merge(more Usage) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if more.Since > u.known.Since {
-		u.known.Since, u.saved = more.Since, false
+		u.known.Since = more.Since
+		u.saved = false
 	}
 	for key, day := range more.Days {
 		if day > u.known.Days[key] {
-			u.known.Days[key], u.saved = day, false
+			u.known.Days[key] = day
+			u.saved = false
 		}
 	}
 }
@@ -227,7 +230,8 @@ func (u *uses) tell(all *Document) {
 
 	for _, user := range all.Users {
 		for _, k := range user.Keys {
-			if k.LastUsed = u.known.Days[k.ID]; k.LastUsed == "" && u.known.Since <= today() {
+			k.LastUsed = u.known.Days[k.ID]
+			if k.LastUsed == "" && u.known.Since <= today() {
 				k.UnusedSince = max(u.known.Since, k.Created.UTC().Format(time.DateOnly))
 			}
 		}

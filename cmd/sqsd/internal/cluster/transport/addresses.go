@@ -14,7 +14,8 @@ func (t *Transport) follow() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	known, before := t.cfg.Table.Candidates(), t.cluster
+	known := t.cfg.Table.Candidates()
+	before := t.cluster
 	t.cluster = t.cfg.Table.Cluster()
 	for id, addresses := range known {
 		s := t.senders[id]

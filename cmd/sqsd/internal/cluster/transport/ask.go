@@ -75,7 +75,8 @@ func (t *Transport) Ask(ctx context.Context, id node.NodeID, question []byte) (a
 func (t *Transport) AskAll(ctx context.Context, peers []node.NodeID, question string) (map[node.NodeID][]byte, map[node.NodeID]error) {
 	var mu sync.Mutex
 	var asked sync.WaitGroup
-	answers, failures := map[node.NodeID][]byte{}, map[node.NodeID]error{}
+	answers := map[node.NodeID][]byte{}
+	failures := map[node.NodeID]error{}
 
 	for _, id := range peers {
 		asked.Go(func() {

@@ -115,13 +115,16 @@ func readHelloBody(r io.Reader) (h peers.Hello, err error) {
 		return peers.Hello{}, brokenOff(err)
 	}
 
-	addresses, sum := rest[:head.AddressBytes], binary.LittleEndian.Uint32(rest[head.AddressBytes:])
+	addresses := rest[:head.AddressBytes]
+	sum := binary.LittleEndian.Uint32(rest[head.AddressBytes:])
 	if crc32.Update(crc32.Checksum(b, castagnoli), castagnoli, addresses) != sum {
 		return peers.Hello{}, fmt.Errorf("%w: handshake checksum mismatch", errNotPeer)
 	}
 
 	h = peers.Hello{Cluster: head.Cluster, From: head.From, To: head.To}
-	h.Self, h.New, h.Peer = head.Self, head.New, head.Peer
+	h.Self = head.Self
+	h.New = head.New
+	h.Peer = head.Peer
 	if err := codec.Read(addresses, &h.Addresses); err != nil {
 		return peers.Hello{}, fmt.Errorf("%w: addresses in the handshake: %w", errNotPeer, err)
 	}

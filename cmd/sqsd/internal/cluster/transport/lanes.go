@@ -102,7 +102,8 @@ func (o *outbox) writeLane(ctx context.Context, lane link.Lane, conn net.Conn, f
 	w := frameWriter{conn: conn}
 	var frames []Frame
 	for {
-		if frames = o.next(lane, frames); len(frames) == 0 {
+		frames = o.next(lane, frames)
+		if len(frames) == 0 {
 			select {
 			case <-ctx.Done():
 				return nil

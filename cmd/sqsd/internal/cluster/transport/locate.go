@@ -115,7 +115,8 @@ func (s *sender) locate(ctx context.Context) {
 		var again <-chan time.Time
 		if !s.connected.Load() {
 			s.tryGuesses(ctx)
-			again, pause = time.After(pause), min(2*pause, maxLocatePause)
+			again = time.After(pause)
+			pause = min(2*pause, maxLocatePause)
 		}
 
 		select {

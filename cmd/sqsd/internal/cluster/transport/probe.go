@@ -66,7 +66,8 @@ const maxProbeAnswers = 64
 func AnswerProbes(listener *net.TCPListener, as *certs.Pair, notYet []byte, reply func(peers.Hello) peers.Hello) (stop func()) {
 	var accepting sync.WaitGroup
 	accepting.Go(func() {
-		secured, slots := as.Listen(listener), make(chan struct{}, maxProbeAnswers)
+		secured := as.Listen(listener)
+		slots := make(chan struct{}, maxProbeAnswers)
 		for {
 			conn, err := secured.Accept()
 			if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, net.ErrClosed) {

@@ -70,7 +70,8 @@ func (t *Transport) serve(ctx context.Context, conn net.Conn) {
 func (t *Transport) noteFailure(from node.NodeID, opened time.Duration) (first bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if first = t.failedAt[from] <= opened; first {
+	first = t.failedAt[from] <= opened
+	if first {
 		t.failedAt[from] = elapsed()
 	}
 	return first

@@ -45,8 +45,9 @@ type sender struct {
 // run dials and writes until ctx ends.
 func (s *sender) run(ctx context.Context) {
 	backoff := minBackoff
-	silent, expired := false, false // whether the connection failure and the certificate's expiry have been logged
-	broken := false                 // a connection has broken, and OnPeerDown has not been called yet
+	silent := false  // the connection failure has been logged
+	expired := false // the certificate's expiry has been logged
+	broken := false  // a connection has broken, and OnPeerDown has not been called yet
 
 	for failures := 0; ctx.Err() == nil; {
 		address := s.addresses[failures%len(s.addresses)]
@@ -55,7 +56,9 @@ func (s *sender) run(ctx context.Context) {
 			if silent {
 				s.logger.Info("peer is reachable again")
 			}
-			silent, expired, backoff = false, false, minBackoff
+			silent = false
+			expired = false
+			backoff = minBackoff
 		})
 
 		switch {
@@ -77,7 +80,8 @@ func (s *sender) run(ctx context.Context) {
 		s.failure.Store(&err)
 		if has := isExpired(err); !silent || (has && !expired) {
 			s.logger.Log(ctx, level(err), "peer is unreachable", "address", address, "error", err)
-			silent, expired = !errors.Is(err, peers.ErrBootstrapping), has
+			silent = !errors.Is(err, peers.ErrBootstrapping)
+			expired = has
 		}
 
 		select {

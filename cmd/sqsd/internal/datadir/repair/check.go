@@ -96,14 +96,16 @@ func LogDamage(path string, shards int) string {
 func (f *Findings) check(path string, shards int) error {
 	log, err := openLog(path)
 	if err != nil {
-		f.Log, f.Unverified = err.Error(), "state"
+		f.Log = err.Error()
+		f.Unverified = "state"
 		return unlessCorruption(err)
 	}
 	defer log.Close()
 
 	state, err := openState(vfs.Default, path)
 	if err != nil {
-		f.State, f.Unverified = err.Error(), "log"
+		f.State = err.Error()
+		f.Unverified = "log"
 		return unlessCorruption(err)
 	}
 	defer state.Close()
@@ -123,13 +125,16 @@ func (f *Findings) check(path string, shards int) error {
 
 		cfg := node.Config{Shard: shard, Shards: shards, Format: node.NewestFormat}
 		if err := salvage.CheckLog(cfg, log); err != nil {
-			f.Log, f.Unverified = fmt.Sprintf("%s: %v", shard.Name(), err), "state"
+			f.Log = fmt.Sprintf("%s: %v", shard.Name(), err)
+			f.Unverified = "state"
 			continue
 		}
 
 		hit, err := salvage.CheckState(cfg, log, readable)
-		if f.Queues = append(f.Queues, hit...); errors.Is(err, salvage.ErrLogBehind) {
-			f.Log, f.Unverified = fmt.Sprintf("%s: %v", shard.Name(), err), "state"
+		f.Queues = append(f.Queues, hit...)
+		if errors.Is(err, salvage.ErrLogBehind) {
+			f.Log = fmt.Sprintf("%s: %v", shard.Name(), err)
+			f.Unverified = "state"
 		} else if err != nil {
 			f.State = fmt.Sprintf("%s: %v", shard.Name(), err)
 		}

@@ -28,7 +28,10 @@ const (
 // Run rebuilds a single-node server's state store if it is flagged as corrupt, and returns the report with the affected queues. It returns
 // nil if no repair is needed. cfg applies to all replicas, and free is the free disk space in bytes.
 func Run(dir string, cfg node.Config, free uint64) (*Result, error) {
-	state, next, damaged := filepath.Join(dir, stateDir), filepath.Join(dir, newDir), filepath.Join(dir, damagedDir)
+	state := filepath.Join(dir, stateDir)
+	next := filepath.Join(dir, newDir)
+	damaged := filepath.Join(dir, damagedDir)
+
 	if _, err := os.Stat(state); errors.Is(err, fs.ErrNotExist) && exists(next) {
 		if err := move(dir, next, state); err != nil { // the process exited between the two moves below
 			return nil, err

@@ -66,7 +66,8 @@ func (s *sources) open(path string) (kept []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.closers = append(s.closers, dir); s.first == nil {
+	s.closers = append(s.closers, dir)
+	if s.first == nil {
 		s.first = dir
 	} else if dir.Node == 0 || s.first.Node == 0 {
 		return nil, fmt.Errorf("%s or %s has lost sqsd.json and its log, so its cluster is unknown: export each separately", s.paths[0], path)
@@ -74,7 +75,8 @@ func (s *sources) open(path string) (kept []string, err error) {
 		return nil, fmt.Errorf("%s and %s do not belong to the same cluster", s.paths[0], path)
 	}
 
-	log, state := s.openStore(path, logDir, pebbledisk.Log), s.openStore(path, stateDir, pebbledisk.State)
+	log := s.openStore(path, logDir, pebbledisk.Log)
+	state := s.openStore(path, stateDir, pebbledisk.State)
 	if err := errors.Join(log.Skipped, state.Skipped); errors.Is(err, node.ErrNewerFormat) || errors.Is(err, os.ErrPermission) {
 		return nil, err
 	}
