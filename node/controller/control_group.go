@@ -35,6 +35,7 @@ func (r *Registry) addControlGroup(now *ClusterView) bool {
 	if r.Home() != 0 || r.ReplicationFactor() >= ControlVoters || now.Shards[0].Format < codec.FormatControlGroup {
 		return false
 	}
+
 	c := placement.Cluster{Replicas: ControlVoters}
 	for _, n := range r.Nodes {
 		if n.State == Active && now.Formats[n.ID] >= codec.FormatControlGroup { // it has responded
@@ -44,6 +45,7 @@ func (r *Registry) addControlGroup(now *ClusterView) bool {
 	if len(c.Nodes) < ControlVoters {
 		return false
 	}
+
 	r.Control = c.InitialVoters()
 	return true
 }

@@ -48,6 +48,7 @@ func NextChange(r *Registry, now *ClusterView, unreachable func(node.NodeID) tim
 			return next, true
 		}
 	}
+
 	learning := 0
 	for _, v := range now.Shards {
 		for _, id := range v.Learners {
@@ -56,9 +57,11 @@ func NextChange(r *Registry, now *ClusterView, unreachable func(node.NodeID) tim
 			}
 		}
 	}
+
 	if next, found := nextIn(c, now.Shards); found && (next.Kind != node.AddMember || learning < learnersAtOnce) {
 		return next, true
 	}
+
 	for _, v := range now.Groups() { // the placement would keep such a voter unless the group exceeds the replication factor
 		if id := r.replacedVoter(v, now); id != 0 && v.byLeader() && unreachable(id) > 0 {
 			removal := node.MemberChange{Kind: node.RemoveMember, Member: v.Members().ID(id), Keep: len(v.Voters) - 1}
@@ -92,6 +95,7 @@ func (r *Registry) cluster(now *ClusterView, unreachable func(node.NodeID) time.
 		if succeeded {
 			is.Unreachable = max(is.Unreachable, replaceAfter)
 		}
+
 		isExpected := n.Started && !succeeded && !n.Replaced
 		switch {
 		case isExpected || now.ReplicaCount(n.ID) > 0:

@@ -37,6 +37,7 @@ func (r *Registry) RecordRecovery(survivors, lost []node.NodeID) {
 			r.add(Node{ID: id, State: Active, Started: true})
 		}
 	}
+
 	for _, id := range survivors { // they must be ready during the repair, because no older node may be left to serve
 		r.Node(id).Replicated = true
 	}

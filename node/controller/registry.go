@@ -89,7 +89,7 @@ func (r *Registry) Is(id node.NodeID, s State) bool {
 	return n != nil && n.State == s
 }
 
-// hasSuccessor says that a later node has begun at the address of one. Most likely that is the same machine with an empty disk.
+// hasSuccessor reports whether a later node has started at n's address. Most likely that is the same machine with an empty disk.
 func (r *Registry) hasSuccessor(n Node) bool {
 	return n.Address != "" && slices.ContainsFunc(r.Nodes, func(later Node) bool {
 		return later.ID > n.ID && later.Started && later.State != Removed && later.Address == n.Address
@@ -103,9 +103,11 @@ func (r *Registry) predecessor(id node.NodeID, v ShardView, now *ClusterView) no
 	if v.Members().IsVoter(id) {
 		others--
 	}
+
 	if later == nil || later.Replicated || others < faultTolerantNodes {
 		return 0
 	}
+
 	for _, n := range r.Nodes {
 		if n.ID < id && n.Address == later.Address && now.Nodes[n.ID] == nil && v.Members().IsVoter(n.ID) {
 			return n.ID
@@ -135,6 +137,7 @@ func (r *Registry) ReplicationFactor() (wanted int) {
 			wanted, votes = max(wanted, n.Replicas), votes+1
 		}
 	}
+
 	if votes > 0 && votes < topology.Quorum(r.ActiveNodes()) {
 		wanted = max(wanted, safeReplicas)
 	}
@@ -170,6 +173,7 @@ func (r *Registry) SetState(id node.NodeID, s State, since uint64) (changed bool
 	case s == Leaving && !n.Replaced && r.ActiveNodes() == 1:
 		return false, node.ErrLastVoter
 	}
+
 	n.State, n.StateVersion = s, r.Version+1
 	return true, nil
 }
@@ -206,12 +210,14 @@ func (r *Registry) Register(a JoinRequest, known []node.NodeID, most int) (numbe
 			number = n.ID
 		}
 	}
+
 	if number != 0 || others >= most {
 		return number, false
 	}
 	if a.Wanted != 0 && a.Wanted != highest+1 {
 		return highest + 1, false
 	}
+
 	r.add(Node{ID: highest + 1, State: Active, Self: Self{Address: a.Address}})
 	return highest + 1, true
 }
@@ -235,6 +241,7 @@ func (r *Registry) Reconcile(now *ClusterView, claims []node.Claim) (changed boo
 		r.add(n)
 		changed = true
 	}
+
 	for _, v := range now.Shards { // members that predate the registry
 		for _, id := range slices.Concat(v.Voters, v.Learners) {
 			if v.byLeader() || !now.Shards[0].Members().WasRemoved(id) { // a lagging follower may have missed a removal
@@ -242,6 +249,7 @@ func (r *Registry) Reconcile(now *ClusterView, claims []node.Claim) (changed boo
 			}
 		}
 	}
+
 	if now.Complete() {
 		for _, v := range now.Shards {
 			for _, m := range v.Removed {
@@ -251,17 +259,20 @@ func (r *Registry) Reconcile(now *ClusterView, claims []node.Claim) (changed boo
 			}
 		}
 	}
+
 	for i := range r.Nodes {
 		n := &r.Nodes[i]
 		if says := now.Nodes[n.ID]; says != nil && n.State != Removed && (!n.Started || n.Self != *says) {
 			n.Started, n.Self, changed = true, *says, true
 		}
 	}
+
 	changed = r.recordLastAddresses(now) || changed
 	if f := max(r.commonFormat(now), now.Shards[0].Format); f > r.ClusterFormat() {
 		r.Format, changed = f, true
 	}
 	changed = r.addControlGroup(now) || changed
+
 	complete := r.isComplete(now)
 	for i := range r.Nodes {
 		if n := &r.Nodes[i]; complete && n.Started && !n.Replicated && now.Nodes[n.ID] != nil { // else complete ignores it
@@ -308,10 +319,12 @@ func (r *Registry) isComplete(now *ClusterView) bool {
 			most++
 		}
 	}
+
 	lacks := func(v ShardView, wanted int) bool {
 		votes := len(slices.DeleteFunc(slices.Clone(v.Voters), func(id node.NodeID) bool { return !there(id) }))
 		return !v.IsLost(now.Down) && (!v.byLeader() || votes < min(most, wanted) || r.replacedVoter(v, now) != 0)
 	}
+
 	if r.Home() != 0 && (now.Control == nil || lacks(*now.Control, ControlVoters)) {
 		return false
 	}

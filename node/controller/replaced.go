@@ -24,6 +24,7 @@ func (r *Registry) RecordReplacements(now *ClusterView, unreachable func(node.No
 			up++
 		}
 	}
+
 	// Only leaders know their members for certain. Fewer than three nodes could not outvote one with a wrong clock or wrong files.
 	canDecide := now.Complete() && up >= faultTolerantNodes
 	for i := range r.Nodes {

@@ -38,9 +38,11 @@ func Update(execute Execute, known *Registry, change func(*Registry) bool) (*Reg
 	if err != nil {
 		return nil, err
 	}
+
 	if known.Home() == 0 && rec.Home() != 0 {
 		return rec, ErrMoved
 	}
+
 	isStale := known.Supersedes(rec)
 	if isStale {
 		rec = known.Clone()
@@ -48,11 +50,13 @@ func Update(execute Execute, known *Registry, change func(*Registry) bool) (*Reg
 	if !change(rec) && !isStale {
 		return rec, nil
 	}
+
 	rec.Version++
 	text, err := json.Marshal(rec)
 	if err != nil {
 		return nil, err
 	}
+
 	next := queue.Nodes{Version: stored.Version + 1, Document: string(text)}
 	has, err := execute(known.Home(), &queue.PutNodesCommand{Nodes: next})
 	if err != nil {

@@ -16,7 +16,7 @@ type ShardView struct {
 	Learners []node.NodeID      `json:"learners,omitempty"`
 	Removed  []node.MemberID    `json:"removed,omitempty"`
 	Moves    []node.ReplicaMove `json:"moves,omitempty"`
-	Size     uint64             `json:"size,omitzero"` // about, in bytes
+	Size     uint64             `json:"size,omitzero"` // approximate, in bytes
 	Diverged bool               `json:"diverged,omitzero"`
 	// TakingOver is set by a new leader until it has applied all that its predecessors committed.
 	TakingOver bool `json:"takingOver,omitzero"`
@@ -44,7 +44,7 @@ func (v ShardView) Members() node.Members {
 	return node.Members{Voters: v.Voters, Learners: v.Learners, Removed: v.Removed}
 }
 
-// byLeader says that it is that of the shard's leader.
+// byLeader reports whether the shard's leader has reported this view.
 func (v ShardView) byLeader() bool { return v.Reporter != 0 && v.Reporter == v.Leader }
 
 // isCopyingTo reports whether a member still awaits its snapshot.
@@ -52,7 +52,7 @@ func (v ShardView) isCopyingTo(id node.NodeID) bool {
 	return slices.ContainsFunc(v.Moves, func(m node.ReplicaMove) bool { return m.To == id && m.Copied < 1 })
 }
 
-// isBetter says that it is to be believed rather than another one.
+// isBetter reports whether v is more reliable than o.
 func (v ShardView) isBetter(o ShardView) bool {
 	if v.byLeader() != o.byLeader() {
 		return v.byLeader()

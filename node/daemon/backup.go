@@ -36,6 +36,7 @@ func (d *Daemon) Backup(ctx context.Context, out io.Writer, r BackupRequest) (ba
 		return 0, fmt.Errorf("shard %d was restarted empty and waits for an import, so this backup would lack its queues: run sqsd recover",
 			emptied[0].Shard)
 	}
+
 	err = d.Gather.AtBarrier(ctx, r.Scope, func(at gather.Snapshot) error {
 		barrier = at.Barrier
 		o := backup.Options{QueuesOnly: r.QueuesOnly, Missing: d.addMissing(ctx, emptied, at.Missing), RejectEmptied: true, Base: r.Base}
@@ -52,6 +53,7 @@ func (d *Daemon) addMissing(ctx context.Context, all []backup.MissingShard, shar
 	if len(shards) == 0 {
 		return all
 	}
+
 	names := d.Gather.QueueNames(ctx)
 	known, _ := d.Gather.Topics(ctx) // a shard without a reachable replica reports none
 	topics := map[node.ShardID][]string{}
@@ -59,6 +61,7 @@ func (d *Daemon) addMissing(ctx context.Context, all []backup.MissingShard, shar
 		shard := node.ShardOf(wire.Topic(t.Name).Key(), d.Host.InitialShards())
 		topics[shard] = append(topics[shard], t.Name)
 	}
+
 	for _, shard := range shards {
 		if !slices.ContainsFunc(all, func(m backup.MissingShard) bool { return m.Shard == shard }) {
 			all = append(all, backup.MissingShard{Shard: shard, Queues: names[shard], Topics: topics[shard]})
@@ -81,6 +84,7 @@ func (d *Daemon) Restore(ctx context.Context, in io.Reader, s backup.Selection, 
 	if err := d.Settings.Admit(ctx, &wire.SendMessageRequest{}); err != nil { // an import encrypts like a send
 		return backup.Restored{}, err
 	}
+
 	agreed := d.Settings.View()
 	return backup.Restore(ctx, backup.Cluster{
 		Runtime: confirmedRuntime{d.rt, &d.time}, // the shards expire messages by cluster time
@@ -100,6 +104,7 @@ func (d *Daemon) MissingSubscribers(ctx context.Context, shards []node.ShardID) 
 			exists[name] = true
 		}
 	}
+
 	for _, s := range backup.Subscribers(topics) {
 		belongs := func(count int) bool {
 			return slices.Contains(shards, node.OwnerOf(s.Queue, d.Host.InitialShards(), count))

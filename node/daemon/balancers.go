@@ -47,6 +47,7 @@ func (b *balancers) record(address string, ready bool) {
 	now := b.rt.Elapsed()
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	one := b.all[address]
 	if one == nil {
 		if len(b.all) >= maxBalancers {
@@ -58,6 +59,7 @@ func (b *balancers) record(address string, ready bool) {
 		one = &balancer{}
 		b.all[address] = one
 	}
+
 	copy(one.asked[:], one.asked[1:])
 	one.asked[regular-1] = now
 	one.checks++
@@ -69,7 +71,7 @@ func (b *balancers) record(address string, ready bool) {
 	b.failed.Notify()
 }
 
-// forget drops the addresses that have not asked for long.
+// forget drops the addresses that have made no recent check.
 func (b *balancers) forget(now time.Duration) {
 	for address, one := range b.all { // order: each by itself
 		if now-one.asked[regular-1] > recent {
@@ -78,7 +80,7 @@ func (b *balancers) forget(now time.Duration) {
 	}
 }
 
-// gone is when a balancer that does not ask again counts as gone; zero if it has not asked regularly.
+// gone returns when a balancer counts as gone unless it checks again, or 0 if its checks have not been regular.
 func (one *balancer) gone(now time.Duration) time.Duration {
 	first, last := one.asked[0], one.asked[regular-1]
 	if one.checks < regular || now-first > recent {
@@ -94,6 +96,7 @@ func (b *balancers) await(ctx context.Context) bool {
 		if left <= 0 {
 			return some
 		}
+
 		overdue, cancel := b.rt.WithTimeout(ctx, left, nil)
 		b.failed.Wait(overdue, ctx)
 		cancel()

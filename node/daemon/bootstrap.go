@@ -50,6 +50,7 @@ func (d *Daemon) bootstrap(ctx context.Context) error {
 			}
 			return existsError(found)
 		}
+
 		if !d.Peers.Cluster().IsProvisional() {
 			continue
 		}
@@ -103,6 +104,7 @@ func (d *Daemon) search(ctx context.Context) {
 	d.cfg.Logger.Info("this node has no data; looking for an existing cluster")
 	ctx, end := d.rt.WithCancel(ctx)
 	defer end(nil)
+
 	d.rt.Go(func() {
 		defer end(nil)
 		probing, members := task.NewGroup(d.rt), slices.Sorted(maps.Values(d.cfg.Peers))
@@ -111,6 +113,7 @@ func (d *Daemon) search(ctx context.Context) {
 				probing.Go(func() { d.searchAt(ctx, address) })
 			}
 		}
+
 		listen := d.cfg.Search.Listen
 		if len(d.Marker.BootstrapMembers) == 1 {
 			listen = d.cfg.Search.Alone
@@ -118,6 +121,7 @@ func (d *Daemon) search(ctx context.Context) {
 		_ = task.Sleep(ctx, d.rt, listen)
 		probing.Wait()
 	})
+
 	for ctx.Err() == nil && d.Peers.Existing() == nil {
 		d.Peers.AwaitProgress(ctx)
 	}

@@ -127,6 +127,7 @@ func New(cfg Config) *Daemon {
 	if cfg.AnswerProbes == nil {
 		cfg.AnswerProbes = func(func(peers.Hello) peers.Hello) func() { return func() {} }
 	}
+
 	d := &Daemon{cfg: cfg, rt: cfg.Runtime, diverged: cfg.Runtime.NewSignal(), blocked: cfg.Runtime.NewSignal()}
 	own := settings.Settings{
 		Account: cfg.Account, Region: cfg.Region, ReplaceAfter: cfg.ReplaceAfter, LeaderZones: cfg.LeaderZones, ActiveKey: settings.NoKey,
@@ -151,6 +152,7 @@ func (d *Daemon) OpenPeers(disk Disk) (err error) {
 	if err != nil {
 		return err
 	}
+
 	if err := d.saveMarkerCopy(); err != nil {
 		return err
 	}
@@ -168,11 +170,13 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 		replica.Peers = m.Peers.IDs()
 	}
 	replica.OnDiverged, replica.OnBlocksSnapshot = d.diverged.Notify, d.blocked.Notify
+
 	d.openMeter(&replica)
 	replica.KnownNodes, replica.ExpectedNodes = func() []node.NodeID { return d.Peers.Known().IDs() }, d.expectedNodes
 	if err := d.openSettings(&replica); err != nil {
 		return err
 	}
+
 	d.Fitness = fitness.New(fitness.Config{
 		Self: m.Node, Tick: replica.Tick, Elapsed: d.rt.Elapsed, CPUTime: d.cfg.CPUTime, Logger: d.cfg.Logger,
 		ZoneOf: d.zoneOf, InLeaderZone: d.inLeaderZone,
@@ -180,6 +184,7 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 	replica.InLeaderZone = d.inLeaderZone
 	replica.Fitness, replica.MayBeFenced = d.Fitness, d.mayBeFenced
 	replica.Time, replica.DiskSpace, replica.StateSize = &d.time, d.cfg.DiskSpace, d.disk.StateSizeOf
+
 	d.Host, err = host.Open(d.running, host.Config{
 		Replica: replica, MoveRate: d.cfg.MoveRate, Runtime: d.rt, Loops: loops, Tracer: d.cfg.Tracer,
 		Log: d.disk.Log(func(func()) {}), StateSize: d.disk.StateSizeOf, Informed: func() bool { return d.Members.IsInformed() },
@@ -188,6 +193,7 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 	if err != nil {
 		return err
 	}
+
 	connected := struct {
 		Network
 		*peers.Table
@@ -201,11 +207,13 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 		Parts:          &survey.Parts{Totals: d.Gather.TotalsAt, Details: d.detailsOf},
 		CurrentCluster: d.Peers.Cluster, Runtime: d.rt, Logger: d.cfg.Logger,
 	})
+
 	users.Open(d.running, userShards{d.Host, d.Members})
 	d.Recovery = recovery.New(recovery.Config{
 		Self: m.Node, Cluster: m.Cluster, Format: replica.Format, Runtime: d.rt, Host: d.Host, Members: d.Members, Peers: d.Peers, Users: users,
 		Network: network, Quarantines: d.quarantines, KeepQuarantine: func() error { return d.keepQuarantine(keptForRecovery) },
 	})
+
 	d.openedAt.Store(new(d.rt.Elapsed()))
 	d.health.open.Store(true)
 	return nil
@@ -251,6 +259,7 @@ func (d *Daemon) Run(ctx context.Context) {
 	if d.Marker.Joined() {
 		tasks = append(tasks, d.completeJoin)
 	}
+
 	for _, run := range tasks {
 		d.rt.Go(func() { run(ctx) })
 	}

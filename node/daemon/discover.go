@@ -33,6 +33,7 @@ func (d *Daemon) discover(ctx context.Context) {
 	for _, address := range d.distinctOthers(slices.Concat(configured, slices.Sorted(maps.Values(d.Marker.Peers)))) {
 		seeds = append(seeds, &seed{address: address, configured: slices.Contains(configured, address)})
 	}
+
 	for task.Pause(ctx, d.rt, discoverEvery) {
 		d.recordContacts()
 		connected, all := d.connectedAddresses()
@@ -56,6 +57,7 @@ func (d *Daemon) recordContacts() {
 	contacts := slices.DeleteFunc(d.distinctOthers(slices.Sorted(maps.Values(d.Peers.Known()))), func(address string) bool {
 		return address == "" || slices.Contains(recorded, address)
 	})
+
 	if slices.Equal(contacts, stored.Contacts) || !d.Peers.Admitted() || d.isLowOnDisk() {
 		return
 	}
@@ -87,6 +89,7 @@ func (d *Daemon) probeSeed(ctx context.Context, s *seed) node.NodeID {
 			return 0
 		}
 	}
+
 	reply, err := d.probe(ctx, s.address)
 	if err != nil || reply.Cluster != d.Peers.Cluster() || !d.isConnected(reply.From) {
 		return 0

@@ -22,17 +22,20 @@ func (d *Daemon) rebuildDiverged(ctx context.Context) {
 		forked bool // the replica may find that out after it was saved, and then has more entries
 	}
 	dropped := map[node.ShardID]divergence{} // a replica learns of its removal only later
+
 	for d.diverged.Wait(ctx, d.running) {
 		all, err := d.Host.GroupStatus()
 		if err != nil { // an event loop is busy
 			d.diverged.Notify()
 			task.Pause(ctx, d.rt, ReportTimeout)
 		}
+
 		for _, s := range all {
 			isRemoved := !s.Forked && !host.IsMember(s)
 			if !s.Diverged || isRemoved || dropped[s.Shard] == (divergence{s.Member, s.Forked}) {
 				continue
 			}
+
 			if err := d.dir.KeepDiverged(s.Shard, s.Applied, func(out io.Writer) error { return d.export(ctx, s, out) }); err != nil {
 				d.cfg.Logger.Error("cannot save the diverged replica", "shard", s.Shard, "reason", err)
 				if s.Forked {
@@ -41,6 +44,7 @@ func (d *Daemon) rebuildDiverged(ctx context.Context) {
 					continue
 				}
 			}
+
 			if s.Forked {
 				d.Host.MarkSaved(s.Shard)
 			}
@@ -78,10 +82,12 @@ func (d *Daemon) export(ctx context.Context, s node.Status, out io.Writer) error
 	if err != nil {
 		return err
 	}
+
 	fits := d.exportFits(s.Shard)
 	if !fits && s.Forked {
 		return errors.New("it has messages that the other replicas lack, and they might not fit on the disk: free some space")
 	}
+
 	parts := []backup.Part{backup.Local(machines, func(error) {})} // the other shards are missing
 	header := backup.NewHeader(d.rt, s.Namespace.Account, s.Namespace.Region)
 	o := backup.Options{QueuesOnly: !fits, Sends: true, Extended: s.Format >= codec.FormatExtendedBackups, Origin: d.origin()}
@@ -90,6 +96,7 @@ func (d *Daemon) export(ctx context.Context, s node.Status, out io.Writer) error
 			o.Missing = append(o.Missing, backup.MissingShard{Shard: shard})
 		}
 	}
+
 	_, err = backup.Write(out, header, parts, o)
 	return err
 }

@@ -30,6 +30,7 @@ func (d *Daemon) rejoinIfDiskFull(ctx context.Context) {
 	if !d.Marker.Leaving && !d.awaitFullDisk(ctx) {
 		return
 	}
+
 	d.cfg.Logger.Warn("leaving the cluster to rejoin with an empty data directory", "reason", ErrNoSpaceForSnapshot)
 	for {
 		err := d.updateMarker(func(m *Marker) { m.Leaving = true })
@@ -54,6 +55,7 @@ func (d *Daemon) awaitFullDisk(ctx context.Context) bool {
 		if full = d.mayRejoinForSpace(); !was || !full {
 			continue
 		}
+
 		s, others := d.Survey(ctx), []Report(nil) // space may be freed meanwhile
 		for _, id := range d.Members.LatestView().Expected() {
 			if r := (Report{}); id != d.Marker.Node {
@@ -93,6 +95,7 @@ func (u DiskUsage) fitsOnlyInPlace(own Report, peers []Report) bool {
 	if own.Messages == nil || *own.Messages == 0 {
 		return false
 	}
+
 	most, withSpace := 0, 0
 	for _, r := range peers {
 		if r.Messages != nil && !r.LowDisk {
@@ -100,6 +103,7 @@ func (u DiskUsage) fitsOnlyInPlace(own Report, peers []Report) bool {
 			most = max(most, *r.Messages)
 		}
 	}
+
 	needed := u.Reserve*5/4 + u.State/uint64(*own.Messages)*uint64(most)*5/4
 	return withSpace >= topology.Quorum(len(peers)+1) && u.Free < needed && needed <= u.Free+u.State
 }

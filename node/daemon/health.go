@@ -46,16 +46,19 @@ func (d *Daemon) checkReady() (err error) {
 	if d.cfg.Tracer != nil {
 		defer d.traceCheck(&err)
 	}
+
 	switch {
 	case !d.health.open.Load():
 		return ErrStarting
 	case d.health.stopping.Load(): // whether or not the event loops still run
 		return verdict.ErrStopping
 	}
+
 	groups, err := d.Host.GroupStatus()
 	if err != nil {
 		return err
 	}
+
 	_, err = d.serve(groups)
 	if err = cmp.Or(err, d.checkCaughtUp()); err == nil {
 		d.health.started.Store(true)
@@ -117,6 +120,7 @@ func (d *Daemon) Leave() (drain time.Duration) {
 	if all, err := d.Host.GroupStatus(); err == nil && !slices.ContainsFunc(all, d.othersVote) {
 		return 0
 	}
+
 	ctx, cancel := d.rt.WithTimeout(context.Background(), noticeTimeout, nil)
 	defer cancel()
 	d.health.stopping.Store(true)

@@ -70,6 +70,7 @@ func decodeMarkerFile(data []byte) (f markerFile, err error) {
 	case f.Checksum == "": // all members of earlier releases are known, so any other name is corrupt
 		err = json.Unmarshal(data, new(Marker), json.RejectUnknownMembers(true))
 	}
+
 	if err != nil {
 		return markerFile{}, fmt.Errorf("%w: %w", ErrMarkerCorrupt, err)
 	}

@@ -38,6 +38,7 @@ func (e MarkerEvidence) Resolve() (m Marker, defect, err error) {
 	if defect != nil && !errors.Is(defect, ErrMarkerCorrupt) {
 		return Marker{}, nil, defect
 	}
+
 	m, err = readMarkerCopy(e.Log)
 	switch {
 	case err != nil: // opening the log reports any corruption in it
@@ -53,6 +54,7 @@ func (e MarkerEvidence) Resolve() (m Marker, defect, err error) {
 	if err != nil {
 		return Marker{}, nil, err
 	}
+
 	if e.Segments {
 		m.Format = max(m.Format, SegmentsMarkerFormat)
 	}
@@ -142,9 +144,11 @@ func (m Marker) withProgressOf(file Marker) Marker {
 	if file.Node != m.Node || file.Shards != m.Shards || !slices.Equal(file.BootstrapMembers, m.BootstrapMembers) {
 		return m
 	}
+
 	if !m.hasFinalCluster() && file.hasFinalCluster() {
 		m.Cluster, m.Peers, m.Provisional = file.Cluster, file.Peers, false
 	}
+
 	m.Format, m.Existing = max(m.Format, file.Format), cmp.Or(m.Existing, file.Existing)
 	m.Contacts = file.Contacts // they are hints for when the log is damaged, and a running node refreshes them
 	m.KeepQuarantine, m.Leaving = m.KeepQuarantine || file.KeepQuarantine, m.Leaving || file.Leaving
@@ -157,6 +161,7 @@ func (d *Daemon) restoreMarker() error {
 	if !ok {
 		return nil
 	}
+
 	return dir.Inspect(func(e MarkerEvidence) error {
 		m, defect, err := e.Resolve()
 		if defect == nil {
@@ -172,6 +177,7 @@ func (d *Daemon) saveMarkerCopy() error {
 	if _, ok := d.dir.(Inspector); !ok {
 		return nil
 	}
+
 	switch copied, err := readMarkerCopy(d.disk.Log(func(func()) {})); {
 	case errors.Is(err, disk.ErrNotFound):
 	case err != nil:

@@ -77,6 +77,7 @@ func (d *Daemon) reviewQuarantine(ctx context.Context, joined *atomic.Bool) {
 		if !f.handedOver && (joined.Load() || d.disk.Usage().Space != node.SpaceOK) {
 			f.shards = d.confirmShards(ctx)
 		}
+
 		var err error
 		var contained, mayHaveForked bool
 		if old == nil {
@@ -85,6 +86,7 @@ func (d *Daemon) reviewQuarantine(ctx context.Context, joined *atomic.Bool) {
 		if err == nil && (f.handedOver || f.shards != nil) {
 			contained, mayHaveForked = old.compare(d.Gather.Lineages(ctx))
 		}
+
 		f.lost = d.Peers.Lost()
 		switch {
 		case !d.hasPendingQuarantine(): // checked last, because a recovery may have restored the quorums that were just confirmed
@@ -98,6 +100,7 @@ func (d *Daemon) reviewQuarantine(ctx context.Context, joined *atomic.Bool) {
 		case contained && f.isRedundant():
 			err = d.dir.DropQuarantine()
 		}
+
 		if err != nil && !warned {
 			warned = true
 			d.cfg.Logger.Warn("cannot update the quarantined data; will retry", "reason", err)
@@ -111,6 +114,7 @@ func (d *Daemon) confirmShards(ctx context.Context) []host.Total {
 	if err != nil {
 		return nil
 	}
+
 	for _, s := range shards {
 		if s.Leader == 0 {
 			return nil

@@ -23,6 +23,7 @@ func (d *Daemon) readQuarantine() (lineages, error) {
 	if !ok {
 		return nil, errors.ErrUnsupported
 	}
+
 	all := lineages{}
 	err := dir.ReadQuarantine(func(log, state disk.Reader) error {
 		for shard := range node.ShardID(topology.MaxShards) {

@@ -27,17 +27,20 @@ func (d *Daemon) Claim(ctx context.Context, dir Directory) (err error) {
 	if err := d.restoreMarker(); err != nil {
 		return err
 	}
+
 	if d.Marker, err = dir.Claim(); err == nil && d.Marker.EmptyQuarantine {
 		return d.dropEmptyQuarantine()
 	}
 	if !errors.Is(err, ErrNew) {
 		return err
 	}
+
 	defer d.cfg.AnswerProbes(func(peers.Hello) peers.Hello { return peers.Anonymous() })()
 	m, err := d.join(ctx, cluster.ID{})
 	if err != nil {
 		return fmt.Errorf("cannot join the cluster: %w", err)
 	}
+
 	if err := errors.Join(dir.StageMarker(m), dir.CommitMarker()); err != nil {
 		return err
 	}
@@ -69,10 +72,12 @@ func (d *Daemon) Rejoin(ctx context.Context, reason error) error {
 	if d.Peers != nil && !identity.IsFenced(reason) && isSoleSurvivor(d.Marker.Node, d.Peers.Known(), d.Peers.Lost()) {
 		return fmt.Errorf("%w\n%w", reason, ErrSoleSurvivor)
 	}
+
 	d.cfg.Logger.Error("local data is unusable; rejoining the cluster as a new member", "reason", reason)
 	if d.Peers == nil && !identity.IsFenced(reason) { // the record of lost peers is unreadable too
 		d.cfg.Logger.Warn("the rejoin needs a running cluster; if no other node is left, stop this one and save its data with sqsd export")
 	}
+
 	d.health.open.Store(false) // restarting the process would not help, so it stays live
 	d.cfg.OnJoinWait("it cannot continue with its data, and has requested a new ID")
 	d.Stop()
@@ -80,12 +85,14 @@ func (d *Daemon) Rejoin(ctx context.Context, reason error) error {
 	if err != nil {
 		return fmt.Errorf("%w\nThe automatic rejoin failed: %w", reason, err)
 	}
+
 	mayHaveServed := d.Peers == nil || len(d.Peers.Missing()) == 0
 	m.EmptyQuarantine = errors.Is(reason, peers.ErrClusterExists)
 	if why := reasonToKeep(reason, d.Marker, m, mayHaveServed); why != "" && !m.EmptyQuarantine {
 		m.KeepQuarantine = true
 		d.logKept(why)
 	}
+
 	// The previous members at this address were this node.
 	m.QuarantineOf, m.FormerIDs, m.Predecessors = d.Marker.Node, append(m.FormerIDs, m.Predecessors...), nil
 	m.HandedOver = errors.Is(reason, ErrNoSpaceForSnapshot)
@@ -130,11 +137,13 @@ func (d *Daemon) join(ctx context.Context, of cluster.ID) (Marker, error) {
 	if len(others) == 0 {
 		return Marker{}, errors.New("no peer address is known: pass one with --join")
 	}
+
 	for _, id := range []node.NodeID{d.Marker.Node, d.cfg.Node} {
 		if id != 0 {
 			former = append(former, id)
 		}
 	}
+
 	got, err := membership.Join(ctx, d.rt, membership.ExplainJoin(d.cfg.Ask, d.cfg.OnJoinWait), others, membership.JoinRequest{
 		Address: d.cfg.Address, Cluster: of, Account: d.cfg.Account, Region: d.cfg.Region, Shards: d.cfg.Shards, FormerIDs: former,
 	}, d.cfg.Logger)
@@ -164,6 +173,7 @@ func (d *Daemon) completeJoin(ctx context.Context) {
 	if d.hasPendingQuarantine() {
 		d.rt.Go(func() { d.reviewQuarantine(ctx, &joined) })
 	}
+
 	err := d.Members.CompleteJoin(ctx, d.Marker.FormerIDs)
 	joined.Store(true)
 	if err == nil {

@@ -15,6 +15,7 @@ func (d *Daemon) openSettings(replica *node.Config) error {
 		own.DeletedQueueWindow = time.Duration(replica.Limits.DeletedQueueWindow) * time.Millisecond
 		own.PurgeWindow = time.Duration(replica.Limits.PurgeWindow) * time.Millisecond
 	})
+
 	cfg := settings.Config{
 		Self: d.Marker.Node, Timeout: replica.CallTimeout, Fail: d.cfg.Fail,
 		// The host and the reconciler exist by the time the event loops run.

@@ -16,11 +16,13 @@ func (d *Daemon) makeRoomForSnapshots(ctx context.Context) {
 		if !task.Pause(ctx, d.rt, fullDiskInterval) { // a removal cannot be undone, and another program may need the space only briefly
 			return
 		}
+
 		for _, s := range d.blockingReplicas() {
 			isSame := func(b node.Status) bool { return b.Shard == s.Shard }
 			if !slices.ContainsFunc(before, isSame) {
 				continue
 			}
+
 			d.cfg.Logger.Warn("a snapshot does not fit on the disk beside the outdated replica; replacing the replica", "shard", s.Shard)
 			stillBlocks := func() bool { return slices.ContainsFunc(d.blockingReplicas(), isSame) }
 			attempt, cancel := d.rt.WithTimeout(ctx, fullDiskInterval, nil) // other shards may be waiting

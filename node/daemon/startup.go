@@ -56,6 +56,7 @@ func (d *Daemon) Starting() error {
 func (d *Daemon) awaitCatchUp(ctx context.Context) {
 	state, gate := &d.health.startup, verdict.Gate{Collector: d.Members.Collector(survey.Detailed)}
 	gate.Former = slices.Concat(d.Marker.FormerIDs, d.Marker.Predecessors)
+
 	isLeaving := func() bool { return d.stored.get().Leaving && len(d.Peers.Known()) > 1 } // the last node cannot leave
 	canServe := func() bool {
 		groups, err := d.Host.GroupStatus()
@@ -64,6 +65,7 @@ func (d *Daemon) awaitCatchUp(ctx context.Context) {
 		}
 		return err == nil && !isLeaving()
 	}
+
 	began := d.rt.Elapsed()
 	activeAt := began
 	for pause := firstStartupPause; task.Sleep(ctx, d.rt, pause) == nil && d.running.Err() == nil; {
@@ -74,6 +76,7 @@ func (d *Daemon) awaitCatchUp(ctx context.Context) {
 			pause = min(2*pause, localPause)
 			continue
 		}
+
 		hold := gate.Check(ctx)
 		d.traceHold(hold, serves)
 		switch {
@@ -85,6 +88,7 @@ func (d *Daemon) awaitCatchUp(ctx context.Context) {
 		case (!serves || gate.Outage) && d.rt.Elapsed() > activeAt+stalledAfter:
 			state.stalled.Store(true)
 		}
+
 		if hold.Reason != "" {
 			state.progress.Store(new(fmt.Errorf("%w: %s", errCatchingUp, hold.Reason)))
 		}

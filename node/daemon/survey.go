@@ -107,6 +107,7 @@ func (d *Daemon) healthReport() health.Report {
 		Kept:         d.Kept(), Fenced: d.Peers.Lost(),
 		ReplaceAfter: d.Settings.View().ReplaceAfter.Seconds(), Downtimes: map[node.NodeID]float64{},
 	}
+
 	for _, s := range all {
 		r.ClockDispute = max(r.ClockDispute, int64(math.Ceil(s.ClockDispute.Seconds())))
 		r.ExpiryHold = max(r.ExpiryHold, int64(s.ExpiryHold.Seconds()))
@@ -119,6 +120,7 @@ func (d *Daemon) healthReport() health.Report {
 			r.Leaderless = append(r.Leaderless, s.Shard)
 		}
 	}
+
 	for _, n := range registry.Nodes {
 		if down := d.Members.Downtime(n.ID); down > 0 && n.State != controller.Removed {
 			r.Downtimes[n.ID] = down.Seconds()

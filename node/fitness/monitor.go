@@ -104,6 +104,7 @@ func (m *Monitor) Run(ctx context.Context, rt task.Runtime) {
 			}
 			m.NoteDelay(Process, m.cfg.Elapsed()-due)
 		}
+
 		m.NoteLoad(Process, int((m.cfg.CPUTime() - used).Microseconds()))
 		m.endRound(m.cfg.Elapsed() - began)
 	}
@@ -127,6 +128,7 @@ func (m *Monitor) endRound(length time.Duration) {
 	for r := range resources {
 		m.rounds[0][r].load = uint64(float64(m.load[r].Swap(0)) / length.Seconds())
 	}
+
 	was, wasDistant := m.isSlow(), m.isDistant()
 	m.evaluate(m.cfg.Elapsed(), length)
 	copy(m.rounds[1:], m.rounds[:])
@@ -224,6 +226,7 @@ func (m *Monitor) ReportFor(id topology.NodeID) *Report {
 	if now-p.told < reportTicks*m.cfg.Tick {
 		return nil
 	}
+
 	p.told = now
 	if m.isDistant() && !m.isSlow() {
 		return &Report{Slow: true, Cause: Network, worst: m.worst()}
@@ -259,6 +262,7 @@ func (m *Monitor) NotePong(id topology.NodeID, trip time.Duration) {
 	if trip > 0 && (p.shortestTrip == 0 || trip < p.shortestTrip) { // a ping of an earlier incarnation can yield a negative one
 		p.shortestTrip = trip
 	}
+
 	if now >= p.votesUntil {
 		return // no commit of this node waits for that link
 	}
@@ -314,6 +318,7 @@ func (m *Monitor) reportsSlow(p *peer) bool {
 func (m *Monitor) SlowNodes() map[topology.NodeID]string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	all := map[topology.NodeID]string{}
 	if m.isSlow() {
 		all[m.cfg.Self] = m.cause.String()

@@ -35,6 +35,7 @@ func (s *Survey) checkReplication(v *Verdict) {
 	downtime, replaceAfter := s.controllerTimers()
 	waits := controller.RepairWaits(s.view.Registry, s.placement, downtime, replaceAfter)
 	next, hasNext := controller.NextChange(s.view.Registry, s.placement, downtime, replaceAfter)
+
 	for i, g := range s.view.Groups {
 		switch down := s.view.Absent(g.Voters); {
 		case g.Leader == 0 && g.HasQuorum():
@@ -54,6 +55,7 @@ func (s *Survey) checkReplication(v *Verdict) {
 		case len(g.Voters) > g.Wanted(), hasNext && next.Shard == g.Shard:
 			v.addGroup(g, Rebalancing, "")
 		}
+
 		if behind := g.Lagging(); g.Leader != 0 && len(behind) > 0 {
 			v.addGroup(g, Lagging, "", behind...)
 		}
@@ -69,6 +71,7 @@ func (s *Survey) controllerTimers() (downtime func(node.NodeID) time.Duration, r
 			r = s.view.Reports[id].Condition
 		}
 	}
+
 	seconds := func(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 	return func(id node.NodeID) time.Duration { return seconds(r.Downtimes[id]) }, seconds(r.ReplaceAfter)
 }
@@ -83,6 +86,7 @@ func (s *Survey) explain(g *survey.Group, w placement.Wait) Problem {
 	case home != g && (home.Leader == 0 || !home.HasQuorum()):
 		return waitFor(ForQuorum, "repair needs a leader and a quorum in %s, which stores the node registry", home.Shard.Name())
 	}
+
 	switch w.For {
 	case placement.Quorum:
 		return needsQuorum
@@ -107,6 +111,7 @@ func (s *Survey) describeCopy(g *survey.Group, to node.NodeID) Problem {
 	case n.LowDisk || n.Crowded:
 		return waitFor(ForDiskSpace, "the copy to node %d needs free disk space there", to)
 	}
+
 	copied := 0.0
 	if i := slices.IndexFunc(g.Moves, func(m node.ReplicaMove) bool { return m.To == to }); i >= 0 {
 		copied = g.Moves[i].Copied

@@ -46,11 +46,13 @@ func (from Source) collector() survey.Collector {
 		l.Reached = l.Known.IDs()
 		return l
 	}
+
 	return survey.Collector{Runtime: from.Runtime, Local: local, Query: func(ctx context.Context, id node.NodeID) *survey.Report {
 		n := from.Query(ctx, id)
 		if n == nil {
 			return nil
 		}
+
 		r := &survey.Report{Format: n.Format, LowDisk: n.LowDisk, Reaches: n.Reaches, Control: n.Control, Condition: survey.Condition(n.Report)}
 		r.Shards, r.Incomplete = survey.ReplicasOf(id, n.Shards), n.Partial
 		return r

@@ -30,6 +30,7 @@ func (s *Survey) SafeToStop(ids ...node.NodeID) (StopVerdict, error) {
 			return v, fmt.Errorf("there is no node %d in this cluster: its nodes are %v", id, s.view.Members)
 		}
 	}
+
 	for _, g := range s.view.Groups {
 		reason := verdict.WhyNeeded(s.view, g, v.Nodes...)
 		if i := slices.IndexFunc(v.Blockers, func(b Blocker) bool { return b.Reason == reason }); i >= 0 {

@@ -120,6 +120,7 @@ func (s *Survey) checkConnections(v *Verdict) {
 	up, down := survey.Filter(s.view.Members, s.view.Responds), s.view.Absent(s.view.Members)
 	expected := len(s.view.Expected())
 	v.addIf(expected-len(up) >= topology.Quorum(expected), Minority, fmt.Sprintf("%d of %d nodes", len(up), expected), up...)
+
 	for _, id := range down {
 		isFormerID := s.view.HasSuccessor(id) && s.placement.ReplicaCount(id) == 0 // its removal is automatic
 		v.addIf(!isFormerID, Unreachable, "", id)
@@ -146,6 +147,7 @@ func (s *Survey) checkReports(v *Verdict) {
 		}
 		fenced = survey.Union(fenced, n.Fenced)
 	}
+
 	unrecorded := survey.Filter(fenced, func(id node.NodeID) bool { return !slices.Contains(s.view.Registry.Lost(), id) })
 	v.addIf(len(unrecorded) > 0, Recovering, "already fenced", unrecorded...)
 }
@@ -164,6 +166,7 @@ func (s *Survey) checkRegistry(v *Verdict) {
 			v.addIf(!n.Replicated, Joining, "it waits for its replicas", n.ID)
 		}
 	}
+
 	v.addIf(r.MissingNodes() > 0, TooFewNodes, fmt.Sprintf("it needs %d more", r.MissingNodes()))
 	done, wanted := max(s.view.InitialShards, r.Settled), max(r.Shards, len(s.view.Shards))
 	v.addIf(done < wanted, Splitting, fmt.Sprintf("%d of %d shards are complete", done, wanted))
@@ -173,6 +176,7 @@ func (s *Survey) checkShards(v *Verdict) {
 	older := survey.Filter(s.view.Members, func(id node.NodeID) bool {
 		return !s.view.Responds(id) || s.view.Reports[id].Format < node.NewestFormat
 	})
+
 	for _, g := range s.view.Shards {
 		if g.AwaitsImport {
 			v.addGroup(g, AwaitsImport, "")
@@ -180,6 +184,7 @@ func (s *Survey) checkShards(v *Verdict) {
 		if len(g.Voters) > 0 && g.Format < node.NewestFormat && !g.IsSplitTarget() {
 			v.addGroup(g, Upgrading, fmt.Sprintf("format %d of %d", g.Format, node.NewestFormat), older...)
 		}
+
 		var droppedAt wire.Time
 		for _, id := range s.view.Responders {
 			droppedAt = max(droppedAt, g.Replicas[id].DroppedAt)

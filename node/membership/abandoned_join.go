@@ -23,11 +23,13 @@ func (r *Reconciler) dropAbandonedJoins(ctx context.Context, all []node.Status) 
 	if !s.Leading || controller.HasRegistry(s) {
 		return
 	}
+
 	r.abandonedAt = map[node.NodeID]time.Duration{}
 	for _, c := range s.Members.Claims {
 		if !r.isAbandoned(c, s.Members) {
 			continue
 		}
+
 		since, found := earlier[c.Node]
 		if !found {
 			since = r.rt.Elapsed()

@@ -28,6 +28,7 @@ func (r *Reconciler) admit(ctx context.Context, encoded []byte) JoinResponse {
 	if !r.settings().Known { // its own account and region may be wrong
 		return JoinResponse{Reason: "the node at this address has not learned the cluster's settings yet"}
 	}
+
 	var a JoinRequest
 	err := json.Unmarshal(encoded, &a)
 	if err == nil {
@@ -39,6 +40,7 @@ func (r *Reconciler) admit(ctx context.Context, encoded []byte) JoinResponse {
 	if own := r.cfg.CurrentCluster(); a.Cluster != (cluster.ID{}) && a.Cluster != own { // the address was reassigned to another cluster
 		return JoinResponse{Reason: fmt.Sprintf("the node at this address now belongs to cluster %v, not %v", own, a.Cluster)}
 	}
+
 	ctx, cancel := r.rt.WithTimeout(ctx, admitWithin, nil)
 	defer cancel()
 	got, err := r.retry(ctx, request{Shard: home, Desired: admit, For: &a}, func(node.ShardID, string) {})
@@ -48,6 +50,7 @@ func (r *Reconciler) admit(ctx context.Context, encoded []byte) JoinResponse {
 	if got.Offer != 0 {
 		return JoinResponse{Offer: got.Offer}
 	}
+
 	r.cfg.Logger.Info("assigned an ID to a joining node", "node", got.Node, "address", a.Address)
 	admitted := JoinResponse{Node: got.Node, Cluster: r.cfg.CurrentCluster(), Shards: r.cfg.Shards, Peers: r.reached()}
 	known := r.cfg.Network.Known()
@@ -83,6 +86,7 @@ func (r *Reconciler) assignID(ctx context.Context, q request, m node.Members) re
 			return response{State: done, Node: c.Node}
 		}
 	}
+
 	known, others := r.cfg.Network.Known(), 0
 	for _, id := range slices.Concat(m.Voters, m.Learners) {
 		if known[id] != q.For.Address {
@@ -92,6 +96,7 @@ func (r *Reconciler) assignID(ctx context.Context, q request, m node.Members) re
 	if others >= cluster.MaxNodes {
 		return tooMany(others)
 	}
+
 	q.Node = slices.Max(m.Known()) + 1
 	if q.For.Wanted != 0 && q.For.Wanted != q.Node {
 		return response{State: done, Offer: q.Node}
@@ -114,6 +119,7 @@ func (r *Reconciler) rejectJoin(q request) (a response, final bool) {
 		return response{State: rejected, Text: "the cluster was recovered with sqsd recover, and this release would delete data that the " +
 			"cluster may lack: upgrade sqsd on this node, and start it again with the same data directory"}, true
 	}
+
 	reached := r.reached()
 	for _, id := range reached.IDs() {
 		if address := reached[id]; address == q.For.Address {

@@ -39,6 +39,7 @@ func (r *Reconciler) change(ctx context.Context, change desired, id node.NodeID,
 	case change == remove:
 		return r.removeKnown(ctx, id, report)
 	}
+
 	progress := func(_ node.ShardID, text string) { report(text) }
 	// Only the registry's home knows whether the node is leaving. Without a registry it rejects the request. An old format
 	// rules out a registry only if this node has a replica: an emptied node can start with any format.
@@ -51,6 +52,7 @@ func (r *Reconciler) change(ctx context.Context, change desired, id node.NodeID,
 			return err
 		}
 	}
+
 	a, err := r.retry(ctx, request{Shard: home, Desired: change, Node: id, Token: noToken}, progress)
 	if err != nil && change == empty && a.State != rejected {
 		return fmt.Errorf("%w; its replicas may still move to other nodes until you undrain it", err)
@@ -143,9 +145,11 @@ func (r *Reconciler) changeHere(q request, all []node.Status) response {
 	case q.Node != r.cfg.Self:
 		return response{State: rejected, Text: fmt.Sprintf("node %d is unreachable", q.Node)}
 	}
+
 	if token := r.drains.apply(r.rt, q.Token, func() { r.cfg.Replicas.Drain(q.Desired == drain) }); token != 0 {
 		return response{State: waits, Token: token}
 	}
+
 	leads := 0
 	for _, status := range all {
 		if status.Leader == r.cfg.Self {

@@ -23,6 +23,7 @@ func (r *Reconciler) CompleteJoin(ctx context.Context, was []node.NodeID) error 
 			return fmt.Errorf("%s: %w", r.resolve(shard).Name(), err)
 		}
 	}
+
 	now, _ := r.Status() // only for the hint below; the join is complete
 	for _, n := range now.Nodes {
 		if slices.Contains(was, n.ID) && n.Voter+n.Learner > 0 {
@@ -49,6 +50,7 @@ func (r *Reconciler) RemovePredecessors(ctx context.Context, before []node.NodeI
 	if err := task.Sleep(ctx, r.rt, abandoned); err != nil {
 		return err
 	}
+
 	for shard := range r.groups {
 		if err := r.replace(ctx, shard, before); err != nil {
 			return fmt.Errorf("%s: %w", r.resolve(shard).Name(), err)

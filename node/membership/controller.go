@@ -34,6 +34,7 @@ func (r *Reconciler) RunController(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
+
 		var err error
 		if pause, err = r.runRound(ctx); err != nil {
 			r.cfg.Logger.Debug("membership: cannot update the node registry", "reason", err)
@@ -46,6 +47,7 @@ func (r *Reconciler) RunController(ctx context.Context) {
 func (r *Reconciler) runRound(ctx context.Context) (pause time.Duration, err error) {
 	all, err := r.cfg.Replicas.GroupStatus()
 	r.dropAbandonedJoins(ctx, all)
+
 	for _, s := range slices.Backward(all) { // the control group first: the registry in shard 0 may be outdated
 		if !slices.Contains(homes, s.Shard) || !s.Leading || !controller.HasRegistry(s) {
 			continue
@@ -68,6 +70,7 @@ func (r *Reconciler) placeNext(ctx context.Context, led node.Status) (pause time
 		changed := rec.Reconcile(now, led.Members.Claims)
 		return rec.RecordReplacements(now, r.Downtime, r.settings().ReplaceAfter) || changed
 	}
+
 	rec, err := r.readLocal(led.Shard)
 	if err == nil && (r.known().Supersedes(rec) || reconcile(rec.Clone()) || now.HasLearners()) { // promotions need the latest registry
 		rec, err = r.updateRegistry(ctx, reconcile)
@@ -76,6 +79,7 @@ func (r *Reconciler) placeNext(ctx context.Context, led node.Status) (pause time
 		return controllerInterval, err
 	}
 	r.hear(rec)
+
 	if rec.Home() != led.Shard && now.Control == nil {
 		r.cfg.Logger.Info("moving the node registry from shard 0 to a new control group", "voters", rec.Control)
 		return minPause, nil
@@ -83,6 +87,7 @@ func (r *Reconciler) placeNext(ctx context.Context, led node.Status) (pause time
 	if err := r.settleShards(ctx, rec, now); err != nil {
 		r.cfg.Logger.Debug("membership: cannot record that a split is complete", "reason", err)
 	}
+
 	pause = controllerInterval
 	changes := task.NewGroup(r.rt)
 	defer changes.Wait()
@@ -91,12 +96,14 @@ func (r *Reconciler) placeNext(ctx context.Context, led node.Status) (pause time
 			"node", c.Member.Node(), "seen_down", now.Down, "seen_low_on_disk", now.LowDisk)
 		changes.Go(func() { r.debug(c.Shard, r.carryOut(ctx, c).Text) })
 	}
+
 	if now.HasLearners() {
 		pause = learnPause
 		for _, c := range controller.Promotions(rec, now) {
 			begin(c)
 		}
 	}
+
 	now.LeaderZones = r.settings().LeaderZones
 	for range changesAtOnce {
 		next, found := controller.NextChange(rec, now, r.Downtime, r.settings().ReplaceAfter)
@@ -107,6 +114,7 @@ func (r *Reconciler) placeNext(ctx context.Context, led node.Status) (pause time
 		now.BeginChange(next)
 		begin(next)
 	}
+
 	if pause == controllerInterval { // all shards are where they should be
 		added, err := r.addShard(ctx, rec, now)
 		if added {

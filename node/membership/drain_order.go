@@ -27,10 +27,12 @@ func (o *drainOrder) apply(rt task.Runtime, token uint64, change func()) (retryW
 		o.issued = noToken + binary.LittleEndian.Uint64(start[:])>>1
 		o.accepted = o.issued + 1
 	}
+
 	if token != 0 && (token < o.accepted || token > o.issued) {
 		o.issued++
 		return o.issued
 	}
+
 	o.accepted = max(o.accepted, token)
 	change()
 	return 0

@@ -40,6 +40,7 @@ func (r *Reconciler) Gossip(ctx context.Context) {
 		if isComplete {
 			r.gossip.worse.Store(0)
 		}
+
 		switch {
 		// The last round follows the end of a partition: the other side may have added shards that this node must route to.
 		case !r.IsInformed(), isComplete && !slices.Equal(reached, asked), !isComplete && r.rt.Elapsed() >= next:
@@ -65,6 +66,7 @@ func (r *Reconciler) gossipOnce(ctx context.Context) {
 	for _, shard := range homes {
 		_, _ = r.readLocal(shard) // the peers have it too
 	}
+
 	v := r.survey(ctx)
 	if len(v.Reports) > 1 {
 		r.gossip.informed.Store(true)

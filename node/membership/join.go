@@ -54,6 +54,7 @@ type Ask func(ctx context.Context, address string, request []byte) ([]byte, erro
 func Join(ctx context.Context, rt task.Runtime, ask Ask, addresses []string, a JoinRequest, logger *slog.Logger) (JoinResponse, error) {
 	a.Wanted = 1                   // never the next ID, so the first request gets an offer
 	reasons := map[string]string{} // the latest failure, by address
+
 	for {
 		for _, at := range addresses {
 			got, why := askAt(ctx, ask, at, a)
@@ -73,6 +74,7 @@ func Join(ctx context.Context, rt task.Runtime, ask Ask, addresses []string, a J
 				logger.Warn("cannot join the cluster yet; retrying", "address", at, "reason", why)
 			}
 		}
+
 		if err := task.Sleep(ctx, rt, joinRetryPause); err != nil {
 			return JoinResponse{}, err
 		}
@@ -85,6 +87,7 @@ func askAt(ctx context.Context, ask Ask, address string, a JoinRequest) (got Joi
 	if err != nil {
 		return JoinResponse{}, err.Error()
 	}
+
 	response, err := ask(ctx, address, request)
 	if err == nil {
 		err = json.Unmarshal(response, &got)
@@ -102,6 +105,7 @@ func ExplainJoin(ask Ask, report func(why string)) Ask {
 		response, err := ask(ctx, address, request)
 		delete(declined, address)
 		delete(silent, address)
+
 		var got JoinResponse
 		switch {
 		case err != nil:
@@ -111,6 +115,7 @@ func ExplainJoin(ask Ask, report func(why string)) Ask {
 		default:
 			return response, nil
 		}
+
 		if len(declined) > 0 {
 			report("the cluster responds but cannot admit it, usually because it has no quorum " + listFailures(declined))
 		} else {

@@ -55,9 +55,11 @@ func (r *Reconciler) retryWhile(ctx context.Context, q request, isNeeded func() 
 			reported = a.Text
 			report(q.Shard, reported)
 		}
+
 		if a.State == done {
 			return a, nil
 		}
+
 		q.Member, q.Since = cmp.Or(a.Member, q.Member), cmp.Or(q.Since, a.Since)
 		q.Token = cmp.Or(a.Token, q.Token)
 		if err := task.Sleep(ctx, r.rt, pause); err != nil {
@@ -114,6 +116,7 @@ func (r *Reconciler) reconcileMembers(ctx context.Context, q request, members no
 		}
 		return response{State: waits, Member: now, Text: fmt.Sprintf("node %d has been added again since the request", q.Node)}
 	}
+
 	switch q.Desired {
 	case admit:
 		return r.assignID(ctx, q, members)

@@ -145,6 +145,7 @@ func New(cfg Config) *Reconciler {
 	if cfg.Parts == nil {
 		cfg.Parts = partsOf(cfg.Replicas)
 	}
+
 	r := &Reconciler{
 		cfg: cfg, rt: cfg.Runtime, started: cfg.Runtime.Elapsed(), joining: cfg.Runtime.NewSignal(),
 		asks: map[uint64]*task.Mailbox[response]{}, reports: map[node.NodeID]*survey.Report{},
@@ -184,6 +185,7 @@ func (r *Reconciler) reply(to node.NodeID, m message) {
 	a := r.reconcileHere(ctx, *m.Request)
 	r.cfg.Logger.Debug("membership: handled a peer's request", "peer", to, "desired", m.Request.Desired, "node", m.Request.Node,
 		"shard", m.Request.Shard, "response", a.Text)
+
 	if r.cfg.Recall != nil {
 		r.cfg.Recall(to) // a removed node needs responses to finish leaving
 	}
@@ -206,12 +208,14 @@ func (r *Reconciler) ask(ctx context.Context, to node.NodeID, q request) respons
 	if to == r.cfg.Self {
 		return r.reconcileHere(ctx, q)
 	}
+
 	var nonce [8]byte
 	_, _ = r.rt.Read(nonce[:]) // cannot fail
 	id, responses := binary.LittleEndian.Uint64(nonce[:]), task.NewMailbox[response](r.rt)
 	r.mu.Lock()
 	r.asks[id] = responses
 	r.mu.Unlock()
+
 	r.send(to, message{ID: id, Request: &q})
 	a, err := responses.Take(ctx)
 	r.mu.Lock()

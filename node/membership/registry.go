@@ -42,6 +42,7 @@ const updateTimeout = 10 * time.Second
 func (r *Reconciler) updateRegistry(ctx context.Context, change func(*controller.Registry) bool) (*controller.Registry, error) {
 	ctx, cancel := r.rt.WithTimeout(ctx, updateTimeout, nil)
 	defer cancel()
+
 	execute := func(shard node.ShardID, req wire.Request) (wire.Response, error) {
 		do := r.cfg.Replicas.DoIn
 		if shard == node.ControlShard { // a new group is unavailable until it has elected a leader and upgraded its format
@@ -53,6 +54,7 @@ func (r *Reconciler) updateRegistry(ctx context.Context, change func(*controller
 		}
 		return got, nil
 	}
+
 	rec, err := controller.Update(execute, r.known(), change)
 	if errors.Is(err, controller.ErrMoved) {
 		r.hear(rec)
@@ -119,6 +121,7 @@ func (r *Reconciler) hear(rec *controller.Registry) {
 	if rec == nil || !rec.Supersedes(r.registry.Load()) {
 		return
 	}
+
 	r.registry.Store(rec)
 	if err := errors.Join(r.cfg.Replicas.AddShards(rec.AddedShards), r.cfg.Replicas.AddControlGroup(rec.Control)); err != nil {
 		r.cfg.Logger.Error("cannot open the replica of a new shard: restart this node to retry", "error", err)

@@ -49,6 +49,7 @@ func (r *Reconciler) GrowShards(ctx context.Context, wanted int) error {
 	if wanted > cluster.MaxShards {
 		return fmt.Errorf("%d shards are too many: a cluster has at most %d", wanted, cluster.MaxShards)
 	}
+
 	all, err := r.cfg.Replicas.Status()
 	if err != nil {
 		return err
@@ -56,6 +57,7 @@ func (r *Reconciler) GrowShards(ctx context.Context, wanted int) error {
 	if !r.hasRegistry(all) {
 		return errors.New("adding shards needs format 3: finish the rolling upgrade of all nodes first")
 	}
+
 	var rejection error
 	grow := func(rec *controller.Registry) bool {
 		switch has := max(rec.Shards, r.cfg.Shards+len(rec.AddedShards)); {
@@ -69,6 +71,7 @@ func (r *Reconciler) GrowShards(ctx context.Context, wanted int) error {
 		}
 		return false
 	}
+
 	for again := true; again; again = errors.Is(err, controller.ErrConflict) {
 		_, err = r.updateRegistry(ctx, grow)
 	}
@@ -81,6 +84,7 @@ func (r *Reconciler) addShard(ctx context.Context, rec *controller.Registry, now
 	if now.AwaitsImport() {
 		return false, nil
 	}
+
 	if has := r.cfg.Shards + len(rec.AddedShards); len(rec.AddedShards) > 0 && r.opened < has {
 		if shard := node.ShardID(has - 1); int(shard) >= len(now.Shards) || !now.HasLeader(shard) {
 			return false, nil
@@ -90,6 +94,7 @@ func (r *Reconciler) addShard(ctx context.Context, rec *controller.Registry, now
 		}
 		r.opened = has
 	}
+
 	if !rec.MayAddShard(r.cfg.Shards) {
 		return false, nil
 	}
@@ -120,6 +125,7 @@ type openProgress struct {
 func (r *Reconciler) openShards(ctx context.Context, has int) error {
 	ctx, cancel := r.rt.WithTimeout(ctx, requestTimeout, nil)
 	defer cancel()
+
 	var failed error
 	execute := func(shard node.ShardID, cmd wire.Request) wire.Response {
 		if failed != nil {
@@ -131,11 +137,13 @@ func (r *Reconciler) openShards(ctx context.Context, has int) error {
 		}
 		return resp
 	}
+
 	execute(0, &queue.SplitCommand{Shards: uint32(has)})
 	users := execute(0, &queue.GetUsersCommand{})
 	if r.opening.shards != has {
 		r.opening = openProgress{shards: has, next: node.ShardID(r.cfg.Shards)}
 	}
+
 	for shard := r.opening.next; int(shard) < has && failed == nil; shard++ {
 		r.opening.next = shard
 		execute(shard, &queue.SplitCommand{Shards: uint32(has)})
@@ -150,6 +158,7 @@ func (r *Reconciler) openShards(ctx context.Context, has int) error {
 func (r *Reconciler) settleShards(ctx context.Context, rec *controller.Registry, now *controller.ClusterView) error {
 	ctx, cancel := r.rt.WithTimeout(ctx, requestTimeout, nil)
 	defer cancel()
+
 	from := max(rec.Settled, r.cfg.Shards)
 	// A parent may itself be an added shard. What it reported before its own last queue arrived proves nothing, so the report must be
 	// confirmed by one from after this point.
@@ -164,6 +173,7 @@ func (r *Reconciler) settleShards(ctx context.Context, rec *controller.Registry,
 	if len(indexes) == 0 {
 		return nil
 	}
+
 	now, settled := r.collectView(ctx), from
 	for ; settled < from+len(indexes) && now.SplitIsDone(settled, r.cfg.Shards, from); settled++ {
 		parent := now.Shards[node.ParentOf(node.ShardID(settled), r.cfg.Shards)]
@@ -175,6 +185,7 @@ func (r *Reconciler) settleShards(ctx context.Context, rec *controller.Registry,
 			return err
 		}
 	}
+
 	rec, err := r.updateRegistry(ctx, func(rec *controller.Registry) bool { return rec.Settle(settled, r.cfg.Shards, r.clusterNow()) })
 	if err == nil {
 		r.hear(rec)

@@ -33,6 +33,7 @@ func (r *Reconciler) reconcileInRegistry(ctx context.Context, q request, m node.
 			return a, false
 		}
 	}
+
 	if q.Shard == r.resolve(home) {
 		if a = r.stateHere(ctx, q, m); a.State != done {
 			return a, true
@@ -62,6 +63,7 @@ func (r *Reconciler) stateHere(ctx context.Context, q request, m node.Members) r
 		}
 		return changed
 	})
+
 	switch {
 	case err != nil:
 		return response{State: waits, Text: err.Error()}
@@ -99,6 +101,7 @@ func (r *Reconciler) completeLeave(ctx context.Context, q request, rec *controll
 	case q.Desired == empty:
 		return response{State: done, Text: fmt.Sprintf("node %d is empty", q.Node)}
 	}
+
 	after, err := r.updateRegistry(ctx, func(after *controller.Registry) bool { return after.Retire(q.Node, rec, now) })
 	switch {
 	case err != nil:
@@ -126,6 +129,7 @@ func (r *Reconciler) register(ctx context.Context, q request, m node.Members) re
 	if lost := r.cfg.Lost(); len(lost) > 0 { // the recovery may have rolled the registry back, and not have completed it yet
 		used = slices.Concat(used, lost, r.cfg.Network.Known().IDs())
 	}
+
 	rec, err := r.updateRegistry(ctx, func(rec *controller.Registry) (changed bool) {
 		if rec.Version > 0 {
 			a := controller.JoinRequest{Address: q.For.Address, FormerIDs: q.For.FormerIDs, Wanted: q.For.Wanted}
@@ -133,6 +137,7 @@ func (r *Reconciler) register(ctx context.Context, q request, m node.Members) re
 		}
 		return changed
 	})
+
 	switch {
 	case err != nil:
 		return response{State: waits, Text: err.Error()}

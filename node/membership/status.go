@@ -64,6 +64,7 @@ func (r *Reconciler) Status() (ClusterStatus, error) {
 	if !r.hasRegistry(all) {
 		return r.LocalStatus(all), nil
 	}
+
 	v := r.survey(context.Background())
 	now := r.buildStatus(all, v.Placement(len(all), false).Shards)
 	now.ControlGroup, now.Replicas = controlGroupOf(v), min(now.Replicas, v.Shards[0].Wanted())
@@ -84,6 +85,7 @@ func (r *Reconciler) buildStatus(all []node.Status, views []controller.ShardView
 	if rec.Shards > now.Shards {
 		now.TargetShards = rec.Shards
 	}
+
 	at := func(id node.NodeID) *MemberStatus {
 		i, found := slices.BinarySearchFunc(now.Nodes, id, func(n MemberStatus, id node.NodeID) int { return int(n.ID) - int(id) })
 		if !found {
@@ -99,6 +101,7 @@ func (r *Reconciler) buildStatus(all []node.Status, views []controller.ShardView
 		}
 		return &now.Nodes[i]
 	}
+
 	for _, id := range addresses.IDs() {
 		leftUnrecorded := !recorded && hasLeft(id, all)
 		left := rec.Is(id, controller.Removed) || leftUnrecorded
@@ -108,9 +111,11 @@ func (r *Reconciler) buildStatus(all []node.Status, views []controller.ShardView
 		}
 		at(id).Gone = left
 	}
+
 	if recorded && r.HasLeft(all) {
 		now.Removed = len(all)
 	}
+
 	for _, status := range all {
 		v := controller.ShardViewOf(status, 0, r.cfg.Self)
 		switch {
@@ -126,6 +131,7 @@ func (r *Reconciler) buildStatus(all []node.Status, views []controller.ShardView
 		}
 		views = append(views, v)
 	}
+
 	for _, v := range views {
 		for _, id := range v.Voters {
 			at(id).Voter++

@@ -73,18 +73,21 @@ func (r *Reconciler) query(ctx context.Context, id node.NodeID, depth survey.Dep
 	defer cancel()
 	looking, cancelLook := r.rt.WithTimeout(ctx, survey.Timeout, nil)
 	defer cancelLook()
+
 	q := request{Desired: look, Depth: depth}
 	if rec := r.known(); rec.Version > 0 {
 		q.Record = rec
 	}
 	a := r.ask(looking, id, q)
 	r.hear(a.Record)
+
 	if a.Shards == nil && id != r.cfg.Self && (!a.timedOut || depth == survey.Detailed) {
 		r.cfg.Parts.Complete(ctx, id, depth, &a.Report)
 		if a.Self != nil && a.Details != nil {
 			r.hear(r.ask(ctx, id, q).Record) // it has only now read the registry from its replicas
 		}
 	}
+
 	if a.timedOut && len(a.Details) == 0 {
 		return nil
 	}
@@ -100,6 +103,7 @@ func (r *Reconciler) lookHere(ctx context.Context, q request, all []node.Status)
 		Reaches: r.reached().IDs(), Format: r.cfg.Format, LowDisk: r.cfg.LowDisk != nil && r.cfg.LowDisk(),
 		Unready: r.cfg.Ready != nil && r.cfg.Ready(all) != nil,
 	}}
+
 	for _, s := range all {
 		if s.Shard == node.ControlShard && host.IsMember(s) {
 			a.Control = new(controller.ShardViewOf(s, 0, r.cfg.Self))
@@ -107,6 +111,7 @@ func (r *Reconciler) lookHere(ctx context.Context, q request, all []node.Status)
 			a.Leads = append(a.Leads, s.Shard)
 		}
 	}
+
 	r.cfg.Parts.Complete(ctx, r.cfg.Self, q.Depth, &a.Report) // for its details, the node reads the latest registry from its replicas
 	if rec := r.known(); rec.Version > 0 && (q.Record == nil || rec.Supersedes(q.Record)) {
 		a.Record = rec

@@ -26,6 +26,7 @@ func (r *Reconciler) Watch(ctx context.Context) {
 				r.cfg.Logger.Warn("--replicas has no effect until the cluster upgrades to format 3: all nodes must be up, run this version, "+
 					"and have no lower --max-format", "replicas", r.cfg.ReplicationFactor, "format", all[0].Format)
 			}
+
 			now := r.LocalStatus(all)
 			stillJoins := before.joins && r.IsJoining(all)
 			now.joins = now.Waiting > 0 || stillJoins
@@ -33,6 +34,7 @@ func (r *Reconciler) Watch(ctx context.Context) {
 			r.forget(now.gone)
 			before = now
 		}
+
 		period := watchEvery
 		if before.joins || len(before.Missing) > 0 {
 			period = watchNewEvery
@@ -64,6 +66,7 @@ func (r *Reconciler) logChanges(before, now ClusterStatus) {
 	if len(now.Missing) == 0 && len(before.Missing) > 0 {
 		r.cfg.Logger.Info("connected to all bootstrap members", "node", now.Node)
 	}
+
 	switch {
 	case now.Removed == now.Shards && before.Removed < now.Shards:
 		r.cfg.Logger.Warn("this node has been removed from the cluster: stop it; its data directory is no longer needed, " +

@@ -141,6 +141,7 @@ func (a *Agreement) poll() {
 	nodes, reached := a.cfg.Nodes()
 	isSilent := func(id topology.NodeID) bool { return r.votes[id] == nil }
 	isStale := now-r.began > voteLifetime && a.mayMissChange()
+
 	if r.id == 0 || !slices.Equal(nodes, r.nodes) || !slices.Equal(reached, r.reached) || isStale {
 		var nonce [8]byte
 		_, _ = a.rt.Read(nonce[:]) // cannot fail
@@ -154,11 +155,13 @@ func (a *Agreement) poll() {
 			return
 		}
 	}
+
 	for _, id := range reached {
 		if isSilent(id) {
 			a.cfg.Ask(id, r.id, Message{Record: a.record})
 		}
 	}
+
 	if a.View().Confirmed && a.isCurrent {
 		a.pollAt = now + checkEvery
 	} else if len(reached) > 0 || a.View().Confirmed {
@@ -203,6 +206,7 @@ func (a *Agreement) Receive(from topology.NodeID, round uint64, m Message) {
 	if !a.awaits(from, round) {
 		return
 	}
+
 	maps.Copy(a.round.rights, m.Rights)
 	a.round.metCurrent = a.round.metCurrent || m.Current
 	a.round.votes[from] = m.Vote
@@ -252,10 +256,12 @@ func (a *Agreement) adopt(next Record) bool {
 	if !next.supersedes(a.record) {
 		return false
 	}
+
 	if a.record.Version > 0 {
 		a.logger.Info("the cluster's settings have changed", "version", next.Version)
 	}
 	a.record, a.round.id = next, 0
+
 	var b disk.Batch
 	b.Set([]byte(recordKey), codec.Append(nil, &next))
 	a.cfg.Log.Sync(&b, func(err error) {
@@ -271,10 +277,12 @@ func (a *Agreement) publish() {
 	v.isSingleNode = v.Known && a.cfg.Log == nil
 	v.Confirmed, v.missingKey = v.Known && a.heard, v.findMissingKey()
 	v.isCurrent, v.disputed = a.isCurrent, v.findDisputed()
+
 	if !v.Known {
 		v.tied = ties(a.votes(), len(a.round.nodes))
 	}
 	v.Policies = iam.NewCache(iam.Account{ID: v.Account, Region: v.Region})
+
 	for _, observe := range a.observers {
 		observe(v)
 	}

@@ -15,7 +15,7 @@ import (
 var errNotCurrent = errors.New("this node cannot tell whether the access key is still valid: " +
 	"it has reached fewer than half of the nodes since it started; run sqsd doctor")
 
-// ErrModeInDoubt is the reason for postponing a request or a topic's delivery that only a lenient --access allows.
+// ErrModeInDoubt is the reason for postponing a request or a topic's copy that only a lenient --access allows.
 var ErrModeInDoubt = errors.New("this node cannot tell whether the cluster enforces policies, on which the request depends: " +
 	"it has reached fewer than half of the nodes since it started; run sqsd doctor")
 

@@ -51,6 +51,7 @@ func (p Profile) fingerprint() string {
 			policies[i] = string(document)
 		}
 	}
+
 	slices.Sort(policies)
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %d %q", p.Name, p.Secret, p.SessionToken, p.Expires.Unix(), policies))
 	return fmt.Sprintf("%s:%x", p.AccessKey, sum[:16])
@@ -111,6 +112,7 @@ func (v *View) grant(own Profile, versions []string) (g Grant, ok bool) {
 		default:
 			g.User = g.User.Intersect(user)
 		}
+
 		expiresEarlier := !rights.Expires.IsZero() && rights.Expires.Before(g.Expires)
 		if g.Expires.IsZero() || expiresEarlier {
 			g.Expires = rights.Expires

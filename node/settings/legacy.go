@@ -21,14 +21,17 @@ func LegacyVote(report []byte) Values {
 		Signed bool   `json:"signed"`
 		Keys   string `json:"sealKeys"` // "ACTIVE of [FIRST SECOND]"
 	}
+
 	if json.Unmarshal(report, &r) != nil {
 		return Values{}
 	}
+
 	s := Settings{Account: r.Namespace.Account, Region: r.Namespace.Region, Access: AccessOf(r.Access, r.Signed), ActiveKey: NoKey}
 	active, list, _ := strings.Cut(r.Keys, " of ")
 	if s.Keys = strings.Fields(strings.Trim(list, "[]")); len(s.Keys) > 0 {
 		s.ActiveKey, s.DedupKey = active, s.Keys[0]
 	}
+
 	vote := s.values()
 	maps.DeleteFunc(vote, func(name, _ string) bool { return !isLegacyName(name) })
 	return vote

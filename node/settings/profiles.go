@@ -68,6 +68,7 @@ func (r Record) trackProfiles(next Values, nodes int) {
 			next[name] = unshared
 		}
 	}
+
 	revoked, inUse := strings.Fields(r.Values[revokedName]), keyDigests(profiles)
 	for _, p := range r.Values.elements(profilesName) {
 		if nodes == 1 || r.Values[profilesName+"/"+p] == present {
@@ -87,6 +88,7 @@ func (r Record) trackDisputes(next Values, votes []Values, nodes int) {
 	for _, v := range votes {
 		voted = append(voted, v.elements(profilesName)...)
 	}
+
 	held, disputed := byAccessKey(voted), byAccessKey(r.Values.elements(disputedName))
 	for key, versions := range disputed { // order: the result is a map
 		isOther := func(p string) bool { return !slices.Contains(versions, p) }
@@ -94,11 +96,13 @@ func (r Record) trackDisputes(next Values, votes []Values, nodes int) {
 			delete(disputed, key)
 		}
 	}
+
 	for key, versions := range held { // order: the result is a map
 		if disputed[key] == nil && len(versions) >= topology.Quorum(nodes) {
 			disputed[key] = versions
 		}
 	}
+
 	for _, versions := range disputed { // order: the result is a map
 		if strings.Contains(next[revokedName], keyDigest(versions[0])) {
 			for _, p := range versions {
@@ -128,6 +132,7 @@ func (v *View) splitOwnProfiles() (shared, local []string) {
 	for key := range strings.FieldsSeq(v.agreed[revokedName]) {
 		taken[key] = true
 	}
+
 	for _, p := range v.Own.Profiles {
 		if taken[keyDigest(p)] {
 			shared = append(shared, p)
@@ -160,6 +165,7 @@ func (v *View) profileMismatches() string {
 	var all []string
 	shared, _ := v.splitOwnProfiles()
 	own, inUse := keyDigests(shared), keyDigests(slices.Concat(v.Profiles, v.disputed))
+
 	for _, p := range shared {
 		if !inUse[keyDigest(p)] {
 			all = append(all, "has "+v.Own.DescribeProfile(p)+", which the cluster has removed")
@@ -167,6 +173,7 @@ func (v *View) profileMismatches() string {
 			all = append(all, "differs from the cluster in "+v.Own.DescribeProfile(p))
 		}
 	}
+
 	for _, p := range v.Profiles {
 		if !own[keyDigest(p)] {
 			all = append(all, "lacks "+v.Own.DescribeProfile(p))

@@ -31,6 +31,7 @@ func (r *Record) Code(c *codec.Coder) {
 	if c.Reading() {
 		r.Values = Values{}
 	}
+
 	codec.List(c, &names, 2, codec.Unbounded, func(c *codec.Coder, name *string) {
 		c.String(name)
 		value := r.Values[*name]
@@ -87,16 +88,19 @@ func (r Record) tally(votes []Values, nodes int, rights map[string]string) Recor
 	if r.Version == 0 && (len(votes) <= nodes/2 || len(ties(votes, nodes)) > 0) {
 		return r
 	}
+
 	names, next := Values{}, Values{}
 	for _, v := range append(slices.Clip(votes), r.Values) {
 		maps.Copy(names, v)
 	}
 	maps.DeleteFunc(names, func(name, _ string) bool { return isDerived(name) })
+
 	for name := range names { // order: the result is a map
 		value, needed := r.Values[name], topology.Quorum(nodes)
 		if value != "" && needsAllVotes(name) {
 			needed = nodes
 		}
+
 		set, _, _ := strings.Cut(name, "/")
 		counts := map[string]int{}
 		for _, v := range votes {
@@ -107,16 +111,19 @@ func (r Record) tally(votes []Values, nodes int, rights map[string]string) Recor
 				value = v[name]
 			}
 		}
+
 		if value != "" {
 			next[name] = value
 		}
 	}
+
 	r.trackProfiles(next, nodes)
 	r.trackDisputes(next, votes, nodes)
 	r.trackRights(next, rights)
 	if lacksModernMajority(votes, nodes) { // no vote could correct what the record has from before a rollback
 		maps.DeleteFunc(next, func(name, _ string) bool { return !isLegacyName(name) && name != revokedName })
 	}
+
 	if r.Version > 0 && maps.Equal(next, r.Values) {
 		return r
 	}

@@ -108,6 +108,7 @@ func (v *View) Mismatches() (all []string) {
 	compared.Profiles, _ = v.splitOwnProfiles()
 	for i, own := range compared.fields() {
 		has, want := cmp.Or(own.text(), "none"), cmp.Or(used[i].text(), "none")
+
 		switch flag, part, isFile := strings.Cut(own.name, ":"); {
 		case slices.Contains(v.tied, "--"+flag):
 			if isFile {

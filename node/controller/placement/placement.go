@@ -38,10 +38,10 @@ type Node struct {
 	LowDisk     bool          // a copy to it may never complete
 }
 
-// Shard is where a shard lives.
+// Shard is a shard's current placement.
 type Shard struct {
 	Voters, Learners []node.NodeID
-	Size             uint64 // about, in bytes
+	Size             uint64 // approximate, in bytes
 	Busy             bool   // a membership change is in progress, or the membership is uncertain
 }
 
@@ -69,6 +69,7 @@ func (c Cluster) Next() (Change, bool) {
 		if !v.canChange(s) {
 			continue
 		}
+
 		change, ok := v.repair(s)
 		wait := 0
 		if change.Kind == node.AddMember {
@@ -79,6 +80,7 @@ func (c Cluster) Next() (Change, bool) {
 			first, found, shortest = change, true, wait
 		}
 	}
+
 	if found || !settled {
 		return first, found
 	}
@@ -98,22 +100,22 @@ func (c Cluster) InitialVoters() (ids []node.NodeID) {
 	return ids
 }
 
-// view is a cluster with what is counted of it.
+// view is a cluster with the load of each node.
 type view struct {
 	Cluster
-	nodes []*member // that are not gone
+	nodes []*member // without the removed ones
 	byID  map[node.NodeID]*member
-	stay  int    // nodes that are to stay
-	unit  uint64 // in bytes: disks that differ by less are taken for even
+	stay  int    // the number of nodes that are neither leaving nor removed
+	unit  uint64 // in bytes: disks that differ by less count as balanced
 }
 
-// member is a node with what it has.
+// member is a node with its load.
 type member struct {
 	Node
 	shards int
 	leads  int // shards that prefer it as their leader
 	bytes  uint64
-	moving bool // it gets or gives a replica that moves
+	moving bool // it is the source or target of a replica move
 }
 
 func newView(c Cluster) *view {
@@ -128,6 +130,7 @@ func newView(c Cluster) *view {
 			v.stay++
 		}
 	}
+
 	total := uint64(0)
 	for i, s := range c.Shards {
 		total += s.Size
@@ -139,9 +142,10 @@ func newView(c Cluster) *view {
 			v.leader(i, v.all(s.Voters)).leads++
 		}
 	}
-	v.unit = max(1<<30, total*uint64(min(c.Replicas, v.stay))/uint64(max(v.stay, 1))/8) // of what each node has in the end
+	v.unit = max(1<<30, total*uint64(min(c.Replicas, v.stay))/uint64(max(v.stay, 1))/8) // an eighth of a node's final share
+
 	for _, s := range c.Shards {
-		if v.moves(s) { // it counts where it will be
+		if v.moves(s) { // count the replica only at its target
 			to, with := v.all(s.Learners)[0], v.all(slices.Concat(s.Voters, s.Learners))
 			from := slices.MinFunc(with, v.worse(with, s))
 			from.shards--
@@ -152,12 +156,12 @@ func newView(c Cluster) *view {
 	return v
 }
 
-// moves says that a replica of a shard is on its way: the shard has all that it needs, and one more learns.
+// moves reports whether a replica move is in progress: the shard has all its voters, and one learner besides.
 func (v *view) moves(s Shard) bool {
 	return len(s.Learners) == 1 && len(s.Voters) == v.Replicas && count(v.all(s.Voters), v.holds) == v.Replicas
 }
 
-// all are some nodes. One that is not among those of the cluster is taken for one that is away for a moment.
+// all returns the members with the given IDs. An unknown ID counts as a node that has just become unreachable.
 func (v *view) all(ids []node.NodeID) (all []*member) {
 	for _, id := range ids {
 		if v.byID[id] == nil {
@@ -168,7 +172,7 @@ func (v *view) all(ids []node.NodeID) (all []*member) {
 	return all
 }
 
-// leader is the one of some voters that is to lead a shard.
+// leader returns a shard's preferred leader among the given voters.
 func (v *view) leader(shard int, voters []*member) *member {
 	var ids []node.NodeID
 	for _, m := range voters {
@@ -182,7 +186,7 @@ func (v *view) leader(shard int, voters []*member) *member {
 func (m *member) stays() bool { return !m.Leaving && !m.Removed }
 func (m *member) live() bool  { return m.Unreachable == 0 && !m.Removed }
 
-// holds says that the replica of a node needs no other one in its place.
+// holds reports whether a node's replica needs no replacement.
 func (v *view) holds(m *member) bool {
 	return m.stays() && (m.live() || m.Unreachable < v.ReplaceAfter)
 }
@@ -203,7 +207,7 @@ func (v *view) majority(nodes []*member) bool { return topology.HasQuorum(nodes,
 // canChange reports whether a shard can commit a membership change.
 func (v *view) canChange(s Shard) bool { return !s.Busy && v.majority(v.all(s.Voters)) }
 
-// repair is the change that a shard needs, whatever others need.
+// repair returns the change that a shard needs, regardless of the other shards.
 func (v *view) repair(s Shard) (Change, bool) {
 	voters, learners := v.all(s.Voters), v.all(s.Learners)
 	for _, m := range learners {
@@ -211,11 +215,13 @@ func (v *view) repair(s Shard) (Change, bool) {
 			return Change{Kind: node.RemoveMember, Node: m.ID, Keep: len(voters)}, true
 		}
 	}
+
 	for _, m := range slices.SortedFunc(slices.Values(voters), v.worse(voters, s)) {
 		if v.canSpare(voters, m) {
 			return Change{Kind: node.RemoveMember, Node: m.ID, Keep: len(voters) - 1}, true
 		}
 	}
+
 	members := slices.Concat(voters, learners)
 	held, stuck := count(members, v.holds), count(learners, func(m *member) bool { return m.LowDisk })
 	if held-stuck < v.Replicas { // a stuck learner stays: its removal could free just enough space to have it chosen again
@@ -226,13 +232,14 @@ func (v *view) repair(s Shard) (Change, bool) {
 	return Change{}, false
 }
 
-// canSpare says that a shard has enough voters without one of them. Live ones never get fewer than are wanted. A node that leaves
-// is replaced first, unless all that stay have the shard already.
+// canSpare reports whether a shard has enough voters without m. No removal takes the live voters below the replication factor. A leaving
+// node is replaced first, unless all remaining nodes have the shard already.
 func (v *view) canSpare(voters []*member, m *member) bool {
 	left := without(voters, m)
 	if !v.majority(left) || v.isWorthAwaiting(voters, m) {
 		return false
 	}
+
 	least := v.Replicas
 	if m.Leaving {
 		least = min(least, v.stay+v.Starting)
@@ -253,8 +260,8 @@ func (v *view) isWorthAwaiting(voters []*member, m *member) bool {
 	return !m.live() && m.Unreachable < restartTime && v.holds(m) && !sharesZone(m) && slices.ContainsFunc(voters, sharesZone)
 }
 
-// worse orders the nodes of a shard by what it would rather do without: those that are gone, away for longest, or leave; then those with
-// most others in their zone; then those with most to do.
+// worse orders a shard's nodes by priority for removal: removed, unreachable for longest, leaving, with the most replicas in the same
+// zone, and then with the highest load.
 func (v *view) worse(nodes []*member, s Shard) func(a, b *member) int {
 	return func(a, b *member) int {
 		return cmp.Or(
@@ -281,17 +288,17 @@ func before(a, b bool) int {
 	return 1
 }
 
-// neighbours counts the others of some nodes that are in the zone of one.
+// neighbours counts the other nodes in m's zone.
 func neighbours(nodes []*member, m *member) int {
 	return count(nodes, func(other *member) bool { return other != m && other.Zone == m.Zone })
 }
 
-// newcomers are the nodes that can get a replica of a shard.
+// newcomers returns the nodes that can take a replica of a shard with the given members.
 func (v *view) newcomers(members []*member) []*member {
 	return slices.DeleteFunc(slices.Clone(v.nodes), func(m *member) bool { return !m.live() || !m.stays() || slices.Contains(members, m) })
 }
 
-// newcomer is the best of them, nil if there is none.
+// newcomer returns the best of the newcomers, or nil.
 func (v *view) newcomer(members []*member, s Shard) *member {
 	all := v.newcomers(members)
 	if len(all) == 0 {
@@ -315,16 +322,19 @@ func (v *view) move() (best Change, found bool) {
 		}
 		for _, to := range v.newcomers(voters) {
 			with := append(slices.Clone(voters), to)
+			// Score the move as if it were complete, and then restore the target.
 			had := *to
 			to.shards, to.bytes = had.shards+1, had.bytes+s.Size+v.unit
-			from := slices.MinFunc(with, v.worse(with, s)) // as it will be chosen when the new one votes
+			from := slices.MinFunc(with, v.worse(with, s)) // the voter that will be removed after the promotion
 			balance := v.load(from, s) - v.load(to, s)
 			*to = had
+
 			spread := neighbours(with, from) - neighbours(voters, to)
 			gainsNothing := spread == 0 && balance < 1
 			if from == to || to.LowDisk || from.moving || to.moving || spread < 0 || gainsNothing {
 				continue
 			}
+
 			leads := v.leader(i, voters).leads - v.leader(i, without(with, from)).leads
 			gain := []int{spread, balance, leads, -int(max(from.bytes-s.Size, to.bytes+s.Size))}
 			if !found || slices.Compare(gain, most) > 0 {

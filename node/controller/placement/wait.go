@@ -46,6 +46,7 @@ func (v *view) wait(s Shard) Wait {
 	if _, found := v.repair(s); found {
 		return Wait{For: Turn}
 	}
+
 	members := v.all(slices.Concat(s.Voters, s.Learners))
 	if v.live(s.Voters) < min(v.Replicas, v.stay) && v.newcomer(members, s) == nil {
 		return Wait{For: SpareNode}

@@ -98,6 +98,7 @@ func Decide(f Facts) (to topology.NodeID, reason Conditions) {
 			best = p
 		}
 	}
+
 	switch {
 	case f.Transferring && !f.Rejected:
 	case reason.Any(Leaves):

@@ -62,6 +62,7 @@ func serveBackup(n Node) http.HandlerFunc {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
+
 		_, err = n.Backup(r.Context(), out, daemon.BackupRequest{
 			Base:       base,
 			QueuesOnly: r.FormValue("only") == "queues",
@@ -70,6 +71,7 @@ func serveBackup(n Node) http.HandlerFunc {
 			},
 		})
 		n.Audit.Operator(r, "Backup", err)
+
 		switch {
 		case err != nil && out.begun:
 			panic(http.ErrAbortHandler)
@@ -110,6 +112,7 @@ func restore(n Node, dryRun bool) http.HandlerFunc {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
+
 		s := newIdleTimeoutStream(w, r)
 		var done backup.Restored
 		asked := r.URL.Query()
@@ -121,16 +124,19 @@ func restore(n Node, dryRun bool) http.HandlerFunc {
 		if len(selection.Topics) > 0 { // an empty name keeps release 0.4.0, which ignores topic, from restoring everything
 			selection.Queues = slices.DeleteFunc(selection.Queues, func(name string) bool { return name == "" })
 		}
+
 		lines, err := backupfile.Unpack(s)
 		if err == nil {
 			ahead := backupfile.ReadAhead(lines)
 			done, err = n.Restore(r.Context(), ahead, selection, n.EncryptionKeys)
 			ahead.Close()
 		}
+
 		if !dryRun {
 			n.Audit.Operator(r, "Import", err, "topics", selection.Topics, "queues", selection.Queues, "shards", selection.Shards,
 				"overwrite_settings", selection.OverwriteSettings, "restart_retention", selection.RestartRetention)
 		}
+
 		s.conn.SetWriteDeadline(time.Now().Add(streamIdleTimeout))
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusUnprocessableEntity)

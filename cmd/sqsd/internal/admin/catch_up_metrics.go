@@ -30,6 +30,7 @@ func reportCatchUps(out chan<- prometheus.Metric, shard string, lags []node.Lag)
 		gauge := func(desc *prometheus.Desc, value uint64) {
 			out <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(value), shard, strconv.Itoa(int(lag.Node)))
 		}
+
 		gauge(catchUpDone, c.Done)
 		gauge(catchUpRemaining, c.Remaining)
 		gauge(catchUpRate, c.Rate)

@@ -121,6 +121,7 @@ func demand(q *node.QueueStatus, isPaused bool) int {
 	case q.Rate.Count > 0: // the consumers are slower than the rate, by an unknown factor, so let them double
 		more = min(more, max(q.Rate.Burst, held(q)))
 	}
+
 	if q.MaxInFlight > 0 {
 		more = min(more, max(0, q.MaxInFlight-held(q)))
 	}

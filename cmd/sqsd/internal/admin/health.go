@@ -63,6 +63,7 @@ func (o *Server) registerHealth(h Health) {
 		}
 		live(w, r)
 	})
+
 	o.shared.Handle("GET /health/ready", healthHandler("ready", h.Ready))
 	o.shared.HandleFunc("GET /health/leader", jsonHandler(func(*http.Request) (leaderReport, error) {
 		if !o.gate.IsOpen() {

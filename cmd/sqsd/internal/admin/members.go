@@ -23,6 +23,7 @@ func (n *Node) wantShards(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, fmt.Sprintf("invalid number %q: must be an integer", r.FormValue("number")), http.StatusBadRequest)
 		return
 	}
+
 	err = n.Members.GrowShards(r.Context(), wanted)
 	if open, ok := errors.AsType[*wire.Error](err); ok { // the group that stores the node registry may still commit it
 		http.Error(w, open.Text, open.Code.Status())
@@ -45,6 +46,7 @@ func (n *Node) changeMembers(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
+
 	id, err := cluster.ParseNode(r.PathValue("node"))
 	if err != nil {
 		http.Error(w, fmt.Sprintf("node %q %v", r.PathValue("node"), err), http.StatusBadRequest)
@@ -62,17 +64,20 @@ func streamProgress(w http.ResponseWriter, r *http.Request, change func(r *http.
 		http.Error(w, fmt.Sprintf("invalid timeout %q: must be a positive duration, such as 10m", text), http.StatusBadRequest)
 		return
 	}
+
 	ctx, cancel := context.WithTimeoutCause(r.Context(), timeout, fmt.Errorf("not complete within %v; it may still be in progress", timeout))
 	defer cancel()
 	conn := http.NewResponseController(w)
 	conn.SetReadDeadline(time.Time{}) // progress reports may be far apart
 	conn.SetWriteDeadline(time.Time{})
+
 	write := func(news membership.Progress) {
 		// A client's disconnect cancels ctx.
 		json.MarshalWrite(w, news)
 		w.Write([]byte{'\n'})
 		conn.Flush()
 	}
+
 	last := membership.Progress{End: true}
 	if err = change(r.WithContext(ctx), func(text string) { write(membership.Progress{Text: text}) }); err != nil {
 		last.Error = err.Error()

@@ -49,6 +49,7 @@ func (n *Node) peek(r *http.Request) (_ *Peeked, err error) {
 	if account, own := r.FormValue("account"), n.Authorizer.Account().ID; account != "" && account != own {
 		return nil, wire.Errorf(wire.QueueDoesNotExist, "%s: this server has the account %s, not %q.", wire.AbsentQueue, own, account)
 	}
+
 	req := &wire.PeekRequest{QueueRef: wire.QueueRef{QueueURL: name, Name: name}}
 	if after := r.FormValue("after"); after != "" {
 		if req.After, err = strconv.ParseUint(after, 10, 63); err != nil {
@@ -66,11 +67,13 @@ func (n *Node) peek(r *http.Request) (_ *Peeked, err error) {
 	if err != nil {
 		return nil, wire.Errorf(wire.InvalidParameterValue, "invalid unwrap %q: must be true or false", r.FormValue("unwrap"))
 	}
+
 	found, rejected := n.do(r)(req)
 	if rejected != nil {
 		return nil, rejected
 	}
 	n.Audit.Request(r, &httpapi.Observed{Caller: audit.Operator, Action: req.Action(), Queue: name})
+
 	page := &Peeked{PeekResponse: *found.(*wire.PeekResponse)}
 	if unwrap {
 		page.Notifications = map[string]*triage.Notification{}
@@ -80,6 +83,7 @@ func (n *Node) peek(r *http.Request) (_ *Peeked, err error) {
 			}
 		}
 	}
+
 	if n.Test != nil {
 		page.Now, page.Timelines = n.Test.Now(), map[string]timeline.Timeline{}
 		for i := range page.Messages {
@@ -123,6 +127,7 @@ func (n *Node) redrive(r *http.Request) (started struct{}, err error) {
 	if err != nil {
 		return started, err
 	}
+
 	req := &wire.StartMessageMoveTaskRequest{SourceARN: n.ARN(wire.Queue(r.PathValue("name")))}
 	if s.To != "" {
 		req.DestinationARN = n.ARN(wire.Queue(s.To))

@@ -75,6 +75,7 @@ func (c *nodeCollector) Collect(out chan<- prometheus.Metric) {
 	counter := func(d *prometheus.Desc, v uint64) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(v))
 	}
+
 	load, frames := c.Loops.Load(), c.Transport.Stats()
 	gauge(buildInfo, 1)
 	gauge(lastBackup, float64(c.Dir.LastBackup().Unix()))
@@ -87,27 +88,32 @@ func (c *nodeCollector) Collect(out chan<- prometheus.Metric) {
 	gauge(peerQueue, float64(frames.QueuedBytes))
 	counter(peerDropped, frames.Dropped)
 	counter(peerRequests, frames.DroppedRequests)
+
 	for kind, n := range map[string]uint64{"request": c.Audit.UnenforcedRequests.Load(), "delivery": c.Audit.UnenforcedDeliveries.Load()} {
 		out <- prometheus.MustNewConstMetric(wouldBeDenied, prometheus.CounterValue, float64(n), kind)
 	}
 	c.collectDroppedLines(out)
+
 	gauge(diskFree, float64(c.Space.Free()))
 	gauge(diskReserve, float64(c.Space.Reserve()))
 	gauge(diskShort, oneIf(c.Space.Level() != node.SpaceOK))
 	isOther := func(name string) bool { return !strings.HasPrefix(name, datadir.DivergedPrefix) }
 	gauge(diverged, float64(len(slices.DeleteFunc(c.Kept(), isOther))))
+
 	left := math.Inf(1)
 	if first := certs.Expires(c.Certificates...); !first.IsZero() {
 		left = time.Until(first).Seconds()
 	}
 	gauge(tlsExpires, left)
 	c.collectSlowNodes(out)
+
 	groups, err := c.Host.GroupStatus()
 	if err != nil {
 		return
 	}
 	all, control := host.SplitControl(groups)
 	gauge(controlOrphan, oneIf(control != nil && host.IsMember(*control) && control.Leader == 0))
+
 	leaders, votes, polls := reportLeaders(all), 0, 0
 	for _, s := range all {
 		if slices.Contains(s.Members.Voters, c.ID) && !s.Removed {
@@ -120,6 +126,7 @@ func (c *nodeCollector) Collect(out chan<- prometheus.Metric) {
 			out <- prometheus.MustNewConstMetric(shardLeader, prometheus.GaugeValue, float64(min(s.Leader, 1)), strconv.Itoa(int(s.Shard)))
 		}
 	}
+
 	gauge(shards, float64(leaders.Shards))
 	members := c.Members.LocalStatus(all)
 	c.collectUnreachable(out, members.Nodes)

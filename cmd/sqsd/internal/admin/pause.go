@@ -61,6 +61,7 @@ func (n *Node) summarize(r *http.Request, catalog Catalog) (s QueueSummary, _ er
 	if _, some := errors.AsType[*gather.PartialError](err); err != nil && !some {
 		return s, err
 	}
+
 	now := n.Now()
 	var blocked []*node.QueueStatus
 	var names []string
@@ -82,6 +83,7 @@ func (n *Node) summarize(r *http.Request, catalog Catalog) (s QueueSummary, _ er
 	if len(blocked) == 0 {
 		return s, nil
 	}
+
 	oldest, _ := catalog.Oldest(r.Context(), names) // 0 for the queues of a shard that does not respond
 	for i, q := range blocked {
 		q.Oldest = oldest[i]

@@ -112,6 +112,7 @@ func (c shardCollector) Collect(out chan<- prometheus.Metric) {
 	if err != nil {
 		return
 	}
+
 	for _, t := range totals {
 		shard := strconv.Itoa(int(t.Shard))
 		out <- prometheus.MustNewConstMetric(shardVoters, prometheus.GaugeValue, float64(len(t.Members.Voters)), shard)
@@ -121,6 +122,7 @@ func (c shardCollector) Collect(out chan<- prometheus.Metric) {
 		left := t.BytesToMove - min(t.BytesToMove, t.BytesCopied)
 		out <- prometheus.MustNewConstMetric(shardBytesToMove, prometheus.GaugeValue, float64(left), shard)
 		out <- prometheus.MustNewConstMetric(shardAwaits, prometheus.GaugeValue, oneIf(t.AwaitsImport), shard)
+
 		for _, m := range t.Moves() {
 			out <- prometheus.MustNewConstMetric(shardCopied, prometheus.GaugeValue, m.Copied, shard, strconv.Itoa(int(m.To)))
 		}
@@ -153,18 +155,21 @@ func (c queueCollector) Collect(out chan<- prometheus.Metric) {
 	if err != nil {
 		return
 	}
+
 	queues := host.MergeQueues(byShard, c.most)
 	left := -len(queues)
 	for _, t := range totals {
 		left += t.Queues
 	}
 	out <- prometheus.MustNewConstMetric(queuesLeftOut, prometheus.GaugeValue, float64(max(0, left)))
+
 	now, defaultLimit := c.now(), c.host.MaxQueueBytes()
 	for _, s := range queues {
 		ofQueue.report(out, s.Name, &s)
 		out <- prometheus.MustNewConstMetric(queueAge, prometheus.GaugeValue, ageOf(&s, now).Seconds(), s.Name)
 		out <- prometheus.MustNewConstMetric(queueRetention, prometheus.GaugeValue, retentionOf(&s).Seconds(), s.Name)
 		out <- prometheus.MustNewConstMetric(queueMaxBytes, prometheus.GaugeValue, float64(SizeOf(&s, defaultLimit).MaxBytes), s.Name)
+
 		isPaused := PauseOf(&s, now).Paused
 		reason := DeliveryOf(&s, isPaused).BlockedBy
 		out <- prometheus.MustNewConstMetric(queuePaused, prometheus.GaugeValue, oneIf(isPaused), s.Name)

@@ -43,6 +43,7 @@ func (n *Node) PlanRecovery(r *http.Request) (*RecoveryPlan, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	p, addresses, registry := &RecoveryPlan{Plan: *plan, OtherClusters: n.Peers.OtherClusters()}, n.Peers.Known(), n.Members.Registry()
 	for _, id := range plan.Lost {
 		lost := LostNode{ID: id, Address: addresses[id], UnreachableSince: n.Members.UnreachableSince(id)}
@@ -51,6 +52,7 @@ func (n *Node) PlanRecovery(r *http.Request) (*RecoveryPlan, error) {
 		}
 		p.Nodes = append(p.Nodes, lost)
 	}
+
 	if !plan.IsNeeded() && len(plan.Import) > 0 {
 		if p.Subscribers, err = n.MissingSubscribers(r.Context(), plan.Import); err != nil {
 			p.SubscribersError = err.Error()
@@ -70,6 +72,7 @@ func (n *Node) recoverShards(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, fmt.Sprintf(`invalid body: must be like {"lost": [4, 5], "shards": [2]}: %v`, err), http.StatusBadRequest)
 		return
 	}
+
 	streamProgress(w, r, func(r *http.Request, report func(text string)) error {
 		err := n.Recovery.Recover(r.Context(), confirmed, report)
 		n.Audit.Operator(r, fmt.Sprintf("Recover lost=%v shards=%v empty=%v", confirmed.Lost, confirmed.Shards, confirmed.Empty), err)
@@ -94,6 +97,7 @@ func (n *Node) resumeShards(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(r.Context(), resumeTimeout)
 	defer cancel()
 	err = n.Recovery.Resume(ctx, shards)

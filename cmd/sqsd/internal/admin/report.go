@@ -116,10 +116,12 @@ func (o *Server) report(all []node.Status) Report {
 	if o.node.Replicas > 0 {
 		replicas = strconv.Itoa(o.node.Replicas)
 	}
+
 	profiles := []string{}
 	for _, p := range own.Profiles {
 		profiles = append(profiles, own.DescribeProfile(p))
 	}
+
 	return Report{
 		Version: version.Current().Version(), Format: o.node.Format, Started: o.started, Connections: o.node.MaxConnections,
 		DataSize: o.node.DataSize(), DiskFree: o.node.Space.Free(), DiskReserve: o.node.Space.Reserve(),
@@ -165,6 +167,7 @@ func quantile(h prometheus.Histogram, part float64) (value float64) {
 	if h.Write(&m) != nil {
 		return 0
 	}
+
 	within := uint64(math.Ceil(part * float64(m.GetHistogram().GetSampleCount())))
 	for _, b := range m.GetHistogram().GetBucket() {
 		if b.GetCumulativeCount() >= within {

@@ -26,6 +26,7 @@ func (n *Node) announceRoles(ctx context.Context, c *users.Change) (warnings []s
 			names = append(names, r.Name)
 		}
 	}
+
 	warnings = n.roleWarnings(ctx, names)
 	if len(warnings) > 0 && c.Do == "SetRole" && !c.AcceptsPolicies {
 		return nil, wire.Errorf(wire.InvalidParameterValue, "%s. Those statements would start to apply: review them, and add --accept-policies",
@@ -68,6 +69,7 @@ func (n *Node) storedPolicies(ctx context.Context) ([]storedPolicy, error) {
 			all = append(all, storedPolicy{wire.Queue(q.Name), q.Policy})
 		}
 	}
+
 	topics, topicsErr := n.Gather.Topics(ctx)
 	for _, t := range topics {
 		all = append(all, storedPolicy{wire.Topic(t.Name), t.Policy})
@@ -82,6 +84,7 @@ func naming(policies []storedPolicy, account iam.Account, role string) string {
 			all = append(all, p.of.String())
 		}
 	}
+
 	if len(all) > maxNamed {
 		all = append(all[:maxNamed], fmt.Sprintf("and %d more", len(all)-maxNamed))
 	}

@@ -127,11 +127,13 @@ func New(health Health, gate *startup.Gate, logger *slog.Logger) *Server {
 		shared:  http.NewServeMux(), all: http.NewServeMux(), scrape: http.NewServeMux(),
 		http: NewHTTPServer(logger),
 	}
+
 	o.metricsHTTP = newMetricsServer(logger, func(w http.ResponseWriter, r *http.Request) { o.route(o.scrape, w, r) })
 	o.registerHealth(health)
 	o.all.Handle("/", o.shared)
 	all := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { o.route(o.all, w, r) })
 	o.http.Handler = Protect(o.unlessJoining(all))
+
 	dropped := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "sqsd_messages_set_aside",
 		Help: "Unreadable messages dropped by the repair of a corrupt state store at startup. A queue with an unknown loss counts as 1.",
@@ -193,11 +195,13 @@ func (o *Server) Open(n Node) {
 	o.node = n
 	o.registry.MustRegister(&nodeCollector{n}, shardCollector{n.Host}, flowCollector{n.Flow})
 	o.shared.Handle("GET /metrics", promhttp.HandlerFor(o.registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes}))
+
 	queues := prometheus.NewRegistry()
 	queues.MustRegister(quotaCollector{n.Meter})
 	queues.MustRegister(queueCollector{n.Host, n.MaxQueues, n.Now}, topicCollector{n.Host, n.MaxQueues})
 	queues.MustRegister(n.Clients.Table) // like queue names, user names stay off the SQS endpoint
 	o.scrape.Handle("GET /metrics", limitListing(promhttp.HandlerFor(prometheus.Gatherers{o.registry, queues}, promhttp.HandlerOpts{})))
+
 	all := o.all
 	n.HandleMessages(all)
 	all.Handle("GET /archive", n.trusted(serveBackup(n)))
@@ -206,6 +210,7 @@ func (o *Server) Open(n Node) {
 	all.Handle("POST /archive/plan", n.trusted(restore(n, true)))
 	all.Handle("POST /archive/restore", n.trusted(restore(n, false)))
 	all.Handle("POST /archive/stored", n.trusted(http.HandlerFunc(n.recordBackup)))
+
 	all.Handle("GET /access", n.trusted(jsonHandler(n.explain)))
 	all.Handle("GET /debug/pprof/", n.trusted(profiles()))
 	all.Handle("GET /trace", n.trusted(http.HandlerFunc(o.trace)))
@@ -215,6 +220,7 @@ func (o *Server) Open(n Node) {
 	all.Handle("GET /users/secrets", ownerOnly(jsonHandler(n.exportUsers)))
 	all.Handle("GET /endpoint", ownerOnly(jsonHandler(n.describeEndpoint)))
 	all.Handle("POST /api/", ownerOnly(http.StripPrefix("/api", n.API)))
+
 	members := http.NewServeMux() // so that unknown paths under /members are also restricted
 	members.Handle("GET /members", jsonHandler(func(*http.Request) (membership.ClusterStatus, error) { return n.Members.Status() }))
 	members.HandleFunc("POST /members/{change}/{node}", n.changeMembers)
@@ -224,6 +230,7 @@ func (o *Server) Open(n Node) {
 	all.Handle("GET /recovery", ownerOnly(jsonHandler(n.PlanRecovery)))
 	all.Handle("POST /recovery", ownerOnly(http.HandlerFunc(n.recoverShards)))
 	all.Handle("POST /recovery/resume", ownerOnly(http.HandlerFunc(n.resumeShards)))
+
 	corruption := jsonHandler(func(*http.Request) ([]queue.Corruption, error) { return o.corrupt, nil })
 	all.Handle("GET /corruption", corruption)
 	all.Handle("GET /damage", corruption) // its older name

@@ -47,17 +47,20 @@ func (s *Status) addGroups(survey *health.Survey, totals []host.Total) {
 		}
 		return Healthy
 	}
+
 	for id := range node.ShardID(s.Shards) {
 		g, _, _ := survey.Group(id)
 		s.ShardList = append(s.ShardList, ShardStatus{
 			ID: id, State: stateOf(g), Leader: g.Leader, Voters: g.Voters, Learners: g.Learners, AwaitsImport: slices.Contains(importing, id),
 		})
 	}
+
 	for _, t := range totals {
 		if int(t.Shard) < s.Shards { // else a split has just added it
 			s.ShardList[t.Shard].Queues, s.ShardList[t.Shard].Bytes = t.Queues, t.Bytes
 		}
 	}
+
 	s.CatchUps = survey.CatchUps()
 	s.Leaderless = WithoutControlGroup(s.Health.Shards(health.NoQuorum, health.Electing))
 	if g, wanted, found := survey.Group(node.ControlShard); found {

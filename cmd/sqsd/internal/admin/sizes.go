@@ -53,6 +53,7 @@ func (q *Queue) DeadLetterFault(find func(name string) *Queue) string {
 func NameLargest(queues []Queue) string {
 	queues = slices.DeleteFunc(slices.Clone(queues), func(q Queue) bool { return q.Bytes == 0 })
 	slices.SortStableFunc(queues, func(a, b Queue) int { return cmp.Compare(b.Bytes, a.Bytes) })
+
 	var names []string
 	for _, q := range queues[:min(len(queues), maxLargest)] {
 		names = append(names, fmt.Sprintf("%s (%s)", q.Name, FormatBytes(q.Bytes)))

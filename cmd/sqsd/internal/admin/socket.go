@@ -25,6 +25,7 @@ func ListenAtSocket(dir string) (net.Listener, error) {
 	if err := os.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
+
 	var l *net.UnixListener
 	err := system.WithSocketAddress(name, func(address string) (err error) {
 		l, err = net.ListenUnix("unix", &net.UnixAddr{Net: "unix", Name: address})
@@ -33,6 +34,7 @@ func ListenAtSocket(dir string) (net.Listener, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	l.SetUnlinkOnClose(false) // the address may lead elsewhere by then
 	socket := &socketListener{l, sync.OnceFunc(func() { os.Remove(name) })}
 	if err := os.Chmod(name, 0o600); err != nil {
@@ -66,6 +68,7 @@ func (l *socketListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	caller := datadir.SocketName
 	if uid, known := system.PeerUser(conn); known {
 		caller = "uid:" + strconv.Itoa(uid)

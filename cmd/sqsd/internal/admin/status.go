@@ -134,6 +134,7 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 	if err != nil {
 		return now, err
 	}
+
 	standing := o.node.Members.LocalStatus(own)
 	var survey *health.Survey
 	var asking sync.WaitGroup
@@ -144,6 +145,7 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 	if err != nil && !some {
 		return now, err
 	}
+
 	now = Status{Node: o.node.ID, Shards: len(own), Health: survey.Verdict(), Namespaces: host.Namespaces(totals), All: totals}
 	now.InitialShards, now.TargetShards = o.node.Host.InitialShards(), standing.TargetShards
 	now.LeaderZones = o.node.Settings.View().LeaderZones
@@ -154,6 +156,7 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 	if some {
 		now.Unknown = missing.Shards
 	}
+
 	leads, votes, members := map[node.NodeID]int{}, map[node.NodeID]int{}, []node.NodeID{o.node.ID}
 	for _, t := range totals {
 		now.Queues, now.ToMove = now.Queues+t.Queues, now.ToMove+t.ToMove
@@ -167,12 +170,14 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 		}
 		members = slices.Concat(members, t.Members.Voters, t.Members.Learners)
 	}
+
 	listed := map[node.NodeID]membership.MemberStatus{}
 	for _, n := range standing.Nodes { // including nodes without a shard
 		members, listed[n.ID] = append(members, n.ID), n
 	}
 	slices.Sort(members)
 	members = slices.Compact(members)
+
 	reports := map[node.NodeID]Report{}
 	for _, id := range members {
 		n := NodeStatus{ID: id, Zone: listed[id].Zone, FormerID: listed[id].FormerID, Leads: leads[id], Votes: votes[id]}
@@ -189,11 +194,13 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 		}
 		now.Nodes = append(now.Nodes, n)
 	}
+
 	for _, t := range totals {
 		if isFull(t.Members.Voters, reports) {
 			now.LowDisk = append(now.LowDisk, t.Shard)
 		}
 	}
+
 	now.markSlowNodes()
 	now.Splitting = isSplitting(now.Health, totals)
 	now.addGroups(survey, totals)
@@ -243,6 +250,7 @@ func (n *Node) queues(r *http.Request, catalog Catalog) ([]Queue, error) {
 	if _, some := errors.AsType[*gather.PartialError](err); some && r.FormValue("partial") == "true" {
 		err = nil
 	}
+
 	list, now := []Queue{}, n.Now()
 	for i := range all {
 		list = append(list, n.describe(&all[i], now))

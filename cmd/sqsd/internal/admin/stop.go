@@ -19,6 +19,7 @@ func (n *Node) safeToStop(r *http.Request) (v health.StopVerdict, err error) {
 		}
 		ids = append(ids, id)
 	}
+
 	if len(ids) == 0 {
 		ids = append(ids, n.ID)
 	}

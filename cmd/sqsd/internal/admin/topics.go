@@ -50,6 +50,7 @@ func (n *Node) HandleTopics(mux *http.ServeMux, catalog Catalog) {
 		if _, some := errors.AsType[*gather.PartialError](err); err != nil && (!some || r.FormValue("partial") != "true") {
 			return nil, err
 		}
+
 		if target := r.FormValue("queue"); target != "" {
 			sendsToIt := func(s queue.SubscriptionStatus) bool { return s.Queue == target || s.DeadLetterQueue == target }
 			all = slices.DeleteFunc(all, func(t queue.TopicStatus) bool { return !slices.ContainsFunc(t.Subscriptions, sendsToIt) })
@@ -57,6 +58,7 @@ func (n *Node) HandleTopics(mux *http.ServeMux, catalog Catalog) {
 		if len(all) == 0 { // saves the listing of all queues
 			return nil, nil
 		}
+
 		queues, err := catalog.Queues(r.Context(), math.MaxInt, false)
 		return n.describeTopics(all, queues, err == nil), nil
 	})))

@@ -40,6 +40,7 @@ func (o *Server) trace(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "sample must be a positive integer and for must be a duration of up to 30s, as in ?sample=10&for=5s", http.StatusBadRequest)
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(r.Context(), long)
 	defer cancel()
 	traces, calls := []*ActionTrace{}, 0
@@ -52,6 +53,7 @@ func (o *Server) trace(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusConflict)
 		return
 	}
+
 	for _, trace := range traces {
 		trace.Total.sum()
 		for i := range trace.Stages {
@@ -68,6 +70,7 @@ func addTrace(traces []*ActionTrace, c *host.Traced) []*ActionTrace {
 	if i < 0 {
 		i, traces = len(traces), append(traces, &ActionTrace{Action: c.Action})
 	}
+
 	trace, last := traces[i], len(c.Steps)-1
 	trace.Total.took = append(trace.Total.took, c.Steps[last].At-c.Steps[0].At)
 	for i, step := range c.Steps[:last] {

@@ -69,6 +69,7 @@ func (n *Node) changeUsers(r *http.Request) (Users, error) {
 	if err := json.UnmarshalRead(http.MaxBytesReader(nil, r.Body, maxChangeBytes), &c); err != nil {
 		return Users{}, wire.Errorf(wire.InvalidParameterValue, "the body must be a user change in JSON, up to %d bytes", maxChangeBytes)
 	}
+
 	var warnings []string
 	if c.CreatesRoles() {
 		var rejected *wire.Error
@@ -76,6 +77,7 @@ func (n *Node) changeUsers(r *http.Request) (Users, error) {
 			return Users{}, rejected
 		}
 	}
+
 	made, behind, rejected := n.Users.Change(r.Context(), "", &c)
 	if rejected != nil {
 		n.Audit.Operator(r, c.String(), rejected)
@@ -94,6 +96,7 @@ func (n *Node) explain(r *http.Request) (found auth.Explanation, err error) {
 			return found, wire.Errorf(wire.InvalidParameterValue, "invalid from %q: must be an IP address", from)
 		}
 	}
+
 	found, rejected := n.Authorizer.Explain(r.Context(), by, r.FormValue("action"), r.FormValue("queue"), r.FormValue("topic"))
 	if rejected != nil {
 		return found, rejected

@@ -20,10 +20,12 @@ const workerConnections = 32
 func ServeWorker(port net.Listener, metrics prometheus.Gatherer, ready func() error, logger *slog.Logger) (stop func()) {
 	process := prometheus.NewRegistry()
 	process.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+
 	routes := http.NewServeMux()
 	routes.Handle("GET /health/live", healthHandler("live", func(string) error { return nil }))
 	routes.Handle("GET /health/ready", healthHandler("ready", func(string) error { return ready() }))
 	routes.Handle("GET /metrics", promhttp.HandlerFor(prometheus.Gatherers{process, metrics}, promhttp.HandlerOpts{}))
+
 	server, limited := newMetricsServer(logger, routes.ServeHTTP), limit.Listen(port, workerConnections, logger)
 	limited.Grace = MetricsGrace
 	go func() {

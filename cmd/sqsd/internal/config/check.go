@@ -24,11 +24,13 @@ func (s *Settings) check() error {
 	if s.DataDir == "" {
 		return errors.New("--data-dir is empty: specify a directory")
 	}
+
 	if s.Access == "" {
 		if s.Access = auth.Off; s.Credentials != "" {
 			s.Access = auth.Enforce
 		}
 	}
+
 	if err := s.checkListen(); err != nil {
 		return err
 	}
@@ -36,6 +38,7 @@ func (s *Settings) check() error {
 	if _, err := httpapi.NewHandler(nil, s.SQS); err != nil {
 		return err
 	}
+
 	if !regionPattern.MatchString(s.SQS.Region) {
 		return fmt.Errorf("--region %q: must consist of lowercase letters, digits and dashes, such as us-east-1", s.SQS.Region)
 	}
@@ -63,6 +66,7 @@ func (s *Settings) checkListen() error {
 	if (s.TLSCert == "") != (s.TLSKey == "") {
 		return errors.New("--tls-cert and --tls-key must be used together: set both, or neither for plain HTTP")
 	}
+
 	host, err := splitAddress(s.Listen)
 	if err != nil {
 		return fmt.Errorf("--listen %q: %w", s.Listen, err)
@@ -85,6 +89,7 @@ func (s *Settings) findSelf() {
 			s.Node = id
 		}
 	}
+
 	if s.Node != 0 || len(s.Join) == 0 {
 		return
 	}
@@ -109,12 +114,14 @@ func (s *Settings) checkPeers() error {
 	case s.Address == "":
 		s.Address = self
 	}
+
 	if s.Address == "" {
 		if len(s.Join) > 0 || s.PeerListen != "" {
 			return errors.New("--peer-address is missing: set it to the host:port at which peers can reach this node")
 		}
 		return nil
 	}
+
 	if err := cluster.CheckAddress(s.Address); err != nil {
 		return fmt.Errorf("--peer-address %q %w", s.Address, err)
 	}
@@ -134,6 +141,7 @@ func (s *Settings) checkPeerNetwork() error {
 		return errors.New("--peer-certs conflicts with --insecure-peers: use --peer-certs for mutual TLS between nodes, " +
 			"or --insecure-peers on a private network")
 	}
+
 	for _, a := range []struct{ setting, address string }{{"--peer-address", s.Address}, {"--peer-listen", s.PeerListen}} {
 		host, err := splitAddress(a.address)
 		if err != nil {

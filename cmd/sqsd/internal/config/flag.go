@@ -110,6 +110,7 @@ func oneOf[S ~string](target *S, choices ...S) func(string) error {
 		if *target = S(text); slices.Contains(choices, *target) {
 			return nil
 		}
+
 		var names []string
 		for _, c := range choices {
 			names = append(names, string(c))

@@ -29,6 +29,7 @@ func (s *Settings) Complete() error {
 			return err
 		}
 	}
+
 	err := s.check()
 	if err != nil {
 		setting, _, _ := strings.Cut(strings.TrimPrefix(err.Error(), "--"), " ")
@@ -85,11 +86,13 @@ func (s *Settings) readFile(name string) error {
 	if err != nil {
 		return fmt.Errorf("--config: %w", err)
 	}
+
 	given, lastLine := s.given(), map[string]int{}
 	for number, line := range text.Lines(content) {
 		setting, _ := parseLine(line)
 		lastLine[setting] = number
 	}
+
 	place := func(number int) string { return fmt.Sprintf("%s:%d", name, number) }
 	for number, line := range text.Lines(content) {
 		switch setting, value := parseLine(line); {
@@ -147,6 +150,7 @@ func parseLine(line string) (name, value string) {
 	if strings.HasPrefix(line, "#") {
 		return "", ""
 	}
+
 	name, rest := line, ""
 	if end := strings.IndexFunc(line, unicode.IsSpace); end >= 0 {
 		name, rest = line[:end], line[end:]

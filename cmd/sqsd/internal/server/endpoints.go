@@ -38,6 +38,7 @@ func (v *Server) abortStart(ctx context.Context, err error) error {
 	if v.peerPort != nil {
 		v.peerPort.Close()
 	}
+
 	err = v.handleFailure(ctx, err)
 	v.endpoint.Shutdown(0)
 	v.admin.Shutdown()
@@ -46,6 +47,7 @@ func (v *Server) abortStart(ctx context.Context, err error) error {
 			<-v.served // each endpoint closes its port before it reports
 		}
 	}
+
 	if v.dir != nil {
 		err = errors.Join(err, v.dir.Close())
 	}

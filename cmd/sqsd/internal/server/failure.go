@@ -54,6 +54,7 @@ func (v *Server) handleFailure(ctx context.Context, err error) error {
 	if v.loops != nil {
 		err = cmp.Or(v.daemon.CheckFiles(), err) // a store may fail for this reason before the next periodic check
 	}
+
 	switch {
 	case v.dir == nil:
 	case errors.Is(err, daemon.ErrFilesLost):
@@ -85,6 +86,7 @@ func (v *Server) rejoin(ctx context.Context, reason error) error {
 		go v.peers.Close()
 		go v.stopReplicas()
 	}
+
 	err := v.daemon.Rejoin(ctx, reason)
 	if errors.Is(err, daemon.ErrSoleSurvivor) {
 		return v.advise(err)

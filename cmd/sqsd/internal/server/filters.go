@@ -28,6 +28,7 @@ func (v *Server) logChangedFilters(ctx context.Context) (done bool) {
 	if err != nil {
 		return false
 	}
+
 	for _, t := range topics {
 		for _, s := range t.Subscriptions {
 			if change := delivery.FilterChange(&t, &s); change != "" {

@@ -97,6 +97,7 @@ func (v *Server) servePeer(w http.ResponseWriter, r *http.Request) {
 		v.clients.ServeHTTP(w, r)
 		return
 	}
+
 	out := &peerResponse{w: w, conn: http.NewResponseController(w)}
 	out.conn.EnableFullDuplex() // which HTTP/1 supports
 	switch err := v.daemon.Serve(r.Context(), r.URL.RequestURI(), r.Body, out); {

@@ -20,6 +20,7 @@ func (v *Server) notifyStarted(ctx context.Context) {
 			return
 		}
 	}
+
 	err := systemd.NotifyReady()
 	for errors.Is(err, os.ErrDeadlineExceeded) && task.Pause(ctx, goroutine.Runtime{}, interval) { // systemd has stalled
 		err = systemd.NotifyReady()

@@ -40,6 +40,7 @@ func (v *Server) openEndpoint(ctx context.Context) (err error) {
 	if err := v.openCertificates(ctx); err != nil {
 		return err
 	}
+
 	v.vote()
 	v.users.Follow(v.daemon.Settings)
 	if v.cfg.Credentials != "" {
@@ -50,6 +51,7 @@ func (v *Server) openEndpoint(ctx context.Context) (err error) {
 	if v.keys, err = encrypt.Open(ctx, v.cfg.EncryptionKeys, v.daemon.Settings, v.logger); err != nil {
 		return fmt.Errorf("--encryption-keys: %w", err)
 	}
+
 	v.endpoint = api.New(api.Config{
 		Audit: v.audit.Request, Await: v.daemon.AwaitConfirmed, WebOrigins: v.cfg.WebOrigins,
 		MaxConnections: v.files.SQS, Certificate: v.tls, Gate: v.sqsGate, Flow: v.flow, Clients: v.clients, CallerName: v.callerName,
@@ -70,6 +72,7 @@ func (v *Server) openPorts() (err error) {
 	if v.listener, removed = systemd.StoredListener(v.cfg.Listen); removed {
 		wait = releaseTime
 	}
+
 	if v.listener == nil {
 		if v.listener, err = listenWithin(wait, "--listen", v.cfg.Listen); err != nil {
 			return err
@@ -78,11 +81,13 @@ func (v *Server) openPorts() (err error) {
 			v.logger.Warn("cannot store the listener in systemd; connections will be refused during restarts", "error", err)
 		}
 	}
+
 	if v.cfg.Address != "" {
 		if v.peerPort, err = listenWithin(wait, "--peer-listen", v.cfg.PeerListen); err != nil {
 			return err
 		}
 	}
+
 	if v.cfg.MetricsListen != "" {
 		port, err := listenWithin(wait, "--metrics-listen", v.cfg.MetricsListen)
 		if err != nil {
@@ -91,6 +96,7 @@ func (v *Server) openPorts() (err error) {
 		limited := v.limited("metrics", port, v.files.Metrics)
 		limited.Grace, v.scrapePort = admin.MetricsGrace, limited
 	}
+
 	return v.openAdminPort(wait)
 }
 
@@ -130,6 +136,7 @@ func (v *Server) openAdminPort(wait time.Duration) error {
 			port, err = Listen("--admin-listen", next)
 		}
 	}
+
 	switch {
 	case err == nil:
 		v.adminPort = v.limited("admin", port, v.files.Admin)
@@ -173,6 +180,7 @@ func listenWithin(wait time.Duration, setting, address string) (net.Listener, er
 		time.Sleep(10 * time.Millisecond)
 		l, err = net.Listen("tcp", address)
 	}
+
 	switch {
 	case errors.Is(err, system.ErrInUse):
 		return nil, fmt.Errorf("%s %s: the port is in use: stop the other server or choose another port", setting, address)

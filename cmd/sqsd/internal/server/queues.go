@@ -52,9 +52,11 @@ func readQueues(cfg *Config, logger *slog.Logger) (*queuefile.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--queues: %w", err)
 	}
+
 	for _, note := range file.Warnings {
 		logger.Warn("queue file warning", "reason", note)
 	}
+
 	if cfg.Access != auth.Off {
 		for _, q := range file.Queues {
 			warnOfPolicy(logger, account, q.Resource(), q.Attributes)
@@ -85,6 +87,7 @@ func warnOfPolicy(logger *slog.Logger, account iam.Account, r wire.Resource, att
 // makeQueues creates the queues of --queues before clients are served, unless that takes long. It continues until ctx ends.
 func (v *Server) makeQueues(ctx context.Context) {
 	v.queues.backend, v.queues.logger = &fanout.Backend{Next: v.daemon.Host, Format: v.daemon.Host.FormatFor}, v.logger
+
 	made := make(chan struct{})
 	go func() {
 		serve := sync.OnceFunc(func() { close(made) })
@@ -102,6 +105,7 @@ func (v *Server) makeQueues(ctx context.Context) {
 			}
 		}
 	}()
+
 	select {
 	case <-made:
 	case <-time.After(clientsWait):
@@ -115,6 +119,7 @@ func (f *queueFileLoader) makeAll(ctx context.Context) {
 	if f.lacksMajority {
 		options.Withhold = f.withhold
 	}
+
 	err := provision.Apply(ctx, f.file, f, f, options)
 	if err == nil && len(f.newQueues) > 0 {
 		f.logger.Info("created missing queues from the queue file", "queues", len(f.newQueues))

@@ -30,6 +30,7 @@ func (f *queueFileLoader) do(ctx context.Context, req wire.Request, final ...wir
 			r := req.Resource()
 			f.logger.Info("cannot create the queues from the queue file yet; retrying", r.Kind.String(), r.Name, "reason", err)
 		}
+
 		select {
 		case <-ctx.Done():
 			return nil, ctx.Err()
@@ -71,6 +72,7 @@ func (f *queueFileLoader) Get(ctx context.Context, id queuefile.ID, withTags boo
 		ref := wire.SubscriptionRef{TopicRef: topic, ID: f.subscriptionIDs[id.Topic][id.Queue]}
 		attributes = &wire.GetSubscriptionAttributesRequest{SubscriptionRef: ref}
 	}
+
 	d := &queuefile.Definition{ID: id}
 	if d.Attributes, err = f.pairs(ctx, attributes); err == nil && withTags && tags != nil {
 		d.Tags, err = f.pairs(ctx, tags)
@@ -103,6 +105,7 @@ func (f *queueFileLoader) Create(ctx context.Context, d *queuefile.Definition) e
 	default:
 		req, _ = d.SubscribeRequest(f.file.Account) // the file is validated
 	}
+
 	_, err := f.do(ctx, req, wire.ReasonQueueQuota) // the rest of the file must not wait for one prefix
 	if hasCode(err, wire.QueueNameExists) {         // another node has created it, and added its grants
 		return nil
@@ -123,6 +126,7 @@ func (f *queueFileLoader) creation(ctx context.Context, d *queuefile.Definition)
 			}
 			f.lacking = lacking
 		}
+
 		req = &wire.CreateQueueRequest{QueueName: d.Queue, Attributes: d.Attributes, Spelling: d.Spelling}
 		for _, tag := range tags {
 			set := &wire.TagQueueRequest{QueueRef: wire.QueueRef{QueueURL: d.Queue, Name: d.Queue}, Tags: wire.Pairs{tag}, Spelling: d.Spelling}

@@ -35,10 +35,12 @@ func (v *Server) scheduleRepair(reason error) error {
 		}
 		return v.advise(fmt.Errorf("the log is damaged: %w", reason))
 	}
+
 	v.logger.Error("the data is corrupt; restarting to attempt a repair, which drops unreadable messages", "reason", reason)
 	if err := repair.Schedule(v.cfg.DataDir, reason); err != nil {
 		return v.advise(errors.Join(reason, err))
 	}
+
 	if v.repaired != nil && time.Since(v.started) < repairInterval {
 		return fmt.Errorf("%w\nThe state store is corrupt again within a minute of its repair: check the disk. The next start repairs it "+
 			"again", reason)
@@ -57,12 +59,14 @@ func (v *Server) abandon() {
 	if v.loops == nil {
 		return
 	}
+
 	closed := make(chan struct{})
 	go func() {
 		v.stopReplicas()
 		v.disk.Close() // the failure is already reported
 		close(closed)
 	}()
+
 	select {
 	case <-closed:
 	case <-time.After(closeTimeout):
@@ -80,6 +84,7 @@ func (v *Server) repairState() error {
 	if v.repaired = r; r == nil {
 		return nil
 	}
+
 	v.admin.SetDropped(r.Queues)
 	v.daemon.NoteDropped(v.admin.DroppedMessages())
 	for _, d := range r.Queues {

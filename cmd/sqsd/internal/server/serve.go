@@ -23,6 +23,7 @@ import (
 func (v *Server) Announce(w io.Writer) {
 	endpoint := v.publicURL()
 	logTriggers(v.logger, v.queues.file, endpoint)
+
 	environment, signing := "", "--no-sign-request"
 	agreed := v.daemon.Settings.View() // this node's flags may be outvoted
 	if v.cfg.Signed() || agreed.Access >= settings.Signed {
@@ -31,6 +32,7 @@ func (v *Server) Announce(w io.Writer) {
 	if v.cfg.Credentials != "" {
 		environment = "AWS_SHARED_CREDENTIALS_FILE=" + text.ShellQuote(v.cfg.Credentials) + " "
 	}
+
 	operators := ""
 	if v.adminPort != nil {
 		what := "Health checks"
@@ -49,6 +51,7 @@ Requests must be signed, but no access key exists yet. Create the first one as t
   sqsd key create root --data-dir %[1]s
 `, text.ShellQuote(dir))
 	}
+
 	fmt.Fprintf(w, `sqsd serves the SQS API at %s
 %s
   %saws sqs create-queue --queue-name hello --endpoint-url %s --region %s %s
@@ -79,6 +82,7 @@ func localAddress(l net.Listener) string {
 func (v *Server) Serve(ctx context.Context) error {
 	watching, stop := context.WithCancel(ctx)
 	v.daemon.Run(watching)
+
 	var watched, making sync.WaitGroup
 	defer watched.Wait()
 	defer stop()
@@ -89,14 +93,17 @@ func (v *Server) Serve(ctx context.Context) error {
 	if v.console != nil {
 		watched.Go(func() { v.console.Watch(watching) })
 	}
+
 	go v.notifyStarted(watching)
 	go v.warnOfChangedFilters(watching)
 	go v.keys.WatchUse(watching, v.daemon.Host)
+
 	v.adminGate.Open()
 	go func() {
 		v.makeQueues(watching)
 		v.sqsGate.Open()
 	}()
+
 	select {
 	case err := <-v.failed:
 		return v.handleFailure(ctx, err)
@@ -104,6 +111,7 @@ func (v *Server) Serve(ctx context.Context) error {
 		return err
 	case <-ctx.Done():
 	}
+
 	v.logger.Info("shutting down")
 	v.endpoint.Shutdown(v.daemon.Leave())
 	v.admin.Shutdown()
@@ -111,6 +119,7 @@ func (v *Server) Serve(ctx context.Context) error {
 	if err := saveRoutes(v.cfg.DataDir, v.peers.Routes()); err != nil {
 		v.logger.Debug("cannot save the peers' IP addresses; the next start relies on DNS", "error", err)
 	}
+
 	err := v.useStores(func() error {
 		v.stopReplicas()
 		stop()
@@ -125,6 +134,7 @@ func (v *Server) Serve(ctx context.Context) error {
 	if err != nil {
 		return v.advise(err)
 	}
+
 	return errors.Join(v.disk.Close(), v.dir.Close())
 }
 

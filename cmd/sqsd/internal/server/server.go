@@ -138,6 +138,7 @@ func Start(ctx context.Context, cfg Config, logs *logbuffer.Buffer) (*Server, er
 		failed: make(chan error, 1), clients: clients.NewTable(),
 		sqsGate: startup.NewGate(), adminGate: startup.NewGate(), served: make(chan error, 4),
 	}
+
 	ctx, v.watched = reload.WithGroup(ctx)
 	v.flow, v.files = cfg.newFlow(logger), cfg.divideFiles(logger)
 	v.admin = admin.New(health{v}, v.adminGate, logger)
@@ -150,20 +151,24 @@ func Start(ctx context.Context, cfg Config, logs *logbuffer.Buffer) (*Server, er
 		EncodedReport: func() []byte { return v.admin.EncodedReport() },
 		CPUTime:       system.CPUTime, OnJoinWait: v.reportJoinWait, Fail: func(err error) { v.fail(v.explainRejection(err)) },
 	})
+
 	var err error
 	if v.queues.file, err = readQueues(&cfg, logger); err != nil {
 		return nil, err
 	}
+
 	v.users = users.New(v.policies().Account, logger)
 	v.users.Now, v.audit.CallerName = v.daemon.Now, v.callerName
 	logger.Info(accessText[cfg.Access], "access", cfg.Access)
 	if err := v.openEndpoint(ctx); err != nil {
 		return nil, errors.Join(err, v.closePorts())
 	}
+
 	v.serveEndpoints()
 	if err := v.openData(ctx); err != nil {
 		return nil, v.abortStart(ctx, datadir.AddRemedy(err))
 	}
+
 	if v.peerPort != nil {
 		v.daemon.Members.ForgetRemoved()
 		v.peers.Start(v.limited("peer", v.peerPort, v.files.Peer))
@@ -180,16 +185,19 @@ func (v *Server) openData(ctx context.Context) (err error) {
 	for _, defect := range v.dir.Defects {
 		v.logger.Warn("deleted a leftover file in the data directory", "reason", defect)
 	}
+
 	if err := v.daemon.Claim(ctx, directory{v.dir, v.cfg.Claim}); err != nil {
 		return err
 	}
 	v.admin.SetJoinWait("")
+
 	if v.space, err = datadir.OpenSpace(v.cfg.DataDir, v.logger); err != nil {
 		return err
 	}
 	if err := v.repairState(); err != nil {
 		return v.explain(err)
 	}
+
 	v.sizes = sizesFor(v.space.Total())
 	v.disk, err = pebbledisk.OpenDisk(pebbledisk.Settings{
 		Dir: v.cfg.DataDir, FS: v.dir.FS(), CacheBytes: cacheBytes(v.cfg.budget()), LogMustExist: v.dir.HadLog(),
@@ -201,6 +209,7 @@ func (v *Server) openData(ctx context.Context) (err error) {
 	if err != nil {
 		return v.explain(err)
 	}
+
 	if err := v.useStores(func() error { return v.openReplicas(ctx) }); err != nil {
 		v.disk.Close() // may fail for the same reason
 		return v.explain(err)
@@ -219,11 +228,13 @@ func (v *Server) openReplicas(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	v.peers = v.newTransport()
 	v.users.OpenUsage(users.UsageConfig{
 		File: filepath.Join(v.cfg.DataDir, "key-uses.json"), New: d.Peers.Incarnation().Number == 1, Unsigned: !v.cfg.Signed(),
 		Others: v.askForUses,
 	})
+
 	loops := eventloop.New(eventloop.Config{
 		Count: runtime.GOMAXPROCS(0), Budget: v.flow.Budget(), Disk: v.disk.Shard, Peers: v.peers, OnFail: d.ReplicaFailed, Logger: v.logger,
 	})
@@ -232,6 +243,7 @@ func (v *Server) openReplicas(ctx context.Context) error {
 	}
 	v.loops, v.users.ClusterFormat = loops, v.clusterFormat
 	loops.Start()
+
 	v.authorizer = auth.New(auth.Config{
 		Users: v.users, Audit: v.audit,
 		Backend: &fanout.Backend{
@@ -241,6 +253,7 @@ func (v *Server) openReplicas(ctx context.Context) error {
 	d.Settings.Observe(v.authorizer.Reconfigure)
 	v.proxies = auth.NewProxyWatch(v.authorizer, v.logger, time.Now)
 	v.lister = clients.NewLister(v.clients, v.authorizer, v.peers, v.otherNodes)
+
 	n := admin.Node{
 		ID: v.dir.Node, Format: v.cfg.MaxFormat, MaxConnections: v.cfg.MaxConnections, MaxQueues: v.cfg.MetricsQueues,
 		OpenAccess: v.cfg.OpenAccess, Replicas: v.cfg.Replicas, Daemon: d, Loops: loops, Authorizer: v.authorizer,
@@ -250,6 +263,7 @@ func (v *Server) openReplicas(ctx context.Context) error {
 		API:      v.endpoint.ForOperators(auth.Operator{Authorizer: v.authorizer}, v.publicURL()),
 		Endpoint: admin.Endpoint{URL: v.publicURL(), Address: localAddress(v.listener)},
 	}
+
 	v.admin.Open(n)
 	v.openConsole(n)
 	return nil
@@ -265,6 +279,7 @@ func (v *Server) askForUses(ctx context.Context) (answers [][]byte) {
 			others = append(others, id)
 		}
 	}
+
 	all, _ := v.peers.AskAll(ctx, others, users.UsageQuery)
 	return slices.Collect(maps.Values(all))
 }

@@ -72,6 +72,7 @@ func (v *Server) configureEndpoint(s *settings.View) {
 		}
 		sqs.Principal, sqs.Verifier = v.users.Principal, verifier
 	}
+
 	// Only this node's operator knows whether a proxy guards its listener, so it does not adopt that setting.
 	forwarded := api.IgnoreForwarded
 	switch {

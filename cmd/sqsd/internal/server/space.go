@@ -22,6 +22,7 @@ func (v *Server) logLargestQueues() {
 	if err != nil {
 		return // the node is stopping
 	}
+
 	byShard, _ := v.daemon.Host.Queues(shards, math.MaxInt32, false)
 	var sizes []admin.Queue
 	for _, queues := range byShard {

@@ -54,6 +54,7 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 	if cfg.ExitWithParent {
 		v.orphaned = system.ParentExit()
 	}
+
 	var tls *certs.Pair
 	scheme := "http://"
 	if cfg.TLSCert != "" {
@@ -62,6 +63,7 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 			return nil, fmt.Errorf("--tls-cert: %w", err)
 		}
 	}
+
 	file, err := readQueues(&cfg, logger)
 	if err != nil {
 		return nil, err
@@ -74,6 +76,7 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 	if err != nil {
 		return nil, err
 	}
+
 	cfg.SQS.Clients, cfg.SQS.Exchange = v.openAdmin(table).Respond, exchangeAnyToken
 	control, mounted := v.queues.Control(), http.StripPrefix(strings.TrimSuffix(testserver.ControlPath, "/"), v.admin)
 	control.Handle(testserver.ControlPath+"queues", mounted)
@@ -81,6 +84,7 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 	control.Handle(testserver.ControlPath+"health/live", mounted)
 	control.Handle(testserver.ControlPath+"topics", mounted)
 	control.Handle(testserver.ControlPath+"console", mounted)
+
 	v.files = limit.DivideFiles(system.MaxFiles(), cfg.MaxConnections) // without a warning, which every test run would print
 	v.endpoint = api.New(api.Config{
 		SQS: cfg.SQS, TrustForwarded: cfg.TrustForwarded, WebOrigins: cfg.WebOrigins, MaxConnections: v.files.SQS, Certificate: tls,
@@ -89,6 +93,7 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 		ControlPath: testserver.ControlPath, Control: control, Console: mounted,
 		Flow: cfg.newFlow(logger), Clients: table,
 	})
+
 	if v.listener, err = Listen("--listen", cfg.Listen); err != nil {
 		return nil, err
 	}
@@ -101,6 +106,7 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 	} else if strings.HasSuffix(v.url, ":9324") { // where the CLI looks for it; other test servers must leave the port to regular ones
 		v.adminPort, _ = Listen("--admin-listen", DefaultAdminListen)
 	}
+
 	if cfg.URLFile != "" {
 		file, text := outfile.File{Name: cfg.URLFile, Stdout: os.Stdout}, v.url
 		if file.IsStdout() {
@@ -124,6 +130,7 @@ func (v *TestServer) openAdmin(table *clients.Table) *clients.Lister {
 		Mode: auth.Off, Policies: policies, Users: n.Users, Unsigned: true, Backend: v.queues.WithoutFaults(), Audit: n.Audit,
 	})
 	n.Clients = clients.NewLister(table, n.Authorizer, nil, func() []node.NodeID { return nil })
+
 	mux, id := http.NewServeMux(), admin.StandaloneID()
 	mux.HandleFunc("GET /health/", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set(admin.ClusterHeader, id.String())
@@ -132,6 +139,7 @@ func (v *TestServer) openAdmin(table *clients.Table) *clients.Lister {
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, fmt.Sprintf("%s %q", admin.NotInTestMode, r.URL.Path), http.StatusNotFound)
 	})
+
 	n.HandleMessages(mux)
 	n.HandleQueues(mux, v.queues)
 	n.HandleTopics(mux, v.queues)
@@ -139,6 +147,7 @@ func (v *TestServer) openAdmin(table *clients.Table) *clients.Lister {
 		v.console = console.New(console.Config{Node: n, Catalog: v.queues, Rights: v.cfg.Console, Logger: v.logger})
 		admin.MountConsole(mux, v.console)
 	}
+
 	v.admin = admin.Protect(mux)
 	return n.Clients
 }
@@ -163,6 +172,7 @@ func (v *TestServer) Serve(ctx context.Context) error {
 	if v.console != nil {
 		go v.console.Watch(ctx)
 	}
+
 	served := make(chan error, 2)
 	go func() { served <- v.endpoint.Serve(v.listener, v.queues, v.admin) }()
 	if v.adminPort != nil {
@@ -171,12 +181,14 @@ func (v *TestServer) Serve(ctx context.Context) error {
 		go func() { served <- web.Serve(limit.Listen(v.adminPort, v.files.Admin, v.logger)) }()
 		defer web.Close()
 	}
+
 	select {
 	case err := <-served:
 		return err
 	case <-ctx.Done():
 	case <-v.orphaned:
 	}
+
 	v.queues.EndPolls()
 	v.endpoint.Shutdown(0)
 	v.queues.Stop()

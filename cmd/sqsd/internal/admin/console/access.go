@@ -48,6 +48,7 @@ func (c *Console) caller(r *http.Request) caller {
 		}
 		by = wire.Caller{Identity: key, Access: httpapi.NewAccess(r)}
 	}
+
 	name := c.cfg.Users.User(by.Identity).Name()
 	if c.cfg.Rights == ReadWrite && c.cfg.Authorizer.IsAdmin(&by) {
 		return caller{by, name, Admin}
@@ -73,6 +74,7 @@ func (v *visit) rightsFor(owner wire.Resource, policy string) rights {
 		if !v.cfg.Authorizer.Restricts(&v.caller.Caller) {
 			return true
 		}
+
 		text := ""
 		if name == owner.Name {
 			text = policy

@@ -18,6 +18,7 @@ func create(v *visit) page {
 	if v.Method != http.MethodPost {
 		return p
 	}
+
 	req := &wire.CreateQueueRequest{QueueName: f.Name}
 	if wire.IsFIFO(f.Name) {
 		req.Attributes = req.Attributes.With(wire.AttrFIFOQueue, "true")
@@ -26,6 +27,7 @@ func create(v *visit) page {
 	if policy != "" {
 		req.Attributes = req.Attributes.With(wire.AttrRedrivePolicy, policy)
 	}
+
 	if err == nil {
 		_, err = v.do(req)
 	}
@@ -42,6 +44,7 @@ type removePage struct {
 func remove(v *visit, h *queueHead) page {
 	f := &removePage{*h, confirmationOf(wire.Queue(h.Name), "", "")}
 	p := page{template: "remove", title: h.Name, data: f}
+
 	var err *wire.Error
 	switch {
 	case v.Method != http.MethodPost:

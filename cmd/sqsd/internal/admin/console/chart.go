@@ -41,6 +41,7 @@ func newChart(title string, write func(float64) string, all ...values) chart {
 			top = max(top, ceiling(n))
 		}
 	}
+
 	c := chart{Title: title, Top: write(top)}
 	for _, v := range all {
 		l := line{Name: v.name, Path: path(v.of, top), Now: write(0), Range: write(0)}
@@ -73,6 +74,7 @@ func path(of []float64, top float64) string {
 		if i > 0 && i+1 < len(of) && of[i-1] == n && of[i+1] == n {
 			continue
 		}
+
 		command := byte('L')
 		if i == 0 {
 			command = 'M'

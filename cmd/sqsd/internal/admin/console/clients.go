@@ -41,6 +41,7 @@ func (v *visit) clientsOf(req *httpapi.ClientsRequest) *clientList {
 	defer cancel()
 	req.Caller = v.caller.Caller
 	report, err := v.cfg.Clients.List(ctx, req)
+
 	switch {
 	case err == nil:
 		report.Limit(inlineClients)

@@ -67,16 +67,19 @@ func showCluster(v *visit) page {
 	if err != nil {
 		return p // the layout reports that the node does not respond
 	}
+
 	c.Unavailable, c.UnderReplicated = len(now.ShardsIn(admin.Unavailable)), len(now.ShardsIn(admin.UnderReplicated))
 	c.CatchUps = now.CatchUps
 	if g := now.ControlGroup; g != nil {
 		c.ControlGroup = fmt.Sprintf("%s: %s", g.State, doctor.DescribeControlGroup(&g.ControlGroup))
 	}
+
 	for _, n := range now.Nodes {
 		removal, _ := v.removals.Load(n.ID)
 		leaves, _ := removal.(string)
 		c.Nodes = append(c.Nodes, nodeRow{NodeStatus: n, Address: addresses[n.ID], Self: n.ID == now.Node, Leaves: leaves})
 	}
+
 	for _, s := range now.All { // the layout lists the missing shards
 		r := shardRow{Total: s}
 		for n := range c.Nodes {
@@ -96,6 +99,7 @@ func (n *nodeRow) in(s *node.Status) (r role) {
 			n.Lag += lag.Entries
 		}
 	}
+
 	switch {
 	case slices.Contains(s.Members.Learners, n.ID):
 		n.Learns++

@@ -53,6 +53,7 @@ func (v *visit) confirmRequest(req wire.Request) *wire.Error {
 	default:
 		return nil
 	}
+
 	return v.confirm(confirmationOf(req.Resource(), action, fmt.Sprintf(loss, req.Resource().Name)))
 }
 

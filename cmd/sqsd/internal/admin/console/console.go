@@ -57,11 +57,13 @@ func New(cfg Config) *Console {
 	now := func() time.Time { return cfg.Users.Now() }
 	c := &Console{cfg: cfg, sessions: newSessions(cfg.ID, cfg.Users.Lookup, now), watch: newWatch(cfg.Catalog),
 		statusCache: &statusCache{status: cfg.Status}, pages: make(admin.Slots, maxPages), previews: make(admin.Slots, maxPreviews)}
+
 	mux := http.NewServeMux()
 	mux.Handle("GET /console/static/", http.StripPrefix("/console/", http.FileServerFS(files)))
 	mux.HandleFunc("GET /console/login", c.showLogin)
 	mux.HandleFunc("POST /console/login", c.login)
 	mux.HandleFunc("POST /console/logout", c.logout)
+
 	for path, render := range map[string]func(*visit) page{
 		"{$}": queues, "queue": onQueue("queue", showQueue), "message": onQueue("queue", showMessage),
 		"settings": onQueue("settings", settings), "redrive": onQueue("redrive", redrive), "moves": moves,
@@ -77,11 +79,13 @@ func New(cfg Config) *Console {
 	} {
 		mux.Handle("/console/"+path, c.serve(ReadWrite, render))
 	}
+
 	c.http, c.templates = mux, parseTemplates(c.timeFuncs())
 	if cfg.Test != nil { // it has neither a cluster nor users
 		mux.Handle("/console/timelines", c.serve(ReadOnly, showTimelines))
 		return c
 	}
+
 	for path, render := range map[string]func(*visit) page{"cluster": showCluster, "recovery": showRecovery, "quotas": showQuotas} {
 		mux.Handle("/console/"+path, c.serve(ReadOnly, render))
 	}
@@ -127,6 +131,7 @@ func (c *Console) serve(needed Rights, render func(*visit) page) http.Handler {
 			c.write(w, v, failed(unconfirmed.Code.Status(), unconfirmed.Text))
 			return
 		}
+
 		if needed == Admin {
 			if err := c.cfg.Users.Confirm(r.Context(), v.caller.Identity); err != nil {
 				c.write(w, v, failed(err.Code.Status(), err.Text))
@@ -134,6 +139,7 @@ func (c *Console) serve(needed Rights, render func(*visit) page) http.Handler {
 			}
 			v.caller = c.caller(r) // authenticate again, against the current users
 		}
+
 		switch {
 		case v.caller.Rights >= needed:
 		case v.caller.Rights >= ReadWrite:
@@ -149,16 +155,19 @@ func (c *Console) serve(needed Rights, render func(*visit) page) http.Handler {
 			c.write(w, v, page{template: "denied", title: "Remote access denied", status: http.StatusForbidden})
 			return
 		}
+
 		if err := c.pages.Acquire(r.Context()); err != nil {
 			c.write(w, v, failed(err.Code.Status(), err.Text))
 			return
 		}
 		defer c.pages.Release()
+
 		r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
 		if err := r.ParseForm(); err != nil {
 			c.write(w, v, failed(http.StatusBadRequest, "The form could not be parsed. It may exceed the maximum message size."))
 			return
 		}
+
 		p := render(v)
 		if v.missingConfirmation != nil {
 			p = v.askToConfirm()
@@ -179,6 +188,7 @@ func (c *Console) checkConfirmed(r *http.Request) *wire.Error {
 	case c.cfg.Unsigned() && !c.cfg.Settings.View().Confirmed:
 		return nodesettings.Unavailable(nodesettings.ErrUnconfirmed)
 	}
+
 	ctx, cancel := context.WithTimeout(r.Context(), leaderTimeout)
 	defer cancel()
 	if err := c.cfg.AwaitConfirmed(ctx); err != nil {
@@ -203,6 +213,7 @@ func (v *visit) do(req wire.Request) (wire.Response, *wire.Error) {
 	if !v.caller.may(req) {
 		return nil, wire.Errorf(wire.AccessDenied, readOnlyText)
 	}
+
 	*req.By() = v.caller.Caller
 	if v.caller.Access != nil {
 		by := *v.caller.Access
@@ -211,12 +222,14 @@ func (v *visit) do(req wire.Request) (wire.Response, *wire.Error) {
 	if err := wire.Validate(req); err != nil {
 		return nil, err
 	}
+
 	if queue.IsRead(req) {
 		return v.doRead(req)
 	}
 	if err := v.confirmRequest(req); err != nil {
 		return nil, err
 	}
+
 	defer v.watch.changed()
 	resp, err := v.cfg.Authorizer.Do(v.Context(), req)
 	v.cfg.Audit.Request(v.Request, httpapi.ObserveRequest(req, err))

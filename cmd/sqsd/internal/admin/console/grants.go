@@ -56,6 +56,7 @@ func (v *visit) doWithGrants(h *topicHead, req wire.Request, queues []string) (e
 	} else {
 		_, err = v.do(req)
 	}
+
 	if failure != nil || (err != nil && err.Code.Status() < http.StatusInternalServerError) {
 		if _, failure := editedQueues(v.policyEditor().Disallow(v.Context(), h.ARN, granted...)); failure != nil {
 			return wire.Errorf(err.Code, "%s %s", err.Text, notices[grantsRemain])
@@ -77,6 +78,7 @@ func (v *visit) revokeUnused(h *topicHead, queues ...string) (notice string) {
 			}
 		}
 	}
+
 	if err == nil {
 		unused := slices.DeleteFunc(queues, func(q string) bool { return used[q] })
 		_, err = editedQueues(v.policyEditor().Disallow(v.Context(), h.ARN, unused...))

@@ -93,6 +93,7 @@ func queues(v *visit) page {
 	p := page{template: "queues", title: "Queues", data: l}
 	all, err := v.visibleQueues()
 	p.problem, p.queues = incomplete(err), all
+
 	now, _ := v.statusCache.get(v.Context())
 	l.ToMove, l.BytesToMove, l.BytesCopied = now.ToMove, now.BytesToMove, now.BytesCopied
 	l.MayCreate = v.mayCreate(wire.QueueKind, "CreateQueue")
@@ -105,11 +106,13 @@ func queues(v *visit) page {
 		p.covers = append([]string{doctor.ShardsAwaitImport}, p.covers...)
 	}
 	p.warns = p.covers == nil // warnings would distract from an outage
+
 	topics, _ := v.topics()
 	if drops := v.drops(topics); drops != nil {
 		l.Drops, l.MoreDrops = drops[:min(len(drops), maxDrops)], max(0, len(drops)-maxDrops)
 		p.covers = append([]string{doctor.DroppedCopies}, p.covers...)
 	}
+
 	var matching []*node.QueueStatus
 	matching, l.pager = search(v, all, func(q *node.QueueStatus) string { return q.Name })
 	for _, q := range matching {
@@ -117,6 +120,7 @@ func queues(v *visit) page {
 		l.Bytes += q.Bytes
 	}
 	l.sort(v.watch, matching)
+
 	sources := map[string]int{}
 	for i := range all {
 		sources[all[i].DeadLetterQueue]++
@@ -127,6 +131,7 @@ func queues(v *visit) page {
 			topicSources[s.DeadLetterQueue]++
 		}
 	}
+
 	shown := matching[l.First:l.Last]
 	oldest := v.watch.oldest(shown)
 	for i, q := range shown {
@@ -184,6 +189,7 @@ func (l *queueList) sort(w *watch, found []*node.QueueStatus) {
 		l.Sort = ""
 		return
 	}
+
 	values := make(map[*node.QueueStatus]float64, len(found))
 	for i, value := range columns[i].values(w, found) {
 		values[found[i]] = value
@@ -199,6 +205,7 @@ func backlogPath(samples []sample) string {
 		n := float64(s.of[queueVisible]) + float64(s.of[queueInFlight]) + float64(s.of[queueDelayed])
 		backlog, limit = append(backlog, n), max(limit, n)
 	}
+
 	if limit == 0 {
 		return ""
 	}

@@ -55,6 +55,7 @@ func (c *Console) newMessage(m *triage.Message) message {
 	if m.Body.Decoded {
 		shown.Encoded = m.Payload()
 	}
+
 	if n := m.Notification; n != nil {
 		shown.Envelope, shown.TopicARN = m.Message.Body, n.TopicARN
 		_, _, shown.Topic, _ = wire.ParseTopicARN(n.TopicARN)
@@ -66,12 +67,14 @@ func (c *Console) newMessage(m *triage.Message) message {
 			shown.Facts = append(shown.Facts, namedValue{Name: "Added to the envelope", Value: n.Added})
 		}
 	}
+
 	if m.State != wire.Visible {
 		shown.Until = c.timeUntil(m.Until)
 	}
 	if wire.IsScheduled(m.Position) {
 		shown.Due = m.Until
 	}
+
 	shown.Received, _ = strconv.Atoi(get("ApproximateReceiveCount"))
 	sent, _ := strconv.ParseInt(get("SentTimestamp"), 10, 64)
 	shown.Sent = wire.Time(sent)
@@ -81,6 +84,7 @@ func (c *Console) newMessage(m *triage.Message) message {
 			shown.Facts = append(shown.Facts, namedValue{Name: f.name, Value: value})
 		}
 	}
+
 	for _, a := range m.PayloadAttributes() {
 		value := a.StringValue
 		if a.IsBinary() {
@@ -130,6 +134,7 @@ func showMessage(v *visit, h *queueHead) page {
 		gone := &messagePage{*h, message{ID: v.FormValue("id")}}
 		return page{template: "gone", title: h.Name, status: http.StatusNotFound, data: gone}
 	}
+
 	decoded, _ := triage.Filter{}.Match(m)
 	return page{template: "message", title: h.Name, data: &messagePage{*h, v.newMessage(&decoded)}}
 }
@@ -140,6 +145,7 @@ func (v *visit) message(queueName string) (*wire.PeekedMessage, *wire.Error) {
 	if err != nil || position == 0 {
 		return nil, nil
 	}
+
 	resp, rejected := v.do(&wire.PeekRequest{QueueRef: ref(queueName), After: position - 1, MaxResults: wire.Int(1)})
 	if rejected != nil {
 		return nil, rejected
@@ -182,6 +188,7 @@ func (v *visit) releaseOrDelete(h *queueHead) page {
 		}
 		return p.withError(err)
 	}
+
 	p.next = "queue?done=dropped&name=" + h.Name
 	_, err := v.do(&wire.DeleteMessageRequest{QueueRef: name, ReceiptHandle: handle})
 	if left, _ := v.message(h.Name); err == nil && left != nil {

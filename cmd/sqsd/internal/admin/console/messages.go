@@ -38,11 +38,13 @@ func (v *visit) messages(h *queueHead) *messageList {
 	if h.Messages() > messagesPerPage && h.Next > messagesPerPage {
 		l.Newest = h.Next - messagesPerPage - 1
 	}
+
 	filter, rejected := triage.NewFilter(l.Find, nil, l.State)
 	if rejected != nil {
 		l.Problem = rejected.Text
 		return l
 	}
+
 	found, err := triage.Do(v.do).Peek(h.Name).Search(filter, l.After, messagesPerPage, time.Now().Add(searchTimeout))
 	if rejected, ok := err.(*wire.Error); ok {
 		l.Problem = rejected.Text

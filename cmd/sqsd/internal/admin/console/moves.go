@@ -43,6 +43,7 @@ func (v *visit) movesFrom(queueName string) (all []move) {
 			all = append(all, move{t, from, to, rights("CancelMessageMoveTask", from)})
 		}
 	}
+
 	slices.SortStableFunc(all, func(a, b move) int {
 		if a.IsActive() != b.IsActive() {
 			if a.IsActive() {
@@ -84,6 +85,7 @@ func redrive(v *visit, h *queueHead) page {
 	if !confirmed {
 		return p.withError(err)
 	}
+
 	req := &wire.StartMessageMoveTaskRequest{SourceARN: v.arn(h.Name)}
 	if s.To != "" {
 		req.DestinationARN = v.arn(s.To)
@@ -95,6 +97,7 @@ func redrive(v *visit, h *queueHead) page {
 	default:
 		_, err = v.do(req)
 	}
+
 	p.next = "redrive?done=started&name=" + h.Name
 	return p.withError(err)
 }

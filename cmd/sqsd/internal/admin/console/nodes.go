@@ -26,9 +26,11 @@ func leave(v *visit) page {
 	case v.Method != http.MethodPost:
 		return p
 	}
+
 	if err := v.confirm(f); err != nil {
 		return p.withError(err)
 	}
+
 	r := v.Request.Clone(context.WithoutCancel(v.Context()))
 	v.removals.Store(id, "Removal in progress")
 	go v.remove(r, id)
@@ -60,6 +62,7 @@ func drain(v *visit) page {
 	if err != nil || (change != "drain" && change != "undrain") {
 		return failed(http.StatusNotFound, "The node does not exist.")
 	}
+
 	ctx, cancel := context.WithTimeoutCause(v.Context(), drainTimeout, errSlowDrain)
 	defer cancel()
 	if err := v.cfg.ChangeMember(v.Request.WithContext(ctx), change, id, func(string) {}); err != nil {

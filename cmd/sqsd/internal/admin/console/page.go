@@ -114,6 +114,7 @@ func (c *Console) write(w http.ResponseWriter, v *visit, p page) {
 			shown.Notices = append(shown.Notices, notice)
 		}
 	}
+
 	if v.caller.Rights >= ReadOnly && c.cfg.Test == nil {
 		quotas := v.tightQuotas()
 		shown.Quotas = quotas[:min(len(quotas), maxQuotaLinks)]
@@ -122,12 +123,14 @@ func (c *Console) write(w http.ResponseWriter, v *visit, p page) {
 			shown.Later = slices.DeleteFunc(slices.Clone(found), func(f doctor.Finding) bool { return f.Urgent })
 		}
 	}
+
 	var b bytes.Buffer
 	if err := c.templates[p.template].Execute(&b, shown); err != nil {
 		c.cfg.Logger.Error("cannot render console page", "page", p.template, "error", err)
 		http.Error(w, "This page could not be rendered. See the node's log for details.", http.StatusInternalServerError)
 		return
 	}
+
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(max(p.status, http.StatusOK))

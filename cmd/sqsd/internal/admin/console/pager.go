@@ -23,12 +23,14 @@ type pager struct {
 func search[T any](v *visit, all []T, name func(*T) string) (matches []*T, p pager) {
 	p = pager{Find: strings.TrimSpace(v.FormValue("find")), All: len(all)}
 	p.query = url.Values{"name": {v.FormValue("name")}, "find": {p.Find}, "sort": {v.FormValue("sort")}}
+
 	find := strings.ToLower(p.Find)
 	for i := range all {
 		if strings.Contains(strings.ToLower(name(&all[i])), find) {
 			matches = append(matches, &all[i])
 		}
 	}
+
 	p.Matches = len(matches)
 	number, _ := strconv.Atoi(v.FormValue("page"))
 	p.First = min(max(1, number)-1, max(0, p.Matches-1)/rowsPerPage) * rowsPerPage

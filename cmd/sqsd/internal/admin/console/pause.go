@@ -40,6 +40,7 @@ func pauseQueue(v *visit, h *queueHead) page {
 	if v.Method != http.MethodPost {
 		return p
 	}
+
 	setting, done := "true", "paused"
 	if v.PostFormValue("what") == "resume" {
 		setting, done = "false", "resumed"
@@ -50,6 +51,7 @@ func pauseQueue(v *visit, h *queueHead) page {
 		}
 		setting = d.String()
 	}
+
 	_, err := v.do(&wire.SetQueueAttributesRequest{QueueRef: ref(h.Name), Attributes: wire.Pairs{{Name: wire.AttrPaused, Value: setting}}})
 	p.next = "queue?done=" + done + "&name=" + h.Name
 	return p.withError(err)

@@ -40,6 +40,7 @@ func publish(v *visit, h *topicHead) page {
 		}
 		return p
 	}
+
 	if isComplete := f.read(v.Request); !isComplete {
 		return p
 	}
@@ -47,12 +48,14 @@ func publish(v *visit, h *topicHead) page {
 	if err != nil {
 		return p.withError(err)
 	}
+
 	req := &wire.PublishRequest{TopicRef: h.ref(), Entries: []wire.PublishEntry{{NewMessage: *m}}}
 	req.Entries[0].DelaySeconds = wire.OptInt{} // topics have no delays
 	req.Entries[0].SetSubject(f.Subject)
 	if v.PostForm.Has("dry-run") {
 		return p.withError(v.dryRun(f, req))
 	}
+
 	_, err = v.do(req)
 	p.next = "topic?done=published&name=" + h.Name
 	return p.withError(err)
@@ -63,6 +66,7 @@ func (v *visit) dryRun(f *publishPage, req *wire.PublishRequest) *wire.Error {
 	if err := wire.Validate(req); err != nil {
 		return err
 	}
+
 	if err := v.previews.Acquire(v.Context()); err != nil {
 		return err
 	}
@@ -70,12 +74,14 @@ func (v *visit) dryRun(f *publishPage, req *wire.PublishRequest) *wire.Error {
 	if err := v.readFilters(f.topicHead); err != nil {
 		return err
 	}
+
 	ctx, cancel := context.WithTimeout(v.Context(), previewTimeout)
 	defer cancel()
 	verdicts, err := f.DryRun(ctx, req, v.attributesOf)
 	if err != nil {
 		return asAPIError(err)
 	}
+
 	f.IsDryRun = true
 	for _, name := range []delivery.Outcome{delivery.Dropped, delivery.DeadLettered, delivery.Filtered, delivery.Delivered} {
 		if same := slices.DeleteFunc(slices.Clone(verdicts), func(v delivery.Verdict) bool { return v.Outcome != name }); len(same) > 0 {

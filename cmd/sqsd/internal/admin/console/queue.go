@@ -53,6 +53,7 @@ func (v *visit) head(tab string) (*queueHead, *wire.Error) {
 	if err != nil {
 		return nil, err
 	}
+
 	h := &queueHead{FIFO: wire.IsFIFO(name), Tab: tab, rights: rights}
 	if i, found := admin.FindQueue(all, name); found {
 		h.QueueStatus = all[i]
@@ -63,12 +64,14 @@ func (v *visit) head(tab string) (*queueHead, *wire.Error) {
 	if !h.May("GetQueueAttributes") {
 		return nil, wire.Errorf(wire.AccessDenied, "You do not have permission to view this queue.")
 	}
+
 	for i := range all {
 		if all[i].DeadLetterQueue == name {
 			h.Sources = append(h.Sources, all[i].Name)
 		}
 	}
 	h.IsDeadLetterQueue = len(h.Sources) > 0
+
 	if tab == "queue" || tab == "pause" || h.PauseEnd != 0 {
 		h.Oldest = v.watch.oldest([]*node.QueueStatus{&h.QueueStatus})[0]
 	}
@@ -136,6 +139,7 @@ func (v *visit) queueURL(name string) string {
 	if err != nil || base.Host == "" {
 		return ""
 	}
+
 	isOwnLoopback := base.Host == v.cfg.Endpoint.Address && cluster.IsLoopback(base.Hostname())
 	if reached := (&url.URL{Host: v.Host}).Hostname(); isOwnLoopback && !cluster.IsLoopback(reached) {
 		base.Host = net.JoinHostPort(reached, base.Port())

@@ -32,17 +32,20 @@ func changeQuota(v *visit) page {
 	if v.Method != http.MethodPost {
 		return page{next: "quotas"}
 	}
+
 	c := users.Change{
 		Do: "SetQuota", Prefix: v.PostFormValue("prefix"), MaxBytes: v.PostFormValue("max-bytes"), MaxQueues: v.PostFormValue("max-queues"),
 	}
 	if v.PostFormValue("do") == "remove" {
 		c.Do = "RemoveQuota"
 	}
+
 	_, behind, err := v.cfg.Users.Change(v.Context(), v.caller.Identity, &c)
 	v.cfg.Audit.Request(v.Request, &httpapi.Observed{Caller: v.caller.Identity, Action: c.String(), Err: err})
 	if err == nil && len(behind) == 0 {
 		return page{next: "quotas?done=saved"}
 	}
+
 	p := showQuotas(v)
 	if err == nil {
 		p.problem = "Warning: " + users.DescribeStale(behind) + "."
@@ -66,6 +69,7 @@ func (v *visit) visibleQuotas(all []admin.Quota) (visible []admin.Quota) {
 	if len(all) == 0 || !v.cfg.Authorizer.Restricts(&v.caller.Caller) {
 		return all
 	}
+
 	queues, _ := v.visibleQueues()
 	may := v.rightsFor(wire.Queue(""), "")
 	for _, q := range all {

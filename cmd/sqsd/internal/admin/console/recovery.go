@@ -36,6 +36,7 @@ func (v *visit) outage(now *admin.Status, queues []node.QueueStatus) *outage {
 	if len(o.Shards) == 0 || len(o.Nodes) == 0 {
 		return nil
 	}
+
 	for i := range queues {
 		switch {
 		case !slices.Contains(o.Shards, queues[i].Shard):
@@ -71,16 +72,19 @@ func showRecovery(v *visit) page {
 	if err != nil {
 		return failed(http.StatusServiceUnavailable, "No recovery can be planned: "+err.Error()+".")
 	}
+
 	r := &recoveryPage{
 		RecoveryPlan: plan, Command: doctor.RecoverCommand(&plan.Plan), Nothing: doctor.NothingToRecover,
 		ControlGroupPlan: doctor.ControlGroupPlan, Warning: doctor.SplitBrainWarning, ImportNote: doctor.ImportNote,
 		MinorityWarning: doctor.MinorityWarning(&plan.Plan), OtherClusterWarning: doctor.OtherClusterWarning(plan.OtherClusters),
 		LostDataWarning: doctor.LostDataWarning, QuarantineNote: doctor.QuarantineNote, ExportCommands: doctor.ExportCommands(&plan.Plan),
 	}
+
 	all, _ := v.watch.queues.get(v.Context())
 	for _, s := range plan.Shards {
 		r.Steps = append(r.Steps, v.recoveryStep(s, all))
 	}
+
 	p := page{template: "recovery", title: "Recovery plan", data: r, covers: []string{doctor.ShardsAwaitImport}}
 	if plan.IsNeeded() {
 		p.covers = slices.Concat(p.covers, outageProblems, []string{doctor.InMinority, doctor.RepairWaits})

@@ -58,6 +58,7 @@ func (s *selection) resolve(v *visit, queue string, plan planner) (messages []wi
 			return parseMessages(v.PostFormValue("messages")), true, nil
 		}
 	}
+
 	if !s.IsFiltered() {
 		return nil, confirmed, nil
 	}
@@ -75,10 +76,12 @@ func (s *selection) preview(v *visit, queue string, plan planner) (*triage.Plan,
 	if rejected != nil {
 		return nil, rejected
 	}
+
 	if err := v.previews.Acquire(v.Context()); err != nil {
 		return nil, err
 	}
 	defer v.previews.Release()
+
 	deadline := time.Now().Add(previewTimeout)
 	limited := triage.Do(func(req wire.Request) (wire.Response, *wire.Error) {
 		if time.Now().After(deadline) {
@@ -86,6 +89,7 @@ func (s *selection) preview(v *visit, queue string, plan planner) (*triage.Plan,
 		}
 		return v.do(req)
 	})
+
 	p, err := plan(limited.Peek(queue), filter)
 	rejected, _ = err.(*wire.Error)
 	return p, rejected
@@ -114,6 +118,7 @@ func discard(v *visit, h *queueHead) page {
 	if !confirmed {
 		return p.withError(err)
 	}
+
 	deleted, err := triage.Do(v.do).Delete(h.Name, messages)
 	if p.next = "queue?done=discarded&name=" + h.Name; deleted < len(messages) {
 		p.next = "queue?done=partly-discarded&name=" + h.Name

@@ -55,6 +55,7 @@ func send(v *visit, h *queueHead) page {
 	if v.Method != http.MethodPost {
 		return p.withError(v.prefillResend(s))
 	}
+
 	if isComplete := s.read(v.Request); !isComplete {
 		return p
 	}
@@ -62,6 +63,7 @@ func send(v *visit, h *queueHead) page {
 	if err == nil {
 		_, err = v.do(&wire.SendMessageRequest{QueueRef: ref(s.Name), NewMessage: *m})
 	}
+
 	p.next = "queue?name=" + h.Name + "&done=sent"
 	if err == nil && !m.HasLongDelay() { // the position of a scheduled message is unknown
 		p.next += fmt.Sprint("&after=", max(h.Next, 1)-1)
@@ -77,6 +79,7 @@ func (v *visit) prefillResend(s *sendPage) *wire.Error {
 	if v.FormValue("place") == "" {
 		return nil
 	}
+
 	m, err := v.message(cmp.Or(v.FormValue("of"), s.Name))
 	switch {
 	case err != nil:
@@ -86,6 +89,7 @@ func (v *visit) prefillResend(s *sendPage) *wire.Error {
 	case m.Undecryptable:
 		return wire.Errorf(wire.ServiceUnavailable, "%s", m.Message.Body)
 	}
+
 	s.Body, s.CRLF = m.Message.Body, strings.Contains(m.Message.Body, "\r\n")
 	s.Group, _ = m.Message.Attributes.Get("MessageGroupId")
 	for i := range m.Message.MessageAttributes {
@@ -106,6 +110,7 @@ func (s *messageForm) read(r *http.Request) (isComplete bool) {
 	if !s.CRLF {
 		s.Body = normalizeNewlines(s.Body)
 	}
+
 	s.Given = rowsOf(r, "attribute")
 	if r.PostForm.Has("more") { // the empty rows stay, so that each click adds some
 		s.Given = append(s.Given, make([]namedValue, max(0, min(len(r.PostForm["attribute"]), s.MaxAttributes())-len(s.Given)))...)
@@ -158,6 +163,7 @@ func (s *messageForm) message() (*wire.NewMessage, *wire.Error) {
 	if m.DelaySeconds, err = s.delay(); err != nil {
 		return nil, err
 	}
+
 	for _, row := range s.Given {
 		a := wire.MessageAttribute{Name: row.Name, DataType: cmp.Or(row.Kind, "String"), StringValue: row.Value}
 		if a.IsBinary() {

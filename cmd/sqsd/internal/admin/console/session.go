@@ -52,6 +52,7 @@ func (s *sessions) start(w http.ResponseWriter, r *http.Request, accessKey, secr
 	if !ok || subtle.ConstantTimeCompare([]byte(right.Secret), []byte(secret)) == 0 {
 		return false
 	}
+
 	right.MarkUsed()
 	end := s.now().Add(sessionLifetime)
 	until := strconv.FormatInt(end.Unix(), 10)
@@ -76,10 +77,12 @@ func (s *sessions) find(r *http.Request) (accessKey string, ok bool) {
 	if err != nil {
 		return "", false
 	}
+
 	part := strings.SplitN(cookie.Value, ".", 3)
 	if len(part) != 3 {
 		return "", false
 	}
+
 	until, err := strconv.ParseInt(part[0], 10, 64)
 	credential, known := s.lookup(r.Context(), part[2])
 	if err != nil || !known || s.now().Unix() >= until || !hmac.Equal([]byte(part[1]), []byte(s.sign(part[0], part[2], credential.Secret))) {
@@ -125,6 +128,7 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 		redirect(w, "./")
 		return
 	}
+
 	denied := wire.Errorf(wire.UnrecognizedClient,
 		"Invalid access key ID or secret. Expired keys and keys with a session token cannot log in.")
 	c.cfg.Audit.Request(r, &httpapi.Observed{Caller: r.FormValue("key"), Err: denied})

@@ -62,10 +62,12 @@ func settings(v *visit, h *queueHead) page {
 	if err := v.readSettings(s); err != nil {
 		return queueErrorPage(err)
 	}
+
 	p := page{template: "settings", title: h.Name, data: s}
 	if v.Method != http.MethodPost {
 		return p
 	}
+
 	var err *wire.Error
 	switch v.PostFormValue("form") {
 	case "tags":
@@ -75,6 +77,7 @@ func settings(v *visit, h *queueHead) page {
 	default:
 		err = v.saveAttributes(s)
 	}
+
 	p.next = "settings?done=saved&name=" + h.Name
 	return p.withError(err)
 }
@@ -85,12 +88,14 @@ func (v *visit) readSettings(s *settingsPage) *wire.Error {
 	if err != nil {
 		return err
 	}
+
 	attributes := resp.(*wire.GetQueueAttributesResponse).Attributes
 	applicable := slices.DeleteFunc(slices.Clone(queueSettings), func(a setting) bool { return a.fifo && !s.FIFO })
 	s.attributeForm = newAttributeForm(applicable, attributes)
 	s.DeadLetters = redriveOf(attributes)
 	s.DeadBefore, s.current = s.DeadLetters, attributes
 	s.ARN, _ = attributes.Get(wire.AttrQueueARN)
+
 	resp, err = v.do(&wire.ListQueueTagsRequest{QueueRef: ref(s.Name)})
 	if err != nil {
 		return err
@@ -116,6 +121,7 @@ func (v *visit) saveAttributes(s *settingsPage) *wire.Error {
 		}
 		req.Attributes = req.Attributes.With(wire.AttrRedrivePolicy, policy)
 	}
+
 	if len(req.Attributes) == 0 {
 		return nil
 	}
@@ -135,6 +141,7 @@ func (s *settingsPage) losses(changed wire.Pairs) (all []string) {
 		n, _ := strconv.Atoi(text)
 		return n
 	}
+
 	if n := seconds(changed); n >= wire.MinRetentionSeconds && n < seconds(s.current) {
 		all = append(all, fmt.Sprintf("Messages that are older than %d seconds will be deleted permanently.", n))
 	}
@@ -165,6 +172,7 @@ func (v *visit) redrivePolicy(f redriveFields) (string, *wire.Error) {
 	if !wire.IsQueueName(name) {
 		return "", wire.BadValue("Dead-letter queue", name, "It must be a queue name.")
 	}
+
 	receives, err := number("Maximum receives", f.Receives)
 	if err != nil {
 		return "", err
@@ -179,6 +187,7 @@ func (v *visit) redrivePolicy(f redriveFields) (string, *wire.Error) {
 func (v *visit) saveTags(s *settingsPage) *wire.Error {
 	current := s.Tags
 	s.Tags, s.TagsBefore = rowsOf(v.Request, "tag"), v.PostForm["had-tag"]
+
 	set := &wire.TagQueueRequest{QueueRef: ref(s.Name)}
 	for _, tag := range s.Tags {
 		// Setting an inactive tag again would activate it, which editing another tag must not do.
@@ -186,6 +195,7 @@ func (v *visit) saveTags(s *settingsPage) *wire.Error {
 			set.Tags = set.Tags.With(tag.Name, tag.Value)
 		}
 	}
+
 	gone := &wire.UntagQueueRequest{QueueRef: ref(s.Name)}
 	for _, key := range s.TagsBefore {
 		if !slices.ContainsFunc(s.Tags, func(tag namedValue) bool { return tag.Name == key }) {

@@ -42,6 +42,7 @@ func (v *visit) findings(queues []node.QueueStatus, quotas []admin.Quota) []doct
 	if queues == nil && f.IsShortOfSpace() {
 		queues, _ = v.visibleQueues()
 	}
+
 	defaultLimit := v.cfg.MaxQueueBytes()
 	for i := range queues {
 		if q := &queues[i]; q.Bytes > 0 || q.DeadLetterQueue != "" {

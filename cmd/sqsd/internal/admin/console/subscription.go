@@ -64,6 +64,7 @@ func subscribe(v *visit, h *topicHead) page {
 	if v.Method != http.MethodPost {
 		return p
 	}
+
 	change, err := v.subscriptionChange(f)
 	if err == nil {
 		err = v.checkQueue("Queue", f.Queue)
@@ -75,6 +76,7 @@ func subscribe(v *visit, h *topicHead) page {
 		req := &wire.SubscribeRequest{TopicRef: h.ref(), Protocol: "sqs", Endpoint: v.arn(f.Queue), SubscriptionChange: change}
 		err = v.doWithGrants(h, req, f.grants())
 	}
+
 	p.next = f.address() + "&done=subscribed"
 	return p.withError(err)
 }
@@ -91,6 +93,7 @@ func showSubscription(v *visit, h *topicHead) page {
 	if v.Method != http.MethodPost {
 		return p
 	}
+
 	var err *wire.Error
 	if target := h.subscriptionRef(f.Existing); v.PostForm.Has("unsubscribe") {
 		p.next = "topic?done=unsubscribed&name=" + h.Name
@@ -103,6 +106,7 @@ func showSubscription(v *visit, h *topicHead) page {
 		}
 		p.next = f.address() + "&done=saved"
 	}
+
 	if err == nil {
 		p.next += v.revokeUnused(h, queuesOf(*f.Existing)...)
 	}

@@ -36,6 +36,7 @@ func onTopic(tab string, render func(*visit, *topicHead) page) func(*visit) page
 		if i < 0 {
 			return failed(http.StatusNotFound, "The topic does not exist, its shard is unreachable, or you do not have permission to view it.")
 		}
+
 		in := v.inspector()
 		h := &topicHead{
 			Topic: in.describe(all[i]), inspector: in, ARN: v.cfg.ARN(wire.Topic(name)),
@@ -60,12 +61,14 @@ type topicPage struct {
 func showTopic(v *visit, h *topicHead) page {
 	matches, pages := search(v, h.Subscriptions, func(s *delivery.Subscription) string { return s.Queue + " " + s.DeadLetterQueue })
 	slices.SortStableFunc(matches, func(a, b *delivery.Subscription) int { return cmp.Compare(urgency(b), urgency(a)) })
+
 	all := v.watch.trend(wire.Topic(h.Name))
 	charts := []chart{
 		newChart("Messages per second", rateText,
 			topicPublished.rates("published", all), topicDelivered.rates("delivered", all), topicFiltered.rates("filtered", all)),
 		newChart("Refused copies per second", rateText, topicDeadLettered.rates("dead-lettered", all), topicDropped.rates("dropped", all)),
 	}
+
 	clients := v.clientsOf(&httpapi.ClientsRequest{Topic: h.Name})
 	return page{template: "topic", title: h.Name, data: &topicPage{h, pages, charts, matches[pages.First:pages.Last], clients}}
 }
@@ -101,6 +104,7 @@ func createTopic(v *visit) page {
 	if v.Method != http.MethodPost {
 		return p
 	}
+
 	req := &wire.CreateTopicRequest{Name: f.Name, Attributes: f.read(v.Request)}
 	if wire.IsFIFO(f.Name) {
 		req.Attributes = req.Attributes.With(wire.AttrFIFOTopic, "true")

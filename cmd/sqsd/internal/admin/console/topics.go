@@ -111,6 +111,7 @@ func (v *visit) drops(topics []queue.TopicStatus) (all []drop) {
 		if t.Dropped == 0 {
 			continue
 		}
+
 		described, explained := in.describe(t), len(all)
 		for _, s := range described.Subscriptions {
 			d := drop{topicLink: topicLink{t.Name, s.Queue}, Copies: s.Copies}
@@ -126,6 +127,7 @@ func (v *visit) drops(topics []queue.TopicStatus) (all []drop) {
 				all = append(all, d)
 			}
 		}
+
 		if described.OldFormat && len(all) == explained {
 			d := drop{topicLink: topicLink{Topic: t.Name}, Copies: queue.Copies{Dropped: t.Dropped}}
 			for _, s := range described.Subscriptions {
@@ -135,6 +137,7 @@ func (v *visit) drops(topics []queue.TopicStatus) (all []drop) {
 			all = append(all, d)
 		}
 	}
+
 	slices.SortStableFunc(all, func(a, b drop) int { return cmp.Compare(b.DroppedAt, a.DroppedAt) })
 	return all
 }

@@ -62,6 +62,7 @@ func (t *trend) add(s sample) {
 			return
 		}
 	}
+
 	*t = append(*t, s)
 	for len(*t) > 1 && (*t)[1].at+trendSamples <= s.at+1 {
 		*t = (*t)[1:]

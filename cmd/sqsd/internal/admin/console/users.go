@@ -51,6 +51,7 @@ func showUsers(v *visit) page {
 		Key: v.FormValue("key"), Action: v.FormValue("action"), Queue: v.FormValue("queue"), Topic: v.FormValue("topic"),
 	}
 	p := page{template: "users", title: "Users", data: u}
+
 	if v.Method == http.MethodPost {
 		err := v.changeUsers(u)
 		if err == nil && u.Made == nil && len(u.Behind) == 0 && u.Warning == "" {
@@ -59,6 +60,7 @@ func showUsers(v *visit) page {
 		}
 		p = p.withError(err)
 	}
+
 	all, behind, err := v.cfg.Users.List(v.Context())
 	if err != nil {
 		return failed(http.StatusInternalServerError, err.Error())
@@ -67,6 +69,7 @@ func showUsers(v *visit) page {
 	for _, user := range all.Users {
 		u.Users = append(u.Users, userRow{user, policiesOf(user)})
 	}
+
 	if u.Action != "" && v.Method != http.MethodPost {
 		by := &wire.Caller{Identity: u.Key, Access: httpapi.NewAccess(v.Request)}
 		decision, err := v.cfg.Authorizer.Explain(v.Context(), by, u.Action, u.Queue, u.Topic)
@@ -84,6 +87,7 @@ func (v *visit) changeUsers(u *usersPage) (err *wire.Error) {
 	if c.Role = v.PostFormValue("role"); c.CreatesRoles() {
 		return wire.Errorf(wire.InvalidParameterValue, "Create roles with sqsd role set.")
 	}
+
 	var current []users.Policy
 	if c.Do == "SetPolicies" {
 		all, _, bad := v.cfg.Users.List(v.Context())
@@ -95,9 +99,11 @@ func (v *visit) changeUsers(u *usersPage) (err *wire.Error) {
 		}
 		c.Policies = chosen(current, v.PostForm["policy"])
 	}
+
 	if err := v.confirmChange(c, current); err != nil {
 		return err
 	}
+
 	u.Made, u.Behind, err = v.cfg.Users.Change(v.Context(), v.caller.Identity, c)
 	u.For = c.User
 	if err == nil {
@@ -112,12 +118,14 @@ func (v *visit) confirmChange(c *users.Change, current []users.Policy) *wire.Err
 	ofUser := func(action, loss string) *wire.Error {
 		return v.confirm(confirmation{Action: action, Loss: "User " + c.User + " " + loss, What: "user name", Name: c.User})
 	}
+
 	var removed []string
 	for _, p := range current {
 		if !slices.Contains(c.Policies, p) {
 			removed = append(removed, p.Name)
 		}
 	}
+
 	switch {
 	case c.Do == "RemoveUser":
 		return ofUser("Remove user", "will be deleted permanently, with its access keys and policies.")

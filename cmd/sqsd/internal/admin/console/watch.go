@@ -64,6 +64,7 @@ func (w *watch) sample(ctx context.Context) {
 	for _, t := range totals {
 		applied[t.Shard], hasTopics = t.Applied, hasTopics || t.Topics > 0
 	}
+
 	changed := err != nil || !maps.Equal(applied, w.sampled)
 	var current map[wire.Resource]counts
 	if changed {
@@ -71,9 +72,11 @@ func (w *watch) sample(ctx context.Context) {
 			applied = nil
 		}
 	}
+
 	if w.sampled = applied; err != nil && !isPartial(err) {
 		return // the trends pause meanwhile
 	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.now++; changed {
@@ -90,6 +93,7 @@ func (w *watch) measure(ctx context.Context, hasTopics bool) (map[wire.Resource]
 	if !hasTopics {
 		return current, err
 	}
+
 	topics, topicsErr := w.catalog.Topics(ctx)
 	for _, t := range topics[:min(len(topics), maxTrends)] {
 		current[wire.Topic(t.Name)] = topicCounts(t.FanOut)

@@ -46,6 +46,7 @@ func longBackoff(_ *Facts, q *admin.Queue) string {
 	if q.MaxReceives > 0 {
 		retries = q.MaxReceives - 1
 	}
+
 	var total time.Duration
 	for n, wait := 0, b.Initial; n < retries && wait > 0; n++ {
 		total, wait = total+wait, min(wait*time.Duration(b.Factor)/100, b.Max)

@@ -52,6 +52,7 @@ func Examine(f *Facts) []Finding {
 	if f.verdict, f.presented = f.Health, map[subject]bool{}; f.verdict == nil {
 		f.verdict = olderVerdict(&f.Status)
 	}
+
 	f.exists, f.targets = map[string]bool{}, map[string]bool{}
 	for _, q := range f.QueueList {
 		f.exists[q.Name], f.targets[q.DeadLetterQueue] = true, true
@@ -62,6 +63,7 @@ func Examine(f *Facts) []Finding {
 		}
 	}
 	f.complete = len(f.QueueList) == f.Queues && len(f.Unknown) == 0 && len(f.AwaitingImport()) == 0
+
 	noted := f.run(notices, true) // first, because the last check reports whatever has not been presented
 	return append(f.run(checks, false), noted...)
 }

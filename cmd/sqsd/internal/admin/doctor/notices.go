@@ -70,6 +70,7 @@ func redriveCycles(f *Facts) (found []string) {
 			unvisited[q.Name] = q.DeadLetterQueue
 		}
 	}
+
 	for _, q := range f.QueueList {
 		var path []string
 		name := q.Name
@@ -89,6 +90,7 @@ func shortDeadLetterRetention(f *Facts) (found []string) {
 	for _, q := range f.QueueList {
 		retention[q.Name] = q.Retention
 	}
+
 	for _, q := range f.QueueList {
 		if kept := retention[q.DeadLetterQueue]; kept > 0 && kept < q.Retention {
 			found = append(found, fmt.Sprintf("queue %s: %v, but %s has %v", q.DeadLetterQueue, seconds(kept), q.Name, seconds(q.Retention)))

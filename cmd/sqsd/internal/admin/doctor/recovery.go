@@ -94,6 +94,7 @@ func Cost(s recovery.ShardPlan) (kept string, risks []string) {
 	if s.Survivor == 0 {
 		return "Nothing is kept:", []string{"all its queues and messages are lost, unless a backup or quarantined data has them"}
 	}
+
 	risks = []string{
 		"messages sent or moved here since then may be lost",
 		"messages deleted since then may be delivered again",

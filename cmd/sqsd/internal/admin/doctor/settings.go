@@ -17,6 +17,7 @@ func unlessOutvoted(compare func(*Facts) []string, flags ...string) func(*Facts)
 		flag, _, _ := strings.Cut(mismatch, " ")
 		return slices.Contains(flags, flag)
 	}
+
 	return func(f *Facts) []string {
 		rest := *f
 		rest.Nodes = slices.DeleteFunc(slices.Clone(f.Nodes), func(n admin.NodeStatus) bool {
@@ -37,6 +38,7 @@ func partialProfiles(f *Facts) (found []string) {
 			}
 		}
 	}
+
 	for _, p := range slices.Sorted(maps.Keys(holders)) {
 		if len(holders[p]) < reporting {
 			found = append(found, p+": only on "+strings.Join(holders[p], ", "))

@@ -56,6 +56,7 @@ func DescribeControlGroup(g *membership.ControlGroup) string {
 	if len(g.Voters) == 0 {
 		return "no reachable replica"
 	}
+
 	text := "voters " + List(g.Voters, ", ")
 	if len(g.Voters) < g.Replicas {
 		text += fmt.Sprintf(" (%d of %d)", len(g.Voters), g.Replicas)
@@ -77,6 +78,7 @@ func zonesWithQuorums(f *Facts) (found []string) {
 			nodes[n.Zone] = append(nodes[n.Zone], n.ID)
 		}
 	}
+
 	for _, zone := range slices.Sorted(maps.Keys(nodes)) {
 		stopped := 0
 		for _, s := range f.ShardList {
@@ -100,12 +102,14 @@ func machinesWithQuorums(f *Facts) (found []string) {
 			nodes[machine] = append(nodes[machine], n.ID)
 		}
 	}
+
 	for _, machine := range slices.Sorted(maps.Keys(nodes)) {
 		here := nodes[machine]
 		isAtRisk := func(voters []node.NodeID) bool {
 			shared := slices.DeleteFunc(slices.Clone(voters), func(id node.NodeID) bool { return !slices.Contains(here, id) })
 			return len(shared) > 1 && topology.LosesQuorum(voters, shared)
 		}
+
 		var groups []string
 		if n := len(slices.DeleteFunc(slices.Clone(f.ShardList), func(s admin.ShardStatus) bool { return !isAtRisk(s.Voters) })); n > 0 {
 			groups = append(groups, fmt.Sprintf("%d of %s", n, plural.Count(f.Shards, "shard")))
@@ -113,6 +117,7 @@ func machinesWithQuorums(f *Facts) (found []string) {
 		if f.ControlGroup != nil && isAtRisk(f.ControlGroup.Voters) {
 			groups = append(groups, "the control group")
 		}
+
 		if len(groups) > 0 {
 			found = append(found, fmt.Sprintf("%s (nodes %s): %s", machine, List(here, ", "), strings.Join(groups, " and ")))
 		}

@@ -65,6 +65,7 @@ func (f *Facts) largestQueues() string {
 	for _, s := range f.ShardList {
 		elsewhere[s.ID] = len(short) > 0 && !slices.ContainsFunc(slices.Concat(s.Voters, s.Learners), isShort)
 	}
+
 	names := admin.NameLargest(slices.DeleteFunc(slices.Clone(f.sizes()), func(q admin.Queue) bool { return elsewhere[q.Shard] }))
 	return when(names != "", "; find the clients of the largest queues%s with sqsd queue clients: %s",
 		when(f.HideNames, " that you may see"), names)
@@ -80,6 +81,7 @@ func limitedQueues(matches func(*admin.Queue) bool, forSources string) func(*Fac
 				sources[q.LimitedBy()] = append(sources[q.LimitedBy()], q.Name)
 			}
 		}
+
 		for i := range all {
 			if q := &all[i]; matches(q) {
 				resume := when(q.Paused, ", and paused: run sqsd queue resume %s", q.Name)

@@ -53,6 +53,7 @@ func droppedCopies(f *Facts) []string {
 		return []string{fmt.Sprintf("%s for %s in total, most recently because %v",
 			plural.Count(s.Dropped, "copy"), s.Queue, s.Refusals[len(s.Refusals)-1])}
 	})
+
 	return append(found, present(health.DroppedCopies, func(f *Facts, p health.Problem) string {
 		rest := slices.DeleteFunc(slices.Clone(p.Shards), func(id node.ShardID) bool { return explained[id] })
 		if len(rest) == 0 && len(explained) > 0 {
@@ -97,6 +98,7 @@ func deadLetters(f *Facts) []string {
 			}
 		}
 	}
+
 	return queues(func(f *Facts, q *admin.Queue) string {
 		return when(f.targets[q.Name] && q.Visible > 0, "%s%s", plural.Count(q.Visible, "message"), firstOf(causes[q.Name]))
 	})(f)

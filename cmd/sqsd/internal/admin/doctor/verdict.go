@@ -138,6 +138,7 @@ func olderVerdict(s *admin.Status) *health.Verdict {
 	shards := func(kind health.Kind, ids ...node.ShardID) {
 		v.Problems = append(v.Problems, health.Problem{Kind: kind, Shards: ids})
 	}
+
 	shards(health.NoReplica, s.Unknown...)
 	shards(health.NoQuorum, s.Leaderless...)
 	shards(health.AwaitsImport, s.AwaitingImport()...)
@@ -149,6 +150,7 @@ func olderVerdict(s *admin.Status) *health.Verdict {
 	} else if g != nil && g.State == admin.UnderReplicated {
 		shards(health.UnderReplicated, node.ControlShard)
 	}
+
 	for _, n := range s.Nodes {
 		addIf := func(found bool, kind health.Kind, detail string) {
 			if found {

@@ -28,9 +28,11 @@ func Decode(body string) Body {
 	if text, ok := decodeBase64(body); ok && (len(body) >= minEncodedText || (isContainer(text) && jsontext.Value(text).IsValid())) {
 		b.Text, b.Decoded = text, true
 	}
+
 	if !isContainer(b.Text) {
 		return b
 	}
+
 	value := jsontext.Value(b.Text)
 	opened, isEnvelope := openKombuEnvelope(value)
 	if isEnvelope {
@@ -65,6 +67,7 @@ func openKombuEnvelope(value jsontext.Value) (jsontext.Value, bool) {
 	if !bytes.Contains(value, []byte(`"body_encoding"`)) { // spares other messages a second parse
 		return nil, false
 	}
+
 	var envelope struct {
 		Body       jsontext.Value `json:"body"`
 		Properties struct {
@@ -75,6 +78,7 @@ func openKombuEnvelope(value jsontext.Value) (jsontext.Value, bool) {
 	if json.Unmarshal(value, &envelope) != nil || envelope.Properties.Encoding != "base64" || json.Unmarshal(envelope.Body, &encoded) != nil {
 		return nil, false
 	}
+
 	text, ok := decodeBase64(encoded)
 	if !ok {
 		return nil, false

@@ -16,6 +16,7 @@ func (do Do) Redrive(req *wire.StartMessageMoveTaskRequest, selection []wire.Mes
 	if err := cmp.Or(checkSelection(selection), wire.Validate(req)); err != nil {
 		return err
 	}
+
 	for ; len(selection) > 0; selection = selection[:len(selection)-1] {
 		newest := selection[len(selection)-1]
 		page, err := do.Peek(req.Source).WithoutScheduled()(newest.Position-1, 1)
@@ -26,9 +27,11 @@ func (do Do) Redrive(req *wire.StartMessageMoveTaskRequest, selection []wire.Mes
 			break
 		}
 	}
+
 	if len(selection) == 0 { // a task without positions would move all messages
 		return invalid("Nothing was moved: the selected messages are no longer in the queue, or wait for a long delay.")
 	}
+
 	for _, m := range selection {
 		req.Positions = append(req.Positions, m.Position)
 	}
@@ -59,6 +62,7 @@ func checkSelection(selection []wire.MessageRef) *wire.Error {
 	if len(selection) == 0 || len(selection) > MaxSelected {
 		return invalid("Select 1 to %d messages, not %d.", MaxSelected, len(selection))
 	}
+
 	previous := uint64(0)
 	for _, m := range selection {
 		if m.Position <= previous || !wire.IsMessageID(m.ID) {

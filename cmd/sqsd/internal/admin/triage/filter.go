@@ -36,12 +36,14 @@ func NewFilter(text string, ids []string, state string) (Filter, *wire.Error) {
 	if len(f.text) > maxFilterBytes {
 		return f, invalid("The search text has %d bytes, but the limit is %d.", len(f.text), maxFilterBytes)
 	}
+
 	// A line that was copied from an excerpt may include its ellipses.
 	for _, variant := range []string{f.text, unescape(f.text), unescape(strings.Trim(f.text, "…"))} {
 		if needle := normalize(variant); needle != "" && !slices.Contains(f.needles, needle) {
 			f.needles = append(f.needles, needle)
 		}
 	}
+
 	for _, typed := range ids {
 		id := strings.ToLower(strings.TrimSpace(typed))
 		if !wire.IsMessageID(id) {
@@ -49,6 +51,7 @@ func NewFilter(text string, ids []string, state string) (Filter, *wire.Error) {
 		}
 		f.ids[id] = true
 	}
+
 	word := strings.NewReplacer("-", " ", "_", " ").Replace(strings.ToLower(strings.TrimSpace(state)))
 	if word == InBackoff || word == "backoff" {
 		f.state, f.onlyBackoff = wire.InFlight, true
@@ -110,15 +113,18 @@ func (f Filter) Match(peeked *wire.PeekedMessage) (m Message, ok bool) {
 		(len(f.ids) > 0 && !f.ids[peeked.Message.MessageID] && !f.ids[publishedIDOf(peeked)]) {
 		return m, false
 	}
+
 	m = Message{PeekedMessage: *peeked, Notification: ParseNotification(peeked.Message.Body)}
 	for n := m.Notification; n != nil && len(m.envelopes) < maxEnvelopes; n = ParseNotification(n.Message) {
 		m.envelopes = append(m.envelopes, n)
 	}
 	m.Body = Decode(m.Payload())
+
 	if f.text == "" {
 		m.Excerpt = Excerpt{Field: "body", After: oneLine(shorten(m.Body.Text, maxStart))}
 		return m, true
 	}
+
 	if m.Excerpt, ok = f.inContent(&m); !ok {
 		m.Excerpt, ok = f.inGenerated("message ID", m.Message.MessageID, m.Message.Attributes)
 	}
@@ -145,6 +151,7 @@ func (f Filter) inContent(m *Message) (Excerpt, bool) {
 			}
 		}
 	}
+
 	for _, a := range m.PayloadAttributes() {
 		text := a.Name + "=" + a.StringValue
 		if label := "(" + a.DataType + "):"; strings.Contains(f.text, label) { // as the CLI prints it
@@ -154,6 +161,7 @@ func (f Filter) inContent(m *Message) (Excerpt, bool) {
 			return e, true
 		}
 	}
+
 	for _, n := range m.envelopes {
 		if e, ok := f.in("subject", n.Subject); ok {
 			return e, true
@@ -162,6 +170,7 @@ func (f Filter) inContent(m *Message) (Excerpt, bool) {
 			return e, true
 		}
 	}
+
 	group, _ := m.Message.Attributes.Get("MessageGroupId")
 	return f.in("group ID", group)
 }
@@ -190,6 +199,7 @@ func (f Filter) inGenerated(idField, id string, system wire.Pairs) (Excerpt, boo
 	if len(needle) >= minIDPrefix && strings.HasPrefix(id, needle) {
 		return excerpt(idField, id, 0, len(needle)), true
 	}
+
 	for _, a := range system {
 		rest, isNamed := strings.CutPrefix(needle, strings.ToLower(a.Name))
 		isNamed = isNamed && len(rest) > 1 && (rest[0] == '=' || rest[0] == ':')

@@ -43,6 +43,7 @@ func ParseNotification(body string) *Notification {
 	if !strings.Contains(body, `"UnsubscribeURL"`) { // spares other messages a parse
 		return nil
 	}
+
 	var e snsEnvelope
 	if json.Unmarshal([]byte(body), &e) != nil || e.Type != "Notification" {
 		return nil
@@ -50,6 +51,7 @@ func ParseNotification(body string) *Notification {
 	if _, _, _, ok := wire.ParseTopicARN(e.TopicARN); !ok || !wire.IsMessageID(e.MessageID) {
 		return nil
 	}
+
 	n := &Notification{TopicARN: e.TopicARN, MessageID: e.MessageID, SequenceNumber: e.SequenceNumber, Subject: e.Subject, Message: e.Message}
 	n.Added = Decode(string(e.Added)).Text
 	for _, name := range slices.Sorted(maps.Keys(e.MessageAttributes)) {

@@ -64,6 +64,7 @@ func (peek Peek) PlanRedrive(f Filter, fifo bool, destination string, isMissing 
 			if _, known := missing[e.Destination]; !known {
 				missing[e.Destination] = isMissing(e.Destination)
 			}
+
 			switch {
 			case e.State != wire.Visible:
 				e.Reason = "it is " + e.StateName()
@@ -75,6 +76,7 @@ func (peek Peek) PlanRedrive(f Filter, fifo bool, destination string, isMissing 
 				e.Reason = "an earlier message of its group stays"
 			}
 		}
+
 		if fifo && (e == nil || e.Reason != "") {
 			blocked[strings.Clone(group)] = true
 		}
@@ -89,6 +91,7 @@ func (peek Peek) plan(f Filter, review func(*wire.Message, *Entry)) (*Plan, erro
 		if err != nil {
 			return nil, err
 		}
+
 		var e *Entry
 		if m, ok := f.Match(peeked); ok {
 			ref := wire.MessageRef{Position: m.Position, ID: strings.Clone(m.Message.MessageID)}
@@ -104,6 +107,7 @@ func (peek Peek) plan(f Filter, review func(*wire.Message, *Entry)) (*Plan, erro
 		case len(p.Skipped) < MaxSelected:
 			p.Skipped = append(p.Skipped, *e)
 		}
+
 		if len(f.ids) == 0 {
 			continue
 		}
@@ -115,6 +119,7 @@ func (peek Peek) plan(f Filter, review func(*wire.Message, *Entry)) (*Plan, erro
 			break
 		}
 	}
+
 	p.Missing = slices.Sorted(maps.Keys(unseen))
 	return p, nil
 }

@@ -77,6 +77,7 @@ func (peek Peek) Search(f Filter, after uint64, limit int, deadline time.Time) (
 	if f.IsEmpty() {
 		pageSize = min(limit+1, pageSize)
 	}
+
 	for peeked, err := range peek.scan(after, int32(pageSize)) {
 		if err != nil {
 			return r, err
@@ -85,6 +86,7 @@ func (peek Peek) Search(f Filter, after uint64, limit int, deadline time.Time) (
 		if r.More = len(r.Messages) == limit || stopsEarly; r.More {
 			break
 		}
+
 		r.Last, r.Scanned = peeked.Position, r.Scanned+1
 		if m, ok := f.Match(peeked); ok {
 			r.Messages = append(r.Messages, m)
@@ -107,6 +109,7 @@ func (peek Peek) End() (end uint64, err error) {
 		default:
 			end = page.Messages[0].Position
 		}
+
 		if passed {
 			step /= 2
 		} else {

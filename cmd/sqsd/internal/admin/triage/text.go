@@ -62,6 +62,7 @@ func normalized(text string) iter.Seq2[int, rune] {
 				inSpace = true
 				continue
 			}
+
 			isPunctuation := r == '{' || r == '}' || r == '[' || r == ']' || r == ':' || r == ','
 			if (inSpace && !isPunctuation && !afterPunctuation && !yield(at, ' ')) || !yield(at, unicode.ToLower(unicode.ToUpper(r))) {
 				return

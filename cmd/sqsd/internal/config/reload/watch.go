@@ -98,6 +98,7 @@ func (w *watcher) look() {
 		info, _ := os.Stat(f.Name)
 		now = append(now, info)
 	}
+
 	settled := slices.EqualFunc(now, w.seen, same)
 	w.seen = now
 	w.again = slices.EqualFunc(now, w.read, same)
@@ -130,6 +131,7 @@ func (w *watcher) load() error {
 	if w.failed = time.Now(); err == nil {
 		w.complaint, w.failed = "", time.Time{}
 	}
+
 	for _, f := range before {
 		if err != nil && !slices.Contains(w.files, f) {
 			info, _ := os.Stat(f.Name)
@@ -137,6 +139,7 @@ func (w *watcher) load() error {
 		}
 	}
 	w.seen = w.read
+
 	var invalid *string
 	if err != nil && len(w.files) > 0 {
 		invalid = new(w.files[0].Name)
@@ -152,6 +155,7 @@ func (w *watcher) open(f File) (content string, err error) {
 	if err != nil {
 		return "", err
 	}
+
 	if !info.Mode().IsRegular() {
 		return "", fmt.Errorf("%s is not a regular file", f.Name) // reading a pipe could block forever
 	}

@@ -31,10 +31,12 @@ func Origin(text string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	u, err := URL(strings.TrimSuffix(strings.ToLower(text), "/"))
 	if err != nil || u.String() != u.Scheme+"://"+u.Host || strings.ContainsFunc(u.Host, func(r rune) bool { return r > '~' }) {
 		return "", errors.New("must be a web origin, such as http://localhost:3000")
 	}
+
 	if (u.Scheme == "http" && u.Port() == "80") || (u.Scheme == "https" && u.Port() == "443") {
 		u.Host = strings.TrimSuffix(u.Host, ":"+u.Port())
 	}

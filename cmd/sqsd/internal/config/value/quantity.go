@@ -22,6 +22,7 @@ func Duration(text string) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
+
 	hours := days.ReplaceAllStringFunc(text, func(all string) string {
 		n, _ := strconv.ParseFloat(days.FindStringSubmatch(all)[1], 64)
 		return strconv.FormatFloat(24*n, 'f', -1, 64) + "h"
@@ -29,6 +30,7 @@ func Duration(text string) (time.Duration, error) {
 	if spaced.MatchString(hours) {
 		hours = strings.ReplaceAll(hours, " ", "")
 	}
+
 	d, err := time.ParseDuration(hours)
 	if err != nil && strings.ContainsFunc(text, unicode.IsLetter) {
 		d, err = wire.ParseDuration(text)

@@ -15,6 +15,7 @@ func TagFault(queue, tag, text, attribute string) string {
 	if !found {
 		return ""
 	}
+
 	inEffect := s.InEffect(attribute, text)
 	command := fmt.Sprintf("sqsd queue set %s --%s", queue, s.Flag())
 	switch canonical, err := s.Parse(queue, text); {
@@ -42,6 +43,7 @@ func UnknownTag(tag string) string {
 	case wire.AttrRetryNow:
 		return problem + ": use sqsd queue retry"
 	}
+
 	known := wire.SettingTags()
 	if likely := spelling.DidYouMean("", tag, known); likely != "" {
 		return problem + likely

@@ -52,6 +52,7 @@ func Clean(text string) (string, error) {
 	case first == '$' || first == '%' || strings.Contains(text, "${") || strings.Contains(text, "$("):
 		return "", errors.New("contains an unexpanded variable: replace it with its value")
 	}
+
 	for _, r := range text {
 		if unicode.IsControl(r) || (unicode.Is(unicode.Cf, r) && !joins(r)) || (unicode.IsSpace(r) && r != ' ' && r != ideographicSpace) {
 			return "", fmt.Errorf("contains the invisible character %U: retype the value", r)

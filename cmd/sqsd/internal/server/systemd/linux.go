@@ -65,6 +65,7 @@ func StoreListener(address string, port net.Listener) error {
 	if !ok || !HasFDStore() {
 		return nil
 	}
+
 	// Not tcp.File().Fd(): that puts the socket into blocking mode, and Close cannot interrupt a blocked accept(2).
 	raw, err := tcp.SyscallConn()
 	if err != nil {
@@ -87,6 +88,7 @@ func StoredListener(address string) (kept net.Listener, removed bool) {
 	if os.Getenv("LISTEN_PID") != strconv.Itoa(os.Getpid()) {
 		return nil, os.Getenv(releasedVariable) != ""
 	}
+
 	for i, name := range strings.Split(os.Getenv("LISTEN_FDNAMES"), ":") {
 		syscall.CloseOnExec(firstPort + i)
 		file := os.NewFile(uintptr(firstPort+i), name)
@@ -113,6 +115,7 @@ func notify(state string, rights []byte) error {
 	if name == "" {
 		return nil
 	}
+
 	conn, err := net.ListenUnixgram("unixgram", &net.UnixAddr{}) // package net cannot pass descriptors over a connected socket
 	if err != nil {
 		return err
