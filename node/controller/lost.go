@@ -43,6 +43,7 @@ func (r *Registry) RecordRecovery(survivors, lost []node.NodeID) {
 	}
 	for _, id := range lost {
 		n := r.Node(id)
-		n.State, n.Lost = Removed, true
+		n.State = Removed
+		n.Lost = true
 	}
 }

@@ -99,7 +99,8 @@ func (r *Registry) hasSuccessor(n Node) bool {
 // predecessor returns the absent voter of a group whose place a new node at its address is to take, or 0. An older node that has merely
 // moved to that address replaces nobody.
 func (r *Registry) predecessor(id node.NodeID, v ShardView, now *ClusterView) node.NodeID {
-	later, others := r.Node(id), len(v.Voters)
+	later := r.Node(id)
+	others := len(v.Voters)
 	if v.Members().IsVoter(id) {
 		others--
 	}
@@ -134,7 +135,8 @@ func (r *Registry) ReplicationFactor() (wanted int) {
 	votes := 0
 	for _, n := range r.Nodes {
 		if n.State == Active && !n.Replaced && n.Replicas > 0 {
-			wanted, votes = max(wanted, n.Replicas), votes+1
+			wanted = max(wanted, n.Replicas)
+			votes++
 		}
 	}
 
@@ -174,7 +176,8 @@ func (r *Registry) SetState(id node.NodeID, s State, since uint64) (changed bool
 		return false, node.ErrLastVoter
 	}
 
-	n.State, n.StateVersion = s, r.Version+1
+	n.State = s
+	n.StateVersion = r.Version + 1
 	return true, nil
 }
 
@@ -199,7 +202,8 @@ type JoinRequest struct {
 // used, but that the registry may lack. The id is 0 if the cluster already has most nodes. A new id that the request
 // does not accept is returned, but not registered.
 func (r *Registry) Register(a JoinRequest, known []node.NodeID, most int) (number node.NodeID, changed bool) {
-	highest, others := slices.Max(known), 0
+	highest := slices.Max(known)
+	others := 0
 	for _, n := range r.Nodes {
 		highest = max(highest, n.ID)
 		switch {
@@ -236,7 +240,9 @@ func (r *Registry) Reconcile(now *ClusterView, claims []node.Claim) (changed boo
 		}
 		n := Node{ID: id, State: s, Started: true, Replicated: s == Active} // a bootstrap member is not new
 		if i := slices.IndexFunc(claims, func(c node.Claim) bool { return c.Node == id }); i >= 0 {
-			n.Started, n.Replicated, n.Address = false, false, claims[i].By
+			n.Started = false
+			n.Replicated = false
+			n.Address = claims[i].By
 		}
 		r.add(n)
 		changed = true
@@ -263,20 +269,24 @@ func (r *Registry) Reconcile(now *ClusterView, claims []node.Claim) (changed boo
 	for i := range r.Nodes {
 		n := &r.Nodes[i]
 		if says := now.Nodes[n.ID]; says != nil && n.State != Removed && (!n.Started || n.Self != *says) {
-			n.Started, n.Self, changed = true, *says, true
+			n.Started = true
+			n.Self = *says
+			changed = true
 		}
 	}
 
 	changed = r.recordLastAddresses(now) || changed
 	if f := max(r.commonFormat(now), now.Shards[0].Format); f > r.ClusterFormat() {
-		r.Format, changed = f, true
+		r.Format = f
+		changed = true
 	}
 	changed = r.addControlGroup(now) || changed
 
 	complete := r.isComplete(now)
 	for i := range r.Nodes {
 		if n := &r.Nodes[i]; complete && n.Started && !n.Replicated && now.Nodes[n.ID] != nil { // else complete ignores it
-			n.Replicated, changed = true, true
+			n.Replicated = true
+			changed = true
 		}
 	}
 	return changed
@@ -289,7 +299,8 @@ func (r *Registry) recordLastAddresses(now *ClusterView) (changed bool) {
 		moved := n
 		moved.Address = now.Addresses[n.ID]
 		if n.Started && n.State != Removed && now.Nodes[n.ID] == nil && !r.hasSuccessor(n) && r.hasSuccessor(moved) {
-			r.Nodes[i], changed = moved, true
+			r.Nodes[i] = moved
+			changed = true
 		}
 	}
 	return changed

@@ -18,7 +18,8 @@ func (r *Registry) IsReplaced(id node.NodeID) bool {
 
 // RecordReplacements updates [Node.Replaced], and reports whether anything changed. It takes the arguments of [NextChange].
 func (r *Registry) RecordReplacements(now *ClusterView, unreachable func(node.NodeID) time.Duration, replaceAfter time.Duration) bool {
-	up, changed := 0, false
+	up := 0
+	changed := false
 	for _, n := range r.Nodes {
 		if n.isInService() && now.Nodes[n.ID] != nil {
 			up++

@@ -85,6 +85,7 @@ func (r *Registry) Supersedes(other *Registry) bool {
 // Clone returns a copy that can be changed. The lists of initial voters and of settlements are immutable, and shared.
 func (r *Registry) Clone() *Registry {
 	c := *r
-	c.Nodes, c.AddedShards = slices.Clone(r.Nodes), slices.Clone(r.AddedShards)
+	c.Nodes = slices.Clone(r.Nodes)
+	c.AddedShards = slices.Clone(r.AddedShards)
 	return &c
 }

@@ -108,7 +108,8 @@ func (s *ClusterView) Groups() []ShardView {
 
 // BeginChange records that a change is in progress, so that the next one can be planned concurrently.
 func (s *ClusterView) BeginChange(c Change) {
-	v, id := s.group(c.Shard), c.Member.Node()
+	v := s.group(c.Shard)
+	id := c.Member.Node()
 	v.Reporter = 0 // nothing else changes there
 	if c.Kind == node.AddMember {
 		v.Learners = append(slices.Clone(v.Learners), id)

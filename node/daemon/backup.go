@@ -40,7 +40,9 @@ func (d *Daemon) Backup(ctx context.Context, out io.Writer, r BackupRequest) (ba
 	err = d.Gather.AtBarrier(ctx, r.Scope, func(at gather.Snapshot) error {
 		barrier = at.Barrier
 		o := backup.Options{QueuesOnly: r.QueuesOnly, Missing: d.addMissing(ctx, emptied, at.Missing), RejectEmptied: true, Base: r.Base}
-		o.Sends, o.Extended, o.Origin = at.Scope.Sends, at.Scope.Extended, d.origin()
+		o.Sends = at.Scope.Sends
+		o.Extended = at.Scope.Extended
+		o.Origin = d.origin()
 		ns := cmp.Or(at.Namespace, queue.Namespace{Account: d.Settings.View().Account, Region: d.Settings.View().Region})
 		_, err := backup.Write(out, backup.NewHeader(d.rt, ns.Account, ns.Region), at.Parts, o)
 		return err
@@ -98,7 +100,8 @@ func (d *Daemon) Restore(ctx context.Context, in io.Reader, s backup.Selection, 
 // MissingSubscribers returns the subscribers that belong to some shards and do not exist. Topics drop their copies once the shards resume.
 func (d *Daemon) MissingSubscribers(ctx context.Context, shards []node.ShardID) (missing []backup.Subscriber, err error) {
 	topics, err := d.Gather.LeaderTopics(ctx)
-	names, exists := d.Gather.QueueNames(ctx), map[string]bool{}
+	names := d.Gather.QueueNames(ctx)
+	exists := map[string]bool{}
 	for _, shard := range d.Host.ShardIDs() {
 		for _, name := range names[shard] {
 			exists[name] = true

@@ -107,7 +107,8 @@ func (d *Daemon) search(ctx context.Context) {
 
 	d.rt.Go(func() {
 		defer end(nil)
-		probing, members := task.NewGroup(d.rt), slices.Sorted(maps.Values(d.cfg.Peers))
+		probing := task.NewGroup(d.rt)
+		members := slices.Sorted(maps.Values(d.cfg.Peers))
 		for _, address := range d.cfg.Join {
 			if address != d.cfg.Address && !slices.Contains(members, address) {
 				probing.Go(func() { d.searchAt(ctx, address) })

@@ -163,16 +163,22 @@ func (d *Daemon) OpenPeers(disk Disk) (err error) {
 // must report a replica's failure to [Daemon.ReplicaFailed].
 func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, users *users.Database) (err error) {
 	m := &d.Marker
-	d.users, d.network = users, network
-	replica.Node, replica.Incarnation = m.Node, d.Peers.Incarnation().Number
-	replica.Shards, replica.Peers, replica.Join = m.Shards, m.BootstrapMembers, m.Joined()
+	d.users = users
+	d.network = network
+	replica.Node = m.Node
+	replica.Incarnation = d.Peers.Incarnation().Number
+	replica.Shards = m.Shards
+	replica.Peers = m.BootstrapMembers
+	replica.Join = m.Joined()
 	if replica.Join {
 		replica.Peers = m.Peers.IDs()
 	}
-	replica.OnDiverged, replica.OnBlocksSnapshot = d.diverged.Notify, d.blocked.Notify
+	replica.OnDiverged = d.diverged.Notify
+	replica.OnBlocksSnapshot = d.blocked.Notify
 
 	d.openMeter(&replica)
-	replica.KnownNodes, replica.ExpectedNodes = func() []node.NodeID { return d.Peers.Known().IDs() }, d.expectedNodes
+	replica.KnownNodes = func() []node.NodeID { return d.Peers.Known().IDs() }
+	replica.ExpectedNodes = d.expectedNodes
 	if err := d.openSettings(&replica); err != nil {
 		return err
 	}
@@ -182,8 +188,11 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 		ZoneOf: d.zoneOf, InLeaderZone: d.inLeaderZone,
 	})
 	replica.InLeaderZone = d.inLeaderZone
-	replica.Fitness, replica.MayBeFenced = d.Fitness, d.mayBeFenced
-	replica.Time, replica.DiskSpace, replica.StateSize = &d.time, d.cfg.DiskSpace, d.disk.StateSizeOf
+	replica.Fitness = d.Fitness
+	replica.MayBeFenced = d.mayBeFenced
+	replica.Time = &d.time
+	replica.DiskSpace = d.cfg.DiskSpace
+	replica.StateSize = d.disk.StateSizeOf
 
 	d.Host, err = host.Open(d.running, host.Config{
 		Replica: replica, MoveRate: d.cfg.MoveRate, Runtime: d.rt, Loops: loops, Tracer: d.cfg.Tracer,

@@ -52,11 +52,13 @@ func (d *Daemon) rejoinIfDiskFull(ctx context.Context) {
 func (d *Daemon) awaitFullDisk(ctx context.Context) bool {
 	for full := d.mayRejoinForSpace(); task.Pause(ctx, d.rt, fullDiskInterval); {
 		was := full
-		if full = d.mayRejoinForSpace(); !was || !full {
+		full = d.mayRejoinForSpace()
+		if !was || !full {
 			continue
 		}
 
-		s, others := d.Survey(ctx), []Report(nil) // space may be freed meanwhile
+		s := d.Survey(ctx) // space may be freed meanwhile
+		var others []Report
 		for _, id := range d.Members.LatestView().Expected() {
 			if r := (Report{}); id != d.Marker.Node {
 				_ = json.Unmarshal(s.Details(id), &r) // it stays empty if the peer did not respond
@@ -96,7 +98,8 @@ func (u DiskUsage) fitsOnlyInPlace(own Report, peers []Report) bool {
 		return false
 	}
 
-	most, withSpace := 0, 0
+	most := 0
+	withSpace := 0
 	for _, r := range peers {
 		if r.Messages != nil && !r.LowDisk {
 			withSpace++

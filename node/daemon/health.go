@@ -79,7 +79,8 @@ func (d *Daemon) readiness(groups []node.Status) error {
 func (d *Daemon) serve(groups []node.Status) (isLastResort bool, reason error) {
 	all, control := host.SplitControl(groups)
 	informed := d.isInformed(all, control) // read first, so that the other facts include what the node was told
-	v, n := d.Members.LatestView(), verdict.Node{
+	v := d.Members.LatestView()
+	n := verdict.Node{
 		Groups: groups, WasReady: d.health.started.Load(), Stopping: d.health.stopping.Load(), Left: d.Members.HasLeft(all),
 		Joining: d.Members.IsJoining(all), Informed: informed, Partitioned: d.Members.IsPartitioned(),
 		Unconfirmed: cmp.Or(d.Settings.Ready(), d.checkTime()),

@@ -73,7 +73,9 @@ func (m Marker) Joined() bool { return len(m.BootstrapMembers) == 0 }
 func BootstrapMarker(id node.NodeID, shards int, bootstrap cluster.Peers) Marker {
 	m := Marker{Format: firstMarkerFormat, Node: id, Shards: shards, Peers: bootstrap, BootstrapMembers: []node.NodeID{id}}
 	if len(bootstrap) > 0 {
-		m.BootstrapMembers, m.Cluster, m.Provisional = bootstrap.IDs(), cluster.New(bootstrap, shards), true
+		m.BootstrapMembers = bootstrap.IDs()
+		m.Cluster = cluster.New(bootstrap, shards)
+		m.Provisional = true
 	}
 	return m
 }

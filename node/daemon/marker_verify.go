@@ -42,7 +42,9 @@ func (e MarkerEvidence) Resolve() (m Marker, defect, err error) {
 	m, err = readMarkerCopy(e.Log)
 	switch {
 	case err != nil: // opening the log reports any corruption in it
-		if m, err = file.Marker, defect; err == nil {
+		m = file.Marker
+		err = defect
+		if err == nil {
 			err = e.checkShardCount(m)
 		}
 	case file.Checksum != "" && m.isForeign(file.Marker): // either of the two may have been misplaced
@@ -146,12 +148,16 @@ func (m Marker) withProgressOf(file Marker) Marker {
 	}
 
 	if !m.hasFinalCluster() && file.hasFinalCluster() {
-		m.Cluster, m.Peers, m.Provisional = file.Cluster, file.Peers, false
+		m.Cluster = file.Cluster
+		m.Peers = file.Peers
+		m.Provisional = false
 	}
 
-	m.Format, m.Existing = max(m.Format, file.Format), cmp.Or(m.Existing, file.Existing)
+	m.Format = max(m.Format, file.Format)
+	m.Existing = cmp.Or(m.Existing, file.Existing)
 	m.Contacts = file.Contacts // they are hints for when the log is damaged, and a running node refreshes them
-	m.KeepQuarantine, m.Leaving = m.KeepQuarantine || file.KeepQuarantine, m.Leaving || file.Leaving
+	m.KeepQuarantine = m.KeepQuarantine || file.KeepQuarantine
+	m.Leaving = m.Leaving || file.Leaving
 	return m
 }
 

@@ -94,7 +94,9 @@ func (d *Daemon) Rejoin(ctx context.Context, reason error) error {
 	}
 
 	// The previous members at this address were this node.
-	m.QuarantineOf, m.FormerIDs, m.Predecessors = d.Marker.Node, append(m.FormerIDs, m.Predecessors...), nil
+	m.QuarantineOf = d.Marker.Node
+	m.FormerIDs = append(m.FormerIDs, m.Predecessors...)
+	m.Predecessors = nil
 	m.HandedOver = errors.Is(reason, ErrNoSpaceForSnapshot)
 	return d.dir.StageMarker(m)
 }
@@ -133,7 +135,8 @@ func reasonToKeep(failure error, old, next Marker, mayHaveServed bool) string {
 
 // join requests a node ID in the given cluster, or in any cluster if the ID is zero. It returns the data directory's new marker.
 func (d *Daemon) join(ctx context.Context, of cluster.ID) (Marker, error) {
-	others, former := d.others(), slices.Clone(d.Marker.FormerIDs)
+	others := d.others()
+	former := slices.Clone(d.Marker.FormerIDs)
 	if len(others) == 0 {
 		return Marker{}, errors.New("no peer address is known: pass one with --join")
 	}

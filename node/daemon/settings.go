@@ -9,7 +9,9 @@ import (
 
 // openSettings adds the replicas' limits to the node's vote, and loads the cluster's settings.
 func (d *Daemon) openSettings(replica *node.Config) error {
-	replica.Settings, replica.Account, replica.Region = d.Settings, d.cfg.Account, d.cfg.Region
+	replica.Settings = d.Settings
+	replica.Account = d.cfg.Account
+	replica.Region = d.cfg.Region
 	d.Settings.Configure(func(own *settings.Local) {
 		own.MaxQueueBytes = replica.MaxQueueBytes
 		own.DeletedQueueWindow = time.Duration(replica.Limits.DeletedQueueWindow) * time.Millisecond

@@ -54,7 +54,8 @@ func (d *Daemon) Starting() error {
 
 // awaitCatchUp runs until the node has caught up, and has no other reason to be unready.
 func (d *Daemon) awaitCatchUp(ctx context.Context) {
-	state, gate := &d.health.startup, verdict.Gate{Collector: d.Members.Collector(survey.Detailed)}
+	state := &d.health.startup
+	gate := verdict.Gate{Collector: d.Members.Collector(survey.Detailed)}
 	gate.Former = slices.Concat(d.Marker.FormerIDs, d.Marker.Predecessors)
 
 	isLeaving := func() bool { return d.stored.get().Leaving && len(d.Peers.Known()) > 1 } // the last node cannot leave

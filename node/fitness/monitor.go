@@ -94,7 +94,8 @@ func (m *Monitor) peer(id topology.NodeID) *peer {
 // Run measures the process's stalls and evaluates each round, until ctx ends.
 func (m *Monitor) Run(ctx context.Context, rt task.Runtime) {
 	for pause := m.cfg.Tick; ; {
-		began, used := m.cfg.Elapsed(), m.cfg.CPUTime()
+		began := m.cfg.Elapsed()
+		used := m.cfg.CPUTime()
 		for m.cfg.Elapsed()-began < roundTicks*m.cfg.Tick {
 			// Steps of the golden ratio spread the pauses evenly, so that a periodic stall cannot hide between the samples.
 			pause = (pause + 2*m.cfg.Tick*618/1000) % (2 * m.cfg.Tick)
@@ -117,7 +118,8 @@ func (m *Monitor) NoteLoad(r Resource, amount int) { m.load[r].Add(uint64(amount
 func (m *Monitor) NoteDelay(r Resource, d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	d, delay := max(d, 1), &m.rounds[0][r].delay
+	d = max(d, 1)
+	delay := &m.rounds[0][r].delay
 	m.samples[0][r]++
 	*delay += (d - *delay) / time.Duration(m.samples[0][r])
 }
@@ -129,13 +131,16 @@ func (m *Monitor) endRound(length time.Duration) {
 		m.rounds[0][r].load = uint64(float64(m.load[r].Swap(0)) / length.Seconds())
 	}
 
-	was, wasDistant := m.isSlow(), m.isDistant()
+	was := m.isSlow()
+	wasDistant := m.isDistant()
 	m.evaluate(m.cfg.Elapsed(), length)
 	copy(m.rounds[1:], m.rounds[:])
 	m.rounds[0] = readings{}
 	m.samples = [2][resources]int{1: m.samples[0]}
 	clear(m.trips)
-	slow, cause, probation := m.isSlow(), m.cause, m.slow.length()
+	slow := m.isSlow()
+	cause := m.cause
+	probation := m.slow.length()
 	distant := m.isDistant()
 	m.mu.Unlock()
 
@@ -168,7 +173,8 @@ func (m *Monitor) evaluate(now, length time.Duration) {
 
 	cause, found := m.slowResource(&own, explained, since)
 	if !found && isFar && explained == 0 {
-		cause, found = Network, true
+		cause = Network
+		found = true
 	}
 	if m.slow.noteRound(found, m.running) {
 		m.cause = cause
@@ -192,7 +198,8 @@ func (m *Monitor) slowResource(own *readings, distance, since time.Duration) (Re
 
 // mostPeers reports whether something holds for most of the peers that have reported on a resource since the given time.
 func (m *Monitor) mostPeers(r Resource, since time.Duration, holds func(*readings) bool) bool {
-	compared, matched := 0, 0
+	compared := 0
+	matched := 0
 	for _, p := range m.peers { // order: sums commute
 		if !p.hasReported(r, since) {
 			continue
@@ -222,7 +229,8 @@ func (m *Monitor) worst() (worst readings) {
 func (m *Monitor) ReportFor(id topology.NodeID) *Report {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	p, now := m.peer(id), m.cfg.Elapsed()
+	p := m.peer(id)
+	now := m.cfg.Elapsed()
 	if now-p.told < reportTicks*m.cfg.Tick {
 		return nil
 	}
@@ -240,7 +248,8 @@ func (m *Monitor) NoteReport(id topology.NodeID, r Report) {
 	defer m.mu.Unlock()
 	p := m.peer(id)
 	m.noteNetworkVerdict(p, r)
-	p.report, p.reported = r, m.cfg.Elapsed()
+	p.report = r
+	p.reported = m.cfg.Elapsed()
 }
 
 // NoteFellowVoter records that this node and a peer vote in the same shard. Each such replica repeats that at every tick.
@@ -254,7 +263,8 @@ func (m *Monitor) NoteFellowVoter(id topology.NodeID) {
 func (m *Monitor) NotePong(id topology.NodeID, trip time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	p, now := m.peer(id), m.cfg.Elapsed()
+	p := m.peer(id)
+	now := m.cfg.Elapsed()
 	if p.probation.covers(p.responded) && now-p.responded > outageTicks*m.cfg.Tick {
 		p.probation.restart(now)
 	}
@@ -266,7 +276,8 @@ func (m *Monitor) NotePong(id topology.NodeID, trip time.Duration) {
 	if now >= p.votesUntil {
 		return // no commit of this node waits for that link
 	}
-	if trip = max(trip, 1); m.trips[id] == 0 || trip < m.trips[id] {
+	trip = max(trip, 1)
+	if m.trips[id] == 0 || trip < m.trips[id] {
 		m.trips[id] = trip
 		m.rounds[0][Network].delay = quorumTrip(slices.Sorted(maps.Values(m.trips)))
 	}
@@ -282,7 +293,8 @@ func quorumTrip(trips []time.Duration) time.Duration {
 func (m *Monitor) NoteFailover(id topology.NodeID) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	p, now := m.peer(id), m.cfg.Elapsed()
+	p := m.peer(id)
+	now := m.cfg.Elapsed()
 	hasRecovered := p.responded > p.failed && now-p.failed > outageTicks*m.cfg.Tick
 	if p.failed == 0 || hasRecovered {
 		p.failed = now

@@ -54,7 +54,8 @@ func (from Source) collector() survey.Collector {
 		}
 
 		r := &survey.Report{Format: n.Format, LowDisk: n.LowDisk, Reaches: n.Reaches, Control: n.Control, Condition: survey.Condition(n.Report)}
-		r.Shards, r.Incomplete = survey.ReplicasOf(id, n.Shards), n.Partial
+		r.Shards = survey.ReplicasOf(id, n.Shards)
+		r.Incomplete = n.Partial
 		return r
 	}}
 }

@@ -117,7 +117,8 @@ func (v *Verdict) merge(g *survey.Group, next Problem) {
 }
 
 func (s *Survey) checkConnections(v *Verdict) {
-	up, down := survey.Filter(s.view.Members, s.view.Responds), s.view.Absent(s.view.Members)
+	up := survey.Filter(s.view.Members, s.view.Responds)
+	down := s.view.Absent(s.view.Members)
 	expected := len(s.view.Expected())
 	v.addIf(expected-len(up) >= topology.Quorum(expected), Minority, fmt.Sprintf("%d of %d nodes", len(up), expected), up...)
 

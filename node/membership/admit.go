@@ -87,7 +87,8 @@ func (r *Reconciler) assignID(ctx context.Context, q request, m node.Members) re
 		}
 	}
 
-	known, others := r.cfg.Network.Known(), 0
+	known := r.cfg.Network.Known()
+	others := 0
 	for _, id := range slices.Concat(m.Voters, m.Learners) {
 		if known[id] != q.For.Address {
 			others++

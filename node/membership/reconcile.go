@@ -44,7 +44,9 @@ func always() bool { return true }
 
 // retryWhile is like retry, but asks isNeeded before each attempt, and ends without an error once that is false.
 func (r *Reconciler) retryWhile(ctx context.Context, q request, isNeeded func() bool, report func(node.ShardID, string)) (response, error) {
-	to, shard, reported := r.cfg.Self, q.Shard, ""
+	to := r.cfg.Self
+	shard := q.Shard
+	reported := ""
 	for pause := minPause; isNeeded(); pause = min(pause*5/4, maxPause) {
 		q.Shard = r.resolve(shard)
 		a := r.ask(ctx, to, q)
@@ -60,7 +62,8 @@ func (r *Reconciler) retryWhile(ctx context.Context, q request, isNeeded func() 
 			return a, nil
 		}
 
-		q.Member, q.Since = cmp.Or(a.Member, q.Member), cmp.Or(q.Since, a.Since)
+		q.Member = cmp.Or(a.Member, q.Member)
+		q.Since = cmp.Or(q.Since, a.Since)
 		q.Token = cmp.Or(a.Token, q.Token)
 		if err := task.Sleep(ctx, r.rt, pause); err != nil {
 			return a, fmt.Errorf("%s: %w", reported, err)

@@ -211,7 +211,8 @@ func (r *Reconciler) ask(ctx context.Context, to node.NodeID, q request) respons
 
 	var nonce [8]byte
 	_, _ = r.rt.Read(nonce[:]) // cannot fail
-	id, responses := binary.LittleEndian.Uint64(nonce[:]), task.NewMailbox[response](r.rt)
+	id := binary.LittleEndian.Uint64(nonce[:])
+	responses := task.NewMailbox[response](r.rt)
 	r.mu.Lock()
 	r.asks[id] = responses
 	r.mu.Unlock()

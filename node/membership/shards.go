@@ -174,7 +174,8 @@ func (r *Reconciler) settleShards(ctx context.Context, rec *controller.Registry,
 		return nil
 	}
 
-	now, settled := r.collectView(ctx), from
+	now = r.collectView(ctx)
+	settled := from
 	for ; settled < from+len(indexes) && now.SplitIsDone(settled, r.cfg.Shards, from); settled++ {
 		parent := now.Shards[node.ParentOf(node.ShardID(settled), r.cfg.Shards)]
 		if parent.Applied < indexes[settled-from] {

@@ -35,7 +35,8 @@ func (r *Reconciler) reconcileInRegistry(ctx context.Context, q request, m node.
 	}
 
 	if q.Shard == r.resolve(home) {
-		if a = r.stateHere(ctx, q, m); a.State != done {
+		a = r.stateHere(ctx, q, m)
+		if a.State != done {
 			return a, true
 		}
 	} else if has || !r.known().Is(q.Node, controller.Removed) {

@@ -80,8 +80,11 @@ func (r *Reconciler) buildStatus(all []node.Status, views []controller.ShardView
 	now := ClusterStatus{Cluster: r.cfg.CurrentCluster(), Node: r.cfg.Self, Shards: len(all), Missing: r.cfg.Missing()}
 	informed := r.IsInformed() // as in HasLeft
 	l := r.localWith(r.known())
-	addresses, rec, recorded := l.Known, l.Registry, r.hasRegistry(all)
-	now.Replicas, now.MissingNodes = min(rec.ReplicationFactor(), rec.ActiveNodes()), rec.MissingNodes()
+	addresses := l.Known
+	rec := l.Registry
+	recorded := r.hasRegistry(all)
+	now.Replicas = min(rec.ReplicationFactor(), rec.ActiveNodes())
+	now.MissingNodes = rec.MissingNodes()
 	if rec.Shards > now.Shards {
 		now.TargetShards = rec.Shards
 	}
@@ -91,7 +94,8 @@ func (r *Reconciler) buildStatus(all []node.Status, views []controller.ShardView
 		if !found {
 			n := MemberStatus{ID: id, Address: addresses[id], UnreachableSince: r.UnreachableSince(id), FormerID: l.HasSuccessor(id)}
 			if is := rec.Node(id); is != nil {
-				n.Zone, n.Leaves = is.Zone, is.State == controller.Leaving
+				n.Zone = is.Zone
+				n.Leaves = is.State == controller.Leaving
 				n.Replaced = is.Replaced && !n.UnreachableSince.IsZero() // the registry lags, and never updates a removed node
 			}
 			if err := r.cfg.Network.Failure(id); err != nil && !n.UnreachableSince.IsZero() {

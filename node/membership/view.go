@@ -30,13 +30,15 @@ func (r *Reconciler) survey(ctx context.Context) *survey.View {
 
 // collectView returns the controller's input, for the groups that all responders have been told of.
 func (r *Reconciler) collectView(ctx context.Context) *controller.ClusterView {
-	shards, hasControl := r.shards(), r.resolve(home) == node.ControlShard
+	shards := r.shards()
+	hasControl := r.resolve(home) == node.ControlShard
 	return r.survey(ctx).Placement(shards, hasControl)
 }
 
 // LatestView returns the latest reports of the connected peers, without waiting. [Reconciler.Gossip] keeps them recent while they matter.
 func (r *Reconciler) LatestView() *survey.View {
-	l, reports := r.local(), map[node.NodeID]*survey.Report{}
+	l := r.local()
+	reports := map[node.NodeID]*survey.Report{}
 	r.mu.Lock()
 	for _, id := range l.Reached {
 		if latest := r.reports[id]; latest != nil && id != l.Self {

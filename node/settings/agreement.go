@@ -105,7 +105,8 @@ func (a *Agreement) Configure(change func(*Local)) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	change(&a.own)
-	a.round.id, a.pollAt = 0, 0
+	a.round.id = 0
+	a.pollAt = 0
 	a.publish()
 }
 
@@ -115,7 +116,9 @@ func (a *Agreement) Open(cfg Config) (err error) {
 	defer a.mu.Unlock()
 	a.cfg = cfg
 	if cfg.Log == nil {
-		a.record, a.heard, a.isCurrent = Record{Version: 1}, true, true
+		a.record = Record{Version: 1}
+		a.heard = true
+		a.isCurrent = true
 	} else if a.record, err = load(cfg.Log); err != nil {
 		return err
 	}
@@ -137,7 +140,8 @@ func (a *Agreement) Poll(servesAlone bool) {
 }
 
 func (a *Agreement) poll() {
-	r, now := &a.round, a.rt.Elapsed()
+	r := &a.round
+	now := a.rt.Elapsed()
 	nodes, reached := a.cfg.Nodes()
 	isSilent := func(id topology.NodeID) bool { return r.votes[id] == nil }
 	isStale := now-r.began > voteLifetime && a.mayMissChange()
@@ -239,7 +243,8 @@ func (a *Agreement) conclude(next Record) {
 	changed := a.adopt(next)
 	isCurrent := a.isCurrent || a.round.metCurrent || a.round.hasMetEveryMajority()
 	if changed || !a.heard || isCurrent != a.isCurrent || a.record.Version == 0 { // without a record, each vote may change the ties
-		a.heard, a.isCurrent = true, isCurrent
+		a.heard = true
+		a.isCurrent = isCurrent
 		a.publish()
 		a.cfg.Wake()
 	}
@@ -260,7 +265,8 @@ func (a *Agreement) adopt(next Record) bool {
 	if a.record.Version > 0 {
 		a.logger.Info("the cluster's settings have changed", "version", next.Version)
 	}
-	a.record, a.round.id = next, 0
+	a.record = next
+	a.round.id = 0
 
 	var b disk.Batch
 	b.Set([]byte(recordKey), codec.Append(nil, &next))
@@ -275,8 +281,10 @@ func (a *Agreement) adopt(next Record) bool {
 func (a *Agreement) publish() {
 	v := &View{Settings: a.own.with(a.record.Values), Own: a.own, Known: a.record.Version > 0, agreed: a.record.Values}
 	v.isSingleNode = v.Known && a.cfg.Log == nil
-	v.Confirmed, v.missingKey = v.Known && a.heard, v.findMissingKey()
-	v.isCurrent, v.disputed = a.isCurrent, v.findDisputed()
+	v.Confirmed = v.Known && a.heard
+	v.missingKey = v.findMissingKey()
+	v.isCurrent = a.isCurrent
+	v.disputed = v.findDisputed()
 
 	if !v.Known {
 		v.tied = ties(a.votes(), len(a.round.nodes))

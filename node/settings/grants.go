@@ -69,13 +69,16 @@ func (r Rights) user(account iam.Account) iam.User {
 
 // SetProfiles replaces the node's credentials file.
 func (l *Local) SetProfiles(file []Profile) {
-	l.file, l.ProfileNames, l.rights = file, map[string]string{}, map[string]string{}
+	l.file = file
+	l.ProfileNames = map[string]string{}
+	l.rights = map[string]string{}
 	left := maxRightsBytes
 	for _, p := range file {
 		id := p.fingerprint()
 		l.ProfileNames[id] = p.Name
 		if text, err := json.Marshal(p.Rights); err == nil && len(text) <= left {
-			l.rights[id], left = string(text), left-len(text)
+			l.rights[id] = string(text)
+			left -= len(text)
 		}
 	}
 	l.Profiles = slices.Sorted(maps.Keys(l.ProfileNames))
@@ -90,7 +93,8 @@ type Grant struct {
 
 // Grants returns the grants of the access keys that the node accepts from its credentials file.
 func (v *View) Grants() map[string]Grant {
-	all, valid := map[string]Grant{}, byAccessKey(v.ValidProfiles())
+	all := map[string]Grant{}
+	valid := byAccessKey(v.ValidProfiles())
 	for _, own := range v.Own.file {
 		if g, ok := v.grant(own, valid[own.AccessKey]); ok {
 			all[own.AccessKey] = g

@@ -28,8 +28,10 @@ func LegacyVote(report []byte) Values {
 
 	s := Settings{Account: r.Namespace.Account, Region: r.Namespace.Region, Access: AccessOf(r.Access, r.Signed), ActiveKey: NoKey}
 	active, list, _ := strings.Cut(r.Keys, " of ")
-	if s.Keys = strings.Fields(strings.Trim(list, "[]")); len(s.Keys) > 0 {
-		s.ActiveKey, s.DedupKey = active, s.Keys[0]
+	s.Keys = strings.Fields(strings.Trim(list, "[]"))
+	if len(s.Keys) > 0 {
+		s.ActiveKey = active
+		s.DedupKey = s.Keys[0]
 	}
 
 	vote := s.values()

@@ -69,13 +69,15 @@ func (r Record) trackProfiles(next Values, nodes int) {
 		}
 	}
 
-	revoked, inUse := strings.Fields(r.Values[revokedName]), keyDigests(profiles)
+	revoked := strings.Fields(r.Values[revokedName])
+	inUse := keyDigests(profiles)
 	for _, p := range r.Values.elements(profilesName) {
 		if nodes == 1 || r.Values[profilesName+"/"+p] == present {
 			revoked = append(revoked, keyDigest(p))
 		}
 	}
-	if revoked = slices.DeleteFunc(revoked, func(key string) bool { return inUse[key] }); len(revoked) > 0 {
+	revoked = slices.DeleteFunc(revoked, func(key string) bool { return inUse[key] })
+	if len(revoked) > 0 {
 		next[revokedName] = strings.Join(revoked[max(0, len(revoked)-maxRevoked):], " ")
 	}
 }
@@ -89,7 +91,8 @@ func (r Record) trackDisputes(next Values, votes []Values, nodes int) {
 		voted = append(voted, v.elements(profilesName)...)
 	}
 
-	held, disputed := byAccessKey(voted), byAccessKey(r.Values.elements(disputedName))
+	held := byAccessKey(voted)
+	disputed := byAccessKey(r.Values.elements(disputedName))
 	for key, versions := range disputed { // order: the result is a map
 		isOther := func(p string) bool { return !slices.Contains(versions, p) }
 		if inFavor := slices.DeleteFunc(slices.Clone(held[key]), isOther); len(votes)-len(inFavor) >= topology.Quorum(nodes) {
@@ -106,7 +109,8 @@ func (r Record) trackDisputes(next Values, votes []Values, nodes int) {
 	for _, versions := range disputed { // order: the result is a map
 		if strings.Contains(next[revokedName], keyDigest(versions[0])) {
 			for _, p := range versions {
-				next[disputedName], next[disputedName+"/"+p] = present, present
+				next[disputedName] = present
+				next[disputedName+"/"+p] = present
 			}
 		}
 	}
@@ -116,7 +120,8 @@ func (r Record) trackDisputes(next Values, votes []Values, nodes int) {
 func (r Record) trackRights(next Values, voted map[string]string) {
 	for _, p := range slices.Concat(next.elements(profilesName), next.elements(disputedName)) {
 		if text := cmp.Or(r.Values[rightsName+"/"+p], voted[p]); text != "" {
-			next[rightsName], next[rightsName+"/"+p] = present, text
+			next[rightsName] = present
+			next[rightsName+"/"+p] = text
 		}
 	}
 }
@@ -153,7 +158,8 @@ func (v *View) ValidProfiles() []string {
 // secret may be guessable. A node does not know the names of the profiles that it lacks.
 func (l Local) DescribeProfile(profile string) string {
 	const shown = 4
-	key, name := []rune(accessKey(profile)), "a profile"
+	key := []rune(accessKey(profile))
+	name := "a profile"
 	if known := l.ProfileNames[profile]; known != "" {
 		name = "profile " + known
 	}
@@ -164,7 +170,8 @@ func (l Local) DescribeProfile(profile string) string {
 func (v *View) profileMismatches() string {
 	var all []string
 	shared, _ := v.splitOwnProfiles()
-	own, inUse := keyDigests(shared), keyDigests(slices.Concat(v.Profiles, v.disputed))
+	own := keyDigests(shared)
+	inUse := keyDigests(slices.Concat(v.Profiles, v.disputed))
 
 	for _, p := range shared {
 		if !inUse[keyDigest(p)] {

@@ -68,7 +68,8 @@ func (r Record) supersedes(other Record) bool {
 // be expected if a node has no value, like an earlier release.
 func ties(votes []Values, nodes int) (flags []string) {
 	for _, f := range new(Settings).fields() {
-		counts, most := map[string]int{}, 0
+		counts := map[string]int{}
+		most := 0
 		for _, v := range votes {
 			counts[v[f.name]]++
 			most = max(most, counts[v[f.name]])
@@ -89,14 +90,16 @@ func (r Record) tally(votes []Values, nodes int, rights map[string]string) Recor
 		return r
 	}
 
-	names, next := Values{}, Values{}
+	names := Values{}
+	next := Values{}
 	for _, v := range append(slices.Clip(votes), r.Values) {
 		maps.Copy(names, v)
 	}
 	maps.DeleteFunc(names, func(name, _ string) bool { return isDerived(name) })
 
 	for name := range names { // order: the result is a map
-		value, needed := r.Values[name], topology.Quorum(nodes)
+		value := r.Values[name]
+		needed := topology.Quorum(nodes)
 		if value != "" && needsAllVotes(name) {
 			needed = nodes
 		}
@@ -107,7 +110,8 @@ func (r Record) tally(votes []Values, nodes int, rights map[string]string) Recor
 			if names[set] == present && v[set] == "" { // a node that does not report a set says nothing about its elements
 				continue
 			}
-			if counts[v[name]]++; counts[v[name]] >= needed {
+			counts[v[name]]++
+			if counts[v[name]] >= needed {
 				value = v[name]
 			}
 		}

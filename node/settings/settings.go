@@ -169,7 +169,8 @@ func (f field) set(all Values) {
 	case *time.Duration:
 		*v, _ = time.ParseDuration(text)
 	case *Access:
-		if *v = AccessOf(text, false); *v == 0 { // a mode of a later release
+		*v = AccessOf(text, false)
+		if *v == 0 { // a mode of a later release
 			*v = Enforced
 		}
 	case *[]string:

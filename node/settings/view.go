@@ -66,8 +66,15 @@ func (v *View) IsQueueFileAgreed() bool {
 
 // MayApplyQueueFile reports whether the node's queue file, and the namespace of its ARNs, do not contradict the cluster's.
 func (v *View) MayApplyQueueFile(needsMajority bool) bool {
-	return v.Confirmed && v.QueueFile == v.Own.QueueFile && v.Account == v.Own.Account && v.Region == v.Own.Region &&
-		(!needsMajority || v.IsQueueFileAgreed())
+	switch {
+	case !v.Confirmed:
+		return false
+	case v.QueueFile != v.Own.QueueFile: // the cluster has another file
+		return false
+	case v.Account != v.Own.Account || v.Region != v.Own.Region: // the file's ARNs would be wrong
+		return false
+	}
+	return !needsMajority || v.IsQueueFileAgreed()
 }
 
 // EntryAccess returns how the node checks its own clients. Its peers can raise that level, but never open a listener that its operator
@@ -104,7 +111,8 @@ func (id LacksKey) Error() string {
 
 // Mismatches describes each setting in which the node differs from the cluster.
 func (v *View) Mismatches() (all []string) {
-	used, compared := v.fields(), v.Own.Settings
+	used := v.fields()
+	compared := v.Own.Settings
 	compared.Profiles, _ = v.splitOwnProfiles()
 	for i, own := range compared.fields() {
 		has, want := cmp.Or(own.text(), "none"), cmp.Or(used[i].text(), "none")
@@ -140,7 +148,8 @@ func (a *Agreement) AwaitWith(ctx context.Context, check func() error) *wire.Err
 		if err == nil {
 			return nil
 		}
-		if end = cmp.Or(end, a.rt.Elapsed()+a.cfg.Timeout); a.rt.Elapsed() >= end || task.Sleep(ctx, a.rt, pause) != nil {
+		end = cmp.Or(end, a.rt.Elapsed()+a.cfg.Timeout)
+		if a.rt.Elapsed() >= end || task.Sleep(ctx, a.rt, pause) != nil {
 			return Unavailable(err)
 		}
 	}

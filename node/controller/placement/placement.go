@@ -63,7 +63,9 @@ type Change struct {
 func (c Cluster) Next() (Change, bool) {
 	v := newView(c)
 	var first Change
-	found, settled, shortest := false, v.majority(v.nodes), 0
+	found := false
+	settled := v.majority(v.nodes)
+	shortest := 0
 	for i, s := range c.Shards {
 		settled = settled && !s.Busy && len(s.Voters) <= c.Replicas && (len(s.Learners) == 0 || v.moves(s))
 		if !v.canChange(s) {
@@ -77,7 +79,9 @@ func (c Cluster) Next() (Change, bool) {
 		}
 		if ok && (!found || wait < shortest) {
 			change.Shard = node.ShardID(i)
-			first, found, shortest = change, true, wait
+			first = change
+			found = true
+			shortest = wait
 		}
 	}
 
@@ -146,7 +150,8 @@ func newView(c Cluster) *view {
 
 	for _, s := range c.Shards {
 		if v.moves(s) { // count the replica only at its target
-			to, with := v.all(s.Learners)[0], v.all(slices.Concat(s.Voters, s.Learners))
+			to := v.all(s.Learners)[0]
+			with := v.all(slices.Concat(s.Voters, s.Learners))
 			from := slices.MinFunc(with, v.worse(with, s))
 			from.shards--
 			from.bytes -= s.Size
@@ -223,7 +228,8 @@ func (v *view) repair(s Shard) (Change, bool) {
 	}
 
 	members := slices.Concat(voters, learners)
-	held, stuck := count(members, v.holds), count(learners, func(m *member) bool { return m.LowDisk })
+	held := count(members, v.holds)
+	stuck := count(learners, func(m *member) bool { return m.LowDisk })
 	if held-stuck < v.Replicas { // a stuck learner stays: its removal could free just enough space to have it chosen again
 		if m := v.newcomer(members, s); m != nil && (held < v.Replicas || !m.LowDisk) {
 			return Change{Kind: node.AddMember, Node: m.ID}, true
@@ -324,21 +330,32 @@ func (v *view) move() (best Change, found bool) {
 			with := append(slices.Clone(voters), to)
 			// Score the move as if it were complete, and then restore the target.
 			had := *to
-			to.shards, to.bytes = had.shards+1, had.bytes+s.Size+v.unit
+			to.shards = had.shards + 1
+			to.bytes = had.bytes + s.Size + v.unit
 			from := slices.MinFunc(with, v.worse(with, s)) // the voter that will be removed after the promotion
 			balance := v.load(from, s) - v.load(to, s)
 			*to = had
 
 			spread := neighbours(with, from) - neighbours(voters, to)
-			gainsNothing := spread == 0 && balance < 1
-			if from == to || to.LowDisk || from.moving || to.moving || spread < 0 || gainsNothing {
+			switch {
+			case from == to: // the new replica would be removed again
+				continue
+			case to.LowDisk: // the copy may never complete
+				continue
+			case from.moving || to.moving: // each node takes part in one move at a time
+				continue
+			case spread < 0: // it would cost zone coverage
+				continue
+			case spread == 0 && balance < 1: // it would gain nothing
 				continue
 			}
 
 			leads := v.leader(i, voters).leads - v.leader(i, without(with, from)).leads
 			gain := []int{spread, balance, leads, -int(max(from.bytes-s.Size, to.bytes+s.Size))}
 			if !found || slices.Compare(gain, most) > 0 {
-				best, most, found = Change{Kind: node.AddMember, Shard: node.ShardID(i), Node: to.ID}, gain, true
+				best = Change{Kind: node.AddMember, Shard: node.ShardID(i), Node: to.ID}
+				most = gain
+				found = true
 			}
 		}
 	}

@@ -29,7 +29,8 @@ const (
 
 // Waits returns what the repair of each shard waits for.
 func (c Cluster) Waits() []Wait {
-	v, all := newView(c), make([]Wait, len(c.Shards))
+	v := newView(c)
+	all := make([]Wait, len(c.Shards))
 	for i, s := range c.Shards {
 		all[i] = v.wait(s)
 	}

@@ -54,7 +54,8 @@ func healthHandler(word string, check func(from string) error) http.HandlerFunc 
 //	/health/ready   see [daemon.Daemon.Ready]
 //	/health/leader  the number of shards and the shards that this node leads, as JSON
 func (o *Server) registerHealth(h Health) {
-	live, standalone := healthHandler("live", func(string) error { return h.Live() }), StandaloneID()
+	live := healthHandler("live", func(string) error { return h.Live() })
+	standalone := StandaloneID()
 	o.shared.HandleFunc("GET /health/live", func(w http.ResponseWriter, r *http.Request) {
 		if o.gate.IsOpen() && o.node.Daemon != nil {
 			if id := cmp.Or(o.node.Peers.Cluster(), standalone); !id.IsProvisional() {

@@ -85,7 +85,8 @@ func (n *Node) peek(r *http.Request) (_ *Peeked, err error) {
 	}
 
 	if n.Test != nil {
-		page.Now, page.Timelines = n.Test.Now(), map[string]timeline.Timeline{}
+		page.Now = n.Test.Now()
+		page.Timelines = map[string]timeline.Timeline{}
 		for i := range page.Messages {
 			id := page.Messages[i].Message.MessageID
 			page.Timelines[id], _ = n.Test.Timeline(id)

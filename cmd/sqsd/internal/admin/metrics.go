@@ -76,7 +76,8 @@ func (c *nodeCollector) Collect(out chan<- prometheus.Metric) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(v))
 	}
 
-	load, frames := c.Loops.Load(), c.Transport.Stats()
+	load := c.Loops.Load()
+	frames := c.Transport.Stats()
 	gauge(buildInfo, 1)
 	gauge(lastBackup, float64(c.Dir.LastBackup().Unix()))
 	gauge(otherClusters, float64(len(c.Peers.OtherClusters())))
@@ -114,12 +115,15 @@ func (c *nodeCollector) Collect(out chan<- prometheus.Metric) {
 	all, control := host.SplitControl(groups)
 	gauge(controlOrphan, oneIf(control != nil && host.IsMember(*control) && control.Leader == 0))
 
-	leaders, votes, polls := reportLeaders(all), 0, 0
+	leaders := reportLeaders(all)
+	votes := 0
+	polls := 0
 	for _, s := range all {
 		if slices.Contains(s.Members.Voters, c.ID) && !s.Removed {
 			votes++
 		}
-		if polls += s.Polls; s.Leading {
+		polls += s.Polls
+		if s.Leading {
 			collectFanOut(out, &s)
 		}
 		if host.IsMember(s) {

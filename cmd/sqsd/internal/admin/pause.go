@@ -77,7 +77,8 @@ func (n *Node) summarize(r *http.Request, catalog Catalog) (s QueueSummary, _ er
 			s.TenantWaits = append(s.TenantWaits, n.describe(q, now))
 		}
 		if DeliveryOf(q, PauseOf(q, now).Paused).BlockedBy != "" {
-			blocked, names = append(blocked, q), append(names, q.Name)
+			blocked = append(blocked, q)
+			names = append(names, q.Name)
 		}
 	}
 	if len(blocked) == 0 {

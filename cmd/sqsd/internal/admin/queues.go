@@ -163,7 +163,8 @@ func (c queueCollector) Collect(out chan<- prometheus.Metric) {
 	}
 	out <- prometheus.MustNewConstMetric(queuesLeftOut, prometheus.GaugeValue, float64(max(0, left)))
 
-	now, defaultLimit := c.now(), c.host.MaxQueueBytes()
+	now := c.now()
+	defaultLimit := c.host.MaxQueueBytes()
 	for _, s := range queues {
 		ofQueue.report(out, s.Name, &s)
 		out <- prometheus.MustNewConstMetric(queueAge, prometheus.GaugeValue, ageOf(&s, now).Seconds(), s.Name)

@@ -44,7 +44,9 @@ func (n *Node) PlanRecovery(r *http.Request) (*RecoveryPlan, error) {
 		return nil, err
 	}
 
-	p, addresses, registry := &RecoveryPlan{Plan: *plan, OtherClusters: n.Peers.OtherClusters()}, n.Peers.Known(), n.Members.Registry()
+	p := &RecoveryPlan{Plan: *plan, OtherClusters: n.Peers.OtherClusters()}
+	addresses := n.Peers.Known()
+	registry := n.Members.Registry()
 	for _, id := range plan.Lost {
 		lost := LostNode{ID: id, Address: addresses[id], UnreachableSince: n.Members.UnreachableSince(id)}
 		if known := registry.Node(id); known != nil {

@@ -37,7 +37,8 @@ const (
 
 // addGroups describes the shards and the control group.
 func (s *Status) addGroups(survey *health.Survey, totals []host.Total) {
-	degraded, importing := s.Health.Shards(health.UnderReplicated), s.Health.Shards(health.AwaitsImport)
+	degraded := s.Health.Shards(health.UnderReplicated)
+	importing := s.Health.Shards(health.AwaitsImport)
 	stateOf := func(g controller.ShardView) ShardState {
 		switch {
 		case g.Leader == 0:

@@ -63,9 +63,11 @@ func NameLargest(queues []Queue) string {
 
 // FormatBytes formats the size of messages in decimal units, such as "19.1 MB".
 func FormatBytes(bytes uint64) string {
-	value, units := float64(bytes), []string{"bytes", "KB", "MB", "GB", "TB"}
+	value := float64(bytes)
+	units := []string{"bytes", "KB", "MB", "GB", "TB"}
 	for value >= 1000 && len(units) > 1 {
-		value, units = value/1000, units[1:]
+		value /= 1000
+		units = units[1:]
 	}
 	if units[0] == "bytes" || value >= 100 {
 		return fmt.Sprintf("%.0f %s", value, units[0])

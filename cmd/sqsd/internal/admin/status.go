@@ -147,7 +147,8 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 	}
 
 	now = Status{Node: o.node.ID, Shards: len(own), Health: survey.Verdict(), Namespaces: host.Namespaces(totals), All: totals}
-	now.InitialShards, now.TargetShards = o.node.Host.InitialShards(), standing.TargetShards
+	now.InitialShards = o.node.Host.InitialShards()
+	now.TargetShards = standing.TargetShards
 	now.LeaderZones = o.node.Settings.View().LeaderZones
 	now.Quotas = len(o.node.Meter.Totals())
 	if standing.Removed == len(own) {
@@ -157,13 +158,43 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 		now.Unknown = missing.Shards
 	}
 
-	leads, votes, members := map[node.NodeID]int{}, map[node.NodeID]int{}, []node.NodeID{o.node.ID}
 	for _, t := range totals {
-		now.Queues, now.ToMove = now.Queues+t.Queues, now.ToMove+t.ToMove
-		now.BytesToMove, now.BytesCopied = now.BytesToMove+t.BytesToMove, now.BytesCopied+t.BytesCopied
-		now.Visible, now.InFlight, now.Delayed = now.Visible+t.Sum.Visible, now.InFlight+t.Sum.InFlight, now.Delayed+t.Sum.Delayed
-		now.InBackoff += t.Sum.InBackoff
-		now.addTopics(&t.Status)
+		now.addTotal(&t)
+	}
+
+	reports := o.addNodes(&now, standing.Nodes, survey, totals)
+	for _, t := range totals {
+		if isFull(t.Members.Voters, reports) {
+			now.LowDisk = append(now.LowDisk, t.Shard)
+		}
+	}
+
+	now.markSlowNodes()
+	now.Splitting = isSplitting(now.Health, totals)
+	now.addGroups(survey, totals)
+	return now, nil
+}
+
+// addTotal adds a shard's queues, messages and topics to the cluster's.
+func (s *Status) addTotal(t *host.Total) {
+	s.Queues += t.Queues
+	s.ToMove += t.ToMove
+	s.BytesToMove += t.BytesToMove
+	s.BytesCopied += t.BytesCopied
+
+	s.Visible += t.Sum.Visible
+	s.InFlight += t.Sum.InFlight
+	s.Delayed += t.Sum.Delayed
+	s.InBackoff += t.Sum.InBackoff
+	s.addTopics(&t.Status)
+}
+
+// addNodes describes this node, the known ones and the members of all shards. It returns the reports of those that have responded.
+func (o *Server) addNodes(now *Status, known []membership.MemberStatus, survey *health.Survey, totals []host.Total) map[node.NodeID]Report {
+	leads := map[node.NodeID]int{}
+	votes := map[node.NodeID]int{}
+	members := []node.NodeID{o.node.ID}
+	for _, t := range totals {
 		leads[t.Leader]++
 		for _, id := range t.Members.Voters {
 			votes[id]++
@@ -172,8 +203,9 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 	}
 
 	listed := map[node.NodeID]membership.MemberStatus{}
-	for _, n := range standing.Nodes { // including nodes without a shard
-		members, listed[n.ID] = append(members, n.ID), n
+	for _, n := range known { // including nodes without a shard
+		members = append(members, n.ID)
+		listed[n.ID] = n
 	}
 	slices.Sort(members)
 	members = slices.Compact(members)
@@ -186,7 +218,8 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 		n.SafeToStop = stop.Safe
 		switch r := (Report{}); {
 		case json.Unmarshal(survey.Details(id), &r) == nil:
-			n.Report, reports[id] = &r, r
+			n.Report = &r
+			reports[id] = r
 		case n.UnreachableSince.IsZero():
 			n.Problem = "no report within " + daemon.ReportTimeout.String()
 		default:
@@ -194,17 +227,7 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 		}
 		now.Nodes = append(now.Nodes, n)
 	}
-
-	for _, t := range totals {
-		if isFull(t.Members.Voters, reports) {
-			now.LowDisk = append(now.LowDisk, t.Shard)
-		}
-	}
-
-	now.markSlowNodes()
-	now.Splitting = isSplitting(now.Health, totals)
-	now.addGroups(survey, totals)
-	return now, nil
+	return reports
 }
 
 // isFull reports whether a shard rejects sends because no quorum of its voters is known to have enough disk space.
@@ -251,7 +274,8 @@ func (n *Node) queues(r *http.Request, catalog Catalog) ([]Queue, error) {
 		err = nil
 	}
 
-	list, now := []Queue{}, n.Now()
+	list := []Queue{}
+	now := n.Now()
 	for i := range all {
 		list = append(list, n.describe(&all[i], now))
 	}
@@ -268,7 +292,8 @@ func (n *Node) Now() time.Time {
 
 func (n *Node) describe(q *node.QueueStatus, now time.Time) Queue {
 	limit, _ := wire.SizeLimit(q.SizeLimit, n.MaxQueueBytes())
-	pause, tagFaults := PauseOf(q, now), TagFaults(q)
+	pause := PauseOf(q, now)
+	tagFaults := TagFaults(q)
 	return Queue{
 		Bytes: q.Bytes, MaxBytes: limit, LimitFault: tagFaults[wire.SizeLimitTag],
 		Name: q.Name, Shard: q.Shard, Visible: q.Visible, InFlight: q.InFlight, Delayed: q.Delayed, Received: q.Received,

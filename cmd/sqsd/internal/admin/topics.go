@@ -26,7 +26,8 @@ type Backlog struct {
 }
 
 func (s *Status) addTopics(shard *node.Status) {
-	if s.Topics += shard.Topics; shard.PendingDeliveries > 0 {
+	s.Topics += shard.Topics
+	if shard.PendingDeliveries > 0 {
 		s.Backlogs = append(s.Backlogs, Backlog{shard.Shard, shard.PendingDeliveries, shard.DeliveryStall.Seconds(), shard.StalledBy})
 	}
 }
@@ -44,7 +45,8 @@ func (n *Node) HandleTopics(mux *http.ServeMux, catalog Catalog) {
 	mux.Handle("GET /topics", limitListing(jsonHandler(func(r *http.Request) ([]delivery.Topic, error) {
 		all, err := catalog.Topics(r.Context())
 		name := r.FormValue("name")
-		if all = slices.DeleteFunc(all, func(t queue.TopicStatus) bool { return name != "" && t.Name != name }); name != "" && len(all) > 0 {
+		all = slices.DeleteFunc(all, func(t queue.TopicStatus) bool { return name != "" && t.Name != name })
+		if name != "" && len(all) > 0 {
 			err = nil
 		}
 		if _, some := errors.AsType[*gather.PartialError](err); err != nil && (!some || r.FormValue("partial") != "true") {
@@ -67,7 +69,8 @@ func (n *Node) HandleTopics(mux *http.ServeMux, catalog Catalog) {
 // describeTopics compares the subscriptions of topics with the cluster's queues, which are sorted by name. It reports a queue as missing
 // only if that list is complete.
 func (n *Node) describeTopics(topics []queue.TopicStatus, queues []node.QueueStatus, isComplete bool) []delivery.Topic {
-	rules, list := n.Authorizer.DeliveryRules(n.MaxQueueBytes()), make([]delivery.Topic, len(topics))
+	rules := n.Authorizer.DeliveryRules(n.MaxQueueBytes())
+	list := make([]delivery.Topic, len(topics))
 	for i, t := range topics {
 		list[i] = rules.Describe(t, func(name string) (*queue.Status, bool) {
 			if i, exists := FindQueue(queues, name); exists {

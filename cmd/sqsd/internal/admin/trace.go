@@ -43,9 +43,11 @@ func (o *Server) trace(w http.ResponseWriter, r *http.Request) {
 
 	ctx, cancel := context.WithTimeout(r.Context(), long)
 	defer cancel()
-	traces, calls := []*ActionTrace{}, 0
+	traces := []*ActionTrace{}
+	calls := 0
 	err = o.node.Host.Trace(ctx, every, func(c *host.Traced) {
-		if calls++; calls <= maxTraced {
+		calls++
+		if calls <= maxTraced {
 			traces = addTrace(traces, c)
 		}
 	})
@@ -68,15 +70,18 @@ func (o *Server) trace(w http.ResponseWriter, r *http.Request) {
 func addTrace(traces []*ActionTrace, c *host.Traced) []*ActionTrace {
 	i := slices.IndexFunc(traces, func(w *ActionTrace) bool { return w.Action == c.Action })
 	if i < 0 {
-		i, traces = len(traces), append(traces, &ActionTrace{Action: c.Action})
+		i = len(traces)
+		traces = append(traces, &ActionTrace{Action: c.Action})
 	}
 
-	trace, last := traces[i], len(c.Steps)-1
+	trace := traces[i]
+	last := len(c.Steps) - 1
 	trace.Total.took = append(trace.Total.took, c.Steps[last].At-c.Steps[0].At)
 	for i, step := range c.Steps[:last] {
 		s := slices.IndexFunc(trace.Stages, func(s Span) bool { return s.Stage == step.Stage })
 		if s < 0 {
-			s, trace.Stages = len(trace.Stages), append(trace.Stages, Span{Stage: step.Stage})
+			s = len(trace.Stages)
+			trace.Stages = append(trace.Stages, Span{Stage: step.Stage})
 		}
 		trace.Stages[s].took = append(trace.Stages[s].took, c.Steps[i+1].At-step.At)
 	}

@@ -73,7 +73,8 @@ func (n *Node) changeUsers(r *http.Request) (Users, error) {
 	var warnings []string
 	if c.CreatesRoles() {
 		var rejected *wire.Error
-		if warnings, rejected = n.announceRoles(r.Context(), &c); rejected != nil {
+		warnings, rejected = n.announceRoles(r.Context(), &c)
+		if rejected != nil {
 			return Users{}, rejected
 		}
 	}

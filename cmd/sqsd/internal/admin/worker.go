@@ -26,7 +26,8 @@ func ServeWorker(port net.Listener, metrics prometheus.Gatherer, ready func() er
 	routes.Handle("GET /health/ready", healthHandler("ready", func(string) error { return ready() }))
 	routes.Handle("GET /metrics", promhttp.HandlerFor(prometheus.Gatherers{process, metrics}, promhttp.HandlerOpts{}))
 
-	server, limited := newMetricsServer(logger, routes.ServeHTTP), limit.Listen(port, workerConnections, logger)
+	server := newMetricsServer(logger, routes.ServeHTTP)
+	limited := limit.Listen(port, workerConnections, logger)
 	limited.Grace = MetricsGrace
 	go func() {
 		if err := serve(server, limited); err != nil {

@@ -26,7 +26,8 @@ func (s *Settings) check() error {
 	}
 
 	if s.Access == "" {
-		if s.Access = auth.Off; s.Credentials != "" {
+		s.Access = auth.Off
+		if s.Credentials != "" {
 			s.Access = auth.Enforce
 		}
 	}

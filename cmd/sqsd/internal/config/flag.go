@@ -107,7 +107,8 @@ func count[N ~int | ~uint8](target *N, most N) func(string) error {
 
 func oneOf[S ~string](target *S, choices ...S) func(string) error {
 	return func(text string) error {
-		if *target = S(text); slices.Contains(choices, *target) {
+		*target = S(text)
+		if slices.Contains(choices, *target) {
 			return nil
 		}
 

@@ -208,7 +208,8 @@ func (s *Settings) setPublicURL(text string) error {
 func (s *Settings) setWebOrigins(text string) error {
 	s.WebOrigins = nil
 	for origin := range strings.SplitSeq(text, ",") {
-		if origin = strings.TrimSpace(origin); origin != api.AnyOrigin {
+		origin = strings.TrimSpace(origin)
+		if origin != api.AnyOrigin {
 			site, err := value.Origin(origin)
 			if err != nil {
 				return fmt.Errorf("%q %w, or *", origin, err)

@@ -65,7 +65,8 @@ func (s *Settings) allNames() []string {
 // readEnvironment reads the settings that no flag has set. A current name takes precedence over an older one.
 func (s *Settings) readEnvironment() error {
 	for _, name := range s.allNames() {
-		f, text := s.Flags.Lookup(name), os.Getenv(variable(name))
+		f := s.Flags.Lookup(name)
+		text := os.Getenv(variable(name))
 		if value.Unquote(text) == "" || f.Changed {
 			continue
 		}
@@ -87,7 +88,8 @@ func (s *Settings) readFile(name string) error {
 		return fmt.Errorf("--config: %w", err)
 	}
 
-	given, lastLine := s.given(), map[string]int{}
+	given := s.given()
+	lastLine := map[string]int{}
 	for number, line := range text.Lines(content) {
 		setting, _ := parseLine(line)
 		lastLine[setting] = number
@@ -151,7 +153,8 @@ func parseLine(line string) (name, value string) {
 		return "", ""
 	}
 
-	name, rest := line, ""
+	name = line
+	rest := ""
 	if end := strings.IndexFunc(line, unicode.IsSpace); end >= 0 {
 		name, rest = line[:end], line[end:]
 	}
@@ -194,7 +197,8 @@ var serviceVariable = regexp.MustCompile(`^SQSD_([^=]*_)?(SERVICE_HOST|SERVICE_P
 
 // WarnUnknownVariables warns about SQSD_ environment variables that match no setting.
 func (s *Settings) WarnUnknownVariables(logger *slog.Logger, environment []string) {
-	known, current := variables(s.allNames()), variables(Names(s.Flags))
+	known := variables(s.allNames())
+	current := variables(Names(s.Flags))
 	for _, entry := range environment {
 		name, _, _ := strings.Cut(entry, "=")
 		ours := strings.HasPrefix(strings.ToUpper(name), variablePrefix)

@@ -69,7 +69,8 @@ const releaseTime = 5 * time.Second
 func (v *Server) openPorts() (err error) {
 	var removed bool
 	var wait time.Duration
-	if v.listener, removed = systemd.StoredListener(v.cfg.Listen); removed {
+	v.listener, removed = systemd.StoredListener(v.cfg.Listen)
+	if removed {
 		wait = releaseTime
 	}
 
@@ -94,7 +95,8 @@ func (v *Server) openPorts() (err error) {
 			return err
 		}
 		limited := v.limited("metrics", port, v.files.Metrics)
-		limited.Grace, v.scrapePort = admin.MetricsGrace, limited
+		limited.Grace = admin.MetricsGrace
+		v.scrapePort = limited
 	}
 
 	return v.openAdminPort(wait)

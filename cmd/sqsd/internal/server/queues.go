@@ -86,7 +86,8 @@ func warnOfPolicy(logger *slog.Logger, account iam.Account, r wire.Resource, att
 
 // makeQueues creates the queues of --queues before clients are served, unless that takes long. It continues until ctx ends.
 func (v *Server) makeQueues(ctx context.Context) {
-	v.queues.backend, v.queues.logger = &fanout.Backend{Next: v.daemon.Host, Format: v.daemon.Host.FormatFor}, v.logger
+	v.queues.backend = &fanout.Backend{Next: v.daemon.Host, Format: v.daemon.Host.FormatFor}
+	v.queues.logger = v.logger
 
 	made := make(chan struct{})
 	go func() {
@@ -98,9 +99,12 @@ func (v *Server) makeQueues(ctx context.Context) {
 			if s == nil {
 				return
 			}
-			v.queues.lacksMajority, v.queues.hasWithheld = !s.IsQueueFileAgreed(), false
-			v.queues.rules, v.queues.isShared = v.authorizer.DeliveryRules(v.daemon.Host.MaxQueueBytes()), true
-			if v.queues.makeAll(ctx); !v.queues.hasWithheld {
+			v.queues.lacksMajority = !s.IsQueueFileAgreed()
+			v.queues.hasWithheld = false
+			v.queues.rules = v.authorizer.DeliveryRules(v.daemon.Host.MaxQueueBytes())
+			v.queues.isShared = true
+			v.queues.makeAll(ctx)
+			if !v.queues.hasWithheld {
 				return
 			}
 		}
@@ -114,7 +118,8 @@ func (v *Server) makeQueues(ctx context.Context) {
 
 // makeAll returns when everything in the file exists, or ctx has ended.
 func (f *queueFileLoader) makeAll(ctx context.Context) {
-	f.subscriptionIDs, f.newQueues = map[string]map[string]string{}, map[string]bool{}
+	f.subscriptionIDs = map[string]map[string]string{}
+	f.newQueues = map[string]bool{}
 	options := provision.Options{KeepExisting: true, Exclusive: !f.isShared, Rules: f.rules}
 	if f.lacksMajority {
 		options.Withhold = f.withhold

@@ -76,12 +76,17 @@ func (v *Server) abandon() {
 // repairState rebuilds the state store if it is flagged as corrupt. It runs before the stores are opened.
 func (v *Server) repairState() error {
 	c := node.DefaultConfig()
-	c.Node, c.Shards, c.Format, c.Account, c.Region = v.dir.Node, v.dir.Shards, v.cfg.MaxFormat, v.cfg.SQS.Account, v.cfg.SQS.Region
+	c.Node = v.dir.Node
+	c.Shards = v.dir.Shards
+	c.Format = v.cfg.MaxFormat
+	c.Account = v.cfg.SQS.Account
+	c.Region = v.cfg.SQS.Region
 	r, err := repair.Run(v.cfg.DataDir, c, v.space.Free())
 	if err != nil {
 		return fmt.Errorf("%w: %w", errRepairFailed, err)
 	}
-	if v.repaired = r; r == nil {
+	v.repaired = r
+	if r == nil {
 		return nil
 	}
 

@@ -24,7 +24,8 @@ func (v *Server) Announce(w io.Writer) {
 	endpoint := v.publicURL()
 	logTriggers(v.logger, v.queues.file, endpoint)
 
-	environment, signing := "", "--no-sign-request"
+	environment := ""
+	signing := "--no-sign-request"
 	agreed := v.daemon.Settings.View() // this node's flags may be outvoted
 	if v.cfg.Signed() || agreed.Access >= settings.Signed {
 		signing = "--profile NAME"

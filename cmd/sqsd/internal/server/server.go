@@ -140,7 +140,8 @@ func Start(ctx context.Context, cfg Config, logs *logbuffer.Buffer) (*Server, er
 	}
 
 	ctx, v.watched = reload.WithGroup(ctx)
-	v.flow, v.files = cfg.newFlow(logger), cfg.divideFiles(logger)
+	v.flow = cfg.newFlow(logger)
+	v.files = cfg.divideFiles(logger)
 	v.admin = admin.New(health{v}, v.adminGate, logger)
 	v.daemon = daemon.New(daemon.Config{
 		Address: cfg.Address, Node: cfg.Node, Shards: cfg.Shards, Peers: cfg.Peers, Join: cfg.Join, Search: daemon.DefaultSearch(),
@@ -158,7 +159,8 @@ func Start(ctx context.Context, cfg Config, logs *logbuffer.Buffer) (*Server, er
 	}
 
 	v.users = users.New(v.policies().Account, logger)
-	v.users.Now, v.audit.CallerName = v.daemon.Now, v.callerName
+	v.users.Now = v.daemon.Now
+	v.audit.CallerName = v.callerName
 	logger.Info(accessText[cfg.Access], "access", cfg.Access)
 	if err := v.openEndpoint(ctx); err != nil {
 		return nil, errors.Join(err, v.closePorts())
@@ -241,7 +243,8 @@ func (v *Server) openReplicas(ctx context.Context) error {
 	if err := d.Open(v.replicaConfig(), loops, network{v.peers}, v.users.Database()); err != nil {
 		return err
 	}
-	v.loops, v.users.ClusterFormat = loops, v.clusterFormat
+	v.loops = loops
+	v.users.ClusterFormat = v.clusterFormat
 	loops.Start()
 
 	v.authorizer = auth.New(auth.Config{
@@ -295,12 +298,15 @@ func (v *Server) openConsole(n admin.Node) {
 
 func (v *Server) replicaConfig() node.Config {
 	c := node.DefaultConfig()
-	c.Format, c.Flow = v.cfg.MaxFormat, v.flow
+	c.Format = v.cfg.MaxFormat
+	c.Flow = v.flow
 	v.setAuthorizers(&c)
 	c.Limits.DeletedQueueWindow = v.cfg.DeletedWindow.Milliseconds()
 	c.Limits.PurgeWindow = v.cfg.PurgeWindow.Milliseconds()
-	c.HoldExpiry, c.TrustClock = v.cfg.HoldExpiry, v.cfg.TrustClock
-	c.MaxQueueBytes, c.SmallQueueBytes = v.cfg.MaxQueueBytes, v.space.Reserve()/smallQueuesPerReserve
+	c.HoldExpiry = v.cfg.HoldExpiry
+	c.TrustClock = v.cfg.TrustClock
+	c.MaxQueueBytes = v.cfg.MaxQueueBytes
+	c.SmallQueueBytes = v.space.Reserve() / smallQueuesPerReserve
 	c.Budget = &node.Budget{
 		PendingBytes: v.flow.Budget() / 2, CheckpointBytes: v.sizes.checkpoint, KeepBytes: v.sizes.keep, DueBatch: node.DefaultDueBudget,
 	}

@@ -26,7 +26,8 @@ import (
 func (v *Server) vote() {
 	v.daemon.Settings.Configure(func(own *settings.Local) {
 		own.Access = settings.AccessOf(string(v.cfg.Access), v.cfg.Signed())
-		own.TrustForwarded, own.AutoCreateQueues = v.cfg.TrustForwarded, v.cfg.SQS.AutoCreateQueues
+		own.TrustForwarded = v.cfg.TrustForwarded
+		own.AutoCreateQueues = v.cfg.SQS.AutoCreateQueues
 		if v.cfg.Queues != "" {
 			own.QueueFile = digestOf(v.queues.file)
 		}
@@ -61,16 +62,22 @@ func (v *Server) awaitQueueFile(ctx context.Context, needsMajority bool, outvote
 }
 
 func (v *Server) configureEndpoint(s *settings.View) {
-	sqs, access := v.cfg.SQS, s.EntryAccess()
-	sqs.Account, sqs.Region, sqs.AutoCreateQueues, sqs.Policies = s.Account, s.Region, s.AutoCreateQueues, access >= settings.Audited
-	sqs.Clients, sqs.Exchange = v.listClients, v.users.Exchange
+	sqs := v.cfg.SQS
+	access := s.EntryAccess()
+	sqs.Account = s.Account
+	sqs.Region = s.Region
+	sqs.AutoCreateQueues = s.AutoCreateQueues
+	sqs.Policies = access >= settings.Audited
+	sqs.Clients = v.listClients
+	sqs.Exchange = v.users.Exchange
 	if access >= settings.Signed {
 		verifier, err := sigv4.NewVerifier(sigv4.Config{Lookup: v.lookUpKey, Resume: v.resumeSession, Now: v.users.Now, Region: sqs.Region})
 		if err != nil {
 			v.fail(err)
 			return
 		}
-		sqs.Principal, sqs.Verifier = v.users.Principal, verifier
+		sqs.Principal = v.users.Principal
+		sqs.Verifier = verifier
 	}
 
 	// Only this node's operator knows whether a proxy guards its listener, so it does not adopt that setting.

@@ -77,8 +77,10 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 		return nil, err
 	}
 
-	cfg.SQS.Clients, cfg.SQS.Exchange = v.openAdmin(table).Respond, exchangeAnyToken
-	control, mounted := v.queues.Control(), http.StripPrefix(strings.TrimSuffix(testserver.ControlPath, "/"), v.admin)
+	cfg.SQS.Clients = v.openAdmin(table).Respond
+	cfg.SQS.Exchange = exchangeAnyToken
+	control := v.queues.Control()
+	mounted := http.StripPrefix(strings.TrimSuffix(testserver.ControlPath, "/"), v.admin)
 	control.Handle(testserver.ControlPath+"queues", mounted)
 	control.Handle(testserver.ControlPath+"queues/", mounted)
 	control.Handle(testserver.ControlPath+"health/live", mounted)
@@ -108,7 +110,8 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 	}
 
 	if cfg.URLFile != "" {
-		file, text := outfile.File{Name: cfg.URLFile, Stdout: os.Stdout}, v.url
+		file := outfile.File{Name: cfg.URLFile, Stdout: os.Stdout}
+		text := v.url
 		if file.IsStdout() {
 			text += "\n" // the startup banner follows
 		}
@@ -131,7 +134,8 @@ func (v *TestServer) openAdmin(table *clients.Table) *clients.Lister {
 	})
 	n.Clients = clients.NewLister(table, n.Authorizer, nil, func() []node.NodeID { return nil })
 
-	mux, id := http.NewServeMux(), admin.StandaloneID()
+	mux := http.NewServeMux()
+	id := admin.StandaloneID()
 	mux.HandleFunc("GET /health/", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set(admin.ClusterHeader, id.String())
 		w.Write([]byte("ready\n"))

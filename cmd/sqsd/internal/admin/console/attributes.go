@@ -40,7 +40,8 @@ func newAttributeForm(settings []setting, current wire.Pairs) attributeForm {
 func (f *attributeForm) read(r *http.Request) (changed wire.Pairs) {
 	f.Values, f.Before = map[string]string{}, map[string]string{}
 	for _, s := range f.Settings {
-		now, before := normalizeNewlines(r.PostFormValue(s.Attribute)), normalizeNewlines(r.PostFormValue("was-"+s.Attribute))
+		now := normalizeNewlines(r.PostFormValue(s.Attribute))
+		before := normalizeNewlines(r.PostFormValue("was-" + s.Attribute))
 		f.Values[s.Attribute], f.Before[s.Attribute] = now, before
 		if now != before {
 			changed = changed.With(s.Attribute, strings.TrimSpace(now))

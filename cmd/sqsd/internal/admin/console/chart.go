@@ -46,7 +46,8 @@ func newChart(title string, write func(float64) string, all ...values) chart {
 	for _, v := range all {
 		l := line{Name: v.name, Path: path(v.of, top), Now: write(0), Range: write(0)}
 		if n := len(v.of); n > 0 {
-			l.Now, l.Range = write(v.of[n-1]), write(slices.Min(v.of))+" to "+write(slices.Max(v.of))
+			l.Now = write(v.of[n-1])
+			l.Range = write(slices.Min(v.of)) + " to " + write(slices.Max(v.of))
 		}
 		c.Lines = append(c.Lines, l)
 	}

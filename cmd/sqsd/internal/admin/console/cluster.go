@@ -68,7 +68,8 @@ func showCluster(v *visit) page {
 		return p // the layout reports that the node does not respond
 	}
 
-	c.Unavailable, c.UnderReplicated = len(now.ShardsIn(admin.Unavailable)), len(now.ShardsIn(admin.UnderReplicated))
+	c.Unavailable = len(now.ShardsIn(admin.Unavailable))
+	c.UnderReplicated = len(now.ShardsIn(admin.UnderReplicated))
 	c.CatchUps = now.CatchUps
 	if g := now.ControlGroup; g != nil {
 		c.ControlGroup = fmt.Sprintf("%s: %s", g.State, doctor.DescribeControlGroup(&g.ControlGroup))

@@ -27,7 +27,8 @@ func confirmationOf(r wire.Resource, action, loss string) confirmation {
 
 // confirm returns an error unless the form has the confirmation. The visit then ends with the page that asks for it.
 func (v *visit) confirm(c confirmation) *wire.Error {
-	if c.Typed = v.PostFormValue(typedField); c.Typed == c.Name && c.Name != "" {
+	c.Typed = v.PostFormValue(typedField)
+	if c.Typed == c.Name && c.Name != "" {
 		return nil
 	}
 	v.missingConfirmation = &c
@@ -39,17 +40,23 @@ func (v *visit) confirmRequest(req wire.Request) *wire.Error {
 	var action, loss string
 	switch req.(type) {
 	case *wire.DeleteQueueRequest:
-		action, loss = "Delete queue", "Queue %s and its messages will be deleted permanently."
+		action = "Delete queue"
+		loss = "Queue %s and its messages will be deleted permanently."
 	case *wire.PurgeQueueRequest:
-		action, loss = "Purge messages", "All messages in queue %s will be deleted permanently."
+		action = "Purge messages"
+		loss = "All messages in queue %s will be deleted permanently."
 	case *wire.DeleteMessageRequest:
-		action, loss = "Delete message", "The message will be deleted permanently from queue %s."
+		action = "Delete message"
+		loss = "The message will be deleted permanently from queue %s."
 	case *wire.DiscardRequest:
-		action, loss = "Delete messages", "The selected messages will be deleted permanently from queue %s."
+		action = "Delete messages"
+		loss = "The selected messages will be deleted permanently from queue %s."
 	case *wire.DeleteTopicRequest:
-		action, loss = "Delete topic", "Topic %s and its subscriptions will be deleted."
+		action = "Delete topic"
+		loss = "Topic %s and its subscriptions will be deleted."
 	case *wire.UnsubscribeRequest:
-		action, loss = "Unsubscribe", "The queue will get no more messages from topic %s, and the subscription's attributes will be deleted."
+		action = "Unsubscribe"
+		loss = "The queue will get no more messages from topic %s, and the subscription's attributes will be deleted."
 	default:
 		return nil
 	}
@@ -68,7 +75,8 @@ type confirmPage struct {
 func (v *visit) askToConfirm() page {
 	f := &confirmPage{*v.missingConfirmation, strings.TrimPrefix(v.URL.Path, "/console/") + "?" + v.URL.Query().Encode(), v.PostForm}
 	p := page{template: "confirm", title: f.Action, data: f}.withError(v.confirm(f.confirmation))
-	if f.Form.Del(typedField); f.Typed == "" {
+	f.Form.Del(typedField)
+	if f.Typed == "" {
 		p.problem = "" // the user has not been asked yet
 	}
 	return p

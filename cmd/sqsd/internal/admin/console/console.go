@@ -80,7 +80,8 @@ func New(cfg Config) *Console {
 		mux.Handle("/console/"+path, c.serve(ReadWrite, render))
 	}
 
-	c.http, c.templates = mux, parseTemplates(c.timeFuncs())
+	c.http = mux
+	c.templates = parseTemplates(c.timeFuncs())
 	if cfg.Test != nil { // it has neither a cluster nor users
 		mux.Handle("/console/timelines", c.serve(ReadOnly, showTimelines))
 		return c

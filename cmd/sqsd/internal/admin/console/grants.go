@@ -38,7 +38,8 @@ func (v *visit) policyEditor() delivery.Editor { return delivery.Editor{Store: q
 // editedQueues returns the queues whose policies have changed, and the first failure.
 func editedQueues(edits []delivery.Edit) (changed []string, failure error) {
 	for _, e := range edits {
-		if failure = cmp.Or(failure, e.Err); e.Err == nil {
+		failure = cmp.Or(failure, e.Err)
+		if e.Err == nil {
 			changed = append(changed, e.Queue)
 		}
 	}
@@ -92,7 +93,8 @@ func (v *visit) revokeUnused(h *topicHead, queues ...string) (notice string) {
 // queuesOf returns the distinct queues and dead-letter queues of some subscriptions.
 func queuesOf(subscriptions ...delivery.Subscription) (all []string) {
 	for _, s := range subscriptions {
-		if all = append(all, s.Queue); s.DeadLetterQueue != "" {
+		all = append(all, s.Queue)
+		if s.DeadLetterQueue != "" {
 			all = append(all, s.DeadLetterQueue)
 		}
 	}

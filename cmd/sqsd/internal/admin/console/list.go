@@ -92,31 +92,40 @@ func queues(v *visit) page {
 	l := &queueList{Sort: v.FormValue("sort"), Columns: columns}
 	p := page{template: "queues", title: "Queues", data: l}
 	all, err := v.visibleQueues()
-	p.problem, p.queues = incomplete(err), all
+	p.problem = incomplete(err)
+	p.queues = all
 
 	now, _ := v.statusCache.get(v.Context())
-	l.ToMove, l.BytesToMove, l.BytesCopied = now.ToMove, now.BytesToMove, now.BytesCopied
+	l.ToMove = now.ToMove
+	l.BytesToMove = now.BytesToMove
+	l.BytesCopied = now.BytesCopied
 	l.MayCreate = v.mayCreate(wire.QueueKind, "CreateQueue")
-	if l.Outage = v.outage(&now, all); l.Outage != nil {
-		if p.covers = outageProblems; isPartial(err) {
+	l.Outage = v.outage(&now, all)
+	if l.Outage != nil {
+		p.covers = outageProblems
+		if isPartial(err) {
 			p.problem = ""
 		}
 	}
-	if l.Import = now.AwaitingImport(); l.Import != nil {
+	l.Import = now.AwaitingImport()
+	if l.Import != nil {
 		p.covers = append([]string{doctor.ShardsAwaitImport}, p.covers...)
 	}
 	p.warns = p.covers == nil // warnings would distract from an outage
 
 	topics, _ := v.topics()
 	if drops := v.drops(topics); drops != nil {
-		l.Drops, l.MoreDrops = drops[:min(len(drops), maxDrops)], max(0, len(drops)-maxDrops)
+		l.Drops = drops[:min(len(drops), maxDrops)]
+		l.MoreDrops = max(0, len(drops)-maxDrops)
 		p.covers = append([]string{doctor.DroppedCopies}, p.covers...)
 	}
 
 	var matching []*node.QueueStatus
 	matching, l.pager = search(v, all, func(q *node.QueueStatus) string { return q.Name })
 	for _, q := range matching {
-		l.Visible, l.InFlight, l.Delayed = l.Visible+q.Visible, l.InFlight+q.InFlight, l.Delayed+q.Delayed
+		l.Visible += q.Visible
+		l.InFlight += q.InFlight
+		l.Delayed += q.Delayed
 		l.Bytes += q.Bytes
 	}
 	l.sort(v.watch, matching)
@@ -165,7 +174,8 @@ func (v *visit) visibleQueues() ([]node.QueueStatus, error) {
 
 // mayCreate reports whether the caller may create a queue or topic with any name, for example one with the prefix of a team.
 func (v *visit) mayCreate(kind wire.Kind, action string) bool {
-	may, user := v.rightsFor(wire.Resource{Kind: kind}, ""), v.cfg.Users.User(v.caller.Identity)
+	may := v.rightsFor(wire.Resource{Kind: kind}, "")
+	user := v.cfg.Users.User(v.caller.Identity)
 	return slices.ContainsFunc(append(user.ExampleNames(kind), ""), func(name string) bool { return may(action, name) })
 }
 
@@ -203,7 +213,8 @@ func backlogPath(samples []sample) string {
 	limit := 0.0
 	for _, s := range samples {
 		n := float64(s.of[queueVisible]) + float64(s.of[queueInFlight]) + float64(s.of[queueDelayed])
-		backlog, limit = append(backlog, n), max(limit, n)
+		backlog = append(backlog, n)
+		limit = max(limit, n)
 	}
 
 	if limit == 0 {

@@ -29,8 +29,10 @@ func (l *listing[T]) get(ctx context.Context) ([]T, error) {
 	defer l.mu.Unlock()
 	if now := time.Now(); now.After(l.expires) {
 		all, items, err := l.fetch(context.WithoutCancel(ctx)) // other requests share the result
-		if l.err = err; err == nil || isPartial(err) {
-			l.all, l.expires = all, now.Add(time.Duration(items)*ttlPerItem)
+		l.err = err
+		if err == nil || isPartial(err) {
+			l.all = all
+			l.expires = now.Add(time.Duration(items) * ttlPerItem)
 		}
 	}
 	return l.all, l.err

@@ -57,7 +57,8 @@ func (c *Console) newMessage(m *triage.Message) message {
 	}
 
 	if n := m.Notification; n != nil {
-		shown.Envelope, shown.TopicARN = m.Message.Body, n.TopicARN
+		shown.Envelope = m.Message.Body
+		shown.TopicARN = n.TopicARN
 		_, _, shown.Topic, _ = wire.ParseTopicARN(n.TopicARN)
 		shown.Facts = []namedValue{{Name: "Published ID", Value: n.MessageID}}
 		if n.Subject != "" {
@@ -179,7 +180,8 @@ func (h *queueHead) Acts(m message) messageActions {
 // releaseOrDelete deletes a message, or makes it visible without a retry backoff. It has no effect if the message has been received
 // again since.
 func (v *visit) releaseOrDelete(h *queueHead) page {
-	name, handle := ref(h.Name), v.PostFormValue("handle")
+	name := ref(h.Name)
+	handle := v.PostFormValue("handle")
 	p := page{template: "problem", title: h.Name, next: "queue?done=released&name=" + h.Name}
 	if v.PostFormValue("what") == "release" {
 		resp, err := v.do(wire.VisibilityExact.Request(name, handle, 0))

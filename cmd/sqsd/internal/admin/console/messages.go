@@ -49,7 +49,9 @@ func (v *visit) messages(h *queueHead) *messageList {
 	if rejected, ok := err.(*wire.Error); ok {
 		l.Problem = rejected.Text
 	}
-	l.Seen, l.Looked, l.More = found.Last, found.Scanned, found.More
+	l.Seen = found.Last
+	l.Looked = found.Scanned
+	l.More = found.More
 	for i := range found.Messages {
 		l.Messages = append(l.Messages, v.newMessage(&found.Messages[i]))
 	}

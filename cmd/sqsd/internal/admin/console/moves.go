@@ -78,7 +78,8 @@ type redrivePage struct {
 
 func redrive(v *visit, h *queueHead) page {
 	f := &redrivePage{*h, v.selection(), v.PostFormValue("rate"), v.movesFrom(h.Name)}
-	p, s := page{template: "redrive", title: h.Name, data: f}, &f.Selection
+	p := page{template: "redrive", title: h.Name, data: f}
+	s := &f.Selection
 	messages, confirmed, err := s.resolve(v, h.Name, func(peek triage.Peek, filter triage.Filter) (*triage.Plan, error) {
 		return peek.PlanRedrive(filter, h.FIFO, s.To, v.isMissing)
 	})

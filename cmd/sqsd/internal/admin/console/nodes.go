@@ -67,7 +67,8 @@ func drain(v *visit) page {
 	defer cancel()
 	if err := v.cfg.ChangeMember(v.Request.WithContext(ctx), change, id, func(string) {}); err != nil {
 		p := showCluster(v)
-		p.status, p.problem = http.StatusServiceUnavailable, err.Error()
+		p.status = http.StatusServiceUnavailable
+		p.problem = err.Error()
 		return p
 	}
 	return page{next: "cluster"}

@@ -51,7 +51,9 @@ func failed(status int, problem string) page {
 // withError returns the page with an error message in place of its redirect, if err is not nil. The form keeps its input.
 func (p page) withError(err *wire.Error) page {
 	if err != nil {
-		p.status, p.problem, p.next = err.Code.Status(), err.Text, ""
+		p.status = err.Code.Status()
+		p.problem = err.Text
+		p.next = ""
 	}
 	return p
 }
@@ -119,7 +121,8 @@ func (c *Console) write(w http.ResponseWriter, v *visit, p page) {
 		quotas := v.tightQuotas()
 		shown.Quotas = quotas[:min(len(quotas), maxQuotaLinks)]
 		found := slices.DeleteFunc(v.findings(p.queues, quotas), func(f doctor.Finding) bool { return slices.Contains(p.covers, f.Problem) })
-		if shown.Trouble = doctor.Urgent(found); p.warns {
+		shown.Trouble = doctor.Urgent(found)
+		if p.warns {
 			shown.Later = slices.DeleteFunc(slices.Clone(found), func(f doctor.Finding) bool { return f.Urgent })
 		}
 	}

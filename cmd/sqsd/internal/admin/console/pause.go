@@ -41,9 +41,11 @@ func pauseQueue(v *visit, h *queueHead) page {
 		return p
 	}
 
-	setting, done := "true", "paused"
+	setting := "true"
+	done := "paused"
 	if v.PostFormValue("what") == "resume" {
-		setting, done = "false", "resumed"
+		setting = "false"
+		done = "resumed"
 	} else if f.Duration != "" {
 		d, err := value.Duration(f.Duration)
 		if err != nil || d < time.Millisecond || d > wire.MaxPause {

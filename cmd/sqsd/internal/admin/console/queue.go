@@ -117,7 +117,8 @@ type queuePage struct {
 func showQueue(v *visit, h *queueHead) page {
 	q := &queuePage{queueHead: *h, Charts: queueCharts(v.watch.trend(wire.Queue(h.Name)), &h.QueueStatus), Messages: v.messages(h)}
 	q.Clients = v.clientsOf(&httpapi.ClientsRequest{Queue: h.Name})
-	q.URL, q.Size = v.queueURL(h.Name), admin.SizeOf(&h.QueueStatus, v.cfg.MaxQueueBytes())
+	q.URL = v.queueURL(h.Name)
+	q.Size = admin.SizeOf(&h.QueueStatus, v.cfg.MaxQueueBytes())
 	q.DeadLetterFault = q.Size.DeadLetterFault(v.findSize)
 	return page{template: "queue", title: h.Name, data: q}
 }

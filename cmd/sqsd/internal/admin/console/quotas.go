@@ -19,7 +19,8 @@ type quotasPage struct {
 }
 
 func showQuotas(v *visit) page {
-	totals, err := v.cfg.Meter.Totals(), error(nil)
+	totals := v.cfg.Meter.Totals()
+	var err error
 	if v.caller.Rights >= Admin { // they must see a change at once
 		totals, err = v.cfg.Meter.Measure(v.Context())
 	}

@@ -54,7 +54,8 @@ type planner func(triage.Peek, triage.Filter) (*triage.Plan, error)
 func (s *selection) resolve(v *visit, queue string, plan planner) (messages []wire.MessageRef, confirmed bool, err *wire.Error) {
 	confirmed = v.Method == http.MethodPost && !v.PostForm.Has("preview")
 	if v.PostForm.Has("previewed") {
-		if confirmed = confirmed && v.PostFormValue("previewed") == s.Inputs(); confirmed {
+		confirmed = confirmed && v.PostFormValue("previewed") == s.Inputs()
+		if confirmed {
 			return parseMessages(v.PostFormValue("messages")), true, nil
 		}
 	}
@@ -120,7 +121,8 @@ func discard(v *visit, h *queueHead) page {
 	}
 
 	deleted, err := triage.Do(v.do).Delete(h.Name, messages)
-	if p.next = "queue?done=discarded&name=" + h.Name; deleted < len(messages) {
+	p.next = "queue?done=discarded&name=" + h.Name
+	if deleted < len(messages) {
 		p.next = "queue?done=partly-discarded&name=" + h.Name
 	}
 	return p.withError(err)

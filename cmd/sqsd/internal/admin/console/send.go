@@ -90,7 +90,8 @@ func (v *visit) prefillResend(s *sendPage) *wire.Error {
 		return wire.Errorf(wire.ServiceUnavailable, "%s", m.Message.Body)
 	}
 
-	s.Body, s.CRLF = m.Message.Body, strings.Contains(m.Message.Body, "\r\n")
+	s.Body = m.Message.Body
+	s.CRLF = strings.Contains(m.Message.Body, "\r\n")
 	s.Group, _ = m.Message.Attributes.Get("MessageGroupId")
 	for i := range m.Message.MessageAttributes {
 		a := &m.Message.MessageAttributes[i]
@@ -105,8 +106,11 @@ func (v *visit) prefillResend(s *sendPage) *wire.Error {
 
 // read parses the submitted form. It returns false if the user only asks for more rows.
 func (s *messageForm) read(r *http.Request) (isComplete bool) {
-	s.Delay, s.Group, s.Dedup = r.PostFormValue("delay"), r.PostFormValue("group"), r.PostFormValue("dedup")
-	s.Body, s.CRLF = r.PostFormValue("body"), r.PostFormValue("crlf") != ""
+	s.Delay = r.PostFormValue("delay")
+	s.Group = r.PostFormValue("group")
+	s.Dedup = r.PostFormValue("dedup")
+	s.Body = r.PostFormValue("body")
+	s.CRLF = r.PostFormValue("crlf") != ""
 	if !s.CRLF {
 		s.Body = normalizeNewlines(s.Body)
 	}
@@ -171,7 +175,8 @@ func (s *messageForm) message() (*wire.NewMessage, *wire.Error) {
 			if err != nil {
 				return nil, wire.BadValue(row.Name, row.Value, "A Binary value must be base64-encoded.")
 			}
-			a.StringValue, a.BinaryValue = "", bytes
+			a.StringValue = ""
+			a.BinaryValue = bytes
 		}
 		m.MessageAttributes = append(m.MessageAttributes, a)
 	}
@@ -191,7 +196,8 @@ func sortAttributes(attributes wire.MessageAttributes) *wire.Error {
 
 // number parses an optional integer.
 func number(name, text string) (wire.OptInt, *wire.Error) {
-	if text = strings.TrimSpace(text); text == "" {
+	text = strings.TrimSpace(text)
+	if text == "" {
 		return wire.OptInt{}, nil
 	}
 	n, err := strconv.ParseInt(text, 10, 32)

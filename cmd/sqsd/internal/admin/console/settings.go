@@ -93,7 +93,8 @@ func (v *visit) readSettings(s *settingsPage) *wire.Error {
 	applicable := slices.DeleteFunc(slices.Clone(queueSettings), func(a setting) bool { return a.fifo && !s.FIFO })
 	s.attributeForm = newAttributeForm(applicable, attributes)
 	s.DeadLetters = redriveOf(attributes)
-	s.DeadBefore, s.current = s.DeadLetters, attributes
+	s.DeadBefore = s.DeadLetters
+	s.current = attributes
 	s.ARN, _ = attributes.Get(wire.AttrQueueARN)
 
 	resp, err = v.do(&wire.ListQueueTagsRequest{QueueRef: ref(s.Name)})
@@ -186,7 +187,8 @@ func (v *visit) redrivePolicy(f redriveFields) (string, *wire.Error) {
 // saveTags sets the tags in the form, and removes the tags that the user has cleared.
 func (v *visit) saveTags(s *settingsPage) *wire.Error {
 	current := s.Tags
-	s.Tags, s.TagsBefore = rowsOf(v.Request, "tag"), v.PostForm["had-tag"]
+	s.Tags = rowsOf(v.Request, "tag")
+	s.TagsBefore = v.PostForm["had-tag"]
 
 	set := &wire.TagQueueRequest{QueueRef: ref(s.Name)}
 	for _, tag := range s.Tags {
@@ -224,7 +226,8 @@ func extensionFields(queue string, attributes, tags wire.Pairs) (fields []settin
 
 // saveExtensions sets the settings that the user has changed, and removes those that the user has cleared.
 func (v *visit) saveExtensions(s *settingsPage) *wire.Error {
-	set, gone := &wire.TagQueueRequest{QueueRef: ref(s.Name)}, &wire.UntagQueueRequest{QueueRef: ref(s.Name)}
+	set := &wire.TagQueueRequest{QueueRef: ref(s.Name)}
+	gone := &wire.UntagQueueRequest{QueueRef: ref(s.Name)}
 	for _, tag := range s.Extensions.read(v.Request) {
 		if tag.Value == "" {
 			gone.TagKeys = append(gone.TagKeys, tag.Name)

@@ -84,7 +84,8 @@ func subscribe(v *visit, h *topicHead) page {
 // showSubscription shows a subscription, and edits or deletes it.
 func showSubscription(v *visit, h *topicHead) page {
 	f, p := v.subscriptionPage(h)
-	if f.Existing = h.subscriptionOf(f.Queue); f.Existing == nil {
+	f.Existing = h.subscriptionOf(f.Queue)
+	if f.Existing == nil {
 		return failed(http.StatusNotFound, "The subscription does not exist. It may have been deleted.")
 	}
 	if err := v.readSubscription(f); err != nil {
@@ -132,7 +133,8 @@ func (v *visit) subscriptionChange(f *subscriptionPage) (c wire.SubscriptionChan
 		if name != "" && name == f.Queue {
 			err = wire.BadValue("Dead-letter queue", name, "It must differ from the subscribed queue, which would refuse a copy again.")
 		} else if name != "" {
-			policy, err = wire.DeadLetterPolicy(v.arn(name)), v.checkQueue("Dead-letter queue", name)
+			policy = wire.DeadLetterPolicy(v.arn(name))
+			err = v.checkQueue("Dead-letter queue", name)
 		}
 		c.Attributes = c.Attributes.Without(deadLetterField).With(wire.AttrRedrivePolicy, policy)
 	}

@@ -67,7 +67,8 @@ type topicRow struct {
 func showTopics(v *visit) page {
 	all, err := v.topics()
 	matches, pages := search(v, all, func(t *queue.TopicStatus) string { return t.Name })
-	l, in := &topicList{pager: pages, MayCreate: v.mayCreate(wire.TopicKind, "CreateTopic")}, v.inspector()
+	l := &topicList{pager: pages, MayCreate: v.mayCreate(wire.TopicKind, "CreateTopic")}
+	in := v.inspector()
 	for _, t := range matches[l.First:l.Last] {
 		l.Rows = append(l.Rows, topicRow{in.describe(*t), topicPublished.latestRate(v.watch.trend(wire.Topic(t.Name)))})
 	}
@@ -86,7 +87,8 @@ func (v *visit) linkTopics(h *queueHead) {
 				h.Subscriptions = append(h.Subscriptions, topicLink{t.Name, s.Queue})
 			}
 			if s.DeadLetterQueue == h.Name {
-				if h.IsDeadLetterQueue = true; v.maySeeTopic(&all[i]) {
+				h.IsDeadLetterQueue = true
+				if v.maySeeTopic(&all[i]) {
 					h.TopicSources = append(h.TopicSources, topicLink{t.Name, s.Queue})
 				}
 			}
@@ -112,7 +114,8 @@ func (v *visit) drops(topics []queue.TopicStatus) (all []drop) {
 			continue
 		}
 
-		described, explained := in.describe(t), len(all)
+		described := in.describe(t)
+		explained := len(all)
 		for _, s := range described.Subscriptions {
 			d := drop{topicLink: topicLink{t.Name, s.Queue}, Copies: s.Copies}
 			if s.Fault != "" && (s.DeadLetterQueue == "" || s.DeadLetterFault != "") { // this needs no counts, which format 4 lacks

@@ -58,7 +58,8 @@ type trend []sample
 func (t *trend) add(s sample) {
 	if n := len(*t); n > 0 {
 		same := (*t)[n-1]
-		if same.at = s.at; same == s {
+		same.at = s.at
+		if same == s {
 			return
 		}
 	}

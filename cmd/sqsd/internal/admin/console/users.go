@@ -65,7 +65,9 @@ func showUsers(v *visit) page {
 	if err != nil {
 		return failed(http.StatusInternalServerError, err.Error())
 	}
-	u.Behind, u.Roles, u.Issuers = behind, all.Roles, all.Issuers
+	u.Behind = behind
+	u.Roles = all.Roles
+	u.Issuers = all.Issuers
 	for _, user := range all.Users {
 		u.Users = append(u.Users, userRow{user, policiesOf(user)})
 	}
@@ -73,7 +75,8 @@ func showUsers(v *visit) page {
 	if u.Action != "" && v.Method != http.MethodPost {
 		by := &wire.Caller{Identity: u.Key, Access: httpapi.NewAccess(v.Request)}
 		decision, err := v.cfg.Authorizer.Explain(v.Context(), by, u.Action, u.Queue, u.Topic)
-		if u.Decision = &decision; err != nil {
+		u.Decision = &decision
+		if err != nil {
 			u.Decision = nil
 			p = p.withError(err)
 		}
@@ -84,7 +87,8 @@ func showUsers(v *visit) page {
 // changeUsers applies the change that a form requests.
 func (v *visit) changeUsers(u *usersPage) (err *wire.Error) {
 	c := &users.Change{Do: v.PostFormValue("do"), User: v.PostFormValue("user"), Key: v.PostFormValue("key"), For: v.PostFormValue("for")}
-	if c.Role = v.PostFormValue("role"); c.CreatesRoles() {
+	c.Role = v.PostFormValue("role")
+	if c.CreatesRoles() {
 		return wire.Errorf(wire.InvalidParameterValue, "Create roles with sqsd role set.")
 	}
 

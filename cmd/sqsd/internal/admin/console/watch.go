@@ -60,9 +60,11 @@ func (w *watch) run(ctx context.Context) {
 // since the previous sample.
 func (w *watch) sample(ctx context.Context) {
 	totals, err := w.catalog.Totals(ctx)
-	applied, hasTopics := map[node.ShardID]uint64{}, false
+	applied := map[node.ShardID]uint64{}
+	hasTopics := false
 	for _, t := range totals {
-		applied[t.Shard], hasTopics = t.Applied, hasTopics || t.Topics > 0
+		applied[t.Shard] = t.Applied
+		hasTopics = hasTopics || t.Topics > 0
 	}
 
 	changed := err != nil || !maps.Equal(applied, w.sampled)
@@ -73,13 +75,15 @@ func (w *watch) sample(ctx context.Context) {
 		}
 	}
 
-	if w.sampled = applied; err != nil && !isPartial(err) {
+	w.sampled = applied
+	if err != nil && !isPartial(err) {
 		return // the trends pause meanwhile
 	}
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.now++; changed {
+	w.now++
+	if changed {
 		w.record(current)
 	}
 }

@@ -49,7 +49,8 @@ func longBackoff(_ *Facts, q *admin.Queue) string {
 
 	var total time.Duration
 	for n, wait := 0, b.Initial; n < retries && wait > 0; n++ {
-		total, wait = total+wait, min(wait*time.Duration(b.Factor)/100, b.Max)
+		total += wait
+		wait = min(wait*time.Duration(b.Factor)/100, b.Max)
 	}
 	return when(total > 0 && total >= seconds(q.Retention), "a message waits for up to %v before receive %d, retention is %v",
 		total.Round(time.Second), retries+1, seconds(q.Retention))
@@ -59,7 +60,8 @@ func longBackoff(_ *Facts, q *admin.Queue) string {
 func slowRate(_ *Facts, q *admin.Queue) string {
 	r, _ := wire.ParseRate(q.Rate)
 	// Delayed messages do not count, because the retention period of a long delay has not begun.
-	backlog, most := q.Visible+q.InBackoff, int64(r.Burst)+int64(r.PerSecond()*q.Retention)
+	backlog := q.Visible + q.InBackoff
+	most := int64(r.Burst) + int64(r.PerSecond()*q.Retention)
 	return when(r.Count > 0 && int64(backlog) > most, "%s, of which %s delivers at most %d within the retention of %v",
 		plural.Count(backlog, "message"), q.Rate, most, seconds(q.Retention))
 }

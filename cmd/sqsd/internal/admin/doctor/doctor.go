@@ -49,13 +49,17 @@ const DroppedCopies = "topics have dropped copies of messages within the last ho
 
 // Examine runs all checks.
 func Examine(f *Facts) []Finding {
-	if f.verdict, f.presented = f.Health, map[subject]bool{}; f.verdict == nil {
+	f.verdict = f.Health
+	f.presented = map[subject]bool{}
+	if f.verdict == nil {
 		f.verdict = olderVerdict(&f.Status)
 	}
 
-	f.exists, f.targets = map[string]bool{}, map[string]bool{}
+	f.exists = map[string]bool{}
+	f.targets = map[string]bool{}
 	for _, q := range f.QueueList {
-		f.exists[q.Name], f.targets[q.DeadLetterQueue] = true, true
+		f.exists[q.Name] = true
+		f.targets[q.DeadLetterQueue] = true
 	}
 	for _, t := range f.TopicList {
 		for _, s := range t.Subscriptions {

@@ -76,7 +76,8 @@ func redriveCycles(f *Facts) (found []string) {
 		name := q.Name
 		for next := unvisited[name]; next != ""; next = unvisited[name] {
 			delete(unvisited, name)
-			path, name = append(path, name), next
+			path = append(path, name)
+			name = next
 		}
 		if start := slices.Index(path, name); start >= 0 {
 			found = append(found, strings.Join(append(path[start:], name), " -> "))

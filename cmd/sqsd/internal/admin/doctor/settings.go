@@ -29,7 +29,8 @@ func unlessOutvoted(compare func(*Facts) []string, flags ...string) func(*Facts)
 
 // partialProfiles finds the keys that only some of the credentials files have.
 func partialProfiles(f *Facts) (found []string) {
-	holders, reporting := map[string][]string{}, 0
+	holders := map[string][]string{}
+	reporting := 0
 	for _, n := range f.Nodes {
 		if n.Report != nil && n.Report.Profiles != nil {
 			reporting++

@@ -60,7 +60,8 @@ func (f *Facts) sizes() []admin.Queue {
 
 // largestQueues continues freeSpaceAdvice. It omits the shards that no short node stores, because emptying their queues would not help.
 func (f *Facts) largestQueues() string {
-	short, elsewhere := f.shortNodes(), map[node.ShardID]bool{}
+	short := f.shortNodes()
+	elsewhere := map[node.ShardID]bool{}
 	isShort := func(id node.NodeID) bool { return slices.Contains(short, id) }
 	for _, s := range f.ShardList {
 		elsewhere[s.ID] = len(short) > 0 && !slices.ContainsFunc(slices.Concat(s.Voters, s.Learners), isShort)
@@ -75,7 +76,8 @@ func (f *Facts) largestQueues() string {
 // source queues of a dead-letter queue.
 func limitedQueues(matches func(*admin.Queue) bool, forSources string) func(*Facts) []string {
 	return func(f *Facts) (found []string) {
-		all, sources := f.sizes(), map[string][]string{}
+		all := f.sizes()
+		sources := map[string][]string{}
 		for i := range all {
 			if q := &all[i]; q.LimitedBy() != "" {
 				sources[q.LimitedBy()] = append(sources[q.LimitedBy()], q.Name)

@@ -54,7 +54,8 @@ func NewFilter(text string, ids []string, state string) (Filter, *wire.Error) {
 
 	word := strings.NewReplacer("-", " ", "_", " ").Replace(strings.ToLower(strings.TrimSpace(state)))
 	if word == InBackoff || word == "backoff" {
-		f.state, f.onlyBackoff = wire.InFlight, true
+		f.state = wire.InFlight
+		f.onlyBackoff = true
 	} else if word != "" && f.state.UnmarshalText([]byte(word)) != nil {
 		return f, invalid("%q is not a message state: use visible, in-flight, in-backoff or delayed.", state)
 	}
@@ -109,8 +110,10 @@ func publishedIDOf(peeked *wire.PeekedMessage) string {
 
 // Match applies the filter to a message.
 func (f Filter) Match(peeked *wire.PeekedMessage) (m Message, ok bool) {
-	if (f.state != 0 && peeked.State != f.state) || (f.onlyBackoff && !peeked.InBackoff) ||
-		(len(f.ids) > 0 && !f.ids[peeked.Message.MessageID] && !f.ids[publishedIDOf(peeked)]) {
+	if (f.state != 0 && peeked.State != f.state) || (f.onlyBackoff && !peeked.InBackoff) {
+		return m, false
+	}
+	if len(f.ids) > 0 && !f.ids[peeked.Message.MessageID] && !f.ids[publishedIDOf(peeked)] {
 		return m, false
 	}
 

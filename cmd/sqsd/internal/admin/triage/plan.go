@@ -57,7 +57,8 @@ func (peek Peek) PlanRedrive(f Filter, fifo bool, destination string, isMissing 
 	return peek.plan(f, func(m *wire.Message, e *Entry) {
 		group, _ := m.Attributes.Get("MessageGroupId")
 		if e != nil {
-			if e.Destination = destination; destination == "" {
+			e.Destination = destination
+			if destination == "" {
 				source, _ := m.Attributes.Get("DeadLetterQueueSourceArn")
 				_, _, e.Destination, _ = wire.ParseARN(strings.Clone(source))
 			}
@@ -86,7 +87,9 @@ func (peek Peek) PlanRedrive(f Filter, fifo bool, destination string, isMissing 
 // plan scans the queue. It calls review for every message, with a nil entry if the message does not match. review skips a message by
 // setting the entry's Reason. Both clone the strings that they keep, because a substring would retain its whole page of messages.
 func (peek Peek) plan(f Filter, review func(*wire.Message, *Entry)) (*Plan, error) {
-	p, unseen, found := &Plan{}, maps.Clone(f.ids), 0
+	p := &Plan{}
+	unseen := maps.Clone(f.ids)
+	found := 0
 	for peeked, err := range peek.scan(0, wire.MaxPeekResults) {
 		if err != nil {
 			return nil, err
@@ -97,7 +100,8 @@ func (peek Peek) plan(f Filter, review func(*wire.Message, *Entry)) (*Plan, erro
 			ref := wire.MessageRef{Position: m.Position, ID: strings.Clone(m.Message.MessageID)}
 			e = &Entry{MessageRef: ref, State: m.State, InBackoff: m.InBackoff, Excerpt: m.Excerpt}
 		}
-		switch review(&peeked.Message, e); {
+		review(&peeked.Message, e)
+		switch {
 		case e == nil:
 		case e.Reason == "" && len(p.Selected) == MaxSelected:
 			p.More = true
@@ -115,7 +119,8 @@ func (peek Peek) plan(f Filter, review func(*wire.Message, *Entry)) (*Plan, erro
 			found++ // a published ID does not count, because several messages can have it
 		}
 		delete(unseen, peeked.Message.MessageID)
-		if delete(unseen, publishedIDOf(peeked)); found == len(f.ids) {
+		delete(unseen, publishedIDOf(peeked))
+		if found == len(f.ids) {
 			break
 		}
 	}

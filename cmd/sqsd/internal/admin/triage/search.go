@@ -50,7 +50,8 @@ func (peek Peek) scan(after uint64, pageSize int32) iter.Seq2[*wire.PeekedMessag
 				return
 			}
 			for i := range page.Messages {
-				if after = page.Messages[i].Position; !yield(&page.Messages[i], nil) {
+				after = page.Messages[i].Position
+				if !yield(&page.Messages[i], nil) {
 					return
 				}
 			}
@@ -73,7 +74,9 @@ const maxResultBytes = 4 << 20
 // Search returns up to limit messages after a position that a filter selects. With a deadline it may return fewer: it stops then, or at
 // maxResultBytes. With an error it returns what it has found so far.
 func (peek Peek) Search(f Filter, after uint64, limit int, deadline time.Time) (Results, error) {
-	r, pageSize, bytes := Results{Last: after}, wire.MaxPeekResults, 0
+	r := Results{Last: after}
+	pageSize := wire.MaxPeekResults
+	bytes := 0
 	if f.IsEmpty() {
 		pageSize = min(limit+1, pageSize)
 	}
@@ -83,11 +86,13 @@ func (peek Peek) Search(f Filter, after uint64, limit int, deadline time.Time) (
 			return r, err
 		}
 		stopsEarly := r.Scanned > 0 && !deadline.IsZero() && (bytes >= maxResultBytes || time.Now().After(deadline))
-		if r.More = len(r.Messages) == limit || stopsEarly; r.More {
+		r.More = len(r.Messages) == limit || stopsEarly
+		if r.More {
 			break
 		}
 
-		r.Last, r.Scanned = peeked.Position, r.Scanned+1
+		r.Last = peeked.Position
+		r.Scanned++
 		if m, ok := f.Match(peeked); ok {
 			r.Messages = append(r.Messages, m)
 			bytes += wire.MessageSize(&wire.NewMessage{MessageBody: m.Message.Body, MessageAttributes: m.Message.MessageAttributes})

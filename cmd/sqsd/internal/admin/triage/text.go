@@ -63,13 +63,22 @@ func normalized(text string) iter.Seq2[int, rune] {
 				continue
 			}
 
-			isPunctuation := r == '{' || r == '}' || r == '[' || r == ']' || r == ':' || r == ','
+			isPunctuation := isJSONPunctuation(r)
 			if (inSpace && !isPunctuation && !afterPunctuation && !yield(at, ' ')) || !yield(at, unicode.ToLower(unicode.ToUpper(r))) {
 				return
 			}
-			inSpace, afterPunctuation = false, isPunctuation
+			inSpace = false
+			afterPunctuation = isPunctuation
 		}
 	}
+}
+
+func isJSONPunctuation(r rune) bool {
+	switch r {
+	case '{', '}', '[', ']', ':', ',':
+		return true
+	}
+	return false
 }
 
 func normalize(text string) string {
@@ -87,7 +96,8 @@ func denormalize(text string, from, to int) (start, end int) {
 		if offset == from {
 			start = at
 		}
-		if offset += utf8.RuneLen(r); offset >= to {
+		offset += utf8.RuneLen(r)
+		if offset >= to {
 			_, size := utf8.DecodeRuneInString(text[at:])
 			return start, at + size
 		}

@@ -128,8 +128,10 @@ func (w *watcher) load() error {
 	before := w.files
 	w.files, w.read = nil, nil
 	err := w.use(w.open)
-	if w.failed = time.Now(); err == nil {
-		w.complaint, w.failed = "", time.Time{}
+	w.failed = time.Now()
+	if err == nil {
+		w.complaint = ""
+		w.failed = time.Time{}
 	}
 
 	for _, f := range before {

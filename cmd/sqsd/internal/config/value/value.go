@@ -54,11 +54,22 @@ func Clean(text string) (string, error) {
 	}
 
 	for _, r := range text {
-		if unicode.IsControl(r) || (unicode.Is(unicode.Cf, r) && !joins(r)) || (unicode.IsSpace(r) && r != ' ' && r != ideographicSpace) {
+		if isInvisible(r) {
 			return "", fmt.Errorf("contains the invisible character %U: retype the value", r)
 		}
 	}
 	return text, nil
+}
+
+// isInvisible reports whether r is a control, formatting or space character that users do not type on purpose.
+func isInvisible(r rune) bool {
+	switch {
+	case unicode.IsControl(r):
+		return true
+	case unicode.Is(unicode.Cf, r) && !joins(r):
+		return true
+	}
+	return unicode.IsSpace(r) && r != ' ' && r != ideographicSpace
 }
 
 // ideographicSpace is what the space bar types in Chinese and Japanese input modes.

@@ -32,7 +32,8 @@ func NotifyStarting(status string) error {
 func NotifyReady() error {
 	told.Lock()
 	defer told.Unlock()
-	if told.ready = true; told.status {
+	told.ready = true
+	if told.status {
 		return notify("READY=1\nSTATUS=", nil)
 	}
 	return notify("READY=1", nil)
