@@ -39,6 +39,7 @@ func (p *Plan) accessOf(key string) *wire.Access {
 	if !isClient || p.hasLoad() || p.link.Bandwidth > 0 || p.link.Narrow > 0 {
 		return nil
 	}
+
 	r := engine.NewRandom(p.environment(), "access of "+key)
 	host := byte(r.IntN(256))
 	return &wire.Access{

@@ -25,10 +25,12 @@ type availability struct {
 func checkAvailability(w *World) {
 	a := &availability{world: w, excuses: map[Excuse]ExcuseCount{}, delayed: map[*operation]bool{}}
 	w.oracle = a
+
 	w.on.ended.Subscribe(a.checkRequest)
 	checkOverload(a)
 	w.on.commandEnded.Subscribe(a.checkCommand)
 	w.on.finished.Subscribe(func(func(*model.Violation)) { a.checkElections() })
+
 	w.on.reporting.Subscribe(func(r *Report) {
 		r.History.Disturbed, r.History.MaxPollLatency = a.isDisturbed(), int64(w.plan.pollLimit())
 		if !w.plan.faultFree {
@@ -46,6 +48,7 @@ func (a *availability) checkRequest(op *operation) {
 	if a.count(excuseFor[clientFault](a, op, q), op.Unknown) {
 		return
 	}
+
 	var what model.Phrase // the symptom, whose words also name the group of a sweep
 	switch {
 	case op.unavailable != nil:
@@ -58,6 +61,7 @@ func (a *availability) checkRequest(op *operation) {
 		what = model.NewPhrase("took %v", q.to-q.from)
 	}
 	failed := what.Words != ""
+
 	w.causes.update()
 	// Readiness lags behind service, so the load balancer may still disconnect a node that has recovered.
 	q.resumes = !q.balanced || op.node == nil || w.balancer.servers[op.node.id-1].up
@@ -69,6 +73,7 @@ func (a *availability) checkRequest(op *operation) {
 	if excuse == "" && failed {
 		excuse = firstExcuse(func(applies reachedLimit) bool { return applies(a, op) })
 	}
+
 	if a.countRequest(op, q, excuse, failed); excuse == "" && failed {
 		guarantee := model.Live
 		if isRejection(op.unavailable) || w.clients.underPressure(nil, q.from, q.to) {
@@ -100,6 +105,7 @@ func (a *availability) meetsSlowStart(op *operation, q inquiry) bool {
 	if op.node == nil {
 		return false
 	}
+
 	since := max(op.node.startedAt, q.from-a.world.plan.failover()-balancerNotices)
 	isHold := func(f *cause) bool {
 		return (f.hold == "hold-membership" || f.hold == "hold-daemon") && f.at == op.node && f.from >= op.node.startedAt && f.to > since
@@ -134,6 +140,7 @@ func (a *availability) lacksFormat(op *operation, q inquiry) bool {
 	} else if op.Request.Resource().Kind != wire.TopicKind {
 		return false
 	}
+
 	isOld := func(shard int) bool { return supported[shard] > q.from-w.plan.failover() }
 	return slices.ContainsFunc(a.shardsOf(op, q), isOld) && w.causes.mayHaveOldFormat()
 }
@@ -156,6 +163,7 @@ func (a *availability) healthOf(op *operation, q inquiry) model.Phrase {
 		}
 		shards = next
 	}
+
 	return model.NewPhrase("%v had a healthy quorum and no fault since its previous write or for %v before the request",
 		shards, a.world.plan.failover().Round(time.Millisecond))
 }
@@ -195,6 +203,7 @@ func (a *availability) shardsOf(op *operation, q inquiry) []int {
 	if needsAllShards(op.Request) {
 		return a.allShards(q.to)
 	}
+
 	if op.mayBeRetry() {
 		grace += retryWindow
 	}
@@ -206,6 +215,7 @@ func (a *availability) shardsOf(op *operation, q inquiry) []int {
 			}
 		}
 	}
+
 	shards := a.ownersOf(name, learned, q.to)
 	if target := redriveTargetOf(op.Request); target != "" {
 		isListed := func(shard int) bool { return slices.Contains(shards, shard) }
@@ -271,6 +281,7 @@ func (a *availability) isDisturbed() func(o *model.Operation, from, to int64) bo
 	for _, op := range w.clients.history {
 		byID[op.ID] = op
 	}
+
 	return func(o *model.Operation, from, to int64) bool {
 		op := byID[o.ID]
 		if op == nil { // no client has sent it
@@ -336,6 +347,7 @@ func (a *availability) commandMayFail(c commandOutcome) bool {
 	if c.name == "sqsd import" && w.splits.cutovers.wasFrozen("", inquiry{from: w.Now() - w.plan.cluster.callTimeout, to: w.Now()}) {
 		return true
 	}
+
 	w.causes.update()
 	q := inquiry{from: c.since, to: w.Now(), entry: c.at, delay: true}
 	return w.causes.hindersCommand(c.name, c.since) || slices.ContainsFunc(w.groups(), func(g int) bool { return w.causes.find(g, q) != "" })
@@ -348,6 +360,7 @@ func (a *availability) checkElections() {
 	keepsLeaders := func(e FaultEvent) bool { return e.Kind == faultBackup || e.Kind == faultImport }
 	changes := len(slices.DeleteFunc(slices.Clone(w.faults.script), keepsLeaders))
 	upgrades := 2 * len(w.plan.cluster.old) // the run ends with a graceful restart of each old node, which gives up and regains its shards
+
 	n, shards := w.seen.Leaders.Elections, len(w.plan.groups())
 	skewed := slices.ContainsFunc(w.causes.all, func(c *cause) bool { return c.kind() == slow })
 	if w.plan.faultFree && !skewed && n > (first+perChange*changes+upgrades)*shards {
@@ -361,6 +374,7 @@ func (a *availability) isTopicLimit(op *operation) bool {
 	if op.Request.Resource().Kind != wire.TopicKind {
 		return false
 	}
+
 	sent := time.Duration(op.Call)
 	since, shards := sent-w.plan.failover(), a.shardsOf(op, op.inquiry(sent, w.Now()))
 	switch {

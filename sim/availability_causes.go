@@ -141,6 +141,7 @@ type causes struct {
 func newCauses(w *World) *causes {
 	c := &causes{world: w, shards: make([]shardRecord, groupIDs), latest: make([]time.Duration, w.plan.cluster.nodes+w.plan.cluster.spares)}
 	c.served = map[route][]*operation{}
+
 	w.on.ended.Subscribe(c.noteServed)
 	w.on.injected.Subscribe(func(e FaultEvent) {
 		if e.Kind != faultBackup && e.Kind != faultImport {
@@ -155,6 +156,7 @@ func newCauses(w *World) *causes {
 			c.noteLeader(w.machine(machine), shard, false)
 		}
 	})
+
 	w.on.LeaderChanged.Subscribe(func(e event.Progress) { c.noteLeader(w.machine(e.Machine), int(e.Shard), e.Status.Leading) })
 	w.on.Balancing.Subscribe(func(e event.Transfer) { // writes wait from here on, although a lagging follower gets no MsgTimeoutNow
 		c.shards[e.Shard].offers = append(c.shards[e.Shard].offers, offer{w.byNode(e.To), w.Now()})
@@ -164,6 +166,7 @@ func newCauses(w *World) *causes {
 			c.noteVoters(e.Shard, e.After.Voters)
 		}
 	})
+
 	w.on.MembersChanged.Subscribe(c.noteUnusedID)
 	w.on.RaftSent.Subscribe(c.noteCampaign)
 	w.on.RaftSent.Subscribe(c.noteOffer)
@@ -178,6 +181,7 @@ func (c *causes) start() {
 		c.disturbedAt = max(c.disturbedAt, c.world.Now())
 	}
 	c.update()
+
 	for _, shard := range c.world.plan.groups() {
 		c.shards[shard].committed = uint64(max(1, len(c.world.seen.Log.Terms[shard])) - 1)
 	}
@@ -200,6 +204,7 @@ func (c *causes) update() {
 			}
 		}
 	}
+
 	same := func(a *cause, b cause) bool {
 		return a.what == b.what && a.at == b.at && a.peer == b.peer && a.shard == b.shard
 	}
@@ -214,6 +219,7 @@ func (c *causes) update() {
 		c.touch(old)
 		return i < 0
 	})
+
 	for _, now := range c.seen {
 		now.from, now.to = w.Now(), engine.Forever
 		c.lasting = append(c.lasting, c.add(now))
@@ -244,11 +250,13 @@ func (c *causes) seeMachine(p *process) {
 			c.seen = append(c.seen, cause{what: what, at: p})
 		}
 	}
+
 	see(p.control.until() > w.Now(), controlCause)
 	if !p.open || c.awaitsAdmission(p) {
 		see(true, downtime)
 		return
 	}
+
 	see(p.hasMistake(noKeys), missingKeyCause)
 	see(w.settings.firstVote.mayBeTied(w), tiedSettingsCause)
 	see(p.paused, pauseCause)
@@ -260,6 +268,7 @@ func (c *causes) seeMachine(p *process) {
 	see(p.disk.IsSlow(), slowDiskCause)
 	see(p.disk.Space() == node.SpaceLow, lowDiskCause)
 	see(p.disk.Space() == node.SpaceFull, fullDiskCause)
+
 	for shard, m := range p.replicas {
 		if m.status.Last < c.shards[shard].committed && w.seen.Members.Of[shard].IsVoter(p.marker.Node) && c.mayLag(p, shard) {
 			c.seen = append(c.seen, cause{what: lagCause, at: p, shard: shard})
@@ -274,6 +283,7 @@ func (c *causes) seeLink(p, q *process) {
 			c.seen = append(c.seen, cause{what: what, at: p, peer: q})
 		}
 	}
+
 	there, back := w.network.link(p.id, q.id), w.network.link(q.id, p.id)
 	see(there.Blocked, partitionCause)
 	see(back.Blocked, reversePartitionCause)
@@ -298,8 +308,10 @@ func (c *causes) noteFrame(from, to node.NodeID, shard node.ShardID, frame []byt
 	if c.world.plan.faultFree {
 		return
 	}
+
 	c.disturbedAt = max(c.disturbedAt, until)
 	lost := lostFrame{from, to, c.world.Now(), until, shard != membership.FrameShard && node.IsRequestFrame(frame)}
+
 	// One replica measures a peer's clock for all, so the loss of a ping concerns them all. So does that of the node registry.
 	concernsAll := shard == membership.FrameShard || (!lost.request && node.RaftPayload(frame) == nil)
 	for _, i := range c.world.plan.groups() {
@@ -337,6 +349,7 @@ func (c *causes) noteLeader(p *process, shard int, leads bool) {
 			l.to = c.world.Now()
 		}
 	}
+
 	if leads {
 		s.leaders = append(s.leaders, leadership{p, c.world.Now(), engine.Forever, c.mayTakeOver(p, shard)})
 	}

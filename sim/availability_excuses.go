@@ -183,6 +183,7 @@ func (a *availability) count(excuse Excuse, failed bool) bool {
 	if excuse == "" {
 		return false
 	}
+
 	n := a.excuses[excuse]
 	if n.Covered++; failed {
 		n.Needed++

@@ -85,6 +85,7 @@ func (c *causes) newSearch(shard int, q inquiry) *search {
 	if s.horizon = s.since; q.resumes {
 		s.since = max(s.since, c.recoveredAt(route{shard, q.entry}, q.from))
 	}
+
 	for i, v := range s.record.voters {
 		if v.from <= q.to && (i+1 == len(s.record.voters) || s.record.voters[i+1].from >= s.since) {
 			s.sets = append(s.sets, v.ids)
@@ -96,6 +97,7 @@ func (c *causes) newSearch(shard int, q inquiry) *search {
 	for _, id := range slices.Concat(s.sets...) {
 		s.members = append(s.members, w.machineOf(id))
 	}
+
 	for _, l := range s.record.leaders {
 		if l.from <= q.to && l.to >= s.since {
 			s.leaders = append(s.leaders, l.at)
@@ -234,6 +236,7 @@ func (s *search) lostQuorum(leader *process, countsLag bool) bool {
 		return (leader == nil || !s.isImpaired(leader, nil)) &&
 			slices.ContainsFunc(s.sets, func(voters []node.NodeID) bool { return !s.hasQuorum(voters, leader) })
 	}
+
 	return lostAt(s.since) || slices.ContainsFunc(s.faults, func(f *cause) bool { return f.from > s.since && lostAt(f.from) })
 }
 
@@ -267,6 +270,7 @@ func (s *search) isAvoidable(f *cause) bool {
 	if !s.balanced || f.kind() == slow || s.from < f.from+partitionNoticed+balancerNotices || slices.ContainsFunc(s.record.leaders, isNew) {
 		return false
 	}
+
 	cutOff := func(p *process) bool {
 		return slices.ContainsFunc(w.causes.all, func(c *cause) bool {
 			return c.kind() == absent && c.overlaps(f.from, s.to) && (c.at == p || c.peer == p) && (c.peer == nil || (c.at.open && c.peer.open))
@@ -283,6 +287,7 @@ func (s *search) hasQuorum(voters []node.NodeID, leader *process) bool {
 			healthy = append(healthy, p)
 		}
 	}
+
 	majority := check.Quorum(len(voters))
 	if leader != nil {
 		return len(slices.DeleteFunc(healthy, func(p *process) bool { return s.isImpaired(leader, p) })) >= majority
@@ -309,6 +314,7 @@ func (s *search) isImpaired(p, q *process) bool {
 func (s *search) lostFrames() []lostFrame {
 	byTime := func(f lostFrame, at time.Duration) int { return cmp.Compare(f.at, at) }
 	first, _ := slices.BinarySearchFunc(s.record.lost, s.since-maxFrameDelay, byTime)
+
 	var lost []lostFrame
 	for _, f := range s.record.lost[first:] {
 		if f.at > s.to {

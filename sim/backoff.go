@@ -51,6 +51,7 @@ func (c *client) backoffRequest() wire.Request {
 	if slices.Max(w.seen.Formats.UpgradedAt[:w.plan.cluster.first()]) > w.Now() && c.random.Chance(80) { // it would be rejected
 		return nil
 	}
+
 	name := c.queueName()
 	ref := refTo(name)
 	tag := wire.RetryBackoffTag
@@ -58,6 +59,7 @@ func (c *client) backoffRequest() wire.Request {
 		tag = c.drawSetting(name)
 	}
 	tags := wire.Pairs{{Name: tag, Value: oneOf(c.random, settingValues[tag]...)}}
+
 	switch n := c.random.IntN(100); {
 	case n < 35:
 		return &wire.TagQueueRequest{QueueRef: ref, Tags: tags}
@@ -79,6 +81,7 @@ func (c *client) limitsFollowUp(op *operation) wire.Request {
 	if !c.world.plan.work.limited || !op.Succeeded() || !c.random.Chance(40) {
 		return nil
 	}
+
 	name := op.Request.Resource().Name
 	ref := refTo(name)
 	switch _, isChange := op.Request.(*wire.ChangeMessageVisibilityBatchRequest); {
@@ -89,6 +92,7 @@ func (c *client) limitsFollowUp(op *operation) wire.Request {
 	case c.random.Chance(50):
 		return c.withHandles(actChangeBatch)
 	}
+
 	tag := c.drawSetting(name)
 	return &wire.TagQueueRequest{QueueRef: ref, Tags: wire.Pairs{{Name: tag, Value: oneOf(c.random, settingValues[tag]...)}}}
 }

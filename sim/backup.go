@@ -60,6 +60,7 @@ func (p *Plan) backupSteps() (steps []FaultEvent) {
 		if at >= p.Chaos {
 			break
 		}
+
 		steps = append(steps, FaultEvent{At: at, Kind: faultBackup, Node: node.NodeID(r.Between(1, p.cluster.nodes+p.cluster.spares))})
 	}
 	return steps
@@ -119,6 +120,7 @@ func (b *backups) run(p *process, kind backupKind, then func(error)) {
 	var file bytes.Buffer
 	var barrier uint64
 	since, lost, before := w.Now(), w.faults.nodesWithLoss(), b.committed()
+
 	b.running++
 	w.operator.runAt(p, "backup", time.Minute, func(ctx context.Context, at *process) (err error) {
 		barrier, err = b.write(ctx, at, &file, kind)
@@ -182,11 +184,13 @@ func (b *backups) check(by *process, barrier uint64, file []byte, began time.Dur
 	w.probe(probeBackupComplete)
 	w.on.acknowledged.Publish("sqsd backup")
 	w.Trace.Hash(engine.KindBackup, 0, barrier)
+
 	a, err := readBackup(file)
 	a.Name = fmt.Sprintf("backup %d", barrier)
 	if err != nil {
 		engine.Violate(model.NoSilentCorruption, "", "cannot read %s: %v", a.Name, err)
 	}
+
 	for shard := range node.ShardID(w.shards()) {
 		at, included := b.views[viewOf{shard, barrier}]
 		if slices.Contains(a.Missing, uint32(shard)) {
@@ -204,6 +208,7 @@ func (b *backups) check(by *process, barrier uint64, file []byte, began time.Dur
 		}
 		a.Barrier = append(a.Barrier, at)
 	}
+
 	a.Barrier = w.plan.withAllShards(a.Barrier)
 	if len(a.Missing) == 0 {
 		w.imports.checkBackup(&a)
@@ -327,6 +332,7 @@ func (b *backups) write(ctx context.Context, at *process, file *bytes.Buffer, ki
 		r.byCluster[id] = r.used(b.world.plan.work.queues)
 	}
 	dir := r.byCluster[id]
+
 	p, failed := repository.Add(dir, repository.Options{PackBytes: 16 << 10, Warn: checkRepository},
 		func(base *backup.Base) (io.ReadCloser, error) {
 			var increment bytes.Buffer
@@ -336,11 +342,13 @@ func (b *backups) write(ctx context.Context, at *process, file *bytes.Buffer, ki
 			}
 			return io.NopCloser(&increment), nil // after a failure, the repository gets a truncated stream
 		})
+
 	if err == nil {
 		checkRepository(failed)
 		checkRepository(p.Extract(dir, file))
 		r.files[p.Header.ID] = file.Bytes()
 	}
+
 	r.prune(dir)
 	return barrier, err
 }
@@ -349,6 +357,7 @@ func (b *backups) write(ctx context.Context, at *process, file *bytes.Buffer, ki
 func (r *repositories) used(queues []string) repository.Memory {
 	m, err := queue.Open(shardstore.NewReadOnlyState(memdisk.New(), 0, 1), queue.Config{})
 	checkRepository(err)
+
 	m.Begin(queue.Stamp{Time: 1, Limits: queue.DefaultLimits()})
 	for _, name := range slices.DeleteFunc(slices.Clone(queues), wire.IsFIFO) {
 		m.Apply(&wire.CreateQueueRequest{QueueName: name}, false)
@@ -357,16 +366,19 @@ func (r *repositories) used(queues []string) repository.Memory {
 		}
 	}
 	m.Flush()
+
 	dir, h := repository.Memory{}, backup.Header{ID: strings.Repeat("0", 32)}
 	write := func(base *backup.Base) (file bytes.Buffer) {
 		_, err := backup.Write(&file, h, []backup.Part{backup.Local([]*queue.Machine{m}, nil)}, backup.Options{Base: base})
 		checkRepository(err)
 		return file
 	}
+
 	_, err = repository.Add(dir, repository.Options{}, func(base *backup.Base) (io.ReadCloser, error) {
 		return io.NopCloser(new(write(base))), nil
 	})
 	checkRepository(err)
+
 	r.files[h.ID] = new(write(nil)).Bytes()
 	return dir
 }
@@ -379,13 +391,16 @@ func (r *repositories) prune(dir repository.Memory) {
 	if len(l.Points) == 0 {
 		return
 	}
+
 	p, err := l.Point(l.Points[0])
 	checkRepository(err)
+
 	pinned := maps.Clone(dir)
 	pinned["good"] = dir[p.Name]
 	delete(pinned, p.Name)
 	_, err = repository.Prune(pinned, repository.Retention{Last: 1})
 	checkRepository(err)
+
 	var file bytes.Buffer
 	if checkRepository(p.Extract(pinned, &file)); !bytes.Equal(file.Bytes(), r.files[p.Header.ID]) {
 		engine.Violate(model.NoSilentCorruption, "", "restore point %s has changed, or is from a failed backup", p.Name)

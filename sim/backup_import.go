@@ -55,6 +55,7 @@ var faultImport = &faultKind{
 			f.happens(e)
 			i := &importJob{world: w, step: e, prefix: fmt.Sprintf("%s%d-", importPrefix, len(w.imports.jobs)+1)}
 			w.imports.jobs = append(w.imports.jobs, i)
+
 			if i.isRepeated() {
 				repeatImport(i, f.victim(e))
 				return
@@ -86,6 +87,7 @@ func (p *Plan) importSteps() []FaultEvent {
 	if p.backups == 0 || (!r.Chance(p.byDensity(5, 50)) && (p.cluster.later == 0 || !r.Chance(12))) {
 		return nil
 	}
+
 	e := drawImport(r, oneOf(r, p.nodes()...))
 	e.At = p.drawActiveTime(r)
 	if splits := p.splitSteps(); len(splits) > 0 {
@@ -149,6 +151,7 @@ func (i *importJob) run(p *process) {
 	w, since := i.world, i.world.Now()
 	var got backup.Restored
 	i.running = true
+
 	w.operator.runAt(p, "import", time.Minute, func(ctx context.Context, at *process) (err error) {
 		i.attempts++
 		got, err = i.importAt(ctx, at)
@@ -161,6 +164,7 @@ func (i *importJob) run(p *process) {
 			i.forgot = i.forgot || (got.Forgotten > 0 && wasOld)
 			i.succeed()
 		}
+
 		if !i.isDone() && !w.faults.hasLostMajority() {
 			w.After(importRetryPause, func() { i.run(oneOf(w.operator.random, w.cluster()...)) })
 		}
@@ -174,11 +178,13 @@ func (i *importJob) importAt(ctx context.Context, at *process) (sum backup.Resto
 			return sum, err
 		}
 	}
+
 	for _, selection := range i.selections() {
 		in := &upload{ctx: ctx, at: at, rest: i.file, piece: len(i.file)/uploadPieces + 1}
 		if i.successes == 0 {
 			in.pause, in.mayEnd = i.step.Duration/uploadPieces, i.meetsSplit
 		}
+
 		selection.OverwriteSettings = i.isDrill() // some queues exist with other settings
 		got, err := at.daemon.Restore(ctx, in, selection, nil)
 		sum.Queues += got.Queues
@@ -199,6 +205,7 @@ func (i *importJob) selections() []backup.Selection {
 			return []backup.Selection{{}}
 		}
 	}
+
 	if len(names) < 2 || len(i.content.Topics) > 0 {
 		return []backup.Selection{{}}
 	}
@@ -211,6 +218,7 @@ func (i *importJob) succeed() {
 	for _, log := range w.seen.Log.Commands[:w.plan.cluster.shards] {
 		i.complete = append(i.complete, lastPosition(log))
 	}
+
 	if i.successes++; i.isDone() {
 		w.backups.repeatUntil(func() bool { return i.verified }, func() {})
 	}
@@ -232,6 +240,7 @@ func (all *imports) finish() {
 			work += time.Duration(i.step.Count) * all.world.plan.promptness() / 2
 		}
 	}
+
 	all.world.operator.awaitEndOfWork(work, func() string {
 		if slices.ContainsFunc(all.jobs, isRunning) {
 			return "an import has not finished"
@@ -271,6 +280,7 @@ func (u *upload) Read(b []byte) (int, error) {
 		}
 		return 0, io.EOF
 	}
+
 	n := copy(b, u.rest[:min(u.piece, len(u.rest))])
 	u.rest = u.rest[n:]
 	return n, task.Sleep(u.ctx, &u.at.tasks, u.pause)
@@ -284,6 +294,7 @@ func (i *importJob) copyBackup(original []byte) {
 	var end backup.Summary
 	var messages []*queue.BackupMessage
 	var sends []*queue.BackupSend
+
 	write := func(key string, record any) error {
 		defer file.WriteByte('\n')
 		return json.MarshalWrite(&file, map[string]any{key: record})
@@ -292,6 +303,7 @@ func (i *importJob) copyBackup(original []byte) {
 	copiesTopic := func(name string) bool { // its copy may belong to any of the first shards, which need format 4
 		return !isImported(name) && !slices.Contains(w.seen.Formats.Format4At[:w.plan.cluster.first()], engine.Forever)
 	}
+
 	_, err := backup.Read(bytes.NewReader(original), backup.Visitor{
 		Header: func(h backup.Header) error {
 			h.ID += i.prefix
@@ -339,6 +351,7 @@ func (i *importJob) copyBackup(original []byte) {
 			return nil
 		},
 	})
+
 	file.Write(i.copyContent(messages, sends, retentions, &end))
 	i.setFile(file.Bytes(), end, err)
 }
@@ -354,6 +367,7 @@ func (i *importJob) copyContent(
 		m = i.copyMessage(m, end.Messages, retentions[m.Queue])
 		lines, hasMessages[m.Queue] = append(lines, backupLine("message", m)...), true
 	}
+
 	for _, s := range sends {
 		if hasMessages[s.Queue] {
 			before = append(before, backupLine("send", s)...)
@@ -368,6 +382,7 @@ func (i *importJob) setFile(lines []byte, end backup.Summary, err error) {
 	if i.file, i.began = sealBackup(lines, end), i.world.Now(); err == nil {
 		i.content, err = readBackup(i.file)
 	}
+
 	if i.isDrill() {
 		i.file = foreignBackup(lines, end)
 	}
@@ -414,11 +429,13 @@ func (i *importJob) copyMessage(m queue.BackupMessage, number int, retention wir
 	if number%9 == 8 {
 		m.Sent, m.FirstSent, i.expired = m.Sent-retention-wire.Time((365*24*time.Hour).Milliseconds()), 0, i.expired+1
 	}
+
 	if isScheduled {
 		m.Sent, m.Due = m.Sent-delay, m.Sent
 	} else if m.IsScheduled() { // an earlier send time must not lengthen the delay
 		m.Due = m.Sent + delay
 	}
+
 	number += slices.Index(i.world.imports.jobs, i) * mostImported
 	m.Queue, m.ID = i.rename(m.Queue), importedID(number)
 	m.Body = fmt.Sprintf("m-%d-%d", importClient, number)

@@ -48,6 +48,7 @@ func (all *imports) restoredMessage(t *queue.Transfer) *model.BackupMessage {
 	if m := all.world.disaster.restorable[transferKey(t)]; m != nil {
 		return m
 	}
+
 	id := t.MessageID()
 	if i := all.jobOf(t.Target); i != nil {
 		for n := range i.content.Messages {
@@ -103,6 +104,7 @@ func keptAttributes(file *model.Backup, want model.BackupQueue, of wire.Pairs) w
 	if inspect.Attribute(want.Attributes, wire.AttrPaused) != "true" { // a timed pause may have ended; the specification checks when
 		of = of.Without(wire.AttrPaused)
 	}
+
 	policy := inspect.Attribute(want.Attributes, wire.AttrRedrivePolicy)
 	if slices.ContainsFunc(file.Queues, func(q model.BackupQueue) bool {
 		return strings.Contains(policy, arnOf(q.Name)+`"`) && inspect.Attribute(q.Attributes, wire.AttrRedriveAllowPolicy) == ""
@@ -119,6 +121,7 @@ func (all *imports) countProbes(c *model.Commit) {
 	if !ok || !slices.ContainsFunc(accept.Transfers, func(t model.Transfer) bool { return t.Restored != nil }) {
 		return
 	}
+
 	if !accept.IsImport() {
 		all.world.probe(probeImportFollows)
 	} else if got.First+uint64(len(got.Accepted)) < accept.First+uint64(len(accept.Transfers)) {
@@ -132,6 +135,7 @@ func (all *imports) checkBatch(e event.Command) {
 	if !ok || len(cmd.Transfers) < 2 || cmd.First == 0 || !e.Commit.Request.(*model.Accept).IsImport() {
 		return
 	}
+
 	bytes, limit := 0, importWindowSizes*all.world.plan.importWindow
 	for _, t := range cmd.Transfers {
 		bytes += len(t.Body())
@@ -168,6 +172,7 @@ func (i *importJob) checkFailure(at *process, since time.Duration, err error) {
 func (i *importJob) checkCounts(got backup.Restored, err error) {
 	queues, messages := len(i.content.Queues), len(i.content.Messages)
 	i.reported += got.Messages
+
 	wrong := ""
 	switch {
 	case got.Orphaned > 0:
@@ -183,6 +188,7 @@ func (i *importJob) checkCounts(got backup.Restored, err error) {
 	case err == nil && got.Messages > 0 && got.Skipped > 0:
 		i.world.probe(probeImportResumed)
 	}
+
 	if wrong != "" {
 		engine.Violate(model.AtMostOnce, "", "an import of %d queues and %d messages reported %s, but %s",
 			queues, messages, inspect.JSON(got), wrong)
@@ -200,10 +206,12 @@ func (all *imports) checkBackup(a *model.Backup) {
 		if !isLater {
 			continue
 		}
+
 		for _, q := range i.content.Queues {
 			i.checkQueue(q, a, now)
 		}
 		i.checkTopics(a)
+
 		for _, s := range i.content.Sends {
 			has := func(got model.BackupSend) bool { got.Sent = s.Sent; return got == s } // a shard with an earlier time moves it
 			isLive := s.DeduplicationID == "" || s.Sent+wire.Time((dedup-all.world.faults.tolerance()).Milliseconds()) > now
@@ -211,6 +219,7 @@ func (all *imports) checkBackup(a *model.Backup) {
 				engine.Violate(model.AtMostOnce, s.Queue, "imported deduplication ID %q is missing from %s", s.DeduplicationID, a.Name)
 			}
 		}
+
 		if i.isDone() && !i.verified {
 			i.verified = true
 			all.world.probe(probeImportVerified)
@@ -245,6 +254,7 @@ func (i *importJob) checkMessages(want model.BackupQueue, a *model.Backup, now w
 	elsewhere := func(m model.BackupMessage) bool { return m.Queue != want.Name }
 	got := slices.DeleteFunc(slices.Clone(a.Messages), elsewhere)
 	seconds, _ := strconv.Atoi(inspect.Attribute(want.Attributes, wire.AttrMessageRetentionPeriod))
+
 	for _, m := range i.content.Messages {
 		start, isScheduled := m.Sent, m.Due-m.Sent > wire.MaxDelaySeconds*1000
 		if isScheduled {
@@ -253,6 +263,7 @@ func (i *importJob) checkMessages(want model.BackupQueue, a *model.Backup, now w
 		// A scheduled message that was imported before it was due takes its position later, behind messages that follow it in the file.
 		mayHaveWaited := isScheduled && m.Due+wire.Time(w.faults.tolerance().Milliseconds()) > Epoch+wire.Time(i.began.Milliseconds())
 		at := slices.IndexFunc(got, func(other model.BackupMessage) bool { return other.ID == m.ID })
+
 		switch {
 		case elsewhere(m):
 		case at == 0, at > 0 && mayHaveWaited:
@@ -261,6 +272,7 @@ func (i *importJob) checkMessages(want model.BackupQueue, a *model.Backup, now w
 			engine.Violate(model.Durable, want.Name, "imported message %s is missing from %s, or out of order", m.ID, a.Name)
 		}
 	}
+
 	if len(got) > 0 {
 		engine.Violate(model.AtMostOnce, want.Name, "imported message %s is duplicated in %s, or out of order", got[0].ID, a.Name)
 	}

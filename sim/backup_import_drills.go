@@ -43,6 +43,7 @@ func headerOf(file []byte) (h backup.Header) {
 func checkCorruptBackup(file []byte, r engine.Random) {
 	lines := slices.Collect(bytes.Lines(bytes.Clone(file)))
 	at, change := oneOf(r, 0, r.IntN(len(lines)), r.IntN(len(lines)), len(lines)-1), ""
+
 	switch r.IntN(4) {
 	case 0:
 		lines[at][r.IntN(len(lines[at]))] ^= 1
@@ -54,6 +55,7 @@ func checkCorruptBackup(file []byte, r engine.Random) {
 	case 3:
 		lines, change = append(lines[:at], lines[at][:r.IntN(len(lines[at])-1)]), "is cut off with the rest"
 	}
+
 	if _, err := backup.Read(bytes.NewReader(bytes.Join(lines, nil)), backup.Visitor{}); err == nil {
 		engine.Violate(model.NoSilentCorruption, "", "a backup passes its check although line %d %s", at+1, change)
 	}
@@ -81,6 +83,7 @@ func (i *importJob) rehearse(ctx context.Context, at *process) error {
 	if err != nil {
 		return err
 	}
+
 	isOwn := func(c model.Commit) bool {
 		return isDefinition(c.Request) && i.world.imports.jobOf(c.Request.Resource().Name) == i
 	}
@@ -96,6 +99,7 @@ func (i *importJob) rehearse(ctx context.Context, at *process) error {
 	case slices.ContainsFunc(i.world.seen.Log.All, isOwn):
 		engine.Violate(model.AtMostOnce, "", "the dry run of an import has changed a queue or topic")
 	}
+
 	lines, some := backupLine("archive", headerOf(i.file)), i.content.Queues[:len(i.content.Queues)/2]
 	for _, q := range some {
 		outdated := q.Attributes.Without(wire.AttrRedrivePolicy).With(wire.AttrVisibilityTimeout, "4321")
@@ -115,6 +119,7 @@ func (r *restores) tryWrongFiles(ctx context.Context, at *process, right []byte)
 	definitions.QueuesOnly = true
 	empty := func(h backup.Header) []byte { return sealBackup(backupLine("archive", h), backup.Summary{}) }
 	missing := backupLine("missing", backup.MissingShard{Shard: shard})
+
 	for _, wrong := range []struct {
 		reason string
 		file   []byte
@@ -136,6 +141,7 @@ func (r *restores) tryWrongFiles(ctx context.Context, at *process, right []byte)
 				inspect.JSON(got), wrong.reason)
 		}
 	}
+
 	r.checkPartialBackup(ctx, at, shard)
 	_, err := r.run(ctx, at, right, backup.Selection{Shards: []node.ShardID{shard}, Queues: r.world.plan.queues()[:1], DryRun: true})
 	return err

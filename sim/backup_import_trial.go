@@ -59,12 +59,14 @@ func newImportTrial(w *World) *importTrial {
 		backupLine("archive", backup.Header{Format: 1, ID: trialQueue, Account: account, Region: region}),
 		backupLine("queue", queue.BackupQueue{Name: trialQueue}),
 	}
+
 	stored, large, end := bytes.Join(t.lines, nil), r.IntN(trialMessages), backup.Summary{Queues: 1, Messages: trialMessages}
 	for i := range trialMessages {
 		padding := oneOf(r, 0, 100, 700)
 		if i == large && w.plan.link.Bandwidth == 0 { // longer than the reader's buffer
 			padding = 66 << 10
 		}
+
 		number := mostImports*mostImported + i
 		m := queue.BackupMessage{Queue: trialQueue, ID: importedID(number), Sent: Epoch}
 		if i > trialMessages/2 {
@@ -80,6 +82,7 @@ func newImportTrial(w *World) *importTrial {
 				m.Sent, m.Due = Epoch-wire.Time((5*day).Milliseconds()), Epoch+wire.Time((5*day).Milliseconds())
 			}
 		}
+
 		body := fmt.Sprintf("m-%d-%d-%s", importClient, number, strings.Repeat(inspect.Padding, padding))
 		m.Sealed = []byte(encrypted(body))
 		if t.messages, stored = append(t.messages, m), append(stored, backupLine("message", m)...); i%3 == 2 {
@@ -87,6 +90,7 @@ func newImportTrial(w *World) *importTrial {
 		}
 		t.lines = append(t.lines, backupLine("message", m))
 	}
+
 	t.file = sealBackup(bytes.Join(t.lines, nil), end)
 	t.content, _ = readBackup(sealBackup(stored, end)) // the import reads the same lines
 	return t
@@ -97,17 +101,21 @@ func importTrialPhase(w *World) {
 		return
 	}
 	w.phase("import")
+
 	const all = trialMessages
 	t := newImportTrial(w)
 	w.imports.jobs = append(w.imports.jobs, &t.importJob)
+
 	lost, done := importKeys(t.messages[3*t.random.IntN(all/3)].Sealed), t.random.Between(1, all-1)
 	t.expect(backup.Selection{DryRun: true}, lost, backup.Counts{Messages: all, Stored: all}, errLostKey.Error())
 	t.interrupt(done)
+
 	rest := backup.Counts{Messages: all - done, Skipped: done, Stored: all}
 	t.expect(backup.Selection{DryRun: true}, "", rest)
 	t.expect(backup.Selection{}, "", rest)
 	t.expect(backup.Selection{Queues: []string{trialQueue}}, "", backup.Counts{Skipped: all, Stored: all})
 	t.expect(backup.Selection{Again: "again", DryRun: true}, "", backup.Counts{Messages: all, Stored: 2 * all}, "already held")
+
 	w.backups.start(oneOf(t.random, w.cluster()...))
 	w.Until(w.Now()+catchingUp, func() bool { return w.backups.running == 0 })
 	got, _ := readBackup(w.backups.latest) // it has been checked
@@ -136,6 +144,7 @@ func (t *importTrial) importAsLegacy(ctx context.Context, at *process, messages 
 	if _, err := at.daemon.Restore(ctx, bytes.NewReader(definitions), backup.Selection{}, nil); err != nil {
 		return err
 	}
+
 	session := fnv.New32a()
 	session.Write([]byte(trialQueue + "  []"))
 	cmd := &queue.AcceptCommand{
@@ -146,6 +155,7 @@ func (t *importTrial) importAsLegacy(ctx context.Context, at *process, messages 
 		transfer, _ := m.Transfer() // its ID is valid
 		cmd.Transfers = append(cmd.Transfers, transfer)
 	}
+
 	if _, err := at.daemon.Host.DoWithRetry(ctx, node.ShardID(cmd.To), cmd); err != nil {
 		return err
 	}
@@ -159,6 +169,7 @@ func (t *importTrial) expect(s backup.Selection, keys importKeys, want backup.Co
 		got, err = at.daemon.Restore(ctx, bytes.NewReader(t.file), s, keys)
 		return err
 	})
+
 	remarks, bytes := slices.Concat(got.Problems, got.Warnings), uint64(0)
 	for _, m := range t.messages[want.Skipped:] {
 		bytes += uint64(len(m.Sealed))
@@ -166,6 +177,7 @@ func (t *importTrial) expect(s backup.Selection, keys importKeys, want backup.Co
 	if limit := t.world.plan.defaultSizeLimit(); limit > 0 && bytes >= limit {
 		phrases = append(phrases, "size limit")
 	}
+
 	if got.Counts != want || !slices.Equal(got.ByQueue, []backup.QueueCounts{{Queue: trialQueue, Counts: want}}) || !got.Complete ||
 		!slices.EqualFunc(remarks, phrases, strings.Contains) {
 		engine.Violate(model.Durable, trialQueue, "an import with %s reported %s, want %s and the remarks %q", inspect.JSON(s),

@@ -44,6 +44,7 @@ func (p *Plan) machineSteps() (steps []FaultEvent) {
 	if (p.cluster.moving > 0 && p.cluster.spares > 0 && r.Chance(60)) || (p.Profile == Recovery && r.Chance(25)) {
 		steps = append(steps, FaultEvent{At: p.drawActiveTime(r), Kind: faultMoveAll})
 	}
+
 	if !p.faultFree && p.cluster.spares >= max(1, p.cluster.placement.replicas) && r.Chance(30) {
 		steps = append(steps, FaultEvent{At: time.Second, Kind: faultRebuild})
 	} else if p.faults.weights[faultWipe.number()] > 0 { // random wipes usually come before any node has joined
@@ -51,6 +52,7 @@ func (p *Plan) machineSteps() (steps []FaultEvent) {
 		steps = append(steps, FaultEvent{At: time.Second, Kind: faultJoin, Node: spare},
 			FaultEvent{At: p.Chaos - time.Second, Kind: faultWipe, Node: spare})
 	}
+
 	if p.faults.weights[faultDiverge.number()] > 0 && r.Chance(30) { // in the first burst, a cluster can rarely spare a replica
 		steps = append(steps, FaultEvent{At: p.Chaos - time.Second, Kind: faultDiverge, Node: oneOf(r, p.nodes()...)})
 	}
@@ -81,11 +83,13 @@ func (f *faults) rebuildBootstrapMembers(e FaultEvent) {
 	if others == nil {
 		return
 	}
+
 	f.happens(e)
 	hasMoved := func(p *process) bool { return p.moves > 0 } // so that --peers is not the original one
 	withJoin := r.Chance(60) || slices.ContainsFunc(members, hasMoved) || !slices.ContainsFunc(others, func(q *process) bool {
 		return slices.ContainsFunc(members, func(p *process) bool { return q.toldAddresses[p.id-1] == p.address() && isNear(p, q) })
 	})
+
 	start := func() {
 		for _, p := range members {
 			p.rebuild()
@@ -99,6 +103,7 @@ func (f *faults) rebuildBootstrapMembers(e FaultEvent) {
 			p.start()
 		}
 	}
+
 	if r.Chance(30) {
 		w.network.partition(func(from, to int) bool { return from < len(members) != (to < len(members)) })
 		if start(); withJoin {
@@ -108,14 +113,17 @@ func (f *faults) rebuildBootstrapMembers(e FaultEvent) {
 		}
 		w.network.heal(func(int) bool { return true })
 	}
+
 	if start(); withJoin {
 		f.interrupt(others, r)
 	}
+
 	if p := oneOf(r, members...); r.Chance(40) {
 		w.Until(w.Now()+r.Spread(300*time.Millisecond), nil)
 		p.crash("during its bootstrap")
 		f.restart(p, r.Spread(time.Second))
 	}
+
 	w.operator.awaitEnd(func() string {
 		if i := slices.IndexFunc(members, func(p *process) bool { return !p.loss.rejoined || !p.open || p.quarantine != nil }); i >= 0 {
 			return fmt.Sprintf("node %d has not rejoined with a clean directory since it was rebuilt", members[i].id)
@@ -138,12 +146,14 @@ func outgrowBootstrapMembers(w *World) []*process {
 	if len(spares) < needed {
 		return nil
 	}
+
 	for _, p := range spares[:needed] {
 		if !p.joined {
 			o.join(p)
 			o.awaitIdle()
 		}
 	}
+
 	for _, p := range w.processes[:c.nodes] {
 		if p.inCluster() {
 			o.remove(p.id, 0)
@@ -192,6 +202,7 @@ func (b *bootstraps) noteID(p *process, id cluster.ID) {
 	if b.first == (cluster.ID{}) {
 		b.first = id
 	}
+
 	// A survivor's probe may reach only one member. That suffices, because a cluster begins only when all members have its ID.
 	isLast := !slices.ContainsFunc(w.processes[:w.plan.cluster.nodes], func(q *process) bool { return q != p && q.marker.Cluster != id })
 	isKnown := func(q *process) bool {
@@ -199,6 +210,7 @@ func (b *bootstraps) noteID(p *process, id cluster.ID) {
 		canFind := isInJoin || (isLast && w.network.connects(p, q))
 		return q.marker.Cluster == b.first && !q.hasLostData() && canFind
 	}
+
 	switch {
 	case !b.rebuilt[p]:
 		if id != b.first {

@@ -86,11 +86,13 @@ func checkCatchUps(w *World) {
 		g.entries = g.entries[:min(len(g.entries), int(e.Kept)+1)]
 		clear(g.copies)
 	})
+
 	w.on.SnapshotChunk.Subscribe(func(e event.Replica) { c.with(e, func(r *replicaCopy) { r.progressAt = w.Now() }) })
 	w.on.SnapshotInstalled.Subscribe(func(e event.Snapshot) { c.with(e.Replica, func(r *replicaCopy) { r.start = e.Index }) })
 	w.on.SnapshotStarted.Subscribe(func(e event.SnapshotStart) { c.with(e.Replica, func(r *replicaCopy) { r.checkSnapshot(e.To) }) })
 	w.on.RaftSent.Subscribe(func(m event.RaftMessage) { c.with(m.Replica, func(r *replicaCopy) { r.noteMessage(m) }) })
 	w.on.ChunkSent.Subscribe(func(e event.Chunk) { c.with(e.Replica, func(r *replicaCopy) { r.checkChunk(e) }) })
+
 	checkRebuilds(w)
 }
 
@@ -125,6 +127,7 @@ func (g *groupLog) noteEntry(e event.Entry) {
 	if int(e.Index) < len(g.entries) {
 		return
 	}
+
 	p, next := g.world.machine(e.Machine), entryRecord{logBytes: g.entries[len(g.entries)-1].logBytes}
 	if r := p.member(g.group).replica; r != nil {
 		next.before = backlogOf(r)
@@ -133,6 +136,7 @@ func (g *groupLog) noteEntry(e event.Entry) {
 		next.logBytes += uint64(len(entry.GetData())) + entryOverhead
 		return false
 	})
+
 	for len(g.entries) <= int(e.Index) {
 		g.entries = append(g.entries, next)
 	}
@@ -149,21 +153,25 @@ func (g *groupLog) noteRound(e event.Progress) {
 	if r == nil || s.Last > r.last {
 		g.reached[s.Member.Node()] = max(g.reached[s.Member.Node()], s.Last)
 	}
+
 	if s.Failed != nil || s.Diverged || p.hasLostData() || p.hasForked(e.Shard) {
 		if g.copies[e.Machine-1] = nil; s.Leader == s.Member.Node() { // its truncations and snapshots go unrecorded
 			g.leaderStart = max(g.leaderStart, s.Applied)
 		}
 		return
 	}
+
 	if r == nil || r.id != s.Member {
 		r = &replicaCopy{groupLog: g, at: p, status: s, id: s.Member, progressAt: w.Now(), retainedLog: newRetainedLog(e.State)}
 		g.copies[e.Machine-1] = r
 	}
+
 	r.checkTruncation()
 	if s.Last != r.last || s.Applied != r.applied {
 		r.last, r.applied, r.progressAt = s.Last, s.Applied, w.Now()
 		r.noteCaughtUp()
 	}
+
 	if w.Now() >= r.sampledAt+w.plan.cluster.tick {
 		r.sampledAt = w.Now()
 		r.readHints()
@@ -204,11 +212,13 @@ func (r *replicaCopy) checkProgress() {
 		r.progressAt = w.Now()
 		return
 	}
+
 	limit := retransmitTicks*w.plan.cluster.tick + w.plan.failover()
 	since := w.Now() - limit
 	if r.progressAt > since || !l.couldReplicate(r, since) {
 		return
 	}
+
 	t := l.follower(r.id).snapshot
 	hasGivenUp := t != nil && t.index > r.last && t.chunkAt < since
 	if hasGivenUp || !w.causes.lostBetween(l.at, r.at, r.group, since) {
@@ -223,6 +233,7 @@ func (w *World) wasSteady(p, q *process, since time.Duration) bool {
 	if w.plan.link.Bandwidth > 0 || w.plan.hasLoad() || w.disaster.running || !p.open || !q.open {
 		return false
 	}
+
 	isOne := func(m *process) bool { return m == p || m == q }
 	return !slices.ContainsFunc(w.causes.all, func(c *cause) bool {
 		if c.to <= since || c.kind() == lagging || c.kind() == lowSpace || !isOne(c.at) || (c.peer != nil && !isOne(c.peer)) {

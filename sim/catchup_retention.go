@@ -97,6 +97,7 @@ func (r *replicaCopy) otherMembers(yield func(node.NodeID) bool) {
 func (r *replicaCopy) checkTruncation() {
 	w, s, start := r.world, r.status, r.readStart()
 	r.wasSole = r.wasSole || len(s.Members.Voters) == 1
+
 	if start > r.start && !w.hooks.firedWithin(0, hook.TruncateLog, s.Shard) {
 		if keep := w.plan.cluster.keep; start+keep > s.Applied && !r.wasSole && w.hooks.enabled[hook.TruncateLog] == nil && !w.plan.hasLoad() {
 			w.findings.Unavailable("", "node %d has kept only %d applied entries of %v, want %d", r.at.id, s.Applied-start,
@@ -108,10 +109,12 @@ func (r *replicaCopy) checkTruncation() {
 			}
 		}
 	}
+
 	if start != r.start {
 		r.start, r.surplusSince = start, 0
 		r.readHints()
 	}
+
 	if s.Leader == r.id.Node() {
 		r.leaderStart = max(r.leaderStart, start)
 	}
@@ -125,10 +128,12 @@ func (r *replicaCopy) checkCutOff(id node.NodeID) {
 	if !wasMember || has < r.start || !r.hadRoom(w.Now()) {
 		return
 	}
+
 	size := backlogOf(r.state).size(leastOverhead)
 	for i := r.applied + 1; i <= applied && int(i) < len(r.entries); i++ {
 		size = min(size, r.entries[i].before.size(leastOverhead))
 	}
+
 	if w.probe(probeMemberCutOff); applied-has <= w.plan.cluster.retain && r.bytes(has, applied) < size {
 		w.findings.Unavailable("", "node %d has truncated the log of %v that member %d needs: %d entries of %d bytes, for %d bytes of messages",
 			r.at.id, model.Shard(r.group), id, applied-has, r.bytes(has, applied), size)
@@ -144,6 +149,7 @@ func (r *replicaCopy) checkRelease() {
 		r.surplusSince = 0
 		return
 	}
+
 	r.surplusSince = cmp.Or(r.surplusSince, w.Now())
 	if since := w.Now() - releaseTime - w.plan.promptness(); r.surplusSince < since && w.wasSteady(r.at, r.at, since) {
 		w.findings.Unavailable("", "node %d keeps %d entries of %v, of %d bytes, although no member is entitled to them", r.at.id,
@@ -155,6 +161,7 @@ func (r *replicaCopy) checkRelease() {
 func (r *replicaCopy) isStartNeeded() bool {
 	isWorthwhile := r.applied-r.start <= r.world.plan.cluster.retain && r.at.disk.Space() == node.SpaceOK &&
 		r.bytes(r.start, r.applied) <= backlogOf(r.state).size(mostOverhead)
+
 	for id := range r.otherMembers {
 		f := r.followers[r.status.Members.ID(id)]
 		followsSnapshot := r.term == r.status.Term && f != nil && f.snapshot != nil
@@ -172,18 +179,22 @@ func (r *replicaCopy) checkHints() {
 	if w.Now() < since+w.plan.failover() {
 		return
 	}
+
 	r.markedAt, r.marks = w.Now(), make([]uint64, len(r.copies))
 	isInTouch := func(m *replicaCopy) bool {
 		return l.status.Members.Has(m.id) && l.status.Members.IsVoter(m.id.Node()) && l.couldReplicate(m, since-settling) &&
 			!w.causes.lostBetween(l.at, m.at, r.group, since-settling) && w.causes.votersSince(r.status.Shard) < since
 	}
+
 	for i, m := range r.copies {
 		if m == nil || m == r || l == nil || !r.status.Members.Has(m.id) {
 			continue
 		}
+
 		if r.marks[i] = m.applied; marks == nil {
 			continue
 		}
+
 		if hint := r.hints[m.id.Node()]; hint < marks[i] && isInTouch(r) && isInTouch(m) {
 			w.findings.Unavailable("", "node %d retains the log of %v as if node %d were at entry %d, but that had entry %d at %v", r.at.id,
 				model.Shard(r.group), m.at.id, hint, marks[i], model.TrueTime(since))

@@ -49,6 +49,7 @@ func (r *replicaCopy) noteTerm(term uint64) {
 	if term == r.term {
 		return
 	}
+
 	r.term, r.ledSince, r.followers = term, r.world.Now(), map[node.MemberID]*follower{}
 	for _, m := range r.copies {
 		if m != nil && r.status.Members.Has(m.id) {
@@ -86,10 +87,12 @@ func (r *replicaCopy) noteCaughtUp() {
 func (r *replicaCopy) checkSnapshot(to node.MemberID) {
 	w, s, receiver := r.world, r.state.BasicStatus(), r.copyOf(to)
 	r.noteTerm(s.Term)
+
 	f := r.follower(to)
 	previous := f.snapshot
 	f.snapshot = &sentSnapshot{index: s.Applied, began: w.Now(), chunkAt: w.Now(), isRetry: previous != nil && previous.index == s.Applied}
 	r.reached[to.Node()] = max(r.reached[to.Node()], s.Applied)
+
 	if receiver == nil || !receiver.responded || s.Failed != nil {
 		return
 	}
@@ -98,6 +101,7 @@ func (r *replicaCopy) checkSnapshot(to node.MemberID) {
 		w.findings.Unavailable("", "node %d sends a snapshot of %v to node %d, which has entry %d, although its log continues from entry %d",
 			r.at.id, model.Shard(r.group), receiver.at.id, f.has, r.readStart())
 	}
+
 	if previous == nil || previous.caughtUp {
 		return
 	}
@@ -131,11 +135,13 @@ func (r *replicaCopy) checkChunk(e event.Chunk) {
 	if f == nil || f.snapshot == nil {
 		return
 	}
+
 	t, isSameRound := f.snapshot, f.snapshot.chunkAt == w.Now()
 	if t.chunkAt = w.Now(); e.Number >= t.chunks {
 		t.chunks = e.Number + 1
 		return
 	}
+
 	since := t.began - w.plan.failover()
 	if isSameRound || to == nil || w.hooks.enabled[hook.ResendSnapshotChunk] != nil || w.plan.promptness() >= 3*w.plan.cluster.tick ||
 		to.status.Term != r.term || !to.hadRoom(since) || r.wasDisturbed(to, t.began) {

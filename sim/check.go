@@ -45,6 +45,7 @@ func wrongEffectTime(w *World) *model.Violation {
 		if op.At == nil {
 			continue
 		}
+
 		at := time.Duration(op.At.Time-Epoch) * time.Millisecond
 		called, returned := time.Duration(cmp.Or(op.began, op.Call)), time.Duration(op.Return)
 		early := at < called-w.faults.clockError(called) && !op.At.Read

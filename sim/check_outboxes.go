@@ -55,10 +55,12 @@ func (c *outboxCheck) follow(e event.Command) {
 	for _, o := range c.outboxes {
 		c.checkPace(o)
 	}
+
 	c.countBusyOutboxes(e)
 	if !w.seen.Log.WasRecovered() { // a recovery may discard barriers
 		c.checkBarrier(e)
 	}
+
 	if settle, ok := e.Request.(*queue.SettleCommand); ok {
 		if o, end := c.outbox(e.Shard, settle.To), settle.First%transfersPerEpoch+uint64(len(settle.Outcomes)); end > o.settled {
 			if o.settled < o.switchEnd {
@@ -67,6 +69,7 @@ func (c *outboxCheck) follow(e event.Command) {
 			o.settled, o.since = end, w.Now()
 		}
 	}
+
 	if split, ok := e.Commit.Request.(*model.Split); ok && split.Settled {
 		for _, o := range c.outboxes {
 			if o.from == e.Shard {
@@ -74,6 +77,7 @@ func (c *outboxCheck) follow(e event.Command) {
 			}
 		}
 	}
+
 	for _, end := range append([]queue.OutboxPosition{e.Result.Transferred}, e.Result.Deliveries...) {
 		if end.Next > 0 {
 			o := c.outbox(e.Shard, end.To)
@@ -120,6 +124,7 @@ func (c *outboxCheck) checkPace(o *outbox) {
 			since, moved = o.busySince, o.settled-o.settledBefore
 			limit += time.Duration(moved) * w.plan.handover()
 		}
+
 		took := w.Now() - since
 		if took <= limit || (took <= limit+4*w.plan.cluster.callTimeout && w.clients.underPressure(nil, since, w.Now())) {
 			return
@@ -130,6 +135,7 @@ func (c *outboxCheck) checkPace(o *outbox) {
 				moved, model.Shard(o.from), model.Shard(queue.TargetShard(o.to)), took)
 		}
 	}
+
 	o.since, o.busySince, o.settledBefore = w.Now(), w.Now(), o.settled
 }
 
@@ -158,9 +164,11 @@ func (l lateTransfers) followOldRoute() bool {
 func (l lateTransfers) wereHindered() bool {
 	w, o, target := l.world, l.box, queue.TargetShard(l.box.to)
 	w.causes.update()
+
 	areCopies, recently := target != o.to, l.since-w.plan.handover()
 	q := inquiry{from: l.since - 2*w.plan.cluster.callTimeout, to: w.Now(), delay: true, send: areCopies}
 	q.entry = w.machine(w.seen.Leaders.Latest[o.from])
+
 	hasNewLeader := func(shard int) bool {
 		return slices.ContainsFunc(w.causes.shards[shard].leaders, func(l leadership) bool { return l.expected && l.from >= q.from })
 	}

@@ -31,6 +31,7 @@ func (c *quorumCheck) check(w *World, e event.Entry) {
 	if e.Index <= c.applied {
 		return
 	}
+
 	members := w.machine(e.Machine).member(int(e.Shard)).replica.BasicStatus().Members
 	if !slices.Equal(members.Voters, c.members.Voters) {
 		c.former, c.lastFormer = c.members, 0
@@ -48,6 +49,7 @@ func (c *quorumCheck) followLeader(w *World, e event.Progress) {
 	if c.lastFormer != 0 || !e.Status.Leading || !slices.Equal(e.Status.Members.Voters, c.members.Voters) {
 		return
 	}
+
 	for _, p := range w.processes {
 		c.lastFormer = max(c.lastFormer, p.status(int(e.Shard)).Last)
 	}

@@ -41,6 +41,7 @@ func (m missingRelease) wasPrevented() bool {
 	at, taken := w.seen.Log.All[m.commit].At, w.seen.Log.AppliedAt[m.commit]
 	q := op.inquiry(time.Duration(op.Call), max(taken, op.settledAt)+w.plan.cluster.callTimeout)
 	q.delay, q.balanced, q.send = true, false, true
+
 	leader := w.byNode(node.NodeID(at.Proposer))
 	exited := func(f *cause) bool {
 		return f.what == downtime && (f.at == leader || f.at == op.node) && q.from <= f.from && f.from <= q.to
@@ -69,6 +70,7 @@ func neverReleased(w *World) *model.Violation {
 			byID[r.ReceiveRequestAttemptID] = append(byID[r.ReceiveRequestAttemptID], op)
 		}
 	}
+
 	for i, c := range w.seen.Log.All {
 		req, ok := c.Request.(*wire.ReceiveMessageRequest)
 		if !ok || wire.IsFIFO(req.Name) {
@@ -95,15 +97,18 @@ func hiddenByLoad(w *World) *model.Violation {
 			written[m.ReceiptHandle] = written[m.ReceiptHandle] || !op.interrupted
 		}
 	}
+
 	deadLetterQueue := ""
 	for i, c := range log {
 		if r, ok := c.Request.(*wire.CreateQueueRequest); ok && r.QueueName == heavy[0] {
 			deadLetterQueue = inspect.RedriveTarget(r.Attributes)
 		}
+
 		r, ok := c.Request.(*wire.ReceiveMessageRequest)
 		if !ok || !slices.Contains(heavy, r.Name) {
 			continue
 		}
+
 		for _, m := range inspect.Received(c.Response) {
 			switch {
 			case r.Name == deadLetterQueue && !seen[m.MessageID]:
@@ -128,12 +133,14 @@ func wronglyReleased(history []*operation, logs *check.Log) *model.Violation {
 		op      *operation
 		message string
 	}
+
 	has := map[string]receipt{}
 	for _, op := range history {
 		for _, m := range inspect.Received(op.Response) {
 			has[m.ReceiptHandle] = receipt{op, m.MessageID}
 		}
 	}
+
 	for _, log := range &logs.Commands {
 		for _, c := range log {
 			r, ok := c.Request.(*model.Release)

@@ -21,6 +21,7 @@ func checkSpace(w *World) *promise[*process] {
 		low.follow(p, p.disk.Space() != node.SpaceOK)
 		full.follow(p, p.disk.Space() == node.SpaceFull)
 	})
+
 	low.probeNewGroups(probeGroupOnLowDisk)
 	enforce(low, &w.on.MembersChanged, unlessSparedReplica)
 	enforce(full, &w.on.Committed, unlessRefused)
@@ -31,6 +32,7 @@ func checkSpace(w *World) *promise[*process] {
 		}
 		return ""
 	})
+
 	checkSends(w)
 	return low
 }
@@ -53,6 +55,7 @@ func unlessRefused(p *process, since time.Duration, e event.Command) string {
 	if e.At.Proposer != p.marker.Node || (!wire.IsSend(e.Request) && !(isTransfer && copies.HasDeliveries())) {
 		return ""
 	}
+
 	if from := w.Now() - w.plan.failover() - w.noticeTime(); from > since && w.wasConnected(e.Shard, from) {
 		return fmt.Sprintf("node %d accepted new messages for %v", p.id, model.Shard(e.Shard))
 	}
@@ -66,6 +69,7 @@ func unlessStopped(p *process, since time.Duration, e event.Entry) string {
 	if e.Machine != p.id || from < max(since, p.ledAt) || !w.wasConnected(e.Shard, from) {
 		return ""
 	}
+
 	voters := w.having(int(e.Shard))
 	isNeeded := slices.ContainsFunc(voters, func(q *process) bool { return q != p && !q.hadSpace(from) })
 	if len(voters) >= 3 && slices.Contains(voters, p) && !isNeeded {
@@ -80,12 +84,14 @@ func checkSends(w *World) {
 		if !wire.IsSend(e.Op.Request) {
 			return
 		}
+
 		resource := e.Op.Request.Resource()
 		least, most := w.seen.Sizes.Range(resource.Key(), e.Since())
 		for _, name := range w.seen.Sizes.DeadLetterQueues(resource.Key(), e.Since()) {
 			_, deadLetters := w.seen.Sizes.Range(name, w.measuredSince(e.Since()))
 			most += deadLetters
 		}
+
 		// A topic is small if its subscribers are, which only the trial of teams checks.
 		isTopic, small := resource.Kind == wire.TopicKind, w.plan.cluster.smallQueue
 		switch err := e.Result.Err; {
@@ -108,6 +114,7 @@ func checkRejectedSend(w *World, op *model.Operation, bytes int, isSmall bool) {
 	if w.dependsOnOtherQueues(op.Request, since) {
 		lowSince -= measurementLag
 	}
+
 	wasFull := func(f *cause) bool { return f.what == fullDiskCause && f.overlaps(since, w.Now()) }
 	if !slices.ContainsFunc(w.processes, func(p *process) bool { return p.disk.LowUntil > max(lowSince, 0) || !p.hadSpace(lowSince) }) &&
 		w.faults.longestFreeze == 0 {
@@ -115,6 +122,7 @@ func checkRejectedSend(w *World, op *model.Operation, bytes int, isSmall bool) {
 			"operation %d was rejected for lack of space, although all disks had space",
 			model.OperationID(op.ID))
 	}
+
 	if isSmall && slices.Max(w.seen.Formats.Format4At[:w.shards()]) <= since && !slices.ContainsFunc(w.causes.all, wasFull) {
 		w.findings.Tolerable(model.Live, op.Request.Resource().Key(),
 			"operation %d was rejected for lack of space, although no disk was full and the queue held at most %d bytes",
@@ -130,6 +138,7 @@ func checkAcceptedSend(w *World, op *model.Operation, result node.Result, wasSma
 			"operation %d was accepted although the disk of the leader, node %d, is full",
 			op.ID, leader.id)
 	}
+
 	hadSpace := func(id node.NodeID) bool {
 		d := w.machineOf(id).disk
 		return d.Space() == node.SpaceOK || (wasSmall && d.Space() == node.SpaceLow) || d.LowSince > time.Duration(op.Call)-w.noticeTime()

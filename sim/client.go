@@ -76,12 +76,14 @@ func newClients(w *World) *clients {
 	for id := range w.plan.work.clients {
 		c.all = append(c.all, newClient(w, id))
 	}
+
 	if w.plan.Script == nil {
 		for range w.plan.load.clients() {
 			c.all = append(c.all, newClient(w, len(c.all)))
 		}
 		return c
 	}
+
 	for _, s := range w.plan.Script.Steps {
 		c.all[s.Client].steps = append(c.all[s.Client].steps, s)
 		c.numbers = max(c.numbers, s.Number+1)
@@ -93,12 +95,14 @@ func newClient(w *World, id int) *client {
 	c := &client{
 		world: w, id: id, random: engine.NewRandom(w.plan.environment(), fmt.Sprintf("client %d", id)), attempts: map[string]string{},
 	}
+
 	c.weights = slices.Clone(w.plan.work.weights)
 	c.think = w.plan.work.think
 	c.otherForms = oneOf(c.random, 0, 50, 100)
 	if w.plan.Script != nil {
 		return c
 	}
+
 	work := &w.plan.work
 	c.readsCounters = id < work.clients && id >= work.clients-work.readers
 	switch {
@@ -121,6 +125,7 @@ func (c *clients) start() {
 	if len(c.all) > ordinary {
 		startBurst(c.world, c.all[ordinary:])
 	}
+
 	for _, client := range c.all[:ordinary] {
 		if c.world.plan.Script != nil {
 			client.playScript()
@@ -145,6 +150,7 @@ func (c *client) nextCall() {
 	if c.world.clients.stopped {
 		return
 	}
+
 	idle, solo := c.world.plan.idle, c.world.plan.solo
 	switch {
 	case c.isSolo():
@@ -163,11 +169,13 @@ func (c *client) nextCall() {
 	case c.shortenDelay(), c.crossShards():
 		return
 	}
+
 	req := c.nextRequest()
 	if req == nil || c.world.disturbsSolo(req) || c.skipsPoll(req) {
 		c.pause()
 		return
 	}
+
 	if c.unusually(20) {
 		c.vary(req)
 	}
@@ -199,6 +207,7 @@ func (c *client) playScript() {
 	if len(c.steps) == 0 {
 		return
 	}
+
 	step := c.steps[0]
 	c.steps = c.steps[1:]
 	c.wait(max(0, step.At-c.world.Now()), func() {
@@ -223,6 +232,7 @@ func (c *client) begin(s Step, then func()) *operation {
 	w := c.world
 	p := c.chooseNode()
 	s.Number, s.Client = w.clients.numbers, c.id
+
 	if s.Node != 0 && slices.Contains(w.cluster(), w.machine(s.Node)) {
 		p = w.machine(s.Node)
 	} else if s.Node = p.id; s.Replay || (c.random.Chance(w.plan.work.balanced) && w.Now() > balancerStarts) {
@@ -243,6 +253,7 @@ func (c *client) begin(s Step, then func()) *operation {
 			}
 		}
 	}
+
 	return c.perform(s, then)
 }
 
@@ -292,6 +303,7 @@ func (c *client) perform(s Step, then func()) *operation {
 	if !ok {
 		return nil
 	}
+
 	s.At = w.Now()
 	if req = s.withAttempt(req); !c.labelsSends() {
 		req.By().Attempt = wire.Attempt{}
@@ -300,9 +312,11 @@ func (c *client) perform(s Step, then func()) *operation {
 	req.By().Proxied = s.Node == 0
 	req.By().Identity = cmp.Or(w.keys.signer(s.Number), c.identity())
 	req.By().Access = w.plan.accessOf(req.By().Identity)
+
 	if !w.clients.stopped {
 		w.clients.script = append(w.clients.script, s)
 	}
+
 	op := &operation{
 		Operation: model.Operation{
 			Client: c.id, ID: s.Number, Call: int64(w.Now()), Return: model.Never, Request: req, Unknown: true,
@@ -315,6 +329,7 @@ func (c *client) perform(s Step, then func()) *operation {
 	if r, ok := req.(*wire.ReceiveMessageRequest); ok {
 		c.attempts[r.Name] = r.ReceiveRequestAttemptID
 	}
+
 	w.clients.history = append(w.clients.history, op)
 	if op.demand() > 0 {
 		w.clients.heavy = append(w.clients.heavy, op)
@@ -329,6 +344,7 @@ func (c *client) perform(s Step, then func()) *operation {
 		w.Trace.Printf(0, "client %d sends to %s, operation %d: %s", c.id, entryText(s.Node), op.ID, inspect.Call(req, nil, nil))
 	}
 	w.record(Event{Kind: EventRequest, Node: s.Node, Operation: op.ID, Request: &op.Operation})
+
 	w.After(cmp.Or(s.Timeout, w.plan.clientTimeout(&s)), op.giveUp)
 	if !op.loses(LoseRequest) {
 		w.After(op.hops.request, op.arrive)
@@ -438,6 +454,7 @@ func (c *clients) finish() {
 	for _, op := range c.history {
 		longest = max(longest, w.plan.clientTimeout(&op.step))
 	}
+
 	done := func() bool {
 		return c.open == 0 && !slices.ContainsFunc(c.inFlight, func(calls []*operation) bool { return len(calls) > 0 })
 	}
@@ -449,5 +466,6 @@ func (c *clients) finish() {
 			}
 		}
 	}
+
 	w.Until(w.Now()+time.Second, nil) // let the last responses reach their clients
 }

@@ -68,6 +68,7 @@ func (op *operation) connect() (c *clientConn) {
 		c.op, c.reused = op, true
 		return c
 	}
+
 	c = &clientConn{op: op}
 	c.account = op.node.flow.NewClient(c)
 	return c
@@ -91,10 +92,12 @@ func (op *operation) announcedBytes() int {
 func (op *operation) serve(ctx context.Context) {
 	w, conn := op.client.world, op.connect()
 	w.task.op, op.http.trusted = op, conn.reused || (w.plan.keys == 0 && op.Client%3 != 1)
+
 	delivered := op.execute(flow.WithClient(ctx, conn.account), conn.account) && op.write(ctx, conn.account)
 	if conn.account.End(delivered); ctx.Err() == nil && !op.isChunked() {
 		op.node.idleConns = append(op.node.idleConns, conn)
 	}
+
 	op.forget()
 	switch result := op.result; {
 	case !delivered:
@@ -111,6 +114,7 @@ func (op *operation) execute(ctx context.Context, account *flow.Client) bool {
 	if err == nil {
 		err = op.admit(ctx, account)
 	}
+
 	if err == nil {
 		if !op.read(ctx, account) {
 			op.barred = true
@@ -123,6 +127,7 @@ func (op *operation) execute(ctx context.Context, account *flow.Client) bool {
 			op.checkReturned(resp)
 		}
 	}
+
 	if op.checkWatched(err); err != nil && op.result.Err == nil { // otherwise op.result has more detail
 		op.result = node.Result{Err: err}
 	}
@@ -143,9 +148,11 @@ func (op *operation) read(ctx context.Context, account *flow.Client) bool {
 		op.node.printf("reads the chunked body of operation %d", op.ID)
 		account.SizeIsLimit()
 	}
+
 	if !op.transfer(ctx, account, bytes, bytes) || (op.isChunked() && op.http.moved > 0 && ctx.Err() != nil) { // its last part may abort it
 		return false
 	}
+
 	account.Received()
 	account.Shrink(bytes)
 	op.enter(executing)
@@ -159,6 +166,7 @@ func (op *operation) write(ctx context.Context, account *flow.Client) bool {
 	op.publishResponse()
 	op.enter(responding)
 	account.Respond(encodedBytes(bytes))
+
 	if op.ended && ctx.Err() != nil && op.ID%2 == 0 {
 		return false
 	}
@@ -175,6 +183,7 @@ func (op *operation) transfer(ctx context.Context, account *flow.Client, message
 		account.Progress(encoded)
 		return true
 	}
+
 	for range bodyParts {
 		if task.Sleep(ctx, &op.node.tasks, op.step.Slow/bodyParts) != nil {
 			return false
@@ -190,6 +199,7 @@ func (op *operation) crossResponse(c *node.Call) {
 	if op.step.Timeout == 0 || op.step.Timeout%3 != 1 {
 		return
 	}
+
 	done := c.Done
 	c.Done = func(r node.Result) {
 		if done(r); len(inspect.Received(r.Response)) > 0 && !op.ended {

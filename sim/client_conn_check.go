@@ -60,6 +60,7 @@ func (op *operation) awaitAbort() {
 		h := other.http
 		return h.phase == admitting && (h.trusted || !op.http.trusted) && h.since < w.Now()-timeout/4
 	}
+
 	w.After(timeout/4, func() {
 		switch stalled := w.Now() - op.http.since; {
 		case op.settled || op.metFault():
@@ -87,6 +88,7 @@ func (op *operation) checkWatched(err *wire.Error) {
 func (op *operation) checkBodiesCounted() {
 	w, s, small := op.client.world, op.node.flow.Stats(), op.node.flow.SmallBody()
 	least, most, written := 0, 0, 0
+
 	for _, other := range w.clients.inFlight[op.node.id-1] {
 		bytes := other.announcedBytes()
 		switch _, publishes := other.Request.(*wire.PublishRequest); other.http.phase {
@@ -109,6 +111,7 @@ func (op *operation) checkBodiesCounted() {
 			}
 		}
 	}
+
 	if s.RequestBytes < least || s.RequestBytes > most {
 		op.overloaded("the requests in progress count as %d bytes, want %d to %d", s.RequestBytes, least, most)
 	}

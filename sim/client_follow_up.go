@@ -69,6 +69,7 @@ func (c *client) afterCall(op *operation) {
 		c.cancelAfterDelete(op.ID, start)
 		return
 	}
+
 	if next, ok := c.nextAttempt(op); ok {
 		c.sendAgain(next)
 		return
@@ -76,6 +77,7 @@ func (c *client) afterCall(op *operation) {
 	if c.retryReceive(op) || c.raceLeader(op) {
 		return
 	}
+
 	if then := c.followUp(op); then != nil && !c.world.disturbsSolo(then) {
 		c.call(then, c.pause)
 		return
@@ -107,6 +109,7 @@ func (c *client) followUp(op *operation) wire.Request {
 	if c.world.clients.stopped {
 		return nil
 	}
+
 	if seen, ok := op.Response.(*wire.PeekResponse); ok && len(seen.Messages) > 0 && c.unusually(40) {
 		return c.discard(op)
 	}
@@ -116,6 +119,7 @@ func (c *client) followUp(op *operation) wire.Request {
 	if next := nextPage(op); next != nil && c.unusually(60) {
 		return next
 	}
+
 	switch r := op.Request.(type) {
 	case *wire.ReceiveMessageRequest:
 		if op.Unknown && wire.IsFIFO(r.Name) && r.ReceiveRequestAttemptID != "" && c.random.Chance(50) {
@@ -142,15 +146,18 @@ func (c *client) afterPeek(op *operation) wire.Request {
 	if !ok || !slices.Contains(c.world.clients.deadLetterQueues, name) {
 		return nil
 	}
+
 	if c.world.plan.work.topics.refuses && c.random.Chance(70) {
 		return c.returnDeadLetters(name, seen)
 	}
+
 	r := c.taskFrom(name)
 	for i := range seen.Messages {
 		if c.random.Chance(50) {
 			r.Positions = append(r.Positions, seen.Messages[i].Position)
 		}
 	}
+
 	if r.Positions == nil {
 		return nil
 	}

@@ -77,6 +77,7 @@ func (op *operation) arrive() {
 	if op.node == nil {
 		op.node = w.balancer.choose(op.ID)
 	}
+
 	p := op.node
 	if p == nil || !p.acceptsClients() {
 		// The connection is refused: nothing happened, and the history omits the operation.
@@ -84,11 +85,13 @@ func (op *operation) arrive() {
 		w.After(op.hops.answer, op.end)
 		return
 	}
+
 	w.on.Arrived.Publish(op.atNode())
 	ctx, cancel := p.tasks.WithCancel(context.Background())
 	op.hangUp = func() { cancel(nil) }
 	w.clients.inFlight[p.id-1] = append(w.clients.inFlight[p.id-1], op)
 	p.event(ofNode, func() { p.tasks.begin(func() { op.serve(ctx) }) })
+
 	if op.ended && !op.loses(LoseHangUp) {
 		w.After(op.hops.hangUp, op.cancel)
 	}
@@ -109,6 +112,7 @@ func (b backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire
 		first.ID, first.ended, first.settled, first.settledAt = op.ID+serverRetries, true, true, w.Now()
 		w.clients.history, op.Request, op.abandoned = append(w.clients.history, &first), req, false
 	}
+
 	op.waitedAtNode = false
 	op.result = b.daemon.Host.Execute(ctx, req)
 	op.outsideCluster = op.result.At != (node.Position{}) && b.isFencedSoleVoter(op.result.At.Shard)
@@ -168,6 +172,7 @@ func (op *operation) respond(result node.Result) {
 	if op.ended {
 		return
 	}
+
 	w := op.client.world
 	switch {
 	case op.endedByShutdown: // the response says nothing about the queue, and the receive may have taken messages
@@ -190,6 +195,7 @@ func (op *operation) respond(result node.Result) {
 		}
 		op.client.remember(op)
 	}
+
 	op.end()
 }
 
@@ -198,12 +204,14 @@ func (op *operation) giveUp() {
 	if op.ended {
 		return
 	}
+
 	w := op.client.world
 	left := time.Duration(op.Call) + w.plan.cluster.callTimeout + w.plan.overloadDelay() - w.Now() // as in a run with load
 	if left > 0 && op.step.Timeout == 0 && op.outrunsDelivery() {
 		w.After(left, op.giveUp)
 		return
 	}
+
 	w.Trace.Printf(0, "client %d times out on operation %d", op.Client, op.ID)
 	if op.hangUp != nil && !op.settled && !op.loses(LoseHangUp) {
 		w.After(op.hops.hangUp, op.cancel)
@@ -222,11 +230,13 @@ func (op *operation) end() {
 	if op.ended {
 		return
 	}
+
 	op.ended, op.client.latest = true, op
 	w, machine := op.client.world, op.step.Node
 	if op.node != nil {
 		machine = op.node.id
 	}
+
 	w.clients.open--
 	w.record(Event{Kind: EventEnd, Node: machine, Operation: op.ID})
 	w.on.ended.Publish(op)
@@ -242,6 +252,7 @@ func digestResponse(resp wire.Response, err *wire.Error) uint64 {
 	if err != nil {
 		d.Write([]byte{byte(err.Code)})
 	}
+
 	switch r := resp.(type) {
 	case *wire.SendMessageResponse:
 		d.WriteString(r.MessageID)
@@ -274,6 +285,7 @@ func digestResponse(resp wire.Response, err *wire.Error) uint64 {
 	case *wire.BatchResponse:
 		d.Write([]byte{byte(len(r.Successful)), byte(len(r.Failed))})
 	}
+
 	return d.Sum64()
 }
 

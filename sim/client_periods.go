@@ -21,6 +21,7 @@ type soloPlan struct {
 func (p *Plan) drawSolo(r engine.Random) {
 	h := soloPlan{client: r.IntN(4), queue: oneOf(r, p.work.queues...), allShards: r.Chance(50)}
 	length := r.Duration(2*time.Second, 5*time.Second)
+
 	switch {
 	case p.Profile == Upgrade: // its scheduled faults would disturb the period
 		return
@@ -81,6 +82,7 @@ func (c *client) soloRequest() wire.Request {
 	if inLull {
 		timeout = beyondRetention
 	}
+
 	switch {
 	case inLull && c.random.Chance(10):
 		short := wire.Pairs{{Name: wire.AttrMessageRetentionPeriod, Value: "60"}}
@@ -113,6 +115,7 @@ func (p *Plan) drawRecreate(r engine.Random) {
 	if !r.Chance(25) || p.idle.expiring {
 		return
 	}
+
 	from := r.Duration(2*time.Second, 3*time.Second)
 	if r.Chance(50) {
 		p.cluster.limits.DeletedQueueWindow = 0 // otherwise few creations would succeed
@@ -128,6 +131,7 @@ func (c *client) recreateStep() {
 	name := c.world.plan.recreate.queue
 	ref := refTo(name)
 	goOn := func() { c.wait(recreateEvery-c.world.Now()%recreateEvery, c.nextCall) }
+
 	switch n := c.random.IntN(100); {
 	case c.id%2 == 1:
 		c.call(&wire.ReceiveMessageRequest{QueueRef: ref, WaitTimeSeconds: wire.Int(int32(c.random.Between(1, 3)))}, goOn)
@@ -149,6 +153,7 @@ func (c *client) createAgain(name string, then func()) {
 	const early = 20 * time.Millisecond
 	window := time.Duration(c.world.plan.cluster.limits.DeletedQueueWindow) * time.Millisecond
 	attempts := 10
+
 	var try func()
 	try = func() {
 		if c.world.clients.stopped {
@@ -164,5 +169,6 @@ func (c *client) createAgain(name string, then func()) {
 			then()
 		})
 	}
+
 	c.wait(max(0, window-early), try)
 }

@@ -144,6 +144,7 @@ func (c *client) receive(ref wire.QueueRef, long bool) wire.Request {
 		r.WaitTimeSeconds = wire.Int(0)
 		return r
 	}
+
 	if c.random.Chance(60) {
 		r.MaxNumberOfMessages = wire.Int(int32(c.random.Between(1, 10)))
 	}
@@ -156,12 +157,14 @@ func (c *client) receive(ref wire.QueueRef, long bool) wire.Request {
 	if c.chanceBeforeIdle(10) {
 		r.VisibilityTimeout = wire.Int(beyondRetention)
 	}
+
 	switch {
 	case long:
 		r.WaitTimeSeconds = wire.Int(c.world.waitBeforeSolo([]int32{1, 1, 2, 3, 5, 20}[c.random.IntN(6)]))
 	case c.random.Chance(80):
 		r.WaitTimeSeconds = wire.Int(0)
 	}
+
 	if c.random.Chance(c.world.plan.work.repeated) {
 		r.ReceiveRequestAttemptID = c.attempts[ref.Name] // repeats the last receive, if there was one
 	}
@@ -174,6 +177,7 @@ func (c *client) withHandles(a action) wire.Request {
 	if !ok {
 		return nil
 	}
+
 	ref := refTo(known.queue)
 	switch a {
 	case actDelete:
@@ -219,14 +223,17 @@ func (c *client) delivery() (knownDelivery, bool) {
 	if c.unusually(5) {
 		pool = c.world.clients.firstDeliveries
 	}
+
 	if len(pool) == 0 {
 		return knownDelivery{}, false
 	}
+
 	i := len(pool) - 1
 	if c.random.Chance(40) {
 		i = c.random.IntN(len(pool))
 	}
 	d := pool[i]
+
 	if c.random.Chance(3) {
 		d.queue = c.queueName()
 	}
@@ -246,6 +253,7 @@ func (c *client) deliveries(first knownDelivery) []knownDelivery {
 			list = append(list, d)
 		}
 	}
+
 	if c.random.Chance(33) {
 		list = c.repeated(list)
 	}
@@ -271,12 +279,14 @@ func (c *client) newMessage(queue string) wire.NewMessage {
 		return c.fifoMessage()
 	}
 	out := c.plainMessage()
+
 	if c.random.Chance(15) {
 		out.DelaySeconds = wire.Int(int32(c.random.IntN(4)))
 	}
 	if c.chanceBeforeIdle(5) {
 		out.DelaySeconds = wire.Int(beyondRetention)
 	}
+
 	if c.random.Chance(c.world.plan.work.grouped) {
 		out.MessageGroupID = oneOf(c.random, "noisy", "noisy", "noisy", "noisy", "noisy", "busy", "busybody", "quiet")
 	}
@@ -287,6 +297,7 @@ func (c *client) newMessage(queue string) wire.NewMessage {
 func (c *client) fifoMessage() wire.NewMessage {
 	earlier := c.world.clients.fifoSends
 	again := len(earlier) > 0 && (c.random.Chance(c.world.plan.work.repeated) || (c.world.isAfterIdle() && c.random.Chance(60)))
+
 	var before wire.NewMessage
 	if again {
 		before = earlier[c.random.IntN(len(earlier))]
@@ -294,6 +305,7 @@ func (c *client) fifoMessage() wire.NewMessage {
 	if again && c.random.Chance(50) {
 		return before
 	}
+
 	out := c.plainMessage()
 	out.MessageGroupID = fmt.Sprintf("g%d", c.random.IntN(c.world.plan.work.groups))
 	switch both := before.MessageGroupID + before.MessageDeduplicationID; {
@@ -306,6 +318,7 @@ func (c *client) fifoMessage() wire.NewMessage {
 	case c.random.Chance(80): // the others need content-based deduplication
 		out.MessageDeduplicationID = fmt.Sprintf("d-%d-%d", c.id, c.sent)
 	}
+
 	out = c.withSharedIDs(out)
 	c.world.clients.fifoSends = appendBounded(earlier, out, 20)
 	return out
@@ -321,6 +334,7 @@ func (c *client) content() wire.NewMessage {
 		// Draw sizes around the smallest MaximumMessageSize. At the scale of a run with load, such a message would itself be load.
 		body = fmt.Sprintf("%s-%0*d", body, 1000+c.random.IntN(30), 0)
 	}
+
 	out := wire.NewMessage{MessageBody: body}
 	if c.random.Chance(15) {
 		out.MessageAttributes = wire.MessageAttributes{
@@ -333,6 +347,7 @@ func (c *client) content() wire.NewMessage {
 			{Name: "AWSTraceHeader", DataType: "String", StringValue: fmt.Sprintf("Root=1-%08x-%024x", c.id, c.sent)},
 		}
 	}
+
 	return c.withUnusualContent(out)
 }
 

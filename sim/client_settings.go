@@ -32,6 +32,7 @@ func (c *client) attributes(queue string, some bool) wire.Pairs {
 			pairs = pairs.With(s.name, strconv.Itoa(s.values[c.random.IntN(len(s.values))]))
 		}
 	}
+
 	if wire.IsFIFO(queue) {
 		pairs = c.withDedup(pairs)
 	}
@@ -57,6 +58,7 @@ func (c *client) creation(queue string, pairs wire.Pairs) wire.Pairs {
 	if pairs = c.withPolicy(queue, pairs); !wire.IsFIFO(queue) {
 		return pairs
 	}
+
 	pairs = pairs.With(wire.AttrFIFOQueue, "true")
 	if wire.CheckAttributes(wire.MergeAttributes(wire.DefaultAttributes(true), pairs)) != nil {
 		pairs = pairs.Without(wire.AttrFIFOThroughputLimit) // the front end rejects it without the matching scope
@@ -70,6 +72,7 @@ func (c *client) withRedrive(queue string, pairs wire.Pairs) wire.Pairs {
 	if !c.random.Chance(c.world.plan.work.redriven) && !c.world.deletesTargets(beforeIdle) {
 		return pairs
 	}
+
 	if c.world.plan.dense && c.random.Chance(65) {
 		policy := wire.RedrivePolicy{TargetARN: arnOf(c.world.plan.partnerOf(queue)), MaxReceiveCount: oneOf(c.random, 1, 1, 2)}
 		return pairs.With(wire.AttrRedrivePolicy, policy.String())
@@ -77,6 +80,7 @@ func (c *client) withRedrive(queue string, pairs wire.Pairs) wire.Pairs {
 	if c.random.Chance(c.world.plan.byDensity(20, 70)) {
 		return pairs.With(wire.AttrRedriveAllowPolicy, c.allowPolicy())
 	}
+
 	target, most := c.queueName(), c.random.Between(1, 3)
 	if target == queue || wire.IsFIFO(target) != wire.IsFIFO(queue) {
 		target = c.queueName() // most policies should be valid
@@ -89,6 +93,7 @@ func (c *client) withRedrive(queue string, pairs wire.Pairs) wire.Pairs {
 			target, most = other, 1
 		}
 	}
+
 	policy := wire.RedrivePolicy{TargetARN: arnOf(target), MaxReceiveCount: most}
 	return pairs.With(wire.AttrRedrivePolicy, policy.String())
 }
@@ -136,6 +141,7 @@ func (c *client) firstSettings(queue string) wire.Pairs {
 	if wire.IsFIFO(queue) {
 		pairs = c.withDedup(pairs)
 	}
+
 	pairs = pairs.With(wire.AttrVisibilityTimeout, strconv.Itoa(c.random.Between(1, 4)))
 	if !c.world.isPiling() && (c.random.Chance(c.world.plan.byDensity(25, 70)) || c.chanceBeforeIdle(60)) {
 		pairs = pairs.With(wire.AttrMessageRetentionPeriod, "60")
@@ -148,6 +154,7 @@ func (c *client) labelRequest(a action, ref wire.QueueRef) wire.Request {
 	keys := wire.Names{"key-0", "key-1", "key-2"}[c.random.IntN(3):]
 	keys = keys[:c.random.Between(1, len(keys))]
 	label := fmt.Sprintf("label-%d", c.random.IntN(3))
+
 	switch a {
 	case actTag:
 		var tags wire.Pairs
@@ -173,6 +180,7 @@ func (c *client) startTask(source string) wire.Request {
 	if known := c.world.clients.deadLetterQueues; len(known) > 0 && c.random.Chance(80) {
 		source = oneOf(c.random, known...)
 	}
+
 	if c.random.Chance(40) {
 		return &wire.PeekRequest{QueueRef: wire.QueueRef{QueueURL: source, Name: source}, MaxResults: wire.Int(wire.MaxPeekResults)}
 	}
@@ -182,6 +190,7 @@ func (c *client) startTask(source string) wire.Request {
 // taskFrom draws a move task that returns messages to their source queues, or moves them to another queue of the same type.
 func (c *client) taskFrom(source string) *wire.StartMessageMoveTaskRequest {
 	r := &wire.StartMessageMoveTaskRequest{SourceARN: arnOf(source), Source: source}
+
 	to := c.queueName()
 	if c.world.plan.dense {
 		to = c.world.plan.partnerOf(source)
@@ -189,12 +198,14 @@ func (c *client) taskFrom(source string) *wire.StartMessageMoveTaskRequest {
 	if other := c.elsewhere(source); other != "" && c.random.Chance(50) {
 		to = other
 	}
+
 	if c.random.Chance(50) && to != source && wire.IsFIFO(to) == wire.IsFIFO(source) {
 		r.DestinationARN, r.Destination = arnOf(to), to
 	}
 	if c.random.Chance(50) {
 		r.MaxNumberOfMessagesPerSecond = wire.Int(oneOf[int32](c.random, 1, 3, 20, wire.MaxMoveRate))
 	}
+
 	switch {
 	case c.unusually(10): // the destination may be missing
 		if to = oneOf(c.random, c.queueName(), "missing-"+source); to != source && wire.IsFIFO(to) == wire.IsFIFO(source) {
@@ -212,6 +223,7 @@ func (c *client) cancelTask() wire.Request {
 	if len(known) == 0 {
 		return nil
 	}
+
 	reference := known[len(known)-1]
 	if c.random.Chance(30) {
 		reference = known[c.random.IntN(len(known))]

@@ -24,6 +24,7 @@ func (p *Plan) drawTargeted(r engine.Random) {
 	if p.faultFree && p.cluster.later > 0 { // only a prompt split completes within the backoff of a retry
 		percent = 70
 	}
+
 	p.work.targeted = p.solo.until == 0 && r.Chance(percent)
 	if p.work.targeted && !p.faultFree && slices.ContainsFunc(p.work.queues, wire.IsFIFO) {
 		p.cluster.limits.DueBatch = 4 // a shorter delay must take many steps
@@ -63,6 +64,7 @@ func (c *client) shortenDelay() bool {
 	if !wire.IsFIFO(name) {
 		return false
 	}
+
 	ref := refTo(name)
 	delay := func(seconds string) wire.Request {
 		return &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: wire.Pairs{{Name: wire.AttrDelaySeconds, Value: seconds}}}
@@ -77,6 +79,7 @@ func (c *client) shortenDelay() bool {
 		validateEntries(r)
 		return r
 	}
+
 	requests := []wire.Request{delay("2")}
 	for range 5 {
 		requests = append(requests, send(wire.MaxBatchEntries))

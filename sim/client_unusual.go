@@ -118,10 +118,12 @@ func (c *client) discard(peek *operation) wire.Request {
 	if slices.Max(w.seen.Formats.Format4At[:w.plan.cluster.first()]) > w.Now()-w.plan.failover() { // older formats lack the command
 		return nil
 	}
+
 	if c.lastPeek == nil || c.random.Chance(75) {
 		c.lastPeek = peek
 	}
 	name, seen := c.lastPeek.Request.Resource().Name, c.lastPeek.Response.(*wire.PeekResponse).Messages
+
 	r := &wire.DiscardRequest{QueueRef: refTo(name)}
 	for range c.random.Between(1, min(len(seen)+1, w.plan.work.batch)) {
 		i := c.random.IntN(len(seen))

@@ -66,6 +66,7 @@ func countProbes(w *World) {
 		}
 	})
 	w.on.ended.Subscribe(func(op *operation) { probeResponse(w, op) })
+
 	w.on.reporting.Subscribe(func(r *Report) {
 		r.Probes = map[string]int{}
 		for p, hits := range w.probes { // order: a copy
@@ -98,6 +99,7 @@ func probeResponse(w *World, op *operation) {
 	if isRejection(op.unavailable) && op.demand() > 0 {
 		w.probe(probeBurstRejected)
 	}
+
 	r, ok := op.Request.(*wire.ReceiveMessageRequest)
 	if !ok || r.WaitTimeSeconds.Or(0) == 0 || op.Unknown || op.Err != nil {
 		return

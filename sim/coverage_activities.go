@@ -104,6 +104,7 @@ func (t *activities) noteProbe(e event.Probe) {
 	if t.world.advancing.Machine != e.Machine || shard == controlGroup || t.world.seen.Leaders.Latest[shard] != e.Machine {
 		return
 	}
+
 	if a, ok := activityProbes[e.Name]; ok {
 		t.note(shard, a)
 		if a == leaderTransfer && t.shards[shard].current.has(sleep) { // it wakes the shard at once, so no status shows both
@@ -138,6 +139,7 @@ func (t *activities) noteStatus(e event.Progress) {
 	if !status.Leading || status.Shard == node.ControlShard || t.world.seen.Leaders.Latest[status.Shard] != e.Machine {
 		return // the control group has no queues
 	}
+
 	s, leader := &t.shards[status.Shard], e.State
 	s.expired = 0
 	isRunning := func(task wire.MoveTaskResult) bool { return task.Status == wire.MoveTaskRunning }
@@ -145,11 +147,13 @@ func (t *activities) noteStatus(e event.Progress) {
 		s.listedAt, s.hasTask = at, slices.ContainsFunc(leader.MoveTasks(), isRunning)
 	}
 	s.mayMove = s.mayMove && s.hasTask
+
 	s.reported.set(moveTask, s.mayMove)
 	s.reported.set(fanOut, status.PendingDeliveries > 0)
 	s.reported.set(rebalance, len(status.Members.Learners) > 0)
 	s.reported.set(snapshot, slices.ContainsFunc(status.Lags, func(l node.Lag) bool { return l.Copied > 0 && l.Copied < 1 }))
 	s.reported.set(sleep, status.Asleep && len(status.Members.Voters) > 1) // without followers, work does not wake it
+
 	t.observe(int(status.Shard))
 }
 
@@ -171,6 +175,7 @@ func (t *activities) observe(shard int) {
 	if s.current = now; begun == 0 {
 		return
 	}
+
 	t.world.probePairs(now, begun)
 	for a := range Activities {
 		if begun.has(a) {
@@ -191,6 +196,7 @@ func (t *activities) inProgress(shard int) activitySet {
 	now.set(fullDisk, slices.ContainsFunc(w.processes, func(p *process) bool {
 		return p.disk.Space() != node.SpaceOK && p.open && w.seen.Members.Of[shard].IsMember(p.marker.Node)
 	}))
+
 	for a, until := range s.until {
 		if w.Now() < until {
 			now.set(Activity(a), true)

@@ -180,6 +180,7 @@ func countFeatures(w *World) {
 	w.on.ended.Subscribe(func(op *operation) {
 		f.note(op.Request.Resource().Key(), withRetries, op.Succeeded() && op.step.isRetry())
 	})
+
 	w.on.reporting.Subscribe(func(r *Report) {
 		for _, b := range r.History.Backups {
 			for i := range b.Messages {
@@ -203,9 +204,11 @@ func (f *features) noteCommand(e event.Command) {
 	if _, redirected := c.Response.(*model.Redirect); c.Err != nil || redirected {
 		return
 	}
+
 	name := c.Request.Resource().Key()
 	f.note(name, withKeys, strings.HasPrefix(e.Request.By().Identity, keyPrefix))
 	f.note(name, withOldFormat, len(plan.cluster.old) > 0 && node.Format(c.Format) < node.NewestFormat)
+
 	switch r := c.Request.(type) {
 	case wire.SendRequest:
 		if slices.Contains(plan.load.heavy, name) {
@@ -244,6 +247,7 @@ func (f *features) sample(e event.Progress) {
 	if e.Shard == node.ControlShard || w.Now() < f.sampledAt[e.Shard]+500*time.Millisecond {
 		return
 	}
+
 	f.sampledAt[e.Shard] = w.Now()
 	for _, q := range e.State.Queues("", math.MaxInt) {
 		limit, _ := wire.SizeLimit(q.SizeLimit, uint64(w.plan.cluster.maxQueue))
@@ -259,6 +263,7 @@ func (f *features) sample(e event.Progress) {
 		f.note(q.Name, withExpiry, q.Expired > 0)
 		f.note(q.Name, withSizeLimit, limit > 0 && q.Bytes >= limit)
 	}
+
 	for _, t := range e.State.Topics("", math.MaxInt) {
 		for _, s := range t.Subscriptions {
 			f.note(s.Queue, withFilters, s.Filtered > 0)

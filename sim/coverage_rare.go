@@ -101,6 +101,7 @@ func Rarity(probe string, profile Profile) int {
 	if profile = profile.standard(); profile == Deep {
 		profile = Default
 	}
+
 	if pair, isOverlap := pairsByProbe[probe]; isOverlap {
 		return pair.rarity(profile)
 	}

@@ -83,6 +83,7 @@ func newDisaster(w *World) *disaster {
 			}
 		}
 	})
+
 	w.on.RolledBack.Subscribe(func(e event.Rollback) {
 		w.causes.add(cause{what: recoveryCause, shard: int(e.Shard), from: w.Now(), to: w.Now()})
 	})
@@ -96,6 +97,7 @@ func (d *disaster) noteWait(e event.Command) {
 	if e.Shard == node.ControlShard || e.Result.Err != nil {
 		return
 	}
+
 	w, shard := d.world, int(e.Shard)
 	switch cmd := e.Request.(type) {
 	case *queue.RecoverCommand:
@@ -120,6 +122,7 @@ func (d *disaster) isPossible(victims []node.NodeID) bool {
 		return isIntact(p) && !w.plan.joins(p.id) && !slices.Contains(victims, p.id) &&
 			(d.strikes == 0 || slices.Contains(w.voters(), p.marker.Node))
 	}
+
 	return d.strikes < 2 && !d.running && w.allAdmitted() && slices.ContainsFunc(w.operator.staying(), survives) &&
 		!slices.ContainsFunc(victims, func(machine node.NodeID) bool { return !isIntact(w.machine(machine)) })
 }
@@ -128,12 +131,14 @@ func (d *disaster) strike(e FaultEvent) {
 	w := d.world
 	d.strikes, d.struckAt, d.lasting, d.backup = d.strikes+1, w.Now(), e.Persistent, w.backups.latest
 	d.restorable.add(d.backup)
+
 	if w.seen.Log.WasRecovered() {
 		w.probe(probeSecondDisaster)
 		if slices.ContainsFunc(w.seen.Members.Of[:w.shards()], func(m node.Members) bool { return len(m.Voters) < 3 }) {
 			w.probe(probeUnrepairedDisaster)
 		}
 	}
+
 	for i, machine := range append([]node.NodeID{e.Node}, e.Side...) {
 		p := w.machine(machine)
 		if d.ids = append(d.ids, p.marker.Node); !slices.Contains(d.lost, p) {
@@ -145,6 +150,7 @@ func (d *disaster) strike(e FaultEvent) {
 			w.probe(probeCorruptInDisaster)
 		}
 	}
+
 	if e.Duration > 0 && d.strikes == 1 {
 		w.After(e.Duration, func() { faultComeBack.inject(w.faults, FaultEvent{Kind: faultComeBack, Node: e.Node}) })
 	}
@@ -221,6 +227,7 @@ func (r fencedResponse) isFromSoleVoter() bool {
 		c := p.transport.to(q.marker.Node)
 		return c != nil && slices.Contains(c.addresses, q.address()) && !w.disaster.running && !slices.ContainsFunc(w.causes.all, hinders)
 	}
+
 	return slices.Equal(p.status(r.shard).Members.Voters, []node.NodeID{id}) &&
 		slices.ContainsFunc(w.causes.shards[r.shard].voters, confirms) && !slices.ContainsFunc(w.sound(), hasTold)
 }
@@ -234,6 +241,7 @@ func (d *disaster) finish() {
 	if d.strikes == 0 {
 		return
 	}
+
 	awaitRecovery := func() {
 		o.awaitEnd(func() string {
 			if d.running {
@@ -242,9 +250,11 @@ func (d *disaster) finish() {
 			return ""
 		})
 	}
+
 	awaitRecovery()
 	d.respond() // a delayed request may have fenced a node that had returned
 	awaitRecovery()
+
 	for _, p := range d.lost {
 		if p.retired && d.lasting {
 			o.remove(p.id, 0)
@@ -252,6 +262,7 @@ func (d *disaster) finish() {
 			p.comeBack()
 		}
 	}
+
 	o.awaitEnd(func() string {
 		isMissing := func(p *process) bool { return p.hasLostData() || (!p.open && slices.Contains(d.lost, p)) }
 		if i := slices.IndexFunc(w.cluster(), isMissing); i >= 0 {
@@ -286,12 +297,14 @@ func (f *faults) drawAftermath() {
 	if f.stopped {
 		return
 	}
+
 	for i, p := range w.disaster.lost {
 		if !w.disaster.lasting && r.Chance(70) {
 			delay := time.Duration(i)*time.Second + r.Spread(200*time.Millisecond)
 			f.injectAfter(delay, FaultEvent{Kind: faultComeBack, Node: p.id, State: r.Chance(40)})
 		}
 	}
+
 	for _, kind := range []*faultKind{faultJoin, faultJoin, faultRemove, faultRejoin, faultDrain, faultAddShards, faultBackup} {
 		f.at(w.Now()+r.Duration(0, 4*time.Second), func() {
 			e := f.decide(kind)
@@ -303,9 +316,11 @@ func (f *faults) drawAftermath() {
 			}
 		})
 	}
+
 	if w.disaster.strikes == 1 && w.plan.Chaos >= twoDisasters {
 		f.at(w.Now()+oneOf(r, r.Spread(200*time.Millisecond), r.Duration(time.Second, 5*time.Second)), f.aimSecondDisaster)
 	}
+
 	f.corruptSoleReplica()
 	w.on.MembersChanged.Subscribe(func(event.Members) { f.corruptSoleReplica() })
 }

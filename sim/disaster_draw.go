@@ -20,12 +20,14 @@ func (p *Plan) drawDisaster(r engine.Random) {
 	if c.nodes = oneOf(r, 3, 3, 4, 5, 5, 6); c.nodes > 3 && (c.nodes != 5 || r.Chance(40)) {
 		c.placement = placementPlan{replicas: 3, zones: oneOf(r, 0, 3), replaceAfter: oneOf(r, 3*time.Second, 10*time.Minute)}
 	}
+
 	p.core, p.idle, p.solo, c.spares = nil, idlePlan{}, soloPlan{}, oneOf(r, 0, 1, 2)
 	p.Chaos, p.faults.every = r.Duration(18*time.Second, 22*time.Second), oneOf(r, time.Second, 4*time.Second)
 	if r.Chance(40) {
 		p.Chaos = twoDisasters
 	}
 	p.clock.drift = min(p.clock.drift, int((p.clock.maxSkew-p.clock.skew)*1_000_000/p.Chaos))
+
 	p.backups = oneOf(r, 0, 2*time.Second, 2*time.Second)
 	p.faults.dropRare()
 	p.drawSplits(r)
@@ -38,11 +40,13 @@ func (f *faults) awaitDisaster() {
 	if w.plan.Profile != Recovery {
 		return
 	}
+
 	w.on.recovered.Subscribe(func(struct{}) { f.drawAftermath() })
 	at := r.Duration(3*time.Second, 7*time.Second)
 	if w.plan.cluster.later > 0 && r.Chance(85) {
 		at, f.waiting[oneOf(r, onCopy, onCutover)] = 9*time.Second, true
 	}
+
 	f.at(f.prepareDisaster(at), func() {
 		f.waiting[onCopy], f.waiting[onCutover], f.waiting[onTransfer] = false, false, false
 		if w.disaster.strikes == 0 {
@@ -72,6 +76,7 @@ func (f *faults) seeDeadLetter(e event.Command) {
 	if !f.waiting[onTransfer] || e.Result.Transferred.Next == 0 {
 		return
 	}
+
 	target := int(queue.TargetShard(e.Result.Transferred.To))
 	spared := f.world.having(int(e.Shard))
 	if !slices.Equal(spared, f.world.having(target)) && f.fires(onTransfer) {
@@ -87,13 +92,16 @@ func (f *faults) aimDisaster(shard int, lags bool, spared ...*process) {
 	for _, p := range w.having(shard) {
 		voters = append(voters, p.id)
 	}
+
 	if w.disaster.running || len(voters) == 0 {
 		return
 	}
+
 	r.Shuffle(len(voters), func(i, j int) { voters[i], voters[j] = voters[j], voters[i] })
 	slices.SortStableFunc(voters, func(a, b node.NodeID) int {
 		return slices.Index(spared, w.machine(a)) - slices.Index(spared, w.machine(b))
 	})
+
 	victims, lag := len(voters)-check.Quorum(len(voters))+1, time.Duration(0)
 	switch {
 	case len(voters) == 3 && len(w.cluster()) > 3 && r.Chance(f.totalLossPercent()):
@@ -102,6 +110,7 @@ func (f *faults) aimDisaster(shard int, lags bool, spared ...*process) {
 		lag = r.Duration(0, 4*time.Second)
 		f.injectAfter(0, FaultEvent{Kind: faultIsolate, Node: voters[victims], Duration: lag + time.Millisecond})
 	}
+
 	e := FaultEvent{Kind: faultDisaster, Node: voters[0], Side: voters[1:victims], Persistent: r.Chance(25)}
 	if e.State = r.Chance(10) || (victims == len(voters) && r.Chance(50)); !e.State && r.Chance(25) {
 		e.Duration = r.Duration(4*time.Second, 8*time.Second)

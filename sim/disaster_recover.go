@@ -26,6 +26,7 @@ func (d *disaster) respond() {
 			w.After(w.operator.random.Duration(100*time.Millisecond, time.Second), d.respond)
 			return
 		}
+
 		if w.splits.wanted > w.plan.cluster.first() && w.seen.Log.WasRecovered() {
 			w.splits.request(oneOf(w.operator.random, w.cluster()...)) // the recovery may have undone the request
 		}
@@ -44,6 +45,7 @@ func (d *disaster) recover(ctx context.Context, at *process) error {
 	if slices.ContainsFunc(plan.Lost, func(id node.NodeID) bool { return !slices.Contains(d.ids, id) && d.world.isInUse(id) }) {
 		return fmt.Errorf("the plan declares nodes %v lost", plan.Lost)
 	}
+
 	if !plan.IsNeeded() && len(plan.Import) == 0 && len(d.importing) == 0 {
 		return nil
 	}
@@ -51,11 +53,13 @@ func (d *disaster) recover(ctx context.Context, at *process) error {
 		d.tryLosingSurvivor(ctx, at, plan)
 		err = d.confirm(plan)(ctx, at)
 	}
+
 	for _, shard := range plan.Import {
 		if !slices.Contains(d.importing, shard) {
 			d.importing = append(d.importing, shard)
 		}
 	}
+
 	if err == nil && len(d.importing) > 0 {
 		d.tryReading(ctx, at)
 		if d.delaysImport() {
@@ -71,6 +75,7 @@ func (d *disaster) confirm(plan *recovery.Plan) adminCommand {
 	w, voters := d.world, d.world.voters()
 	d.declared, d.confirmed = append(d.declared, plan.Lost...), plan.Lost
 	w.on.RecoveryConfirmed.Publish(plan)
+
 	return ensure("sqsd recover", func(ctx context.Context, at *process) error {
 		progress := func(string) { w.on.recoveryStep.Publish(at) }
 		return at.daemon.Recovery.Recover(ctx, recovery.Confirmation{Lost: plan.Lost, Shards: plan.ShardIDs(), Empty: true}, progress)
@@ -101,6 +106,7 @@ func (w *World) unlessRecovered(plan *recovery.Plan, survivors []*process) strin
 	if plan.ControlGroup {
 		groups = append(groups, node.ControlShard)
 	}
+
 	for _, group := range groups {
 		voters := w.seen.Members.Of[group].Voters
 		left := slices.DeleteFunc(slices.Clone(voters), func(id node.NodeID) bool { return slices.Contains(plan.Lost, id) })
@@ -108,6 +114,7 @@ func (w *World) unlessRecovered(plan *recovery.Plan, survivors []*process) strin
 			return fmt.Sprintf("%v has the voters %v, of which only %v are not lost", model.Shard(group), voters, left)
 		}
 	}
+
 	for _, id := range plan.Lost {
 		if !slices.Contains(w.seen.Registry.Latest.Lost(), id) {
 			return fmt.Sprintf("the node registry does not list node %d as lost", id)
@@ -135,12 +142,14 @@ func (w *World) voters() (all []node.NodeID) {
 
 func checkRecoveries(w *World) {
 	w.on.Recovering.Subscribe(func(r event.Replica) { checkRecovery(w, w.machine(r.Machine), r.Shard) })
+
 	wasSoleVoter := map[event.Replica]bool{} // it is a quorum by itself, and leads before it meets a survivor
 	w.on.MembersChanged.Subscribe(func(e event.Members) {
 		if len(e.After.Voters) == 1 {
 			wasSoleVoter[w.machineOf(e.After.Voters[0]).replica(int(e.Shard))] = true
 		}
 	})
+
 	w.on.LeaderChanged.Subscribe(func(e event.Progress) {
 		if e.Status.Leading && w.machine(e.Machine).isFenced() && !wasSoleVoter[e.Replica] {
 			engine.Violate(model.Linearizable, "", "node %d leads %v, although a recovery has declared it lost", e.Machine, model.Shard(e.Shard))
@@ -152,6 +161,7 @@ func checkRecoveries(w *World) {
 func checkRecovery(w *World, survivor *process, shard node.ShardID) {
 	checkQuorumIsLost(w, survivor, shard)
 	forgetUnknownGroups(w)
+
 	log := survivor.durableLog(shard)
 	for _, p := range w.cluster() {
 		if !p.isAbandoned() && compareLogs(p.durableLog(shard), log) > 0 {
@@ -160,6 +170,7 @@ func checkRecovery(w *World, survivor *process, shard node.ShardID) {
 				model.Shard(shard), survivor.id, log.Last(), p.id, p.durableLog(shard).Last())
 		}
 	}
+
 	kept, committed := log.Last(), w.seen.Log.Terms[shard]
 	for i := log.Meta().Index + 1; i <= kept && i < uint64(len(committed)); i++ {
 		if term, _ := log.Term(i); term != committed[i] {
@@ -188,6 +199,7 @@ func checkQuorumIsLost(w *World, survivor *process, shard node.ShardID) {
 	if known := survivor.status(int(shard)).Members.Voters; len(known) > len(voters) {
 		voters = known // it does not know that a removal is committed, and needs the larger quorum to find out
 	}
+
 	hasLeft := func(id node.NodeID) bool { // a removed voter can vote only until it deletes its replica
 		return !w.seen.Members.Of[shard].IsVoter(id) && w.byNode(id).durableLog(shard).Last() == 0
 	}
@@ -196,6 +208,7 @@ func checkQuorumIsLost(w *World, survivor *process, shard node.ShardID) {
 	if len(slices.DeleteFunc(slices.Clone(committed), isLost)) < check.Quorum(len(committed)) {
 		return
 	}
+
 	if left := slices.DeleteFunc(slices.Clone(voters), isLost); len(left) >= check.Quorum(len(voters)) {
 		engine.Violate(model.Durable, "", "%v was recovered, although its voters %v of %v are not lost", model.Shard(shard), left, voters)
 	}
@@ -226,6 +239,7 @@ func checkSoleVoters(w *World) {
 		if !e.Status.Leading || len(e.Status.Members.Voters) != 1 {
 			return
 		}
+
 		for _, q := range w.sound() {
 			c := p.transport.to(q.marker.Node)
 			if c == nil || c.peer != nil || !slices.Contains(c.addresses, q.address()) || w.disaster.isDeclared(c.to) {

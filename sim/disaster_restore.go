@@ -32,12 +32,14 @@ func (d *disaster) restore(ctx context.Context, at *process) error {
 	if d.backup == nil {
 		return d.giveUp(ctx, at)
 	}
+
 	if d.world.plan.drills && !r.triedWrongFiles && len(r.waits) > 0 {
 		r.triedWrongFiles = true
 		if err := r.tryWrongFiles(ctx, at, d.backup); err != nil {
 			return err
 		}
 	}
+
 	plan, err := r.run(ctx, at, d.backup, backup.Selection{Shards: d.importing, DryRun: true})
 	if slices.ContainsFunc(d.importing, func(shard node.ShardID) bool { return r.waits[shard] == nil }) {
 		// A client may have deleted a subscribed queue since its shard resumed. The operator accepts that the queue returns.
@@ -53,13 +55,16 @@ func (d *disaster) restore(ctx context.Context, at *process) error {
 		r.detours++
 		return cmp.Or(r.detour(ctx, at, d.backup), errors.New("the restore may be incomplete"))
 	}
+
 	if w := d.world; w.plan.drills && r.detours > 0 && r.replaced == nil && len(w.imports.jobs) == 0 && r.random.Chance(50) {
 		whole.Replace, r.replaced = true, slices.Clone(d.importing) // only once, because a split may forbid it
 	}
+
 	whole.Verified = plan.Checksum
 	if _, err := r.run(ctx, at, d.backup, whole); err != nil {
 		return err
 	}
+
 	whole.Replace = d.world.plan.drills && len(r.waits) == 0 // it must not affect shards that serve
 	again, err := r.run(ctx, at, d.backup, whole)
 	if err != nil {
@@ -68,6 +73,7 @@ func (d *disaster) restore(ctx context.Context, at *process) error {
 	if again.Messages > 0 {
 		engine.Violate(model.AtMostOnce, "", "repeating a successful import of shards %v restored %d more messages", d.importing, again.Messages)
 	}
+
 	content, _ := readBackup(d.backup) // it has been checked
 	d.world.on.ShardsImported.Publish(event.Import{Backup: content})
 	d.importing = nil
@@ -104,6 +110,7 @@ func (r *restores) detour(ctx context.Context, at *process, file []byte) error {
 	case r.random.Chance(30) && len(content.Queues) > 0:
 		s.Queues = []string{oneOf(r.random, content.Queues...).Name}
 	}
+
 	switch delay := r.random.Spread(restoreUpload); r.random.Between(0, 3) {
 	case 0:
 		file = file[:r.random.Between(0, len(file)-2)]
@@ -115,6 +122,7 @@ func (r *restores) detour(ctx context.Context, at *process, file []byte) error {
 		victim := oneOf(r.random, append(w.having(int(s.Shards[0])), at)...)
 		w.After(delay, func() { w.on.recoveryStep.Publish(victim) }) // it may crash
 	}
+
 	_, err := r.run(ctx, at, file, s)
 	return err
 }
@@ -127,15 +135,18 @@ func (r *restores) run(ctx context.Context, at *process, file []byte, s backup.S
 	before := r.waiting()
 	in := &upload{ctx: ctx, at: at, rest: file, piece: len(file)/uploadPieces + 1, pause: restoreUpload / uploadPieces}
 	got, err := at.daemon.Restore(ctx, in, s, nil)
+
 	if err == nil && len(s.Shards) > 0 {
 		r.checkSelection(file, s.Shards, got)
 	}
 	if len(s.Queues) > 0 && len(got.Resumed) > 0 {
 		engine.Violate(model.Durable, "", "an import of only the queues %q resumes the shards %v", s.Queues, got.Resumed)
 	}
+
 	if err != nil || s.DryRun {
 		return got, err
 	}
+
 	at.acknowledge("sqsd import", func(*process) string {
 		isOpen := func(shard node.ShardID) bool {
 			return slices.Contains(got.Waiting, shard) && (len(s.Queues) > 0 || len(got.Problems) > 0 || !slices.Contains(s.Shards, shard))
@@ -209,10 +220,12 @@ func (r *restores) follow(e event.Command) {
 		}
 		r.waits[e.Shard] = newShardRestore(r.waits[e.Shard].since)
 	}
+
 	s := r.waits[e.Shard]
 	if s == nil {
 		return
 	}
+
 	key := e.Request.Resource().Key()
 	isClient := key != "" && e.Request.By().Identity != queue.Importer.Identity
 	switch cmd := e.Request.(type) {
@@ -234,6 +247,7 @@ func (r *restores) follow(e event.Command) {
 		r.givenUp = slices.DeleteFunc(r.givenUp, func(shard node.ShardID) bool { return shard == e.Shard })
 		delete(r.waits, e.Shard)
 	}
+
 	if isClient {
 		engine.Violate(model.Durable, key, "%v executed %s while it waited for an import", model.Shard(e.Shard), e.Request.Action())
 	}
@@ -276,6 +290,7 @@ func (r *restores) checkComplete(shard node.ShardID, s *shardRestore) {
 			engine.Violate(model.Durable, "", "%v resumed before the import had restored %s %s", model.Shard(shard), what, name)
 		}
 	}
+
 	for _, t := range file.Topics {
 		if key := wire.Topic(t.Name).Key(); w.plan.sharding().First(key) == uint32(shard) {
 			require(key, "topic")
@@ -284,6 +299,7 @@ func (r *restores) checkComplete(shard node.ShardID, s *shardRestore) {
 			}
 		}
 	}
+
 	owns := func(queue string) bool {
 		return w.plan.sharding().Owner(queue, w.shards()) == uint32(shard) && w.splits.settled[shard] <= s.since
 	}
@@ -292,11 +308,13 @@ func (r *restores) checkComplete(shard node.ShardID, s *shardRestore) {
 			require(b.queue, "the subscribed queue")
 		}
 	}
+
 	for _, send := range file.Sends {
 		if send.Sequence == "" && owns(send.Queue) {
 			require(sendName(send.Queue, send.DeduplicationID), "deduplication ID")
 		}
 	}
+
 	want := map[string][]string{}
 	for _, m := range file.Messages {
 		want[m.Queue] = append(want[m.Queue], m.ID)
@@ -322,6 +340,7 @@ func (r *restores) checkSelection(file []byte, shards []node.ShardID, got backup
 			}
 		}
 	}
+
 	content, _ := readBackup(file) // the import has read it
 	for _, q := range content.Queues {
 		see(q.Name)
@@ -332,6 +351,7 @@ func (r *restores) checkSelection(file []byte, shards []node.ShardID, got backup
 	for _, t := range content.Topics {
 		see(wire.Topic(t.Name).Key())
 	}
+
 	if got.Queues+got.Topics > len(selected) {
 		engine.Violate(model.FinalDelete, "", "an import of shards %v covers %d queues and %d topics, but only %d belong to those shards",
 			shards, got.Queues, got.Topics, len(selected))

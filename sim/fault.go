@@ -158,10 +158,12 @@ func newFaults(w *World) *faults {
 	if w.plan.Script != nil {
 		f.events = w.plan.Script.Faults
 	}
+
 	isEcho := func(e FaultEvent) bool { return e.Kind == faultRedeliver }
 	if f.plan.has(func(k *faultKind) bool { return k == faultRedeliver }) || slices.ContainsFunc(f.events, isEcho) {
 		f.echoes = newEchoes(w)
 	}
+
 	f.subscribeTriggers(&w.on)
 	f.subscribeMemberChanges(&w.on)
 	crashDuringRebalance(f, &w.on)
@@ -179,6 +181,7 @@ func (f *faults) start() {
 		f.play()
 		return
 	}
+
 	f.awaitDisaster()
 	f.events = f.world.plan.adminSteps()
 	f.play()
@@ -197,6 +200,7 @@ func (f *faults) next() {
 	if !f.plan.has(func(*faultKind) bool { return true }) {
 		return
 	}
+
 	f.at(f.world.Now()+f.random.Spread(f.plan.every), func() {
 		if f.plan.burstLeft(f.world.Now()) > 0 {
 			f.injectRandom(f.drawDuration())
@@ -211,6 +215,7 @@ func (f *faults) injectRandom(lasts time.Duration) {
 	if kind < 0 || f.world.isFaultFree() {
 		return
 	}
+
 	if faultKinds[kind].everyone && f.plan.calm > 0 { // these extend the given duration, and would leave no calm period
 		lasts = min(lasts, (f.plan.burstLeft(f.world.Now())+overhang)/2)
 	}
@@ -247,9 +252,11 @@ func (f *faults) inject(e FaultEvent) {
 	if f.rolledBack != nil {
 		return
 	}
+
 	e.At = w.Now()
 	f.script = append(f.script, e)
 	w.Trace.Hash(engine.KindFault, uint64(e.Node), uint64(e.Kind.number()))
+
 	e.Kind.inject(f, e)
 	w.on.injected.Publish(e)
 }
@@ -282,6 +289,7 @@ func (f *faults) heal(nodes func(i int) bool) {
 	f.partitions++
 	w.network.heal(nodes)
 	f.allNewest()
+
 	for i, p := range w.processes {
 		p.staysFaulty = !nodes(i)
 		if nodes(i) {
@@ -293,9 +301,11 @@ func (f *faults) heal(nodes func(i int) bool) {
 func (f *faults) healNode(p *process, skew time.Duration) {
 	p.healed, p.control = true, controlFaults{}
 	f.world.on.Healed.Publish(p.id)
+
 	p.disk.StalledUntil, p.disk.FullUntil, p.disk.LowUntil, p.slowUntil = 0, 0, 0, 0
 	p.reportSpace()
 	f.stallsEnd = max(f.stallsEnd, p.disk.SyncedAt())
+
 	if p.disk.Failing != nil && p.alive {
 		p.crash("failed disk replaced")
 	}
@@ -305,11 +315,13 @@ func (f *faults) healNode(p *process, skew time.Duration) {
 	if p.disk.IsCorrupt() && p.open {
 		p.takeOut()
 	}
+
 	p.hardware.thaw()
 	p.hardware.setDrift(0)
 	if !f.world.plan.faultFree {
 		p.hardware.setSkew(skew)
 	}
+
 	p.start()
 	p.resume()
 }

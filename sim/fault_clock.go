@@ -66,6 +66,7 @@ var faultBadClock = &faultKind{
 	draw: func(f *faults, e *FaultEvent) {
 		r, clock := f.random, &f.world.plan.clock
 		e.Duration *= 3
+
 		e.Skew = oneOf(r, r.Duration(2, 5)*clock.maxSkew, r.Duration(2, 5)*clock.maxSkew, r.Duration(1, 20)*time.Minute, time.Hour,
 			r.Duration(time.Hour, 3*24*time.Hour), r.Duration(3*24*time.Hour, maxWrongClock))
 		e.SkewAfter = r.Duration(-clock.skew, clock.skew)
@@ -112,6 +113,7 @@ var faultFreeze = &faultKind{
 		if p.hardware.frozen || p == f.wrongClock {
 			return
 		}
+
 		f.happens(e)
 		f.longestFreeze = max(f.longestFreeze, e.Duration)
 		p.hardware.freeze()
@@ -162,6 +164,7 @@ func (f *faults) misset(p *process, lasts time.Duration, right func()) bool {
 	if f.wrongClock != nil || w.hasSoleVoter() {
 		return false
 	}
+
 	f.wrongClock, f.hadWrongClock = p, true
 	f.watchLeaders(p, w.Now())
 	f.correctClock(p, w.Now()+lasts, right)
@@ -171,6 +174,7 @@ func (f *faults) misset(p *process, lasts time.Duration, right func()) bool {
 // correctClock corrects a wrong clock at an instant, or earlier, before a sole voter can serve by it.
 func (f *faults) correctClock(p *process, at time.Duration, right func()) {
 	w, isCorrected := f.world, false
+
 	correct := func() {
 		if isCorrected || f.wrongClock != p {
 			return
@@ -184,6 +188,7 @@ func (f *faults) correctClock(p *process, at time.Duration, right func()) {
 			}
 		})
 	}
+
 	w.on.MembersChanged.Subscribe(func(event.Members) {
 		if w.hasSoleVoter() {
 			correct()
@@ -223,6 +228,7 @@ func (p *process) checkAccessTime() {
 	if p != w.faults.wrongClock || !w.plan.cluster.enforces || w.hasSoleVoter() {
 		return
 	}
+
 	// The tolerance covers a suspend, which stops the monotonic clock.
 	if off := p.daemon.Now().Sub(time.UnixMilli(int64(Epoch))) - w.Now(); abs(off) > time.Minute {
 		engine.Violate(model.OneBadNode, "", "node %d checks signatures by a clock that is off by %v", p.id, off)
@@ -260,12 +266,14 @@ func (f *faults) watchLeaders(p *process, led time.Duration) {
 	stalled := slices.ContainsFunc(w.processes, func(p *process) bool { return p.disk.StalledUntil > w.Now() })
 	disconnected := slices.ContainsFunc(f.script, func(e FaultEvent) bool { return e.Kind.disconnects })
 	disconnected = disconnected || slices.ContainsFunc(w.cluster(), func(p *process) bool { return !p.open })
+
 	if stalled || slow || disconnected || w.led() {
 		led = w.Now()
 	}
 	if w.Now()-led > leaderless {
 		engine.Violate(model.Live, "", "a shard had no leader for %v, although only the clock of node %d is skewed", leaderless, p.id)
 	}
+
 	w.After(100*time.Millisecond, func() {
 		if f.wrongClock == p {
 			f.watchLeaders(p, led)

@@ -59,8 +59,10 @@ func (f *faults) seeActivity(begun Activity, shard int) {
 		c.triggered[begun] == mostTriggers || w.Now() < c.latest[begun]+triggerPause {
 		return
 	}
+
 	c.triggered[begun]++
 	c.latest[begun] = w.Now()
+
 	for a := range Activities {
 		if w.plan.coinciding.has(a) && !w.activities.shards[shard].current.has(a) {
 			f.startActivity(a, shard)
@@ -73,6 +75,7 @@ func (f *faults) startActivity(a Activity, shard int) {
 	w, r := f.world, f.triggers.random
 	leader, anyNode := w.seen.Leaders.Latest[shard], oneOf(r, w.cluster()...).id
 	lasts := r.Duration(200*time.Millisecond, time.Second)
+
 	switch a {
 	case splitCopy:
 		if w.splits.wanted < w.plan.cluster.shards {
@@ -144,12 +147,14 @@ func (c *client) nextRequest() wire.Request {
 	if req := c.backoffRequest(); req != nil {
 		return req
 	}
+
 	if len(all.urgent) == 0 && len(topics.names) > 0 && c.random.Chance(topics.share) && !c.readsCounters {
 		return c.topicRequest()
 	}
 	if len(all.urgent) == 0 {
 		return c.drawRequest(c.drawAction())
 	}
+
 	u := all.urgent[0]
 	all.urgent = all.urgent[1:]
 	if u.draw != nil {
@@ -162,6 +167,7 @@ func (c *client) nextRequest() wire.Request {
 		name := c.queueIn(u.shard, c.world.plan.work.queues)
 		return &wire.PurgeQueueRequest{QueueRef: refTo(name)}
 	}
+
 	r := c.taskFrom(c.queueIn(u.shard, all.deadLetterQueues))
 	r.MaxNumberOfMessagesPerSecond = wire.Int(oneOf[int32](c.random, 1, 3, 20)) // so that it lasts
 	return r
@@ -173,6 +179,7 @@ func (c *client) queueIn(shard int, names []string) string {
 	if copied := w.splits.cutovers.copiedQueue(shard); slices.Contains(names, copied) {
 		return copied
 	}
+
 	here := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		return int(w.plan.sharding().Owner(name, w.shards())) != shard
 	})

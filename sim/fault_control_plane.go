@@ -53,6 +53,7 @@ func (p *Plan) controlSteps() (steps []FaultEvent) {
 	if p.faultFree || p.cluster.nodes == 1 {
 		return nil
 	}
+
 	for _, kind := range []*faultKind{faultSlowTasks, faultStallStreams, faultResetStreams} {
 		if !r.Chance(15) && !(p.Profile == Placement && r.Chance(20)) { // few nodes have all shards there, so that streams matter most
 			continue

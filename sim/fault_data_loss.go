@@ -73,12 +73,14 @@ var faultCorrupt = &faultKind{
 		if !f.lose(p, disk.ErrCorrupt) {
 			return
 		}
+
 		v := p.disk.Log
 		if e.State {
 			v = p.disk.State
 		}
 		p.disk.RepairTime = e.Duration
 		v.Corruption = simdisk.NewCorruption(v.Visible, e.First, e.Last)
+
 		if v.Corruption == nil {
 			return
 		}
@@ -105,6 +107,7 @@ var faultDiskLoss = &faultKind{
 		if !f.lose(p, identity.ErrDataLost) {
 			return
 		}
+
 		f.happens(e)
 		f.world.probeBesideOld(probeLossInUpgrade)
 		p.crash("disk lost")
@@ -184,6 +187,7 @@ func (f *faults) lose(p *process, ends error) bool {
 	if p.loss != nil || f.nodesWithLoss() >= most || !f.world.allAdmitted() {
 		return false
 	}
+
 	p.loss = &dataLoss{expected: ends}
 	if f.hasLostMajority() && f.majorityLostAt == 0 {
 		f.majorityLostAt = f.world.Now()
@@ -237,6 +241,7 @@ func (p *process) noteAdmitted() {
 	if !p.open || !p.daemon.Peers.Admitted() {
 		return
 	}
+
 	if p.hasLostData() && p.loss.expected == identity.ErrDataLost && p.loss.mustBeNoticed {
 		engine.Violate(model.NoSilentCorruption, "", "node %d joined the cluster without detecting its data loss: %v", p.id, p.loss.expected)
 	}
@@ -261,6 +266,7 @@ func (f *faults) awaitLossesNoticed() {
 	if w.Until(w.Now()+recoveryTime, func() bool { return !slices.ContainsFunc(w.processes, serving) }) {
 		return
 	}
+
 	p := w.processes[slices.IndexFunc(w.processes, serving)]
 	engine.Violate(model.NoSilentCorruption, "", "node %d kept running without detecting its data loss: %v", p.id, p.loss.expected)
 }
@@ -279,6 +285,7 @@ var faultLogDamage = &faultKind{
 		if !p.inCluster() || !w.operator.isIdle() || !w.operator.isRedundant() || !f.lose(p, disk.ErrCorrupt) {
 			return
 		}
+
 		f.happens(e)
 		p.crash("log damaged")
 		f.restart(p, e.Duration)
@@ -286,6 +293,7 @@ var faultLogDamage = &faultKind{
 			p.loss = nil
 			return
 		}
+
 		p.noteLoss()
 		old := p.marker.Node
 		isMember := func(group int) bool { return w.seen.Members.Of[group].IsMember(old) }
@@ -300,6 +308,7 @@ func (p *Plan) drawLogDamage(r engine.Random) {
 	if p.faultFree || others == 0 || p.cluster.nodes < 3 || p.Profile == Lite || p.Profile == Recovery || !r.Chance(25) {
 		return
 	}
+
 	p.faults.weights[faultLogDamage.number()] = 1 + others/4
 	p.core, p.cluster.moving = nil, 0
 }

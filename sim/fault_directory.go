@@ -49,6 +49,7 @@ var faultBadMarker = &faultKind{
 		if !p.files.opened || !p.alive {
 			return
 		}
+
 		f.happens(e)
 		p.crash("its marker is damaged")
 		p.files.damage = p.drawMarkerDamage(engine.NewNumberedRandom(f.world.plan.environment(), "marker", e.Count))
@@ -88,6 +89,7 @@ func (d directory) Inspect(visit func(daemon.MarkerEvidence) error) error {
 	if d.loss != nil && !d.loss.rejoined {
 		d.files.damage = nil
 	}
+
 	e := daemon.MarkerEvidence{File: d.markerFile(), Log: d.disk.Log.Durable()}
 	if damage := d.files.damage; damage != nil && damage.staged != nil && e.CheckStaged(damage.staged) == nil {
 		engine.Violate(model.NoSilentCorruption, "", "node %d quarantines intact data for the leftover staged marker %s", d.id, damage.staged)
@@ -111,6 +113,7 @@ func (p *process) setMarker(m daemon.Marker) {
 func (p *process) checkMarkerKept(m daemon.Marker) {
 	want := p.marker
 	want.Contacts = m.Contacts // see checkContacts
+
 	if want.Provisional && !m.Provisional {
 		want.Cluster, want.Provisional = m.Cluster, false
 	}
@@ -119,6 +122,7 @@ func (p *process) checkMarkerKept(m daemon.Marker) {
 	}
 	want.KeepQuarantine, want.Leaving = want.KeepQuarantine || m.KeepQuarantine, want.Leaving || m.Leaving
 	want.EmptyQuarantine = want.EmptyQuarantine && m.EmptyQuarantine
+
 	if !bytes.Equal(m.Encode(), want.Encode()) {
 		engine.Violate(model.NoSilentCorruption, "", "node %d uses another marker than it had written: %v", p.id, model.Compare("", m, want))
 	}
@@ -139,8 +143,10 @@ var faultVanish = &faultKind{
 		if !p.open || p.hasVanished() {
 			return
 		}
+
 		f.happens(e)
 		p.files.vanished, p.disk.RepairTime = p.boot, e.Duration
+
 		p.tasks.Go(func() {
 			for i := 0; p.hasVanished(); i++ {
 				if i == vanishSteps {
@@ -174,6 +180,7 @@ func checkLegacyMarker(p *process) {
 		}.Resolve()
 		return err
 	}
+
 	c := &p.world.plan.cluster
 	if err := resolve(c.first()); err != nil {
 		engine.Violate(model.Durable, "", "node %d would reject its intact marker after an upgrade: %v", p.id, err)

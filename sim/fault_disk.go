@@ -32,6 +32,7 @@ var faultDiskError = &faultKind{
 		if e.Full {
 			err = disk.ErrNoSpace
 		}
+
 		p := f.victim(e)
 		if p.alive || p.disk.FullUntil > f.world.Now() { // otherwise a restart clears the fault
 			f.happens(e)
@@ -104,6 +105,7 @@ var faultFull = &faultKind{
 		w, d := f.world, f.victim(e).disk
 		d.Fail(disk.ErrNoSpace, e.Duration/restarts)
 		d.FullUntil = max(d.FullUntil, w.Now()+e.Duration)
+
 		w.After(e.Duration, func() {
 			if d.FullUntil <= w.Now() && errors.Is(d.Failing, disk.ErrNoSpace) {
 				d.Failing = nil

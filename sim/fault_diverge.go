@@ -39,6 +39,7 @@ var faultDiverge = &faultKind{
 			!w.seen.Members.Of[e.Shard].IsVoter(p.marker.Node) {
 			return
 		}
+
 		f.happens(e)
 		p.crash("restarts with a diverged replica")
 		defer f.restart(p, 0)
@@ -46,6 +47,7 @@ var faultDiverge = &faultKind{
 		if !p.alterChecksum(e.Shard, generation) {
 			return
 		}
+
 		d := &divergence{at: p, shard: e.Shard, generation: generation}
 		f.divergence = d
 		done := w.operator.job(0)
@@ -94,6 +96,7 @@ func (p *process) alterChecksum(shard node.ShardID, generation uint64) (found bo
 		}
 		return !found
 	})
+
 	p.disk.State.Tamper(&b)
 	return found
 }
@@ -107,6 +110,7 @@ func (d *divergence) isOver() bool {
 	if !p.open || p.member(int(d.shard)) == nil {
 		return p.retired
 	}
+
 	s := p.status(int(d.shard))
 	if s.Diverged && p.boot == d.noticedIn {
 		if log := w.seen.Log.Commands[d.shard]; len(log) > 0 {

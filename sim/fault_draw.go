@@ -24,6 +24,7 @@ func drawFaults(r engine.Random, profile Profile, nodes int) faultPlan {
 		lasts:   oneOf(r, 200*time.Millisecond, time.Second, 3*time.Second),
 		leaders: oneOf(r, 0, 50, 90),
 	}
+
 	for i, k := range faultKinds {
 		if k.ownDraw || k.secondary {
 			continue
@@ -36,6 +37,7 @@ func drawFaults(r engine.Random, profile Profile, nodes int) faultPlan {
 			f.weights[i] = 2
 		}
 	}
+
 	if r.Chance(50) { // a wrong clock widens the tolerance of the whole run
 		f.weights[faultBadClock.number()], f.weights[faultStuck.number()] = 0, 0
 	}
@@ -130,8 +132,10 @@ func (p *Plan) drawSchedule(r engine.Random) {
 	if p.faultFree || f.every == sparsest {
 		return
 	}
+
 	f.burst = r.Duration(2*time.Second, min(5*time.Second, p.Chaos/2))
 	f.calm = p.failover() + r.Duration(3*time.Second, 5*time.Second)
+
 	if r.Chance(7) { // some bugs need several faults that outlast every timeout
 		f.burst = r.Duration(8*time.Second, 15*time.Second)
 		p.Chaos = max(p.Chaos, f.burst+f.calm)

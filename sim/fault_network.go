@@ -77,6 +77,7 @@ var faultFlap = &faultKind{
 				e.Side = append(e.Side, p.id)
 			}
 		}
+
 		mean := oneOf(r, 10*time.Millisecond, 50*time.Millisecond, 250*time.Millisecond)
 		e.Duration, e.Times = 0, []time.Duration{r.Spread(mean)}
 		for range r.Between(2, 6) {
@@ -88,6 +89,7 @@ var faultFlap = &faultKind{
 		off, victim := f.side(e), int(e.Node)-1
 		off[victim] = false
 		lost := func(from, to int) bool { return (from == victim && off[to]) || (to == victim && off[from]) }
+
 		if f.separates(lost) {
 			f.happens(e)
 		}
@@ -119,6 +121,7 @@ var faultBadFrame = &faultKind{
 	draw: func(f *faults, e *FaultEvent) {
 		drawPeer(f, e)
 		e.Duration, e.Frame = 0, []byte{strangeVersion}
+
 		n := f.random.IntN(40)
 		if n%2 == 1 {
 			e.Frame = []byte{byte(oldest), strangeKind}
@@ -126,6 +129,7 @@ var faultBadFrame = &faultKind{
 		for range n {
 			e.Frame = append(e.Frame, byte(f.random.IntN(256)))
 		}
+
 		e.Shard = node.ShardID(f.random.IntN(f.world.plan.cluster.shards))
 	},
 	check: func(e *FaultEvent, _ *Plan) error {
@@ -212,6 +216,7 @@ func (f *faults) flap(times []time.Duration, lost func(from, to int) bool) {
 	if len(times) < 3 {
 		return
 	}
+
 	number := f.partitions
 	f.world.After(times[0]+times[1], func() {
 		if f.partitions == number && f.rolledBack == nil {

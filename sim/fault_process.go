@@ -95,6 +95,7 @@ var faultPowerLoss = &faultKind{
 		if slices.ContainsFunc(f.world.processes, func(p *process) bool { return p.alive }) {
 			f.happens(e)
 		}
+
 		for i, p := range f.world.processes {
 			p.crash("power loss")
 			f.restart(p, e.Times[i])
@@ -176,11 +177,13 @@ func (f *faults) flicker(p *process, times []time.Duration, happens func()) {
 		happens()
 	}
 	p.crash("flicker")
+
 	boot := p.boot
 	f.world.After(times[0], func() {
 		if p.alive || p.boot != boot || p.staysFaulty {
 			return
 		}
+
 		p.start()
 		if len(times) > 2 && !f.stopped {
 			f.world.After(times[1], func() {

@@ -29,8 +29,10 @@ var faultRedeliver = &faultKind{
 		if p.alive {
 			happens()
 		}
+
 		p.crash("echo")
 		f.restart(p, e.Duration)
+
 		f.at(f.world.Now()+e.Duration+e.Delay, func() {
 			if p.boot != boot+1 || f.rolledBack != nil || p.marker.Node != id {
 				return
@@ -86,6 +88,7 @@ type echo struct {
 func newEchoes(w *World) *echoes {
 	e := &echoes{world: w, deliver: w.network.deliver, latest: make([][]echo, len(w.network.Links))}
 	e.rejections = map[forwardedCall][]byte{}
+
 	w.network.deliver = func(to, from node.NodeID, boot uint64, shard node.ShardID, frame []byte) {
 		if to != from {
 			latest := &e.latest[to-1]
@@ -105,6 +108,7 @@ func (e *echoes) repeatRejection(to, from node.NodeID, shard node.ShardID, frame
 	if shard == membership.FrameShard || !node.IsRequestFrame(frame) {
 		return
 	}
+
 	text, calls := node.DescribeFrame(frame)
 	number := func() uint64 { return fieldOf(reflect.ValueOf(calls[0]), "id").Uint() }
 	switch w := e.world; {

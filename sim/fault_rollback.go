@@ -31,6 +31,7 @@ var faultRollback = &faultKind{
 		if !w.allAdmitted() || !p.open {
 			return
 		}
+
 		copied := &diskCopy{boot: p.boot, at: w.Now(), marker: p.marker, log: p.disk.Log.Durable().Clone(), state: p.disk.State.Durable().Clone()}
 		f.at(w.Now()+e.Age, func() { f.rollBack(e, copied, 100) })
 	},
@@ -59,6 +60,7 @@ func (f *faults) rollBack(e FaultEvent, c *diskCopy, tries int) {
 		}
 		return
 	}
+
 	f.happens(e)
 	w.probeBesideOld(probeRollbackInUpgrade)
 	p.loss.mustBeNoticed = c.boot != p.boot
@@ -67,6 +69,7 @@ func (f *faults) rollBack(e FaultEvent, c *diskCopy, tries int) {
 	} else {
 		w.probe(probeRollbackWithin)
 	}
+
 	p.crash("disk rolled back")
 	p.restore(c)
 	f.rolledBack = p
@@ -74,6 +77,7 @@ func (f *faults) rollBack(e FaultEvent, c *diskCopy, tries int) {
 	if p.loss.mustBeNoticed {
 		f.startTwice(p, lasts)
 	}
+
 	w.After(lasts+rollbackNotice, func() {
 		if f.rolledBack == p {
 			f.rolledBack = nil
@@ -97,10 +101,12 @@ func (f *faults) othersKnowBetter(p *process, c *diskCopy) bool {
 	if !p.isHealthy() || f.wrongClock != nil || !w.network.IsHealthy() {
 		return false
 	}
+
 	sameLife, others := c.boot == p.boot, 0
 	if sameLife && (p.ledAt >= c.at || !f.allFollow()) {
 		return false
 	}
+
 	for _, q := range w.cluster() {
 		switch {
 		case q == p || (q.isRejoining() && !sameLife):
@@ -112,6 +118,7 @@ func (f *faults) othersKnowBetter(p *process, c *diskCopy) bool {
 		}
 		others++
 	}
+
 	return others > 0
 }
 

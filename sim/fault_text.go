@@ -92,6 +92,7 @@ func (e *FaultEvent) text() string {
 	if e.Node != 0 {
 		words = append(words, nodeText(e.Node))
 	}
+
 	for _, s := range e.settings() {
 		if s.isLeftOut() {
 			continue
@@ -106,10 +107,12 @@ func parseFault(words []string) (e FaultEvent, err error) {
 	if len(words) == 0 {
 		return e, unknownWord("fault", "", faultKinds, (*faultKind).word)
 	}
+
 	k := slices.IndexFunc(faultKinds, func(k *faultKind) bool { return k.word() == words[0] || k.formerly == words[0] })
 	if k < 0 {
 		return e, unknownWord("fault", words[0], faultKinds, (*faultKind).word)
 	}
+
 	e.Kind = faultKinds[k]
 	words = words[1:]
 	if !e.Kind.everyone {
@@ -121,6 +124,7 @@ func parseFault(words []string) (e FaultEvent, err error) {
 		}
 		words = words[1:]
 	}
+
 	return e, parseSettings(e.settings(), words)
 }
 
@@ -142,6 +146,7 @@ func (e *FaultEvent) check(p *Plan) error {
 			return fmt.Errorf("there is no node n%d, the cluster has %d", id, most)
 		}
 	}
+
 	switch {
 	case p.faultFree && !e.IsAdmin():
 		return fmt.Errorf("faults are not allowed in a fault-free run")

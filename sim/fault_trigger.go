@@ -85,9 +85,11 @@ func (f *faults) injectOrDefer(e FaultEvent) {
 		f.waiting[onMemberChange] = f.waiting[onMemberChange] || (slices.Contains(memberFaults, e.Kind) && !f.world.plan.faultFree)
 		before := f.wrongClock
 		f.inject(e)
+
 		if f.wrongClock != before {
 			f.forceElection(e.Duration)
 		}
+
 		if r := f.triggers.random; e.Kind == faultCorrupt && e.Persistent && r.Chance(60) { // only a start reads most records
 			f.injectAfter(0, FaultEvent{Kind: faultCrash, Node: e.Node, Duration: r.Spread(100 * time.Millisecond)})
 		}
@@ -121,10 +123,12 @@ func (f *faults) seeCall(r event.Request) {
 	default:
 		return
 	}
+
 	if !f.waiting[onRead] || w.seen.Leaders.Latest[w.plan.sharding().Owner(r.Op.Request.Resource().Key(), w.shards())] != r.Machine ||
 		!f.isWhole() || !f.fires(onRead) {
 		return
 	}
+
 	e := FaultEvent{Kind: faultSuspend, Node: r.Machine, Duration: f.drawTimeouts(3, 4)}
 	f.injectAfter(w.plan.batching+f.triggers.random.Duration(0, w.plan.link.Latency), e)
 	f.exclusiveUntil, f.suspendedLeader = w.Now()+e.Duration, w.machine(r.Machine)
@@ -165,6 +169,7 @@ func (f *faults) seeSnapshotSent(leader *process, shard int) {
 			to, has = p, applied
 		}
 	}
+
 	if to != nil && f.fires(onSnapshot) {
 		f.injectAfter(0, FaultEvent{Kind: faultStall, Node: to.id, Duration: f.drawTimeouts(1, 4)})
 		f.snapshotReceiver, f.snapshotShard = to, shard
@@ -176,6 +181,7 @@ func (f *faults) seeSync(p *process, shard int) {
 	if p != f.snapshotReceiver || shard != f.snapshotShard || f.stopped {
 		return
 	}
+
 	f.snapshotReceiver = nil
 	leader, r := f.world.seen.Leaders.Latest[shard], f.triggers.random
 	if leader == 0 || leader == p.id {

@@ -59,6 +59,7 @@ func (h *hooks) startLateAcks() {
 	if s == nil {
 		return
 	}
+
 	w.on.NoticeSent.Subscribe(func(r event.Replica) {
 		if h.fires(s, r) {
 			h.report(r, lateAcks)
@@ -78,6 +79,7 @@ func (h *hooks) ackDelay(shard node.ShardID, frame []byte) time.Duration {
 	if !h.firedWithin(tick, lateAcks, shard) {
 		return 0
 	}
+
 	if m, _ := event.ReadRaftMessage(event.Replica{}, frame); m.Kind != raftpb.MsgAppResp {
 		return 0
 	}

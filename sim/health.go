@@ -60,12 +60,14 @@ func newVerdicts(w *World) *verdicts {
 			v.surveyWithin(oneOf(v.random, time.Millisecond, time.Second))
 		}
 	})
+
 	w.on.stopBegan.Subscribe(func(*process) { v.surveyWithin(time.Second) })
 	w.on.memberCommand.Subscribe(func(c memberCommand) {
 		if !c.ended && (c.name == "remove" || c.name == "empty") && v.random.Chance(50) {
 			v.surveyWithin(time.Second)
 		}
 	})
+
 	w.on.recoveryStep.Subscribe(func(*process) { v.surveyWithin(oneOf(v.random, time.Millisecond, 2*calmTime)) })
 	return v
 }
@@ -109,6 +111,7 @@ func (v *verdicts) surveyWithFailedQuery(at *process) {
 func (v *verdicts) awaitSurveyAt(at *process) string {
 	w := v.world
 	wrong, ended := "sqsd doctor does not respond", false
+
 	v.survey(at, func(unfounded *health.Problem) {
 		if wrong, ended = "", true; unfounded != nil {
 			wrong = "sqsd doctor still reports " + problemText(*unfounded)
@@ -126,10 +129,12 @@ func (v *verdicts) survey(at *process, then func(unfounded *health.Problem)) {
 		defer facts.stop()
 		s := at.daemon.Survey(ctx)
 		facts.sample()
+
 		verdict, unfounded := s.Verdict(), (*health.Problem)(nil)
 		if i := slices.IndexFunc(verdict.Problems, func(p health.Problem) bool { return !facts.accountsFor(p.Kind) }); i >= 0 {
 			unfounded = &verdict.Problems[i]
 		}
+
 		if !w.faults.hasLostMajority() { // else no guarantee holds
 			v.checkHealth(at, verdict, unfounded, facts)
 			v.checkLeaderless(at, s, verdict)
@@ -151,12 +156,14 @@ func (v *verdicts) checkHealth(at *process, verdict *health.Verdict, unfounded *
 			engine.Violate(model.Live, "", "sqsd doctor at node %d does not report that %s", at.id, d.text)
 		}
 	}
+
 	if !calm {
 		return
 	}
 	if w.probe(probeHealthy); unfounded != nil {
 		engine.Violate(model.Live, "", "sqsd doctor at node %d reports %s, without a cause", at.id, problemText(*unfounded))
 	}
+
 	if len(facts.ever) == 0 && w.wasAllConnected(facts.from-calmTime) {
 		v.healthy.endAll()
 		v.healthy.begin(w.plan.cluster.placement.replaceAfter)
@@ -180,6 +187,7 @@ func (v *verdicts) checkStop(at *process, s *health.Survey, facts *healthFacts, 
 	isStopped := func(id node.NodeID) bool { return slices.Contains(stopped, id) }
 	mustBeSafe := facts.isSettled() && facts.isUndisturbed(at) &&
 		!slices.ContainsFunc(stopped, func(id node.NodeID) bool { return !w.seen.Registry.HasStarted(id) })
+
 	for _, g := range w.groups() {
 		voters, left, certain := w.seen.Members.Of[g].Voters, []node.NodeID(nil), 0
 		for _, id := range voters {
@@ -189,12 +197,14 @@ func (v *verdicts) checkStop(at *process, s *health.Survey, facts *healthFacts, 
 				}
 			}
 		}
+
 		quorum, possible := check.Quorum(len(voters)), facts.mostConnected(left)
 		mustBeSafe = mustBeSafe && certain >= quorum && facts.hasSteadyLeader(g)
 		if next := facts.afterRemoval(voters); possible >= quorum && len(next) < len(voters) {
 			left = slices.DeleteFunc(left, func(id node.NodeID) bool { return !slices.Contains(next, id) })
 			voters, quorum, possible = next, check.Quorum(len(next)), facts.mostConnected(left)
 		}
+
 		if possible >= quorum || !slices.ContainsFunc(voters, isStopped) || w.causes.votersSince(node.ShardID(g)) >= facts.from {
 			continue
 		}
@@ -203,6 +213,7 @@ func (v *verdicts) checkStop(at *process, s *health.Survey, facts *healthFacts, 
 				verdict.Nodes, model.Shard(g), possible, voters)
 		}
 	}
+
 	if !mustBeSafe {
 		return
 	}
@@ -313,10 +324,12 @@ func (f *healthFacts) defects() (all []defect) {
 			all = append(all, defect{kind: kind, text: fmt.Sprintf(format, subject)})
 		}
 	}
+
 	wanted := w.replicationFactor()
 	if wanted == 0 && len(registry.Lost()) > 0 {
 		wanted = 2 // at least; how many more depends on the removals before the recovery
 	}
+
 	for _, g := range w.groups() {
 		m, state, name := w.seen.Members.Of[g], &f.groups[g], model.Shard(g)
 		see(len(m.Voters) < wanted, health.TooFewNodes, "%v has too few replicas", name)
@@ -326,12 +339,14 @@ func (f *healthFacts) defects() (all []defect) {
 		see(state.awaitsImport, health.AwaitsImport, "%v waits for an import", name)
 		see(state.format < node.NewestFormat && g != controlGroup, health.Upgrading, "%v is in an older format", name)
 		see(f.isRecent(state.droppedAt), health.DroppedCopies, "%v has dropped a copy", name)
+
 		for _, id := range m.Voters {
 			if kind, text := f.voterDefect(id, g); text != "" {
 				all = append(all, defect{kind, fmt.Sprintf("voter %d of %v %s", id, name, text), id, g})
 			}
 		}
 	}
+
 	see(registry.Shards > max(registry.Settled, w.plan.cluster.first()), health.Splitting, "a split to %d shards is pending", registry.Shards)
 	for _, n := range registry.Nodes {
 		see(n.State == controller.Leaving, health.Leaving, "node %d is leaving", n.ID)
@@ -339,11 +354,13 @@ func (f *healthFacts) defects() (all []defect) {
 		if n.State == controller.Removed || !n.Started {
 			continue
 		}
+
 		succeeds := func(later controller.Node) bool {
 			return later.ID > n.ID && later.Address == n.Address && w.isCurrent(later.ID)
 		}
 		isFormerID := slices.ContainsFunc(registry.Nodes, succeeds) // a defect only while a group has it
 		see(!w.isCurrent(n.ID) && !isFormerID, health.Unreachable, "node %d is gone but not removed", n.ID)
+
 		if w.isCurrent(n.ID) {
 			p := w.byNode(n.ID)
 			see(p.quarantine != nil && p.marker.KeepQuarantine, health.KeepsData, "node %d keeps quarantined data", n.ID)
@@ -390,6 +407,7 @@ func (f *healthFacts) reached(from node.NodeID, ids []node.NodeID) (n int) {
 		l := w.network.link(p.id, q.id)
 		return l.Blocked && max(l.BlockedSince, l.CloggedUntil, p.resumedAt) < f.from-cutNoticed
 	}
+
 	for _, id := range ids {
 		if p, q := w.byNode(from), w.byNode(id); p == nil || q == nil || !isCut(p, q) || !isCut(q, p) {
 			n++

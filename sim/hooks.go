@@ -108,6 +108,7 @@ func parseHook(text string) (enabledHook, error) {
 	if i < 0 {
 		return enabledHook{}, unknownWord("hook", name, hookKinds, func(k hookKind) string { return string(k.point) })
 	}
+
 	percent, err := strconv.Atoi(rate)
 	if err != nil || percent < 1 || percent > 100 {
 		return enabledHook{}, fmt.Errorf("want a percentage from 1 to 100, as in %s:20", name)
@@ -120,6 +121,7 @@ func (p *Plan) drawHooks(r engine.Random) {
 	if p.Profile == Lite || p.solo.until != 0 || !r.Chance(65) {
 		return
 	}
+
 	branches, pipeline, tasks := oneOf(r, 25, 50, 80), oneOf(r, 25, 100), oneOf(r, 0, 70)
 	for i := range hookKinds {
 		k, share := &hookKinds[i], branches
@@ -192,11 +194,13 @@ func (h *hooks) of(r event.Replica) hook.Func {
 	if len(h.enabled) == 0 {
 		return nil
 	}
+
 	return func(point hook.Point) bool {
 		s := h.enabled[point]
 		if s == nil || !h.fires(s, r) {
 			return false
 		}
+
 		h.report(r, string(point))
 		if len(s.awaits) > 0 {
 			h.began.Publish(&hold{awaits: oneOf(s.random, s.awaits...), name: h.checkedQueue(r.Machine)})
@@ -213,6 +217,7 @@ func (h *hooks) fires(s *hookState, r event.Replica) bool {
 	if w.faults.stopped || !w.Jitter(string(s.point), int(r.Machine), int(r.Shard)).Chance(h.rate(s, r)) {
 		return false
 	}
+
 	s.recent[r.Shard], h.latest[r] = appendBounded(s.recent[r.Shard], w.Now(), s.most), firing{s.point, w.Now()}
 	w.probe(s.probe())
 	return true
@@ -223,6 +228,7 @@ func (h *hooks) rate(s *hookState, r event.Replica) int {
 	w, recent, last := h.world, s.recent[r.Shard], h.latest[r]
 	roundTrip := 2*w.plan.link.Latency + w.plan.disk.latency
 	fills := s.point == hook.ShortEntry || s.point == hook.FillPipeline || s.point == hook.ExtraTick
+
 	switch {
 	case s.point == hook.FullWindow && h.firedWithin(0, s.point, r.Shard): // nothing overtakes those that wait for a window
 		return 100
@@ -269,10 +275,12 @@ func (h *hooks) failureOfCall(p *process) (f callFailure, fails bool) {
 	if s == nil || w.plan.faultFree || !h.mayDisturbTask(p) {
 		return f, false
 	}
+
 	at := h.currentSite(callSiteDepth)
 	if at.lines == "" || h.failed[at] || !h.fires(s, p.replica(0)) {
 		return f, false
 	}
+
 	h.failed[at], f = true, callFailure{executes: s.random.Chance(35), timesOut: s.random.Chance(50)}
 	text := failCall + ": a call at " + at.lines + " fails"
 	if f.executes {
@@ -281,6 +289,7 @@ func (h *hooks) failureOfCall(p *process) (f callFailure, fails bool) {
 	if f.timesOut {
 		text += ", and its caller times out"
 	}
+
 	h.report(p.replica(0), text)
 	w.causes.add(cause{what: controlCause, at: p, from: w.Now(), to: w.Now()})
 	return f, true

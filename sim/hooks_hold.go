@@ -116,6 +116,7 @@ func (h *hooks) startHolds() {
 	if !w.plan.faultFree && slices.ContainsFunc(taskHolds, func(k hookKind) bool { return h.enabled[k.point] != nil }) {
 		h.nextHold = time.Second
 	}
+
 	h.began.Subscribe(h.provoke)
 	w.on.Committed.Subscribe(func(e event.Command) {
 		if c := conflictOf(e.Request); c != nil && e.Result.Err == nil {
@@ -129,6 +130,7 @@ func (h *hooks) startHolds() {
 	})
 	w.on.MembersChanged.Subscribe(func(event.Members) { h.complete(voterChange, "") })
 	w.on.RegistryChanged.Subscribe(func(*controller.Registry) { h.complete(registryChange, "") })
+
 	w.on.Healed.Subscribe(func(node.NodeID) {
 		for _, held := range h.held {
 			held.release()
@@ -154,6 +156,7 @@ func (h *hooks) beforeSubmit(p *process, shard node.ShardID) {
 		h.holdTask(p)
 		return
 	}
+
 	op, s := w.task.op, h.enabled[holdRequest]
 	if _, publishes := op.Request.(*wire.PublishRequest); publishes {
 		s = h.enabled[holdPublish]
@@ -162,6 +165,7 @@ func (h *hooks) beforeSubmit(p *process, shard node.ShardID) {
 	if s == nil || longestWait(op.Request) > 0 || h.heldOps[op] {
 		return
 	}
+
 	name := op.Request.Resource().Key()
 	isMoving := name != "" && slices.Contains(w.splits.cutovers.copying, name) // too brief a window for the hook's rate
 	if (isMoving && !w.faults.stopped && s.random.Chance(50)) || h.fires(s, p.replica(int(shard))) {
@@ -176,11 +180,13 @@ func (h *hooks) holdTask(p *process) {
 	if w.Now() < h.nextHold || !h.mayDisturbTask(p) {
 		return
 	}
+
 	at := h.currentSite(holdSiteDepth)
 	s := h.enabled[at.point]
 	if s == nil || s.random.IntN(1+20*h.timesHeld[at]) > 0 || !h.fires(s, p.replica(0)) {
 		return
 	}
+
 	h.timesHeld[at]++
 	h.nextHold = w.Now() + s.random.Duration(0, longestTaskHold)
 	cause := w.causes.add(cause{what: holdCause, hold: at.point, at: p, from: w.Now(), to: w.Now() + longestTaskHold})
@@ -213,12 +219,15 @@ func (h *hooks) hold(p *process, s *hookState, what, name string, longest time.D
 	if name != "" && slices.Contains(w.splits.cutovers.copying, name) {
 		held.awaits = queueMove
 	}
+
 	text := fmt.Sprintf("hook %s: %s waits for %s", s.point, what, held.awaits.name)
 	p.printf("%s", text)
 	w.record(Event{Kind: EventHold, Node: p.id, Text: text})
+
 	h.held = append(h.held, held)
 	defer func() { h.held = slices.DeleteFunc(h.held, func(other *hold) bool { return other == held }) }() // also after a crash
 	h.began.Publish(held)
+
 	w.After(longest, held.release)
 	released.wait(context.Background(), context.Background())
 	p.printf("hook %s: %s continues", s.point, what)
@@ -263,6 +272,7 @@ func (c *client) conflictInQueue(name string) wire.Request {
 	if !slices.Contains(c.world.plan.work.queues, name) {
 		name = c.queueName()
 	}
+
 	ref := refTo(name)
 	switch a := oneOf(c.random, actDeleteQueue, actPurge, actSetAttributes); {
 	case c.weights[a] == 0:
@@ -314,6 +324,7 @@ func siteOf(frames *runtime.Frames, depth int) (at site) {
 	for more := true; more && len(lines) < depth; {
 		var f runtime.Frame
 		f, more = frames.Next()
+
 		path := strings.Split(f.File, "/")
 		if path = path[max(0, len(path)-3):]; len(path) < 3 || path[0] != "node" || path[1] == "task" || path[1] == "host" {
 			continue

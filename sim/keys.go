@@ -79,6 +79,7 @@ func newKeyRotation(w *World) *keyRotation {
 		world: w, random: engine.NewRandom(w.plan.environment(), "keys"), applied: make([]keyPut, groupIDs),
 		documents: map[uint64]string{0: ""}, wasValid: []uint64{0},
 	}
+
 	arrivals := map[*model.Operation]int{}
 	w.on.Arrived.Subscribe(func(e event.Request) { arrivals[e.Op] = len(l.wasValid) - 1 })
 	w.on.Responded.Subscribe(func(e event.Response) {
@@ -86,8 +87,10 @@ func newKeyRotation(w *World) *keyRotation {
 			l.checkResponse(w.machine(e.Machine), e.Op.Request, arrivals[e.Op], e.Result)
 		}
 	})
+
 	w.on.Committed.Subscribe(func(e event.Command) { l.checkApplied(e.At, e.Request) })
 	w.on.RolledBack.Subscribe(l.rollBack)
+
 	l.revoked = newPromise[uint64](w, model.Linearizable, "the change was acknowledged")
 	l.revoked.probeNewGroups(probeGroupRevoked)
 	enforce(l.revoked, &w.on.Committed, l.unlessShardHas)
@@ -120,6 +123,7 @@ func (l *keyRotation) create(by string) adminCommand {
 		if l.world.clients.stopped {
 			return nil
 		}
+
 		shards := at.daemon.Host.Shards()
 		behind, err := at.users.Change(ctx, func(now queue.Users) (queue.Users, *wire.Error) {
 			if now.Version >= next.Version && now != next {
@@ -135,6 +139,7 @@ func (l *keyRotation) create(by string) adminCommand {
 		case len(behind) > 0:
 			return fmt.Errorf("shards %v are behind", behind)
 		}
+
 		at.acknowledge("sqsd key create", func(*process) string { return l.unlessEnforced(next, shards) })
 		l.setValid(max(l.valid, next.Version))
 		return nil
@@ -146,6 +151,7 @@ func (l *keyRotation) unlessEnforced(u queue.Users, shards int) string {
 	if l.documents[u.Version] != u.Document {
 		return fmt.Sprintf("the user database has %q instead of %q", l.documents[u.Version], u.Document)
 	}
+
 	for shard, put := range l.applied[:l.world.plan.cluster.shards] {
 		if shard >= shards && !l.serves[shard] {
 			continue
@@ -178,6 +184,7 @@ func (l *keyRotation) unlessShardHas(version uint64, _ time.Duration, e event.Co
 	default:
 		return ""
 	}
+
 	l.serves[shard] = true
 	if has := l.applied[shard].version; has < version && !l.world.disaster.running {
 		return fmt.Sprintf("%v serves clients with version %d of the user database instead of %d", model.Shard(shard), has, version)
@@ -192,6 +199,7 @@ func (l *keyRotation) unlessNodeHas(version uint64, _ time.Duration, e event.Pro
 	if has >= version || s.Failed != nil || p.hasLostData() || !s.Members.Has(s.Member) || l.world.disaster.running {
 		return ""
 	}
+
 	for put := &l.applied[e.Shard]; put.version > has; put = put.before {
 		if put.entry <= s.Applied {
 			return fmt.Sprintf("node %d uses version %d of the user database while its replica of %v has version %d", p.id, has,
@@ -207,10 +215,12 @@ func (l *keyRotation) rollBack(e event.Rollback) {
 	for _, p := range l.world.sound() {
 		seen = max(seen, p.users.Latest().Version)
 	}
+
 	l.serves[e.Shard] = false
 	for l.setValid(min(l.valid, seen)); l.applied[e.Shard].entry > e.Kept; {
 		l.applied[e.Shard] = *l.applied[e.Shard].before
 	}
+
 	if e.Shard == 0 {
 		maps.DeleteFunc(l.documents, func(version uint64, _ string) bool { return version > max(seen, l.applied[0].version) })
 	}
@@ -289,16 +299,19 @@ func (l *keyRotation) checkResponse(p *process, req wire.Request, arrival int, r
 func (l *keyRotation) call() {
 	arrival, by := len(l.wasValid)-1, wire.Caller{Identity: l.oneOfLatest(l.random)}
 	req := oneOf[wire.Request](l.random, &queue.BarrierCommand{Caller: by}, &queue.GetUsersCommand{Caller: by})
+
 	shards := l.world.plan.cluster.first()
 	for l.world.plan.drills && l.world.plan.Profile != Recovery && l.serves[shards] { // a recovery may undo the shard during the call
 		shards++
 	}
+
 	l.ask(l.random.IntN(shards), req, func(p *process, r node.Result) {
 		l.checkResponse(p, req, arrival, r)
 		if u, ok := r.Response.(*queue.Users); ok {
 			l.checkDocument(p, *u)
 		}
 	})
+
 	l.later(50*time.Millisecond, l.call)
 }
 
@@ -315,6 +328,7 @@ func (l *keyRotation) checkApplied(at node.Position, cmd wire.Request) {
 			l.documents[put.Version], l.latest = cmp.Or(l.documents[put.Version], put.Document), max(l.latest, put.Version)
 		}
 	}
+
 	if _, recovers := cmd.(*queue.RecoverCommand); recovers && at.Shard != node.ControlShard && last.version < l.valid {
 		engine.Violate(model.Durable, "", "%v was recovered with version %d of the user database, although a survivor has version %d",
 			model.Shard(at.Shard), last.version, l.valid)

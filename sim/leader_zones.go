@@ -47,6 +47,7 @@ func (p *Plan) drawLeaderZones(r engine.Random) {
 	if p.cluster.nodes < 3 || !r.Chance(25) {
 		return
 	}
+
 	if c.replicas == 0 {
 		c.zones = 3
 	}
@@ -78,6 +79,7 @@ func editLeaderZones(w *World) {
 	if !w.plan.trials || len(z.agreed) == 0 || !w.operator.isRedundant() {
 		return
 	}
+
 	r := w.stream("leader zones")
 	r.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 	next, last := oneOf(r, append(slices.Clip(leaderZoneChoices), nil)...), nodes[len(nodes)-1]
@@ -90,6 +92,7 @@ func editLeaderZones(w *World) {
 		last.stop(func() {})
 		w.Until(w.Now()+recoveryTime, func() bool { return !last.alive })
 	}
+
 	for i, p := range nodes {
 		if !p.alive { // it returns with the old value
 			p.start()
@@ -102,6 +105,7 @@ func editLeaderZones(w *World) {
 		p.daemon.Settings.Configure(p.loadSettings)
 		checkLeadersSettle(w)
 	}
+
 	z.flags = nil
 	w.probe(probeLeaderZonesEdited)
 }

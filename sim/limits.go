@@ -23,6 +23,7 @@ func checkAdmission(w *World) {
 		n, _ := slices.BinarySearch(w.seen.Log.AppliedAt, time.Duration(at))
 		return n
 	}}
+
 	w.on.reporting.Subscribe(func(r *Report) { r.History.Admission = a })
 	w.on.Responded.Subscribe(func(e event.Response) {
 		if slices.ContainsFunc(w.processes, func(p *process) bool { return p.isFenced() && p.ledAt >= e.Since() }) {
@@ -71,6 +72,7 @@ func (p *Plan) drawLimits(r engine.Random) {
 	if p.hasLoad() || p.solo.until != 0 {
 		return
 	}
+
 	percent := 25
 	if len(p.work.topics.names) > 0 { // faults excuse most stalls of copies, so only these runs show that a full queue causes none
 		percent = 65
@@ -78,6 +80,7 @@ func (p *Plan) drawLimits(r engine.Random) {
 	if p.faultFree && r.Chance(percent) {
 		c.maxQueue = oneOf(r, 3000, 9000)
 	}
+
 	if c.maxQueue == 0 {
 		return
 	}

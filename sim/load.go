@@ -75,6 +75,7 @@ func (p *Plan) addLoad(r engine.Random) {
 		from: r.Duration(balancerStarts, p.Chaos/3), backlog: true, ramp: oneOf(r, 0, 500*time.Millisecond),
 		producers: burstSends, consumers: 40, large: 100, entry: entry,
 	}
+
 	switch r.IntN(5) {
 	case 0: // saturate the links
 		l.entry = oneOf(r, 0, entry)
@@ -90,6 +91,7 @@ func (p *Plan) addLoad(r engine.Random) {
 		l.entry, l.slowSenders, l.slowReaders = oneOf(r, 0, entry), oneOf(r, 0, 5), oneOf(r, 0, 20, 100)
 		p.scaleDown(oneOf(r, 32<<20, 64<<20, 256<<20), oneOf(r, 0, 1, 1, 4))
 	}
+
 	p.load = l
 	p.nameLoad(r)
 	p.work.think *= time.Duration(p.byDensity(5, 2)) // the run should not take much longer than others
@@ -102,14 +104,17 @@ func (p *Plan) nameLoad(r engine.Random) {
 	if c.later > 0 && r.Chance(50) {
 		heavy = c.nameToLeave(heavy)
 	}
+
 	if l.heavy = []string{heavy}; r.Chance(50) {
 		l.heavy = append(l.heavy, fmt.Sprintf("q-dead%d%s", r.IntN(4), kind))
 	}
+
 	for i := 0; l.light == nil; i++ {
 		if name := fmt.Sprintf("q-light%d", i); p.sharding().Owner(name, c.shards) == p.sharding().Owner(heavy, c.shards) {
 			l.light = []string{name}
 		}
 	}
+
 	if len(c.old) == 0 && (r.Chance(30) || (p.faultFree && r.Chance(40))) { // only fault-free runs bound the pending copies
 		l.topic, l.subscribers = "t-heavy"+kind, oneOf(r, 3, 5, 0)
 	}
@@ -128,6 +133,7 @@ func (p *Plan) scaleDown(budget, width int) {
 	c.maxEntry, c.maxPending, c.chunk = production.MaxEntryBytes/loadScale, production.MaxPendingBytes/loadScale, 1<<16
 	c.checkpoint = max(c.checkpoint, production.CheckpointBytes/loadScale)
 	c.limits.MaxInFlight, c.maxQueue = queue.DefaultLimits().MaxInFlight, 0
+
 	narrowest := int(largestResponse * time.Second / (c.callTimeout / 5))
 	p.link.Bandwidth, p.link.Narrow = 0, narrowest*width
 	if len(c.old) > 0 { // older formats have no credit between nodes, so responses would flood the links
@@ -202,6 +208,7 @@ func (b *burst) resources(c *client) (all []wire.Request) {
 		attributes = attributes.With(wire.AttrVisibilityTimeout, strconv.Itoa(int(b.world.plan.longestTransfer()/time.Second)+1))
 		all = append(all, &wire.CreateQueueRequest{QueueName: name, Attributes: c.creation(name, attributes)})
 	}
+
 	var redrive wire.Pairs
 	for _, name := range b.consumed()[1:] {
 		create(name, nil)
@@ -210,12 +217,14 @@ func (b *burst) resources(c *client) (all []wire.Request) {
 	}
 	create(b.heavy[0], redrive)
 	create(b.light[0], nil)
+
 	subscribe := func(name string) wire.Request {
 		return &wire.SubscribeRequest{TopicRef: topicRef(b.topic), Protocol: "sqs", Endpoint: arnOf(name)}
 	}
 	if b.topic != "" {
 		all = append(all, c.createTopic(b.topic), subscribe(b.heavy[0]))
 	}
+
 	for _, name := range b.heavy[len(b.consumed()):] {
 		create(name, nil)
 		all = append(all, subscribe(name))
@@ -280,6 +289,7 @@ func (b *burst) produce(c *client, then func()) {
 	if !c.random.Chance(b.large) {
 		s.Size >>= c.random.Between(1, 8)
 	}
+
 	switch m := c.loadMessage(name); {
 	case b.topic != "" && c.id%2 == 0:
 		s.Request = &wire.PublishRequest{TopicRef: topicRef(b.topic), Entries: []wire.PublishEntry{{NewMessage: m}}}
@@ -289,6 +299,7 @@ func (b *burst) produce(c *client, then func()) {
 	default:
 		s.Request = &wire.SendMessageRequest{QueueRef: refTo(name), NewMessage: m}
 	}
+
 	b.send(c, s, then)
 }
 
@@ -308,11 +319,13 @@ func (b *burst) consume(c *client, then func()) {
 	if c.random.Chance(20) {
 		ref = refTo(oneOf(c.random, b.consumed()...))
 	}
+
 	s := Step{Node: b.entry, Slow: b.drawSlow(c, b.slowReaders)}
 	s.Request = &wire.ReceiveMessageRequest{QueueRef: ref, MaxNumberOfMessages: most, WaitTimeSeconds: wire.Int(oneOf[int32](c.random, 0, 2))}
 	if c.random.Chance(10) { // a page holds at most two of the largest messages
 		s.Request = &wire.PeekRequest{QueueRef: ref, MaxResults: wire.Int(2)}
 	}
+
 	b.call(c, time.Millisecond, s, func(op *operation) { b.process(c, op, c.random.Chance(70), then) })
 }
 
@@ -323,6 +336,7 @@ func (b *burst) process(c *client, op *operation, deletes bool, then func()) {
 		then()
 		return
 	}
+
 	ref := refTo(op.Request.Resource().Name)
 	del, change := &wire.DeleteMessageBatchRequest{QueueRef: ref}, &wire.ChangeMessageVisibilityBatchRequest{QueueRef: ref}
 	for i := range got.Messages {
@@ -331,6 +345,7 @@ func (b *burst) process(c *client, op *operation, deletes bool, then func()) {
 		change.Entries = append(change.Entries,
 			wire.ChangeMessageVisibilityBatchEntry{ID: id, ReceiptHandle: handle, VisibilityTimeout: wire.Int(0)})
 	}
+
 	s := Step{Request: change}
 	if deletes {
 		s.Request = del
@@ -344,9 +359,11 @@ func (b *burst) useLightQueue(c *client) {
 	if b.active == 0 {
 		return
 	}
+
 	ref := refTo(b.light[0])
 	send := Step{Node: b.entry, Request: &wire.SendMessageRequest{QueueRef: ref, NewMessage: c.loadMessage(ref.Name)}}
 	receive := Step{Node: b.entry, Request: &wire.ReceiveMessageRequest{QueueRef: ref, WaitTimeSeconds: wire.Int(0)}}
+
 	b.call(c, pause, send, func(*operation) {
 		b.call(c, pause, receive, func(op *operation) { b.process(c, op, true, func() { b.useLightQueue(c) }) })
 	})

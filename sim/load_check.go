@@ -24,14 +24,17 @@ func checkOverload(a *availability) {
 	a.checkPortions()
 	a.checkOutboxes()
 	checkConnections(w)
+
 	if !w.plan.hasLoad() {
 		return
 	}
+
 	checkLeadersStay(w)
 	a.checkSendsInFlight()
 	if w.plan.faultFree {
 		a.checkPendingCopies()
 	}
+
 	if w.plan.firstFormat() >= codec.FormatResponseCredit { // older formats have no credit between nodes
 		a.checkMemory()
 		w.on.ended.Subscribe(a.checkLightQueue)
@@ -59,6 +62,7 @@ func (a *availability) checkMemory() {
 		if a.isEarly(b.op) {
 			return
 		}
+
 		held[b.op] = b.bytes
 		p := b.op.node
 		allowance := 0
@@ -69,6 +73,7 @@ func (a *availability) checkMemory() {
 		for _, op := range w.clients.inFlight[p.id-1] {
 			total += held[op]
 		}
+
 		// A window admits one response of any size, and each leader has a window for the node.
 		if ceiling := w.plan.cluster.budget + min(w.shards(), len(w.cluster()))*largestResponse; total > ceiling {
 			engine.Violate(model.GracefulOverload, b.op.Request.Resource().Key(),
@@ -76,6 +81,7 @@ func (a *availability) checkMemory() {
 				model.OperationID(b.op.ID), p.id, total, w.plan.cluster.budget, ceiling)
 		}
 	}
+
 	w.on.buffered.Subscribe(hold)
 	if !w.plan.faultFree { // a response may be lost, so it counts only once it has reached its node
 		return
@@ -102,6 +108,7 @@ func (a *availability) checkSendsInFlight() {
 		if op.step.Size == 0 || !w.plan.faultFree {
 			return
 		}
+
 		submitted[op] = inspect.SentBytes(op.Request)
 		total, resource := 0, op.Request.Resource()
 		for _, other := range w.clients.inFlight[op.node.id-1] {
@@ -109,6 +116,7 @@ func (a *availability) checkSendsInFlight() {
 				total += submitted[other]
 			}
 		}
+
 		limit, since := w.plan.cluster.budget/16+6*largestMessage, time.Duration(w.clients.inFlight[op.node.id-1][0].Call)
 		if resource.Kind == wire.QueueKind && a.wasStable(since) && op.node.openedAt < since-w.plan.failover() {
 			limit = largestWindow(op.node) + 2*largestMessage
@@ -139,6 +147,7 @@ func (a *availability) checkPendingCopies() {
 	w, subscribers, published := a.world, map[string][]string{}, map[string]bool{}
 	pending := map[[2]string]int{} // by message ID and queue
 	total, largest, emptyAt := 0, 0, time.Duration(0)
+
 	w.on.Committed.Subscribe(func(e event.Command) {
 		topic := e.Request.Resource()
 		switch got := e.Result.Response.(type) {
@@ -162,6 +171,7 @@ func (a *availability) checkPendingCopies() {
 			if len(queues) == 0 || published[got.Messages[0].MessageID] {
 				return
 			}
+
 			if total == 0 {
 				emptyAt = w.Now()
 			}
@@ -170,6 +180,7 @@ func (a *availability) checkPendingCopies() {
 				pending[[2]string{id, name}] = size
 			}
 			published[id], total, largest = true, total+size*len(queues), max(largest, size*len(queues))
+
 			if limit := w.plan.cluster.budget/16 + 2*largest; total > limit && a.wasStable(emptyAt) {
 				w.findings.Overloaded(topic.Key(), "%d bytes of copies are waiting for delivery, want at most %d", total, limit)
 			}
@@ -197,6 +208,7 @@ func (a *availability) checkPortions() {
 			limits[e.At] = r.MaxNumberOfMessages.Or(1)
 		}
 	})
+
 	w.on.Responded.Subscribe(func(e event.Response) {
 		r, ok := e.Op.Request.(*wire.ReceiveMessageRequest)
 		limit := limits[e.Result.At]
@@ -218,11 +230,13 @@ func (a *availability) checkLightQueue(op *operation) {
 	if !op.isLight() || (op.Unknown && !isRejection(op.unavailable)) {
 		return
 	}
+
 	limit, took := w.plan.promptness()+w.plan.transmission(largestResponse), w.Now()-since
 	q := op.inquiry(since-w.plan.cluster.callTimeout, w.Now())
 	if (!op.Unknown && took <= limit) || a.isEarly(op) || a.countDelay(op, excuseFor[faultDelay](a, op, q)) {
 		return
 	}
+
 	outcome := "completed"
 	if op.Unknown {
 		outcome = "was rejected"
@@ -238,6 +252,7 @@ func checkLeadersStay(w *World) {
 		if m.Kind != raftpb.MsgVote || m.Transfer || !w.plan.faultFree || !w.clients.underPressure(nil, w.Now(), w.Now()) {
 			return
 		}
+
 		since, leaders := w.Now()-w.plan.failover(), w.causes.shards[m.Shard].leaders
 		if len(leaders) > 0 && leaders[0].from < since && w.causes.votersSince(m.Shard) < since &&
 			w.causes.latest[leaders[len(leaders)-1].at.id-1] < since {
@@ -306,6 +321,7 @@ func (a *availability) meetsLoadedShard(op *operation, from, to time.Duration) b
 	for _, shard := range loaded {
 		leaders = append(leaders, w.causes.newSearch(shard, q).leaders...)
 	}
+
 	leadsLoad := func(p *process) bool { return slices.Contains(leaders, p) }
 	return slices.ContainsFunc(a.shardsOf(op, q), func(shard int) bool {
 		s := w.causes.newSearch(shard, q)
@@ -323,6 +339,7 @@ func (a *availability) loadedShards(q inquiry) (shards []int) {
 			keys = append(keys, key)
 		}
 	}
+
 	for _, key := range keys {
 		shards = append(shards, a.ownersOf(key, q.from-settling-retryWindow, q.to)...)
 	}
@@ -386,6 +403,7 @@ func (a *availability) offeredCommandBytes(rejected *operation) int {
 	w, since := a.world, time.Duration(rejected.Call)
 	c, isLoaded := &w.plan.cluster, a.meetsLoadedShard(rejected, since, w.Now())
 	bytes := w.seen.FanOut.PendingBytes(since) + w.imports.pendingBytes(since)
+
 	for _, op := range slices.Backward(w.clients.history) {
 		sent := time.Duration(op.Call)
 		if sent < since-time.Minute {

@@ -25,6 +25,7 @@ func checkCreditTaken(w *World) {
 				bytes, model.OperationID(op.ID), counted, pool)
 		}
 	}
+
 	w.on.submitted.Subscribe(func(op *operation) {
 		require(&op.Operation, op.node, "size of the request", documentedBytes(op.Request), flow.SendBytes(op.Request))
 		if bytes := inspect.SentBytes(op.Request); bytes > 0 {
@@ -32,6 +33,7 @@ func checkCreditTaken(w *World) {
 			op.checkBodiesCounted()
 		}
 	})
+
 	w.on.Responded.Subscribe(func(e event.Response) {
 		p, bytes := w.machine(e.Machine), inspect.ReturnedBytes(e.Result.Response)
 		if bytes == 0 || w.seen.Formats.Format5At[e.Result.At.Shard] > e.Since() || w.disaster.strikes > 0 { // credit needs format 5
@@ -90,6 +92,7 @@ func checkCapacity(p *process) {
 	queue, size := w.plan.load.heavy[0], 2*fresh.SmallBody()
 	hasShrunk := !slices.ContainsFunc(w.clients.history, func(op *operation) bool { return op.settledAt > w.Now()-windowMemory })
 	memory, window := plan.budget*3/10, min(plan.budget, flow.DefaultBudget)/128
+
 	compare := func(pool string, limit int, admits func(*flow.Controller) bool) {
 		bytes := 0
 		for ; bytes < plan.budget && admits(fresh); bytes += size {
@@ -105,6 +108,7 @@ func checkCapacity(p *process) {
 			engine.Violate(model.GracefulOverload, "", "the %s of idle node %d admits over %d bytes, more than on a new node", pool, p.id, bytes)
 		}
 	}
+
 	noWait, cancel := p.tasks.WithCancel(context.Background())
 	cancel(nil)
 	compare("request memory", memory/2, func(c *flow.Controller) bool { return c.NewClient(fillerConn{}).Admit(noWait, queue, size) == nil })
@@ -113,6 +117,7 @@ func checkCapacity(p *process) {
 		return err == nil
 	})
 	compare("response memory", memory, func(c *flow.Controller) bool { return c.ResponseMemory().Try(queue, size) != nil })
+
 	send := &wire.SendMessageRequest{QueueRef: refTo(queue), NewMessage: wire.NewMessage{MessageBody: string(make([]byte, size))}}
 	publish := &wire.PublishRequest{TopicRef: topicRef("t"), Entries: []wire.PublishEntry{{NewMessage: send.NewMessage}}}
 	compareRoute := func(to string, shard node.ShardID, leader node.NodeID) {
@@ -126,12 +131,14 @@ func checkCapacity(p *process) {
 		compare("publish window for "+to, window, func(c *flow.Controller) bool { return admits(c, publish) })
 		compare("transfer window for "+to, window, func(c *flow.Controller) bool { return c.TransferWindow(shard).Try(queue, size) != nil })
 	}
+
 	for _, peer := range w.cluster() {
 		id := peer.marker.Node
 		compareRoute(fmt.Sprint("node ", peer.id), 0, id)
 		compare(fmt.Sprint("response window for node ", peer.id), window,
 			func(c *flow.Controller) bool { return c.ResponseWindow(id).Try(queue, size) != nil })
 	}
+
 	for shard := range node.ShardID(w.shards()) {
 		compareRoute("leaderless "+shard.Name(), shard, 0)
 		compare("delivery window for "+shard.Name(), 2*window,

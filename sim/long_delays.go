@@ -32,6 +32,7 @@ func (p *Plan) drawLongDelay(r engine.Random) {
 	if p.Profile == Lite || p.solo.until != 0 || p.hasLoad() || !r.Chance(chance) {
 		return
 	}
+
 	p.longDelay = monthDelay
 	if r.Chance(3) {
 		p.longDelay = awaitedDelay
@@ -48,6 +49,7 @@ func (c *client) longDelayRequest() wire.Request {
 	if w.plan.longDelay == 0 || c.readsCounters || !c.random.Chance(12) {
 		return nil
 	}
+
 	ref := refTo(c.queueName())
 	switch n := c.random.IntN(100); {
 	case wire.IsFIFO(ref.Name), !w.hasNewestFormat() && n < 80:
@@ -58,12 +60,14 @@ func (c *client) longDelayRequest() wire.Request {
 	case n < 33:
 		return &wire.UntagQueueRequest{QueueRef: ref, TagKeys: wire.Names{wire.MaxDelayTag}}
 	}
+
 	delay := wire.Int(int32(w.plan.longDelay))
 	if c.random.Chance(50) {
 		send := &wire.SendMessageRequest{QueueRef: ref, NewMessage: c.newMessage(ref.Name)}
 		send.DelaySeconds = delay
 		return send
 	}
+
 	batch := c.sendBatch(ref).(*wire.SendMessageBatchRequest)
 	for i := range batch.Entries {
 		if c.random.Chance(60) {
@@ -89,6 +93,7 @@ func (d *drainer) discardScheduled() {
 			d.receive()
 			return
 		}
+
 		if !d.backedUp {
 			d.backedUp = true
 			w.backups.run(oneOf(d.client.random, w.cluster()...), plainBackup, func(err error) {

@@ -115,6 +115,7 @@ func (p *Plan) drawMembers(r engine.Random) {
 	if p.faults.has(func(k *faultKind) bool { return k.rare }) {
 		return
 	}
+
 	p.cluster.spares, p.cluster.fewest = r.Between(1, mostSpares), r.IntN(2)
 	others := p.faults.totalWeight()
 	for _, k := range memberFaults {
@@ -134,12 +135,14 @@ func (p *Plan) drawPlacement(r engine.Random) {
 		p.cluster.placement.replaceAfter = 10 * time.Minute
 		return
 	}
+
 	p.faults.dropRare()
 	others := p.faults.totalWeight()
 	for _, k := range memberFaults {
 		p.faults.weights[k.number()] = 1 + others*oneOf(r, 1, 2, 4)/20
 	}
 	p.faults.weights[faultJoin.number()] += others / 10
+
 	if r.Chance(30) {
 		p.faults.weights[faultWipe.number()] = 2 * p.faults.weights[faultJoin.number()]
 		p.cluster.placement.replaceAfter = 10 * time.Minute // the new node must not wait for it
@@ -151,6 +154,7 @@ func (p *Plan) drawMaintenance(r engine.Random) {
 	if !p.faultFree || p.solo.until > 0 || p.cluster.nodes < 3 || (p.Profile != Placement && r.Chance(40)) {
 		return
 	}
+
 	if p.Profile != Placement {
 		p.cluster.spares = r.Between(1, 2)
 	}
@@ -158,6 +162,7 @@ func (p *Plan) drawMaintenance(r engine.Random) {
 	for _, k := range []*faultKind{faultJoin, faultRemove, faultRejoin, faultDrain, faultRestart} {
 		p.faults.weights[k.number()] = oneOf(r, 0, 1, 3)
 	}
+
 	if r.Chance(40) {
 		p.cluster.old, p.cluster.oldFormat = p.nodes(), oneOf(r, codec.FormatTopics, node.NewestFormat-1)
 		p.faults.weights[faultRestart.number()] = 10
@@ -184,11 +189,13 @@ var faultStaleRemovals = &faultKind{
 func replayRemovals(f *faults, on *events) {
 	w := f.world
 	var requests [groupIDs][]node.MemberChange
+
 	on.ChangeRequested.Subscribe(func(e event.Change) {
 		if e.Kind == node.RemoveMember && e.Keep > 0 && !slices.Contains(requests[e.Shard], e.MemberChange) {
 			requests[e.Shard] = append(requests[e.Shard], e.MemberChange)
 		}
 	})
+
 	on.MembersChanged.Subscribe(func(e event.Members) {
 		if w.Now() >= f.staleUntil || w.seen.Registry.Latest.Version == 0 { // only a controller sends these, and it needs a registry
 			return
@@ -198,6 +205,7 @@ func replayRemovals(f *faults, on *events) {
 				f.requestLate(e.Shard, change)
 			}
 		}
+
 		if left := e.After.Voters; len(left) < len(e.Before.Voters) && len(left) == w.plan.cluster.placement.replicas {
 			member := e.After.ID(oneOf(w.Jitter("stale removals"), left...))
 			f.requestLate(e.Shard, node.MemberChange{Kind: node.RemoveMember, Member: member, Keep: len(left)})
@@ -246,6 +254,7 @@ func checkRemoval(w *World, leader *process, s *node.Status, id node.NodeID) {
 			alive = append(alive, v)
 		}
 	}
+
 	if len(alive) < check.Quorum(len(stay)) {
 		engine.Violate(model.Live, "",
 			"node %d began to remove node %d from %v, but of the remaining voters %v it can have heard recently only from %v", leader.id,

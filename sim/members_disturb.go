@@ -70,9 +70,11 @@ func (f *faults) changeRequested(change node.MemberChange, voters []node.NodeID)
 	if w.plan.cluster.placement.replicas == 0 || w.plan.Script != nil || w.plan.faultFree || f.stopped || w.Now() < f.nextDisturbance {
 		return
 	}
+
 	if f.nextDisturbance = w.Now() + 300*time.Millisecond; !f.triggers.random.Chance(25) {
 		return
 	}
+
 	var members []*process
 	for _, id := range voters {
 		members = append(members, w.machineOf(id))
@@ -81,6 +83,7 @@ func (f *faults) changeRequested(change node.MemberChange, voters []node.NodeID)
 	if p := w.byNode(change.Member.Node()); p != nil && change.Kind == node.RemoveMember {
 		removed = p.id
 	}
+
 	f.disturb(removed, 0, members)
 }
 
@@ -88,12 +91,14 @@ func (f *faults) changeRequested(change node.MemberChange, voters []node.NodeID)
 func (f *faults) disturb(removed, lost node.NodeID, members []*process) {
 	r := f.triggers.random
 	f.memberChange = disturbedChange{how: disturbance(r.IntN(int(disturbances))), removed: removed, members: members}
+
 	var others []node.NodeID
 	for _, i := range r.Perm(len(members)) {
 		if id := members[i].id; id != removed && id != lost {
 			others = append(others, id)
 		}
 	}
+
 	switch f.memberChange.how {
 	case othersDown:
 		spare := (len(members) - 1) / 2
@@ -119,6 +124,7 @@ func (f *faults) isolateMember(members []node.NodeID) {
 	if len(members) == 0 || f.memberChange.removed == 0 {
 		return
 	}
+
 	f.memberChange.isolated = members[0]
 	if leader := f.world.anyLeader(r); slices.Contains(members, leader) && r.Chance(50) {
 		f.memberChange.isolated = leader
@@ -137,6 +143,7 @@ func (f *faults) changeAccepted(leader *process) {
 				return
 			}
 		}
+
 		kind := oneOf(f.triggers.random, faultCrash, faultIsolate)
 		f.injectAfter(0, FaultEvent{Kind: kind, Node: leader.id, Duration: f.drawTimeouts(1, 4)})
 	case membersCrash:
@@ -158,6 +165,7 @@ func (f *faults) removalKnown(p *process) {
 	if p.id != f.memberChange.removed {
 		return
 	}
+
 	switch f.memberChange.how {
 	case membersCrash:
 		for _, member := range f.memberChange.members {
@@ -176,6 +184,7 @@ func (f *faults) removalKnown(p *process) {
 	default:
 		return
 	}
+
 	f.memberChange.how = undisturbed
 }
 
@@ -190,6 +199,7 @@ func crashDuringRebalance(f *faults, on *events) {
 			slices.ContainsFunc(voters, func(id node.NodeID) bool { return !w.isCurrent(id) }) {
 			return
 		}
+
 		for _, id := range voters {
 			p := w.byNode(id)
 			isNeighbor := func(other node.NodeID) bool {

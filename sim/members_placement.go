@@ -31,6 +31,7 @@ func checkZonesKept(w *World, e event.Members) {
 	if w.plan.cluster.placement.zones == 0 || len(e.After.Voters) >= len(e.Before.Voters) {
 		return
 	}
+
 	var before, after []string
 	var dropped *process
 	for _, id := range e.Before.Voters {
@@ -44,6 +45,7 @@ func checkZonesKept(w *World, e event.Members) {
 			dropped = w.byNode(id)
 		}
 	}
+
 	if distinct(after) < min(len(after), distinct(before)) && !isExcused(w, lostZone{dropped, e}) {
 		engine.Violate(model.Live, "", "a rebalance left %v in zones %v of %v", model.Shard(e.Shard), after, before)
 	}
@@ -91,6 +93,7 @@ type leavers struct {
 func newLeavers(w *World) *leavers {
 	l := &leavers{world: w, asked: map[node.NodeID]bool{}, until: map[node.NodeID]time.Duration{}}
 	l.replacedUntil = map[node.NodeID]time.Duration{}
+
 	w.on.RegistryChanged.Subscribe(l.noteReplacements)
 	w.on.memberCommand.Subscribe(func(c memberCommand) { l.asked[c.id] = l.asked[c.id] || c.name == "remove" || c.name == "empty" })
 	w.on.Quarantined.Subscribe(func(node.NodeID) {
@@ -98,6 +101,7 @@ func newLeavers(w *World) *leavers {
 			l.irreplaceableUntil = w.Now() + lateRequest
 		}
 	})
+
 	w.on.RegistryChanged.Subscribe(func(r *controller.Registry) {
 		for _, n := range r.Nodes {
 			switch p := w.byNode(n.ID); {
@@ -175,6 +179,7 @@ func checkVoterChange(w *World, e event.Members) {
 			engine.Violate(model.Live, "", "node %d became a voter of %v after the operator was told that it is removed", id, model.Shard(e.Shard))
 		}
 	}
+
 	if w.disaster.isRecovery(e) { // "A recovered shard has one replica at first" (docs/recovery.md)
 		return
 	}
@@ -195,6 +200,7 @@ func misplacement(w *World) string {
 	if w.plan.needsControlGroup(len(nodes)) && !w.seen.Registry.HasControlGroup() {
 		return fmt.Sprintf("a cluster of %d nodes has no control group", len(nodes))
 	}
+
 	for _, shard := range w.groups() {
 		m, want := w.seen.Members.Of[shard], w.plan.votersOf(shard, len(nodes))
 		var zones []string
@@ -204,6 +210,7 @@ func misplacement(w *World) string {
 			}
 			zones = append(zones, w.plan.Zone(w.byNode(id).id))
 		}
+
 		switch {
 		case len(m.Voters) != want || len(m.Learners) > 0:
 			return fmt.Sprintf("%v has voters %v and learners %v, want %d voters", model.Shard(shard), m.Voters, m.Learners, want)
@@ -224,6 +231,7 @@ func imbalance(w *World) string {
 		}
 		return n
 	}
+
 	for _, p := range w.cluster() {
 		for _, q := range w.cluster() {
 			if w.plan.Zone(p.id) == w.plan.Zone(q.id) && count(p) > count(q)+1 && (count(q) == 0 || !w.plan.cluster.placement.large) {

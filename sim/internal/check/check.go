@@ -86,6 +86,7 @@ func Start(config Config, cluster Cluster, on *event.Bus, findings *Findings) *R
 	r.Formats = checkFormats(env, r.Registry)
 	r.Moves = checkMoves(env, r.Leaders)
 	r.FanOut = checkFanOut(env, r.Log, r.Leaders)
+
 	checkRefusals(env, r.Sizes, r.FanOut)
 	checkGates(env)
 	checkTiming(env, r.Log)

@@ -18,6 +18,7 @@ func checkEntrySizes(env *env, findings *Findings) {
 		if encoded = encoded[:0]; wire.IsSend(e.Request) {
 			encoded = queue.AppendCommand(encoded, e.Request)
 		}
+
 		entry, limit := &entries[e.Shard], env.MaxEntryBytes
 		if e.At.Sub == 0 {
 			entry.first, entry.total = len(encoded), 0
@@ -38,6 +39,7 @@ func checkApplyBatches(env *env, findings *Findings) {
 	}
 	var encoded []byte
 	sizes, batches := map[model.Location]int{}, byReplica[batch]{}
+
 	env.on.Committed.Subscribe(func(e event.Command) {
 		at := model.Location{Shard: uint32(e.Shard), Index: e.At.Index}
 		if encoded = queue.AppendCommand(encoded[:0], e.Request); e.At.Sub == 0 { // a recovery reuses indexes
@@ -45,11 +47,13 @@ func checkApplyBatches(env *env, findings *Findings) {
 		}
 		sizes[at] += len(encoded)
 	})
+
 	env.on.ReplicaOpening.Subscribe(batches.reset)
 	env.on.Applying.Subscribe(func(e event.Entry) {
 		b, size := batches.of(e.Replica), sizes[model.Location{Shard: uint32(e.Shard), Index: e.Index}]
 		b.bytes, b.largest = b.bytes+size, max(b.largest, size)
 	})
+
 	env.on.Advanced.Subscribe(func(e event.Progress) {
 		b, follows := batches.of(e.Replica), e.Status.Leader != 0 && e.Status.Leader != e.Status.Member.Node()
 		// Raft adds an entry of any size to a batch that waits for the disk and is not full.

@@ -57,6 +57,7 @@ func checkEntryWork(env *env, log *Log) {
 	w := &entryWork{env: env, log: log, rounds: byReplica[round]{}}
 	env.on.ReplicaOpening.Subscribe(w.rounds.reset)
 	env.on.SnapshotInstalled.Subscribe(func(e event.Snapshot) { w.rounds.reset(e.Replica) })
+
 	env.on.Applying.Subscribe(func(e event.Entry) {
 		r := w.rounds.of(e.Replica)
 		r.last, r.counted = e.Index, e.Reads
@@ -74,6 +75,7 @@ func (w *entryWork) addCommand(e event.Command) {
 	r.exempt = r.exempt || node.Format(e.Commit.Format) < codec.FormatBoundedSteps
 	r.exact = r.exact || node.Format(e.Commit.Format) < codec.FormatDueSteps
 	r.messages += w.changed(e.Request, e.Result)
+
 	switch c := e.Request.(type) {
 	case *queue.RememberCommand: // it names deduplication IDs, which never expire together as messages do
 		r.messages += c.Len()
@@ -84,6 +86,7 @@ func (w *entryWork) addCommand(e event.Command) {
 	case *queue.IngestCommand:
 		r.ingests = true
 	}
+
 	r.reads += e.Reads - r.counted
 	r.counted = e.Reads
 }
@@ -133,6 +136,7 @@ func (w *entryWork) checkRound(e event.StateWrite) {
 	if r.entries == 0 || r.exempt {
 		return
 	}
+
 	scanned, inherits := 0, r.ingests && w.hasTask[w.env.Sharding.Parent(uint32(e.Shard))]
 	if w.hasTask[e.Shard] = w.hasTask[e.Shard] || r.startsTask || inherits; w.hasTask[e.Shard] {
 		scanned = r.entries * taskScan
@@ -141,6 +145,7 @@ func (w *entryWork) checkRound(e event.StateWrite) {
 	if r.exact {
 		excess = w.maxSimultaneous
 	}
+
 	// In addition to the timers, the queues that are behind take a step before the commands, and one whose attributes change does so at once.
 	commands, batches := r.messages+r.entries, (2*r.entries+r.changes)*w.env.DueBatch
 	check := func(what string, n, limit int) {
@@ -149,6 +154,7 @@ func (w *entryWork) checkRound(e event.StateWrite) {
 				model.Shard(e.Shard), n, what, r.entries, model.Location{Shard: uint32(e.Shard), Index: r.last}, limit)
 		}
 	}
+
 	check("writes", e.Writes, perMessage*(commands+batches+r.entries*excess))
 	check("reads", r.reads, perMessage*commands+readsPerWrite*(batches+e.Writes)+scanned)
 }

@@ -54,6 +54,7 @@ func checkFanOut(env *env, log *Log, leaders *Leaders) *FanOut {
 		responded: map[string]publish{}, fullAt: map[node.ShardID]time.Duration{}, pendingAt: map[node.ShardID]time.Duration{},
 		deadLetterARNs: map[string][]string{}, outrunAt: map[node.ShardID]time.Duration{},
 	}
+
 	env.on.Sent.Subscribe(f.noteRequest)
 	env.on.Committed.Subscribe(f.noteCommitted)
 	env.on.Applied.Subscribe(f.noteSettled)
@@ -87,17 +88,20 @@ func (f *FanOut) checkArrival(r route, t *queue.Transfer) {
 	if !responded || (t.Drops() && f.isDeadLetterTarget(t.Source, t.Target)) { // the response does not wait for dead letters
 		return
 	}
+
 	for shard := f.env.Sharding.First(t.Target); shard <= r.to; shard = f.env.Sharding.Next(t.Target, shard) {
 		if f.hadStalled(p, shard) {
 			return
 		}
 	}
+
 	for _, c := range f.log.Commands[p.Result.At.Shard] {
 		if returns(c.Response, t.MessageID()) && inspect.ComparePositions(c.At, inspect.ModelPosition(p.Result.At)) > 0 {
 			engine.Violate(model.FanOut, t.Target, "a copy reached %v after operation %d got its response and the topic acknowledged a "+
 				"duplicate: the duplicate was delivered, or the response came too early", model.Shard(r.to), model.OperationID(p.Op.ID))
 		}
 	}
+
 	engine.Violate(model.FanOut, t.Target, "operation %d got its response at %v, before its message reached the queue on %v",
 		model.OperationID(p.Op.ID), model.TrueTime(p.at), model.Shard(r.to))
 }
@@ -128,6 +132,7 @@ func (f *FanOut) noteRequest(op *model.Operation) {
 	default:
 		return
 	}
+
 	topic := op.Request.Resource().Name
 	f.deadLetterARNs[topic] = append(f.deadLetterARNs[topic], wire.DeadLetterARN(attributes))
 }
@@ -145,6 +150,7 @@ func (f *FanOut) noteResponse(e event.Response) {
 	if !ok || at.Read || f.leaders.deposedAt[at.Shard] >= e.Since() || now-e.Since() >= onFastClock(f.env.CallTimeout*3/5) {
 		return
 	}
+
 	for _, m := range got.Messages {
 		if f.isOriginal(at, m.MessageID) {
 			f.responded[m.MessageID] = publish{e, now}
@@ -183,6 +189,7 @@ func (f *FanOut) noteBacklog(e event.Progress) {
 			r.steps = append(r.steps, outboxStep{f.env.Now(), model.NoShard})
 		}
 	}
+
 	if pending > 0 {
 		f.pendingAt[e.Shard] = f.env.Now()
 	}

@@ -45,15 +45,18 @@ func checkFormats(env *env, registry *Registry) *Formats {
 		{format: codec.FormatOriginalSentTime, at: &f.Format2At}, {format: codec.FormatQuotas, at: &f.Format8At},
 		{format: node.NewestFormat, at: &f.UpgradedAt},
 	}
+
 	for _, m := range f.milestones {
 		for group := range m.at {
 			m.at[group] = engine.Forever
 		}
 	}
+
 	env.on.Started.Subscribe(func(e event.Start) {
 		f.isOld[e.Machine] = e.Format < node.NewestFormat
 		f.wasNew[e.Machine] = f.wasNew[e.Machine] || !f.isOld[e.Machine]
 	})
+
 	env.on.RolledBack.Subscribe(func(e event.Rollback) {
 		if f.from[e.Shard] > e.Kept {
 			f.from[e.Shard] = 0
@@ -64,6 +67,7 @@ func checkFormats(env *env, registry *Registry) *Formats {
 			}
 		}
 	})
+
 	env.on.Wiped.Subscribe(f.upgraded.resetMachine)
 	env.on.ReplicaOpened.Subscribe(f.checkOpened)
 	env.on.Advanced.Subscribe(func(e event.Progress) {
@@ -74,12 +78,14 @@ func checkFormats(env *env, registry *Registry) *Formats {
 			f.checkSwitch(e)
 			f.checkSingleNode(e)
 		}
+
 		for _, m := range f.milestones {
 			if e.Status.Format >= m.format && m.at[e.Shard] == engine.Forever {
 				m.at[e.Shard], m.index[e.Shard] = env.Now(), e.Status.Applied
 			}
 		}
 	})
+
 	return f
 }
 

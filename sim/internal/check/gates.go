@@ -110,6 +110,7 @@ func leastFormat(e event.Command) byte {
 	case *model.Copy, *model.Freeze, *model.Ingest, *model.Cutover:
 		return 3
 	}
+
 	switch _, isRegistry := e.Request.(*queue.PutNodesCommand); {
 	case isTopic:
 		return 4
@@ -142,6 +143,7 @@ func ExtensionFormat(req wire.Request) (format byte) {
 	if model.IsImport(req) { // its tags have no effect
 		tags = nil
 	}
+
 	isFairShare := func(p wire.Pair) bool { return p.Name == wire.FairShareTag }
 	if slices.ContainsFunc(slices.Concat(attributes, tags), isFairShare) {
 		return 9
@@ -153,6 +155,7 @@ func ExtensionFormat(req wire.Request) (format byte) {
 	if wire.SendsLongDelay(req) || slices.ContainsFunc(slices.Concat(attributes, tags), isMaxDelay) {
 		return 8
 	}
+
 	for _, p := range slices.Concat(attributes, tags) {
 		switch p.Name {
 		case wire.AttrPaused, wire.AttrRetryBackoff:
@@ -191,20 +194,24 @@ func checkOptionalParts(env *env) {
 	formats, want, got := byReplica[node.Format]{}, map[*model.Operation][]string{}, map[node.Position][]string{}
 	env.on.Advanced.Subscribe(func(e event.Progress) { *formats.of(e.Replica) = e.Status.Format })
 	env.on.Crashed.Subscribe(formats.resetMachine)
+
 	shardOf := func(op *model.Operation) node.ShardID {
 		return node.ShardID(env.Sharding.First(op.Request.Resource().Key()))
 	}
+
 	env.on.Arrived.Subscribe(func(e event.Request) {
 		part, since, _ := optionalPart(e.Op.Request)
 		if since != 0 && *formats.of(event.Replica{Machine: e.Machine, Shard: shardOf(e.Op)}) >= since {
 			want[e.Op] = part
 		}
 	})
+
 	env.on.Committed.Subscribe(func(e event.Command) {
 		if part, since, _ := optionalPart(e.Request); since != 0 {
 			got[e.At] = part
 		}
 	})
+
 	env.on.Responded.Subscribe(func(e event.Response) {
 		logged, ok := got[e.Result.At]
 		if ok && want[e.Op] != nil && e.Result.At.Shard == shardOf(e.Op) && !slices.Equal(logged, want[e.Op]) {

@@ -53,6 +53,7 @@ func (s *hardState) check(m event.RaftMessage) {
 	case m.Term > s.term:
 		s.term, s.vote = m.Term, 0
 	}
+
 	if m.Kind == raftpb.MsgAppResp || m.Reject {
 		return
 	}

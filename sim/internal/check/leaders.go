@@ -47,6 +47,7 @@ func (l *Leaders) check(e event.Progress) {
 	if queue, why := e.State.CheckPolls(); why != "" && e.Status.Failed == nil {
 		engine.Violate(model.PromptDelivery, queue, "a receive is still waiting on node %d, although %s", e.Machine, why)
 	}
+
 	t := term{e.Shard, e.Status.Term}
 	switch leader, known := l.terms[t]; {
 	case !known:

@@ -75,6 +75,7 @@ func (l *Log) checkTerm(e event.Entry) {
 	for uint64(len(*terms)) <= e.Index {
 		*terms = append(*terms, 0)
 	}
+
 	if first := (*terms)[e.Index]; first != 0 && first != e.Term {
 		engine.Violate(model.Durable, "", "node %d considers entry %d of term %d committed in %v, but the committed entry has term %d",
 			e.Machine, e.Index, e.Term, model.Shard(e.Shard), first)
@@ -90,6 +91,7 @@ func (l *Log) checkCommand(e event.Command) {
 	if !c.started {
 		c.started, c.next = true, search(log, commit.At)
 	}
+
 	switch {
 	case c.next == len(log):
 		l.env.on.Committed.Publish(e)
@@ -108,6 +110,7 @@ func (l *Log) checkCommand(e event.Command) {
 	default:
 		l.compare(e.Machine, log[c.next], commit)
 	}
+
 	c.next++
 }
 
@@ -132,6 +135,7 @@ func (l *Log) extend(c model.Commit) {
 				last.Time, c.At.Time, c.At.Location())
 		}
 	}
+
 	if c.At.Proposer != 0 {
 		id := origin{node.ShardID(shard), node.NodeID(c.At.Proposer), c.At.Boot, c.At.Seq}
 		if first, twice := l.origins[id]; twice {
@@ -140,6 +144,7 @@ func (l *Log) extend(c model.Commit) {
 		}
 		l.origins[id] = c.At
 	}
+
 	l.Commands[shard] = append(log, c)
 	if node.ShardID(shard) != node.ControlShard { // the specification has only queues
 		l.All, l.AppliedAt = append(l.All, c), append(l.AppliedAt, l.env.Now())
@@ -156,6 +161,7 @@ func (l *Log) compare(who node.NodeID, want, got model.Commit) {
 			got.At.Location(), want.At, inspect.Call(want.Request, want.Response, want.Err), got.At,
 			inspect.Call(got.Request, got.Response, got.Err))
 	}
+
 	if want.At.Time != got.At.Time || !reflect.DeepEqual(want.Response, got.Response) || !reflect.DeepEqual(want.Err, got.Err) {
 		if l.findings.Difference == nil {
 			l.findings.OtherResult = &got
@@ -174,11 +180,14 @@ func (l *Log) rollBack(e event.Rollback) {
 	terms, log := l.Terms[e.Shard], l.Commands[e.Shard]
 	kept := l.Position(node.Position{Shard: e.Shard, Index: min(e.Kept, uint64(max(1, len(terms))-1))})
 	end := search(log, model.Position{Index: kept.Index + 1})
+
 	for _, c := range log[end:] {
 		l.env.on.Discarded.Publish(c)
 	}
+
 	l.Terms[e.Shard], l.Commands[e.Shard] = terms[:min(int(kept.Index)+1, len(terms))], log[:end]
 	l.kept[e.Shard] = append(l.kept[e.Shard], kept.Index)
+
 	if l.Rollbacks++; e.Shard != node.ControlShard {
 		now := l.env.Now()
 		l.AppliedAt = append(l.AppliedAt, now)

@@ -21,6 +21,7 @@ type Members struct {
 
 func checkMembers(env *env) *Members {
 	m := &Members{env: env}
+
 	env.on.Advanced.Subscribe(m.follow)
 	env.on.Advanced.Subscribe(m.checkClaims)
 	env.on.NodeRemoved.Subscribe(func(id node.NodeID) { m.Removed = append(m.Removed, id) })
@@ -29,6 +30,7 @@ func checkMembers(env *env) *Members {
 			m.claims = append(m.claims, node.Claim{Node: e.Member.Node(), By: e.By})
 		}
 	})
+
 	env.on.RolledBack.Subscribe(func(e event.Rollback) {
 		m.Applied[e.Shard], m.Of[e.Shard] = min(m.Applied[e.Shard], e.Kept), node.Members{}
 		if e.Shard == 0 {
@@ -43,6 +45,7 @@ func (m *Members) follow(e event.Progress) {
 	if s.Applied <= m.Applied[e.Shard] || s.Failed != nil || m.env.HasLostData(e.Machine) {
 		return
 	}
+
 	before := m.Of[e.Shard]
 	m.Applied[e.Shard], m.Of[e.Shard] = s.Applied, s.Members
 	if !slices.Equal(before.Voters, s.Members.Voters) || !slices.Equal(before.Learners, s.Members.Learners) {

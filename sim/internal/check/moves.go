@@ -52,6 +52,7 @@ func (m *Moves) check(e event.Response) {
 	if !moved || !ok {
 		return
 	}
+
 	m.held[e.Op] = true
 	shard := e.Result.At.Shard
 	if len(got.Messages) == 0 && m.arrived[route{uint32(shard), sent.To}] < sent.Next && m.leaders.deposedAt[shard] < e.Since() &&

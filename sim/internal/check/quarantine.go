@@ -23,9 +23,11 @@ type dataCopy struct {
 func checkQuarantine(env *env) {
 	copies := make([]dataCopy, 2*env.Machines)
 	inUse, quarantined := copies[:env.Machines], copies[env.Machines:]
+
 	env.on.Advanced.Subscribe(func(e event.Progress) { inUse[e.Machine-1].applied[e.Shard] = e.Status.Applied })
 	env.on.Quarantined.Subscribe(func(machine node.NodeID) { quarantined[machine-1] = inUse[machine-1] })
 	env.on.Wiped.Subscribe(func(machine node.NodeID) { inUse[machine-1] = dataCopy{} })
+
 	env.on.RolledBack.Subscribe(func(e event.Rollback) {
 		for i := range copies {
 			if c := &copies[i]; c.applied[e.Shard] > max(e.Kept, initialIndex) {
@@ -33,6 +35,7 @@ func checkQuarantine(env *env) {
 			}
 		}
 	})
+
 	env.on.QuarantineDeleted.Subscribe(func(machine node.NodeID) {
 		if shards := quarantined[machine-1].lastOf; len(shards) > 0 {
 			engine.Violate(model.Durable, "", "node %d deleted its quarantined data, which has entries that the recovery of %v discarded",

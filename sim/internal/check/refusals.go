@@ -58,6 +58,7 @@ func (r *refusals) noteCommitted(e event.Command) {
 	if !ok || !accept.HasDeliveries() || got.First != accept.First {
 		return
 	}
+
 	for i := range min(len(accept.Transfers), len(got.Outcomes)) {
 		t, id := &accept.Transfers[i], numberedCopy{route{accept.From, accept.To}, accept.First + uint64(i)}
 		if first, isResent := r.refused[id]; isResent {
@@ -76,11 +77,13 @@ func (r *refusals) check(t *queue.Transfer, why queue.Cause, at model.Position) 
 		engine.Violate(model.FanOut, t.Target, "the leader refused a message from topic %s, although the queue was below its size limit",
 			t.Source)
 	}
+
 	isAccepted := why == queue.NoCause
 	isDeadLetter := t.Drops() && r.redirected[t.MessageID()] && r.fanOut.isDeadLetterTarget(t.Source, t.Target)
 	if !isAccepted && !t.Drops() {
 		r.redirected[t.MessageID()] = true
 	}
+
 	r.probeIf(why == queue.Full, ProbeRefusedCopy)
 	r.probeIf(why == queue.Denied, ProbeDeniedCopy)
 	r.probeIf(why == queue.TooLarge, ProbeLargeCopy)

@@ -44,11 +44,13 @@ func (r *Registry) check(e event.Command) {
 	if !ok || has.Version <= r.records[e.Shard] {
 		return
 	}
+
 	r.records[e.Shard] = has.Version
 	now, err := controller.DecodeRegistry(has)
 	if err != nil {
 		engine.Violate(model.NoSilentCorruption, "", "cannot read the node registry: %v", err)
 	}
+
 	switch {
 	case r.log.WasRecovered() && r.env.IsRecovering() && e.Shard == 0 && r.records[node.ControlShard] > 0:
 		return // the recovered shard 0 has an old copy, which the control group's supersedes
@@ -62,6 +64,7 @@ func (r *Registry) check(e event.Command) {
 	case r.HasControlGroup() && !slices.Equal(now.Control, r.Latest.Control):
 		engine.Violate(model.NoSilentCorruption, "", "the control group's initial voters changed from %v to %v", r.Latest.Control, now.Control)
 	}
+
 	for _, before := range r.Latest.Nodes {
 		switch n := now.Node(before.ID); {
 		case n == nil:
@@ -70,6 +73,7 @@ func (r *Registry) check(e event.Command) {
 			engine.Violate(model.NoSilentCorruption, "", "%s revived node %d, which had left the cluster", e.Request.Action(), before.ID)
 		}
 	}
+
 	r.Latest, r.Since = now, min(r.Since, r.env.Now())
 	r.Moved = r.Moved || r.HasControlGroup()
 	r.env.on.RegistryChanged.Publish(now)

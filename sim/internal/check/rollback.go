@@ -29,6 +29,7 @@ func checkRollbacks(env *env) {
 			announced[s.Shard] = s
 		}
 	})
+
 	env.on.RolledBack.Subscribe(func(e event.Rollback) {
 		switch _, isAnnounced := announced[e.Shard]; {
 		case e.Forgotten:
@@ -38,6 +39,7 @@ func checkRollbacks(env *env) {
 			engine.Violate(model.Durable, "", "%v was recovered, but no plan has announced that", model.Shard(e.Shard))
 		}
 	})
+
 	env.on.Discarded.Subscribe(func(c model.Commit) {
 		if until := announced[node.ShardID(c.At.Shard)].Until; c.Err == nil && c.At.Time < until {
 			engine.Violate(model.Durable, c.Request.Resource().Key(),
@@ -53,6 +55,7 @@ func checkRollbacks(env *env) {
 			env.Probe(ProbeLostMigration)
 		}
 	})
+
 	env.on.Committed.Subscribe(func(e event.Command) {
 		if r, ok := e.Commit.Request.(*model.Recover); ok && len(r.Moved) > 0 {
 			env.Probe(ProbeRecoveredParent)
@@ -63,6 +66,7 @@ func checkRollbacks(env *env) {
 			env.Probe(ProbeRecoveredEmpty)
 		}
 	})
+
 	countRecoveredTargets(env)
 }
 

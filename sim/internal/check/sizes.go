@@ -54,6 +54,7 @@ func (s *Sizes) check(e event.Response) {
 	if e.Result.At.Read { // a recognized retry stores nothing; the history must show the attempt that did
 		return
 	}
+
 	if sizes := s.since(resource.Key(), e.Since()); !slices.ContainsFunc(sizes, func(size sizeAt) bool { return !size.full }) {
 		engine.Violate(model.NoSilentCorruption, resource.Key(),
 			"operation %d was accepted although the queue was at its size limit, with %d bytes", model.OperationID(e.Op.ID), sizes[0].bytes)
@@ -67,17 +68,20 @@ func (s *Sizes) follow(e event.Progress) {
 			s.history[name] = []sizeAt{}
 		}
 	}
+
 	for name, all := range s.history { // order: each queue by itself
 		now, last := sizeAt{from: s.env.Now(), shard: shard}, sizeAt{shard: -1}
 		if len(all) > 0 {
 			last = all[len(all)-1]
 		}
+
 		i := slices.IndexFunc(queues, func(q node.QueueStatus) bool { return q.Name == name })
 		if i >= 0 {
 			limit, _ := wire.SizeLimit(queues[i].SizeLimit, uint64(s.env.MaxQueueBytes))
 			now.bytes, now.full = int(queues[i].Bytes), limit > 0 && queues[i].Bytes >= limit
 			now.deadLetterQueue = queues[i].DeadLetterQueue
 		}
+
 		if last.from = now.from; (i >= 0 || last.shard == shard) && now != last {
 			s.history[name] = append(s.history[name], now)
 			if now.full || last.full || last.shard != shard {

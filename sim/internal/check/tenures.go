@@ -63,6 +63,7 @@ func (t *Tenures) follow(e event.Progress) {
 	if !s.Leading || s.Applied >= uint64(len(terms)) || terms[s.Applied] != s.Term {
 		return
 	}
+
 	if l == nil {
 		first := s.Applied
 		for first > 0 && terms[first-1] == s.Term {
@@ -71,6 +72,7 @@ func (t *Tenures) follow(e event.Progress) {
 		l = &tenure{e.Machine, s.Term, []tenureStep{t.stepTo(e.Shard, first)}, map[string][]tenureStep{}, engine.Forever}
 		t.all[e.Shard] = append(t.all[e.Shard], l)
 	}
+
 	l.steps = withStep(l.steps, t.stepTo(e.Shard, s.Applied))
 }
 
@@ -79,6 +81,7 @@ func (t *Tenures) noteResponse(e event.Response) {
 	if at.Proposer == 0 || at.Read {
 		return
 	}
+
 	l, terms := t.open(event.Replica{Machine: t.env.MachineOf(at.Proposer), Shard: at.Shard}), t.log.Terms[at.Shard]
 	if l != nil && at.Index < uint64(len(terms)) && terms[at.Index] == l.term {
 		key := e.Op.Request.Resource().Key()

@@ -62,11 +62,13 @@ func (t *timing) check(r route, c *model.Commit, settle *model.Settle, at model.
 		delete(t.trips, r)
 		return
 	}
+
 	trips = append(trips[max(0, len(trips)+1-tripsToLearn):], roundTrip{term, c.At.Time - at.Time, c.At.Time - accept.Sent})
 	least, most := trips[0].least, trips[0].most
 	for _, p := range trips {
 		least, most = min(least, p.least), max(most, p.most)
 	}
+
 	if t.trips[r] = trips; len(trips) == tripsToLearn && (accept.Offset < least-offsetTolerance || accept.Offset > most+offsetTolerance) {
 		engine.Violate(model.FanOut, accept.Transfers[0].Target, "%v ages its copies as if the time of %v were %d ms ahead, want %d to %d ms",
 			model.Shard(r.from), model.Shard(r.to), int(accept.Offset), int(least), int(most))

@@ -19,6 +19,7 @@ func ReadChunk(sender Replica, to node.NodeID, frame []byte) (Chunk, bool) {
 	if len(frame) < 2 || frame[1] != chunkKind {
 		return Chunk{}, false
 	}
+
 	c := Chunk{Replica: sender, To: to}
 	text, _ := node.DescribeFrame(frame)
 	if _, err := fmt.Sscanf(text, "snapshot chunk %d", &c.Number); err != nil {

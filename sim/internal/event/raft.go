@@ -24,6 +24,7 @@ func ReadRaftMessage(sender Replica, frame []byte) (m RaftMessage, ok bool) {
 	const contextField = 12
 	var context []byte
 	b := node.RaftPayload(frame)
+
 	for ok = b != nil; len(b) > 0; {
 		number, kind, size := protowire.ConsumeField(b)
 		if size < 0 {
@@ -36,6 +37,7 @@ func ReadRaftMessage(sender Replica, frame []byte) (m RaftMessage, ok bool) {
 		}
 		b = b[size:]
 	}
+
 	return RaftMessage{
 		Replica: sender, Kind: raftpb.MessageType(fields[1]), To: node.MemberID(fields[2]), From: node.MemberID(fields[3]),
 		Term: fields[4], Index: fields[6], Commit: fields[8], Reject: fields[10] != 0, Transfer: string(context) == "CampaignTransfer",

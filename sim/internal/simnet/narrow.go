@@ -39,6 +39,7 @@ func (n *Network) scheduleCompletion(s *sharing) {
 	if s.version++; len(s.active) == 0 {
 		return
 	}
+
 	version, first := s.version, s.active[0]
 	n.engine.After(first.left*time.Duration(len(s.active)), func() {
 		if s.version == version {

@@ -98,6 +98,7 @@ func (n *Network) Send(l *Link, r engine.Random, bytes int, take func()) (until 
 		n.engine.Trace.Hash(engine.KindDrop, l.receiver, 0)
 		return now, !l.Blocked
 	}
+
 	at, fits := n.carry(l, r, bytes, take)
 	switch {
 	case !n.drawFault(l, r, n.config.Duplication):
@@ -106,6 +107,7 @@ func (n *Network) Send(l *Link, r engine.Random, bytes int, take func()) (until 
 	default:
 		n.Arrive(l, now+l.Latency+r.Spread(500*time.Millisecond), take)
 	}
+
 	return max(at, now), !fits || (at-now > l.Latency+5*n.config.Jitter && max(l.CloggedUntil, l.SlowUntil) <= now)
 }
 
@@ -121,6 +123,7 @@ func (n *Network) carry(l *Link, r engine.Random, bytes int, take func()) (at ti
 		n.Overflowed()
 		return 0, false
 	}
+
 	at = max(sent+n.travelTime(l, r), l.CloggedUntil)
 	if n.config.Ordered {
 		at = max(at, l.lastArrival)
@@ -136,6 +139,7 @@ func (n *Network) transmit(l *Link, bytes int) (sent time.Duration, fits bool) {
 	if n.config.Bandwidth == 0 || n.config.Narrow > 0 || now < n.undisturbed.until {
 		return now, true
 	}
+
 	start := max(now, l.idleFrom)
 	if !l.Healed && start-now > n.sendTime(linkQueue) {
 		return 0, false
@@ -213,6 +217,7 @@ func (n *Network) SuspendFaults(long time.Duration) bool {
 			}
 		}
 	}
+
 	n.undisturbed.until = max(n.undisturbed.until, now+long)
 	return now >= n.undisturbed.from+100*time.Millisecond
 }
