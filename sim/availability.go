@@ -32,7 +32,8 @@ func checkAvailability(w *World) {
 	w.on.finished.Subscribe(func(func(*model.Violation)) { a.checkElections() })
 
 	w.on.reporting.Subscribe(func(r *Report) {
-		r.History.Disturbed, r.History.MaxPollLatency = a.isDisturbed(), int64(w.plan.pollLimit())
+		r.History.Disturbed = a.isDisturbed()
+		r.History.MaxPollLatency = int64(w.plan.pollLimit())
 		if !w.plan.faultFree {
 			r.Judged, r.Excused = a.judged, a.excused
 		}
@@ -74,7 +75,8 @@ func (a *availability) checkRequest(op *operation) {
 		excuse = firstExcuse(func(applies reachedLimit) bool { return applies(a, op) })
 	}
 
-	if a.countRequest(op, q, excuse, failed); excuse == "" && failed {
+	a.countRequest(op, q, excuse, failed)
+	if excuse == "" && failed {
 		guarantee := model.Live
 		if isRejection(op.unavailable) || w.clients.underPressure(nil, q.from, q.to) {
 			guarantee = model.GracefulOverload
@@ -88,7 +90,8 @@ func (a *availability) checkRequest(op *operation) {
 func (a *availability) mayAwaitTransfer(op *operation, q inquiry) bool {
 	_, publishes := op.Request.(*wire.PublishRequest)
 	name := op.Request.Resource().Key()
-	if q.delay = true; needsAllShards(op.Request) || redriveTargetOf(op.Request) != "" {
+	q.delay = true
+	if needsAllShards(op.Request) || redriveTargetOf(op.Request) != "" {
 		name = ""
 	}
 	return publishes || a.world.splits.cutovers.wasFrozen(name, q)
@@ -96,8 +99,10 @@ func (a *availability) mayAwaitTransfer(op *operation, q inquiry) bool {
 
 // isClientsFault reports whether the client chose a node that is down, did not wait, or has a bad or slow connection.
 func (*availability) isClientsFault(op *operation, _ inquiry) bool {
-	isRejected := op.unavailable != nil || (op.neverArrived && op.node == nil)
-	return !isRejected && (op.neverArrived || (op.step.Timeout != 0 && op.Unknown) || op.lost || op.interrupted)
+	if op.unavailable != nil || (op.neverArrived && op.node == nil) { // a node or the load balancer rejected it
+		return false
+	}
+	return op.neverArrived || (op.step.Timeout != 0 && op.Unknown) || op.lost || op.interrupted
 }
 
 // meetsSlowStart reports whether slow or held tasks have delayed the entry node's startup until the load balancer disconnected it.
@@ -199,7 +204,8 @@ const (
 // earlier ones of a recent split.
 func (a *availability) shardsOf(op *operation, q inquiry) []int {
 	w := a.world
-	name, grace := op.Request.Resource().Key(), settling
+	name := op.Request.Resource().Key()
+	grace := settling
 	if needsAllShards(op.Request) {
 		return a.allShards(q.to)
 	}
@@ -226,7 +232,8 @@ func (a *availability) shardsOf(op *operation, q inquiry) []int {
 
 // ownersOf returns the shards that may have held a queue or topic during an interval.
 func (a *availability) ownersOf(name string, from, to time.Duration) (shards []int) {
-	sharding, s := a.world.plan.sharding(), a.world.splits
+	sharding := a.world.plan.sharding()
+	s := a.world.splits
 	for shard := sharding.First(name); ; {
 		next := sharding.Next(name, shard)
 		if uint64(next) >= uint64(len(s.added)) || s.added[next] > to {
@@ -303,13 +310,15 @@ func (a *availability) meetsLoad(op *operation, q inquiry) bool {
 
 // mayBeDelayed reports whether a fault, a change of leader or a cutover may have delayed an operation.
 func (a *availability) mayBeDelayed(op *operation, q inquiry) bool {
-	q.delay, q.balanced = true, false
+	q.delay = true
+	q.balanced = false
 	return a.meetsLeaderChange(op, q) || a.causeOf(op, q) != ""
 }
 
 // meetsLeaderChange reports whether a shard of an operation changed its leader at about that time, and had a reason to.
 func (a *availability) meetsLeaderChange(op *operation, q inquiry) bool {
-	w, margin := a.world, a.world.plan.handover()
+	w := a.world
+	margin := a.world.plan.handover()
 	changes := func(l leadership) bool { return l.expected && q.from-margin <= l.from && l.from <= q.to+margin }
 	return slices.ContainsFunc(a.shardsOf(op, q), func(g int) bool { return slices.ContainsFunc(w.causes.shards[g].leaders, changes) })
 }
@@ -361,7 +370,8 @@ func (a *availability) checkElections() {
 	changes := len(slices.DeleteFunc(slices.Clone(w.faults.script), keepsLeaders))
 	upgrades := 2 * len(w.plan.cluster.old) // the run ends with a graceful restart of each old node, which gives up and regains its shards
 
-	n, shards := w.seen.Leaders.Elections, len(w.plan.groups())
+	n := w.seen.Leaders.Elections
+	shards := len(w.plan.groups())
 	skewed := slices.ContainsFunc(w.causes.all, func(c *cause) bool { return c.kind() == slow })
 	if w.plan.faultFree && !skewed && n > (first+perChange*changes+upgrades)*shards {
 		w.findings.Tolerable(model.Live, "", "%d leaders were elected in %d shards during a fault-free run", n, shards)
@@ -376,7 +386,8 @@ func (a *availability) isTopicLimit(op *operation) bool {
 	}
 
 	sent := time.Duration(op.Call)
-	since, shards := sent-w.plan.failover(), a.shardsOf(op, op.inquiry(sent, w.Now()))
+	since := sent - w.plan.failover()
+	shards := a.shardsOf(op, op.inquiry(sent, w.Now()))
 	switch {
 	case saysPendingCopies.matches(op.unavailable):
 		w.probe(probeFullOutbox)

@@ -36,7 +36,8 @@ func (c *causes) awaitsAdmission(p *process) bool {
 
 // awaitsShutdown reports whether a node has been removed, but faults have kept the operator from learning that and stopping it.
 func (c *causes) awaitsShutdown(p *process) bool {
-	w, id := c.world, p.marker.Node
+	w := c.world
+	id := p.marker.Node
 	isRemoved := w.seen.Registry.Latest.Is(id, controller.Removed)
 	if w.seen.Registry.Latest.Version == 0 { // without a registry, every node has every shard
 		isRemoved = p.wasReady && !slices.ContainsFunc(w.groups(), func(g int) bool { return w.seen.Members.Of[g].IsMember(id) })
@@ -54,11 +55,19 @@ func (c *causes) mayLag(p *process, shard int) bool {
 
 // mayTakeOver reports whether a machine has a reason to become a shard's leader now. The preferred voter may return at any time.
 func (c *causes) mayTakeOver(p *process, shard int) bool {
-	w, before := c.world, c.shards[shard].leaders
-	return len(before) == 0 || c.follows(settling) || w.plan.hasUnevenLinks() || len(c.shards[shard].voters) == 0 ||
-		w.Now() <= c.votersSince(node.ShardID(shard))+settling ||
-		before[len(before)-1].at.stopping || (before[len(before)-1].at != p && mayBePreferred(p, shard)) ||
-		relieves(p, before[len(before)-1].at, shard)
+	w := c.world
+	s := &c.shards[shard]
+	switch {
+	case len(s.leaders) == 0: // the first election
+		return true
+	case c.follows(settling), w.plan.hasUnevenLinks(): // a fault, a command or a slow link may move the leader
+		return true
+	case len(s.voters) == 0, w.Now() <= c.votersSince(node.ShardID(shard))+settling: // the voters are new
+		return true
+	}
+
+	previous := s.leaders[len(s.leaders)-1].at
+	return previous.stopping || (previous != p && mayBePreferred(p, shard)) || relieves(p, previous, shard)
 }
 
 // mayBePreferred reports whether a fit leader may hand a shard to a machine. Leader zones apply only once the cluster has the format and
@@ -103,9 +112,11 @@ func (c *causes) noteCampaign(m event.RaftMessage) {
 	switch s := &c.shards[m.Shard]; {
 	case m.Kind != raftpb.MsgVote:
 	case m.Term > s.term:
-		s.term, s.candidate = m.Term, m.Machine
+		s.term = m.Term
+		s.candidate = m.Machine
 	case m.Term == s.term && s.candidate != 0 && s.candidate != m.Machine:
-		s.candidate, s.splitVotes = 0, append(s.splitVotes, c.world.Now())
+		s.candidate = 0
+		s.splitVotes = append(s.splitVotes, c.world.Now())
 	}
 }
 

@@ -316,7 +316,8 @@ func (c *causes) noteFrame(from, to node.NodeID, shard node.ShardID, frame []byt
 	concernsAll := shard == membership.FrameShard || (!lost.request && node.RaftPayload(frame) == nil)
 	for _, i := range c.world.plan.groups() {
 		if s := &c.shards[i]; i == int(shard) || concernsAll {
-			s.lost, s.lastNoise = append(s.lost, lost), until
+			s.lost = append(s.lost, lost)
+			s.lastNoise = until
 		}
 	}
 }

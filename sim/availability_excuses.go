@@ -185,7 +185,8 @@ func (a *availability) count(excuse Excuse, failed bool) bool {
 	}
 
 	n := a.excuses[excuse]
-	if n.Covered++; failed {
+	n.Covered++
+	if failed {
 		n.Needed++
 	}
 	a.excuses[excuse] = n

@@ -18,7 +18,8 @@ func (p *Plan) hasRealisticLimits() bool {
 }
 
 func (p *Plan) hasRealisticEntries() bool {
-	c, production := &p.cluster, node.DefaultConfig()
+	c := &p.cluster
+	production := node.DefaultConfig()
 	return c.maxEntry >= production.MaxEntryBytes/loadScale && c.limits.DueBatch >= production.Limits.DueBatch/loadScale
 }
 

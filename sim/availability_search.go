@@ -82,7 +82,8 @@ func (c *causes) newSearch(shard int, q inquiry) *search {
 	for n := 0; n < s.record.splitVotesIn(s.since, q.to); n++ {
 		s.since -= w.plan.electionRound()
 	}
-	if s.horizon = s.since; q.resumes {
+	s.horizon = s.since
+	if q.resumes {
 		s.since = max(s.since, c.recoveredAt(route{shard, q.entry}, q.from))
 	}
 
@@ -113,8 +114,12 @@ func (s *search) relevant(all []*cause) (faults []*cause) {
 		if f.from > s.to {
 			break
 		}
-		if f.overlaps(s.horizon, s.to) && ((concerns(f.at) && concerns(f.peer)) || s.disputesTime(f)) &&
-			f.kind() != controlPlane && ((f.kind() != lagging && f.kind() != ofShard) || f.shard == s.shard) {
+		switch {
+		case !f.overlaps(s.horizon, s.to):
+		case !(concerns(f.at) && concerns(f.peer)) && !s.disputesTime(f): // it hit other machines
+		case f.kind() == controlPlane: // it affects no request
+		case (f.kind() == lagging || f.kind() == ofShard) && f.shard != s.shard: // it hit another shard
+		default:
 			faults = append(faults, f)
 		}
 	}
@@ -198,12 +203,25 @@ func (s *search) startsFailover(f *cause) bool {
 	return s.isRecent(f) && (s.entry == nil || f.changedIn(s.from-s.world.plan.failover(), s.to))
 }
 
-// isRecent reports whether a fault began or ended within the failover time, as prolonged by split votes. In a fault-free run only the
-// cluster's start counts: nodes that join, leave or restart there do so gracefully.
+// isRecent reports whether a fault that can cause a failover began or ended within the failover time, as prolonged by split votes.
 func (s *search) isRecent(f *cause) bool {
-	isGraceful := s.graceful || (s.world.plan.faultFree && f.what == downtime && f.from > 0 && (f.at != s.entry || s.balanced))
-	return f.kind() != lagging && !isGraceful && !s.isBypassed(f) && !s.isBystander(f) &&
-		(f.changedIn(s.since, s.to) || (s.isLatent(f) && f.changedIn(s.horizon, s.to)))
+	isPlannedDowntime := s.world.plan.faultFree && f.what == downtime && f.from > 0 // not the cluster's start
+	switch {
+	case f.kind() == lagging: // a replica that catches up causes no election
+		return false
+	case s.graceful: // the only fault is a graceful shutdown, which transfers leadership first
+		return false
+	case isPlannedDowntime && (f.at != s.entry || s.balanced): // only a client that chose this node may notice
+		return false
+	case s.isBypassed(f): // the stalling node must have handed over by now
+		return false
+	case s.isBystander(f): // neither the request nor its leader needed that follower
+		return false
+	case f.changedIn(s.since, s.to): // the shard has not been seen to recover from it
+		return true
+	}
+	// The shard has served a write since, but nodes may react to some faults later.
+	return s.isLatent(f) && f.changedIn(s.horizon, s.to)
 }
 
 func (s *search) slowsLeader(f *cause) bool {
@@ -212,15 +230,24 @@ func (s *search) slowsLeader(f *cause) bool {
 
 // impairsEntry reports whether a fault hit the entry node, or its link to a leader.
 func (s *search) impairsEntry(f *cause) bool {
-	return f.involves(s.entry) && (f.peer == nil || len(s.leaders) == 0 || slices.ContainsFunc(s.leaders, f.involves)) &&
-		s.lasts(f) && !s.isAvoidable(f)
+	if !f.involves(s.entry) {
+		return false
+	}
+	isOnPath := f.peer == nil || len(s.leaders) == 0 || slices.ContainsFunc(s.leaders, f.involves)
+	return isOnPath && s.lasts(f) && !s.isAvoidable(f)
 }
 
 // lasts reports whether a fault counts for its whole duration, even if the shard has a quorum without it.
 func (s *search) lasts(f *cause) bool {
-	isGraceful := s.world.plan.faultFree && f.what == downtime
-	isOffPath := f.what == slowLinkCause && s.keptLeader() && s.entry != nil && (s.entry == s.leaders[0] || !f.involves(s.entry))
-	return f.overlaps(s.since, s.to) && f.kind() != lagging && f.kind() != lowSpace && !isGraceful && !isOffPath && !s.isBypassed(f)
+	switch {
+	case f.kind() == lagging, f.kind() == lowSpace: // these count only against the quorum
+		return false
+	case s.world.plan.faultFree && f.what == downtime: // it is graceful
+		return false
+	case f.what == slowLinkCause && s.keptLeader() && s.entry != nil && (s.entry == s.leaders[0] || !f.involves(s.entry)):
+		return false // the request was not forwarded over that link
+	}
+	return f.overlaps(s.since, s.to) && !s.isBypassed(f)
 }
 
 // lostQuorum reports whether the shard, or a healthy leader if that is not nil, had no quorum at some instant. Faults that never
@@ -273,7 +300,10 @@ func (s *search) isAvoidable(f *cause) bool {
 
 	cutOff := func(p *process) bool {
 		return slices.ContainsFunc(w.causes.all, func(c *cause) bool {
-			return c.kind() == absent && c.overlaps(f.from, s.to) && (c.at == p || c.peer == p) && (c.peer == nil || (c.at.open && c.peer.open))
+			if c.kind() != absent || !c.overlaps(f.from, s.to) || !c.involves(p) {
+				return false
+			}
+			return c.peer == nil || (c.at.open && c.peer.open) // a link counts only between running nodes
 		})
 	}
 	return slices.ContainsFunc(w.cluster(), func(p *process) bool { return !cutOff(p) })
@@ -334,8 +364,14 @@ func (s *search) hasLostFrames() bool {
 		if f.until >= s.from {
 			during++
 		}
-		own := s.entry != nil && (f.from == s.entry.id || f.to == s.entry.id)
-		return during >= manyFrames || (f.until >= s.from && f.request && own) || (s.delay && f.until >= s.from-3*s.world.plan.cluster.tick)
+		isAtEntry := s.entry != nil && (f.from == s.entry.id || f.to == s.entry.id)
+		switch {
+		case during >= manyFrames: // the retransmissions add up
+			return true
+		case f.until >= s.from && f.request && isAtEntry: // it may have carried this request or its response
+			return true
+		}
+		return s.delay && f.until >= s.from-3*s.world.plan.cluster.tick
 	})
 }
 

@@ -12,7 +12,9 @@ import (
 
 // isAtLimit reports whether a request was rejected for a size that was reached.
 func (a *availability) isAtLimit(op *operation) bool {
-	w, key, call := a.world, op.Request.Resource().Key(), time.Duration(op.Call)
+	w := a.world
+	key := op.Request.Resource().Key()
+	call := time.Duration(op.Call)
 	switch err := op.unavailable; {
 	case op.client.judgesLimits:
 		return namesSharedLimit(err)

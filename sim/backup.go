@@ -54,7 +54,8 @@ var faultBackup = &faultKind{
 func (p *Plan) backupSteps() (steps []FaultEvent) {
 	r := engine.NewRandom(p.environment(), "backups")
 	for at := time.Second; p.backups > 0; {
-		if at += r.Spread(p.backups) + time.Millisecond; at >= p.idle.from && at < p.idle.until {
+		at += r.Spread(p.backups) + time.Millisecond
+		if at >= p.idle.from && at < p.idle.until {
 			at += p.idle.until - p.idle.from
 		}
 		if at >= p.Chaos {
@@ -119,7 +120,9 @@ func (b *backups) run(p *process, kind backupKind, then func(error)) {
 	w := b.world
 	var file bytes.Buffer
 	var barrier uint64
-	since, lost, before := w.Now(), w.faults.nodesWithLoss(), b.committed()
+	since := w.Now()
+	lost := w.faults.nodesWithLoss()
+	before := b.committed()
 
 	b.running++
 	w.operator.runAt(p, "backup", time.Minute, func(ctx context.Context, at *process) (err error) {
@@ -147,7 +150,8 @@ type committedState struct {
 }
 
 func (b *backups) committed() []committedState {
-	w, log := b.world, b.world.seen.Log
+	w := b.world
+	log := b.world.seen.Log
 	all := make([]committedState, w.plan.cluster.shards)
 	for shard := range all {
 		all[shard] = committedState{
@@ -199,7 +203,8 @@ func (b *backups) check(by *process, barrier uint64, file []byte, began time.Dur
 				return
 			}
 			w.probe(probePartialBackup)
-			at, included = before[shard].end, true
+			at = before[shard].end
+			included = true
 		} else if included {
 			before[shard].checkIncluded(&a, at, w.seen.Log.Rollbacks)
 		}
@@ -241,7 +246,8 @@ func (b *backups) checkPartialFailure(at *process, since time.Duration, err erro
 func (p *Plan) withAllShards(barrier []model.Position) []model.Position {
 	barrier = append(barrier, make([]model.Position, p.cluster.shards-len(barrier))...)
 	for shard := range barrier {
-		barrier[shard].Shard, barrier[shard].Read = uint32(shard), true
+		barrier[shard].Shard = uint32(shard)
+		barrier[shard].Read = true
 	}
 	return barrier
 }
@@ -316,7 +322,8 @@ func newRepositories() repositories {
 // write makes a full or an incremental backup.
 func (b *backups) write(ctx context.Context, at *process, file *bytes.Buffer, kind backupKind) (barrier uint64, err error) {
 	req := daemon.BackupRequest{Scope: gather.Scope{Partial: kind == partialBackup, Sends: true, Extended: true}}
-	r, id := &b.repositories, at.daemon.Peers.Cluster()
+	r := &b.repositories
+	id := at.daemon.Peers.Cluster()
 	r.turn++
 	if kind != usualBackup || r.locked || r.turn%4 == 0 {
 		barrier, err = at.daemon.Backup(ctx, file, req)
@@ -367,7 +374,8 @@ func (r *repositories) used(queues []string) repository.Memory {
 	}
 	m.Flush()
 
-	dir, h := repository.Memory{}, backup.Header{ID: strings.Repeat("0", 32)}
+	dir := repository.Memory{}
+	h := backup.Header{ID: strings.Repeat("0", 32)}
 	write := func(base *backup.Base) (file bytes.Buffer) {
 		_, err := backup.Write(&file, h, []backup.Part{backup.Local([]*queue.Machine{m}, nil)}, backup.Options{Base: base})
 		checkRepository(err)
@@ -402,7 +410,8 @@ func (r *repositories) prune(dir repository.Memory) {
 	checkRepository(err)
 
 	var file bytes.Buffer
-	if checkRepository(p.Extract(pinned, &file)); !bytes.Equal(file.Bytes(), r.files[p.Header.ID]) {
+	checkRepository(p.Extract(pinned, &file))
+	if !bytes.Equal(file.Bytes(), r.files[p.Header.ID]) {
 		engine.Violate(model.NoSilentCorruption, "", "restore point %s has changed, or is from a failed backup", p.Name)
 	}
 }

@@ -148,7 +148,8 @@ func (i *importJob) isDrill() bool { return i.world.plan.drills && i.step.Delay 
 
 // run runs the command at a node, and then at others until it has succeeded twice.
 func (i *importJob) run(p *process) {
-	w, since := i.world, i.world.Now()
+	w := i.world
+	since := i.world.Now()
 	var got backup.Restored
 	i.running = true
 
@@ -158,8 +159,10 @@ func (i *importJob) run(p *process) {
 		i.checkFailure(at, since, err)
 		return err
 	}, func(err error) {
-		i.running, i.submitted = false, w.Now()
-		if i.checkCounts(got, err); err == nil {
+		i.running = false
+		i.submitted = w.Now()
+		i.checkCounts(got, err)
+		if err == nil {
 			wasOld := slices.Max(w.seen.Formats.Format5At[:w.plan.cluster.first()]) > since-w.plan.failover()
 			i.forgot = i.forgot || (got.Forgotten > 0 && wasOld)
 			i.succeed()
@@ -182,7 +185,8 @@ func (i *importJob) importAt(ctx context.Context, at *process) (sum backup.Resto
 	for _, selection := range i.selections() {
 		in := &upload{ctx: ctx, at: at, rest: i.file, piece: len(i.file)/uploadPieces + 1}
 		if i.successes == 0 {
-			in.pause, in.mayEnd = i.step.Duration/uploadPieces, i.meetsSplit
+			in.pause = i.step.Duration / uploadPieces
+			in.mayEnd = i.meetsSplit
 		}
 
 		selection.OverwriteSettings = i.isDrill() // some queues exist with other settings
@@ -201,7 +205,8 @@ func (i *importJob) importAt(ctx context.Context, at *process) (sum backup.Resto
 func (i *importJob) selections() []backup.Selection {
 	var names []string
 	for _, q := range i.content.Queues {
-		if names = append(names, q.Name); inspect.Attribute(q.Attributes, wire.AttrRedrivePolicy) != "" {
+		names = append(names, q.Name)
+		if inspect.Attribute(q.Attributes, wire.AttrRedrivePolicy) != "" {
 			return []backup.Selection{{}}
 		}
 	}
@@ -219,7 +224,8 @@ func (i *importJob) succeed() {
 		i.complete = append(i.complete, lastPosition(log))
 	}
 
-	if i.successes++; i.isDone() {
+	i.successes++
+	if i.isDone() {
 		w.backups.repeatUntil(func() bool { return i.verified }, func() {})
 	}
 }
@@ -365,7 +371,8 @@ func (i *importJob) copyContent(
 	for ; len(messages) > 0 && end.Messages < i.step.Count; end.Messages++ {
 		m := *messages[end.Messages*len(messages)/i.step.Count]
 		m = i.copyMessage(m, end.Messages, retentions[m.Queue])
-		lines, hasMessages[m.Queue] = append(lines, backupLine("message", m)...), true
+		lines = append(lines, backupLine("message", m)...)
+		hasMessages[m.Queue] = true
 	}
 
 	for _, s := range sends {
@@ -379,7 +386,9 @@ func (i *importJob) copyContent(
 }
 
 func (i *importJob) setFile(lines []byte, end backup.Summary, err error) {
-	if i.file, i.began = sealBackup(lines, end), i.world.Now(); err == nil {
+	i.file = sealBackup(lines, end)
+	i.began = i.world.Now()
+	if err == nil {
 		i.content, err = readBackup(i.file)
 	}
 
@@ -419,15 +428,19 @@ func importedID(number int) string { return fmt.Sprintf("00000000-0000-4000-8000
 
 // copyMessage gives a message a unique identity, because the checkers tell messages apart by ID and body.
 func (i *importJob) copyMessage(m queue.BackupMessage, number int, retention wire.Time) queue.BackupMessage {
-	delay, isScheduled := m.Due-m.Sent, m.IsScheduled()
+	delay := m.Due - m.Sent
+	isScheduled := m.IsScheduled()
 	if isScheduled { // until the end, Sent is the start of the retention period
 		m.Sent = i.world.machine(i.step.Node).hardware.wall() + 3000
 	}
 	if i.step.Delay > 0 {
-		m.Sent, m.FirstSent = i.world.machine(i.step.Node).hardware.wall()+wire.Time(i.step.Delay.Milliseconds())-retention, 0
+		m.Sent = i.world.machine(i.step.Node).hardware.wall() + wire.Time(i.step.Delay.Milliseconds()) - retention
+		m.FirstSent = 0
 	}
 	if number%9 == 8 {
-		m.Sent, m.FirstSent, i.expired = m.Sent-retention-wire.Time((365*24*time.Hour).Milliseconds()), 0, i.expired+1
+		m.Sent -= retention + wire.Time((365 * 24 * time.Hour).Milliseconds())
+		m.FirstSent = 0
+		i.expired++
 	}
 
 	if isScheduled {
@@ -437,7 +450,8 @@ func (i *importJob) copyMessage(m queue.BackupMessage, number int, retention wir
 	}
 
 	number += slices.Index(i.world.imports.jobs, i) * mostImported
-	m.Queue, m.ID = i.rename(m.Queue), importedID(number)
+	m.Queue = i.rename(m.Queue)
+	m.ID = importedID(number)
 	m.Body = fmt.Sprintf("m-%d-%d", importClient, number)
 	if m.DeduplicationID != "" {
 		m.DeduplicationID = m.ID

@@ -75,9 +75,11 @@ func (all *imports) requests() (ops []model.Operation) {
 			}
 		default:
 			_, redirected := c.Response.(*model.Redirect)
-			began, isImport := restoringSince, queue.IsImport(c.Request)
+			began := restoringSince
+			isImport := queue.IsImport(c.Request)
 			if i := all.jobOf(c.Request.Resource().Name); i != nil {
-				began, isImport = int64(i.began), true
+				began = int64(i.began)
+				isImport = true
 			}
 			if isImport && isDefinition(r) && c.Err == nil && !redirected {
 				ops = append(ops, model.Operation{
@@ -136,7 +138,8 @@ func (all *imports) checkBatch(e event.Command) {
 		return
 	}
 
-	bytes, limit := 0, importWindowSizes*all.world.plan.importWindow
+	bytes := 0
+	limit := importWindowSizes * all.world.plan.importWindow
 	for _, t := range cmd.Transfers {
 		bytes += len(t.Body())
 	}
@@ -170,7 +173,8 @@ func (i *importJob) checkFailure(at *process, since time.Duration, err error) {
 
 // checkCounts checks what an attempt reports. A failed attempt may have restored more messages than it knows of.
 func (i *importJob) checkCounts(got backup.Restored, err error) {
-	queues, messages := len(i.content.Queues), len(i.content.Messages)
+	queues := len(i.content.Queues)
+	messages := len(i.content.Messages)
 	i.reported += got.Messages
 
 	wrong := ""
@@ -201,7 +205,8 @@ func (all *imports) checkBackup(a *model.Backup) {
 		isLater := i.complete != nil
 		var now wire.Time
 		for shard, at := range i.complete {
-			isLater, now = isLater && a.Barrier[shard].Index >= at.Index, max(now, a.Barrier[shard].Time)
+			isLater = isLater && a.Barrier[shard].Index >= at.Index
+			now = max(now, a.Barrier[shard].Time)
 		}
 		if !isLater {
 			continue
@@ -213,9 +218,12 @@ func (all *imports) checkBackup(a *model.Backup) {
 		i.checkTopics(a)
 
 		for _, s := range i.content.Sends {
+			if !a.HasSends || (s.Sequence != "" && !a.HasTopicSends) { // the backup's format lacks such IDs
+				continue
+			}
 			has := func(got model.BackupSend) bool { got.Sent = s.Sent; return got == s } // a shard with an earlier time moves it
 			isLive := s.DeduplicationID == "" || s.Sent+wire.Time((dedup-all.world.faults.tolerance()).Milliseconds()) > now
-			if a.HasSends && (s.Sequence == "" || a.HasTopicSends) && isLive && !i.forgot && !slices.ContainsFunc(a.Sends, has) {
+			if isLive && !i.forgot && !slices.ContainsFunc(a.Sends, has) {
 				engine.Violate(model.AtMostOnce, s.Queue, "imported deduplication ID %q is missing from %s", s.DeduplicationID, a.Name)
 			}
 		}
@@ -256,7 +264,8 @@ func (i *importJob) checkMessages(want model.BackupQueue, a *model.Backup, now w
 	seconds, _ := strconv.Atoi(inspect.Attribute(want.Attributes, wire.AttrMessageRetentionPeriod))
 
 	for _, m := range i.content.Messages {
-		start, isScheduled := m.Sent, m.Due-m.Sent > wire.MaxDelaySeconds*1000
+		start := m.Sent
+		isScheduled := m.Due-m.Sent > wire.MaxDelaySeconds*1000
 		if isScheduled {
 			start = m.Due
 		}

@@ -42,7 +42,8 @@ func headerOf(file []byte) (h backup.Header) {
 // checkCorruptBackup checks that a file is rejected after one random change.
 func checkCorruptBackup(file []byte, r engine.Random) {
 	lines := slices.Collect(bytes.Lines(bytes.Clone(file)))
-	at, change := oneOf(r, 0, r.IntN(len(lines)), r.IntN(len(lines)), len(lines)-1), ""
+	at := oneOf(r, 0, r.IntN(len(lines)), r.IntN(len(lines)), len(lines)-1)
+	var change string
 
 	switch r.IntN(4) {
 	case 0:
@@ -100,7 +101,8 @@ func (i *importJob) rehearse(ctx context.Context, at *process) error {
 		engine.Violate(model.AtMostOnce, "", "the dry run of an import has changed a queue or topic")
 	}
 
-	lines, some := backupLine("archive", headerOf(i.file)), i.content.Queues[:len(i.content.Queues)/2]
+	lines := backupLine("archive", headerOf(i.file))
+	some := i.content.Queues[:len(i.content.Queues)/2]
 	for _, q := range some {
 		outdated := q.Attributes.Without(wire.AttrRedrivePolicy).With(wire.AttrVisibilityTimeout, "4321")
 		lines = append(lines, backupLine("queue", queue.BackupQueue{Name: q.Name, Attributes: outdated})...)
@@ -112,7 +114,8 @@ func (i *importJob) rehearse(ctx context.Context, at *process) error {
 // tryWrongFiles imports each kind of file that lacks a waiting shard. The import must report that, and leave the shard waiting. So must an
 // import of one queue from the right file.
 func (r *restores) tryWrongFiles(ctx context.Context, at *process, right []byte) error {
-	shard, h := oneOf(r.random, r.waiting()...), headerOf(right)
+	shard := oneOf(r.random, r.waiting()...)
+	h := headerOf(right)
 	h.Format = 3
 	foreign, definitions := h, h
 	foreign.Cluster[0]++

@@ -60,7 +60,9 @@ func newImportTrial(w *World) *importTrial {
 		backupLine("queue", queue.BackupQueue{Name: trialQueue}),
 	}
 
-	stored, large, end := bytes.Join(t.lines, nil), r.IntN(trialMessages), backup.Summary{Queues: 1, Messages: trialMessages}
+	stored := bytes.Join(t.lines, nil)
+	large := r.IntN(trialMessages)
+	end := backup.Summary{Queues: 1, Messages: trialMessages}
 	for i := range trialMessages {
 		padding := oneOf(r, 0, 100, 700)
 		if i == large && w.plan.link.Bandwidth == 0 { // longer than the reader's buffer
@@ -85,7 +87,9 @@ func newImportTrial(w *World) *importTrial {
 
 		body := fmt.Sprintf("m-%d-%d-%s", importClient, number, strings.Repeat(inspect.Padding, padding))
 		m.Sealed = []byte(encrypted(body))
-		if t.messages, stored = append(t.messages, m), append(stored, backupLine("message", m)...); i%3 == 2 {
+		t.messages = append(t.messages, m)
+		stored = append(stored, backupLine("message", m)...)
+		if i%3 == 2 { // the file has it in plain text
 			m.Body, m.Sealed = body, nil
 		}
 		t.lines = append(t.lines, backupLine("message", m))
@@ -106,7 +110,8 @@ func importTrialPhase(w *World) {
 	t := newImportTrial(w)
 	w.imports.jobs = append(w.imports.jobs, &t.importJob)
 
-	lost, done := importKeys(t.messages[3*t.random.IntN(all/3)].Sealed), t.random.Between(1, all-1)
+	lost := importKeys(t.messages[3*t.random.IntN(all/3)].Sealed)
+	done := t.random.Between(1, all-1)
 	t.expect(backup.Selection{DryRun: true}, lost, backup.Counts{Messages: all, Stored: all}, errLostKey.Error())
 	t.interrupt(done)
 
@@ -170,7 +175,8 @@ func (t *importTrial) expect(s backup.Selection, keys importKeys, want backup.Co
 		return err
 	})
 
-	remarks, bytes := slices.Concat(got.Problems, got.Warnings), uint64(0)
+	remarks := slices.Concat(got.Problems, got.Warnings)
+	bytes := uint64(0)
 	for _, m := range t.messages[want.Skipped:] {
 		bytes += uint64(len(m.Sealed))
 	}

@@ -64,7 +64,8 @@ func (p *process) rebuild() {
 	p.crash("rebuilt")
 	p.restore(emptyDisk())
 	p.wiped()
-	if p.world.bootstraps.rebuilt[p] = true; !p.world.plan.joins(p.id) {
+	p.world.bootstraps.rebuilt[p] = true
+	if !p.world.plan.joins(p.id) {
 		p.loss = &dataLoss{expected: identity.ErrDataLost, mustBeNoticed: true, abandoned: true}
 	}
 }
@@ -78,8 +79,10 @@ func (p *process) search() daemon.Search {
 }
 
 func (f *faults) rebuildBootstrapMembers(e FaultEvent) {
-	w, r := f.world, engine.NewRandom(f.world.plan.environment(), "rebuild")
-	members, others := w.processes[:w.plan.cluster.nodes], outgrowBootstrapMembers(w)
+	w := f.world
+	r := engine.NewRandom(f.world.plan.environment(), "rebuild")
+	members := w.processes[:w.plan.cluster.nodes]
+	others := outgrowBootstrapMembers(w)
 	if others == nil {
 		return
 	}
@@ -106,7 +109,8 @@ func (f *faults) rebuildBootstrapMembers(e FaultEvent) {
 
 	if r.Chance(30) {
 		w.network.partition(func(from, to int) bool { return from < len(members) != (to < len(members)) })
-		if start(); withJoin {
+		start()
+		if withJoin {
 			w.Until(w.Now()+longSilence, nil)
 		} else {
 			w.bootstraps.awaitSecond()
@@ -114,7 +118,8 @@ func (f *faults) rebuildBootstrapMembers(e FaultEvent) {
 		w.network.heal(func(int) bool { return true })
 	}
 
-	if start(); withJoin {
+	start()
+	if withJoin {
 		f.interrupt(others, r)
 	}
 
@@ -140,7 +145,8 @@ func isNear(p, q *process) bool {
 // outgrowBootstrapMembers adds spare machines to the cluster, and removes all others. It returns the remaining ones, or nil if they would
 // be too few.
 func outgrowBootstrapMembers(w *World) []*process {
-	c, o := &w.plan.cluster, w.operator
+	c := &w.plan.cluster
+	o := w.operator
 	spares := slices.DeleteFunc(slices.Clone(w.processes[c.nodes:]), func(p *process) bool { return p.retired })
 	needed := max(1, c.placement.replicas)
 	if len(spares) < needed {

@@ -128,7 +128,8 @@ func (g *groupLog) noteEntry(e event.Entry) {
 		return
 	}
 
-	p, next := g.world.machine(e.Machine), entryRecord{logBytes: g.entries[len(g.entries)-1].logBytes}
+	p := g.world.machine(e.Machine)
+	next := entryRecord{logBytes: g.entries[len(g.entries)-1].logBytes}
 	if r := p.member(g.group).replica; r != nil {
 		next.before = backlogOf(r)
 	}
@@ -149,13 +150,17 @@ func (g *groupLog) bytes(after, through uint64) uint64 {
 }
 
 func (g *groupLog) noteRound(e event.Progress) {
-	w, p, s, r := g.world, g.world.machine(e.Machine), e.Status, g.copies[e.Machine-1]
+	w := g.world
+	p := g.world.machine(e.Machine)
+	s := e.Status
+	r := g.copies[e.Machine-1]
 	if r == nil || s.Last > r.last {
 		g.reached[s.Member.Node()] = max(g.reached[s.Member.Node()], s.Last)
 	}
 
 	if s.Failed != nil || s.Diverged || p.hasLostData() || p.hasForked(e.Shard) {
-		if g.copies[e.Machine-1] = nil; s.Leader == s.Member.Node() { // its truncations and snapshots go unrecorded
+		g.copies[e.Machine-1] = nil
+		if s.Leader == s.Member.Node() { // its truncations and snapshots go unrecorded
 			g.leaderStart = max(g.leaderStart, s.Applied)
 		}
 		return
@@ -168,7 +173,9 @@ func (g *groupLog) noteRound(e event.Progress) {
 
 	r.checkTruncation()
 	if s.Last != r.last || s.Applied != r.applied {
-		r.last, r.applied, r.progressAt = s.Last, s.Applied, w.Now()
+		r.last = s.Last
+		r.applied = s.Applied
+		r.progressAt = w.Now()
 		r.noteCaughtUp()
 	}
 
@@ -207,7 +214,8 @@ const retransmitTicks = 30
 
 // checkProgress checks that a member which lacks committed entries keeps receiving them, or a snapshot.
 func (r *replicaCopy) checkProgress() {
-	w, l := r.world, r.leader()
+	w := r.world
+	l := r.leader()
 	if l == nil || !l.status.Members.Has(r.id) || r.applied >= l.applied || !r.at.open || !r.at.daemon.Settings.View().Confirmed {
 		r.progressAt = w.Now()
 		return
@@ -236,7 +244,10 @@ func (w *World) wasSteady(p, q *process, since time.Duration) bool {
 
 	isOne := func(m *process) bool { return m == p || m == q }
 	return !slices.ContainsFunc(w.causes.all, func(c *cause) bool {
-		if c.to <= since || c.kind() == lagging || c.kind() == lowSpace || !isOne(c.at) || (c.peer != nil && !isOne(c.peer)) {
+		switch {
+		case c.to <= since, c.kind() == lagging, c.kind() == lowSpace: // it had ended, or does not count
+			return false
+		case !isOne(c.at), c.peer != nil && !isOne(c.peer): // it hit another machine or link
 			return false
 		}
 		// The record ends a downtime only at a sample after the node's admission.

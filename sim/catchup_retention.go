@@ -60,7 +60,8 @@ func fieldIndex(t reflect.Type, path ...string) (index []int) {
 		if !found {
 			panic(t.String() + " has no field " + name)
 		}
-		t, index = f.Type, append(index, f.Index...)
+		t = f.Type
+		index = append(index, f.Index...)
 	}
 	return index
 }
@@ -95,7 +96,9 @@ func (r *replicaCopy) otherMembers(yield func(node.NodeID) bool) {
 
 // checkTruncation judges the truncation in a replica's latest round of work, if there was one.
 func (r *replicaCopy) checkTruncation() {
-	w, s, start := r.world, r.status, r.readStart()
+	w := r.world
+	s := r.status
+	start := r.readStart()
 	r.wasSole = r.wasSole || len(s.Members.Voters) == 1
 
 	if start > r.start && !w.hooks.firedWithin(0, hook.TruncateLog, s.Shard) {
@@ -111,7 +114,8 @@ func (r *replicaCopy) checkTruncation() {
 	}
 
 	if start != r.start {
-		r.start, r.surplusSince = start, 0
+		r.start = start
+		r.surplusSince = 0
 		r.readHints()
 	}
 
@@ -122,7 +126,8 @@ func (r *replicaCopy) checkTruncation() {
 
 // checkCutOff checks the reason for which a replica has just truncated the next entry that a member needs.
 func (r *replicaCopy) checkCutOff(id node.NodeID) {
-	w, applied := r.world, r.status.Applied
+	w := r.world
+	applied := r.status.Applied
 	earlier, wasMember := r.hints[id]
 	has := min(r.reached[id], cmp.Or(earlier, r.start), cmp.Or(r.readHint(id), r.start))
 	if !wasMember || has < r.start || !r.hadRoom(w.Now()) {
@@ -134,7 +139,8 @@ func (r *replicaCopy) checkCutOff(id node.NodeID) {
 		size = min(size, r.entries[i].before.size(leastOverhead))
 	}
 
-	if w.probe(probeMemberCutOff); applied-has <= w.plan.cluster.retain && r.bytes(has, applied) < size {
+	w.probe(probeMemberCutOff)
+	if applied-has <= w.plan.cluster.retain && r.bytes(has, applied) < size {
 		w.findings.Unavailable("", "node %d has truncated the log of %v that member %d needs: %d entries of %d bytes, for %d bytes of messages",
 			r.at.id, model.Shard(r.group), id, applied-has, r.bytes(has, applied), size)
 	}
@@ -144,7 +150,8 @@ func (b backlog) size(overhead uint64) uint64 { return b.bytes + overhead*b.mess
 
 // checkRelease checks that a log is bounded at all times: beyond what members need, it has the kept entries and two checkpoint intervals.
 func (r *replicaCopy) checkRelease() {
-	w, c := r.world, &r.world.plan.cluster
+	w := r.world
+	c := &r.world.plan.cluster
 	if r.wasSole || r.bytes(r.start+c.keep, r.applied) <= 2*uint64(c.checkpoint) || r.isStartNeeded() {
 		r.surplusSince = 0
 		return
@@ -175,12 +182,16 @@ func (r *replicaCopy) isStartNeeded() bool {
 // checkHints checks that a voter learns the positions of the others within the failover time, and that a leader reports no catch-up for a
 // voter that has lacked nothing for as long.
 func (r *replicaCopy) checkHints() {
-	w, l, since, marks := r.world, r.leader(), r.markedAt, r.marks
+	w := r.world
+	l := r.leader()
+	since := r.markedAt
+	marks := r.marks
 	if w.Now() < since+w.plan.failover() {
 		return
 	}
 
-	r.markedAt, r.marks = w.Now(), make([]uint64, len(r.copies))
+	r.markedAt = w.Now()
+	r.marks = make([]uint64, len(r.copies))
 	isInTouch := func(m *replicaCopy) bool {
 		return l.status.Members.Has(m.id) && l.status.Members.IsVoter(m.id.Node()) && l.couldReplicate(m, since-settling) &&
 			!w.causes.lostBetween(l.at, m.at, r.group, since-settling) && w.causes.votersSince(r.status.Shard) < since
@@ -191,7 +202,8 @@ func (r *replicaCopy) checkHints() {
 			continue
 		}
 
-		if r.marks[i] = m.applied; marks == nil {
+		r.marks[i] = m.applied
+		if marks == nil {
 			continue
 		}
 

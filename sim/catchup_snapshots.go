@@ -50,7 +50,9 @@ func (r *replicaCopy) noteTerm(term uint64) {
 		return
 	}
 
-	r.term, r.ledSince, r.followers = term, r.world.Now(), map[node.MemberID]*follower{}
+	r.term = term
+	r.ledSince = r.world.Now()
+	r.followers = map[node.MemberID]*follower{}
 	for _, m := range r.copies {
 		if m != nil && r.status.Members.Has(m.id) {
 			r.follower(m.id).has = min(m.applied, m.last)
@@ -85,7 +87,9 @@ func (r *replicaCopy) noteCaughtUp() {
 
 // checkSnapshot judges a snapshot that a leader begins to send.
 func (r *replicaCopy) checkSnapshot(to node.MemberID) {
-	w, s, receiver := r.world, r.state.BasicStatus(), r.copyOf(to)
+	w := r.world
+	s := r.state.BasicStatus()
+	receiver := r.copyOf(to)
 	r.noteTerm(s.Term)
 
 	f := r.follower(to)
@@ -96,7 +100,8 @@ func (r *replicaCopy) checkSnapshot(to node.MemberID) {
 	if receiver == nil || !receiver.responded || s.Failed != nil {
 		return
 	}
-	f.snapshot.receiver, f.snapshot.caughtUp = receiver, receiver.last >= r.readStart()
+	f.snapshot.receiver = receiver
+	f.snapshot.caughtUp = receiver.last >= r.readStart()
 	if f.has >= r.readStart() {
 		w.findings.Unavailable("", "node %d sends a snapshot of %v to node %d, which has entry %d, although its log continues from entry %d",
 			r.at.id, model.Shard(r.group), receiver.at.id, f.has, r.readStart())
@@ -105,7 +110,8 @@ func (r *replicaCopy) checkSnapshot(to node.MemberID) {
 	if previous == nil || previous.caughtUp {
 		return
 	}
-	if w.probe(probeSnapshotRepeated); !r.mayRepeat(previous, receiver) {
+	w.probe(probeSnapshotRepeated)
+	if !r.mayRepeat(previous, receiver) {
 		w.findings.Unavailable("", "node %d sends another snapshot of %v to node %d, although no fault has spoiled that of %v", r.at.id,
 			model.Shard(r.group), receiver.at.id, model.TrueTime(previous.began))
 	}
@@ -130,24 +136,36 @@ const maxRepeats = 3
 
 // checkChunk checks that a leader repeats a chunk only if it, or its acknowledgement, may be lost or late.
 func (r *replicaCopy) checkChunk(e event.Chunk) {
-	w, id := r.world, r.status.Members.ID(e.To)
-	f, to := r.followers[id], r.copyOf(id)
+	w := r.world
+	id := r.status.Members.ID(e.To)
+	f := r.followers[id]
+	to := r.copyOf(id)
 	if f == nil || f.snapshot == nil {
 		return
 	}
 
-	t, isSameRound := f.snapshot, f.snapshot.chunkAt == w.Now()
-	if t.chunkAt = w.Now(); e.Number >= t.chunks {
+	t := f.snapshot
+	isSameRound := f.snapshot.chunkAt == w.Now()
+	t.chunkAt = w.Now()
+	if e.Number >= t.chunks {
 		t.chunks = e.Number + 1
 		return
 	}
 
 	since := t.began - w.plan.failover()
-	if isSameRound || to == nil || w.hooks.enabled[hook.ResendSnapshotChunk] != nil || w.plan.promptness() >= 3*w.plan.cluster.tick ||
-		to.status.Term != r.term || !to.hadRoom(since) || r.wasDisturbed(to, t.began) {
+	switch {
+	case isSameRound: // this round has been counted
+		return
+	case to == nil, to.status.Term != r.term, !to.hadRoom(since), r.wasDisturbed(to, t.began): // a fault explains it
+		return
+	case w.hooks.enabled[hook.ResendSnapshotChunk] != nil: // a hook forces it
+		return
+	case w.plan.promptness() >= 3*w.plan.cluster.tick: // even a prompt acknowledgement may be too late
 		return
 	}
-	if t.repeats++; t.repeats > maxRepeats {
+
+	t.repeats++
+	if t.repeats > maxRepeats {
 		w.findings.Unavailable("", "node %d sends chunk %d of a snapshot of %v to node %d again, although nothing was lost", r.at.id, e.Number,
 			model.Shard(r.group), to.at.id)
 	}

@@ -66,7 +66,8 @@ func (c *outboxCheck) follow(e event.Command) {
 			if o.settled < o.switchEnd {
 				o.drainedAt = w.Now()
 			}
-			o.settled, o.since = end, w.Now()
+			o.settled = end
+			o.since = w.Now()
 		}
 	}
 
@@ -81,12 +82,14 @@ func (c *outboxCheck) follow(e event.Command) {
 	for _, end := range append([]queue.OutboxPosition{e.Result.Transferred}, e.Result.Deliveries...) {
 		if end.Next > 0 {
 			o := c.outbox(e.Shard, end.To)
-			o.end, o.source = end.Next%transfersPerEpoch, e.Request.Resource().Key()
+			o.end = end.Next % transfersPerEpoch
+			o.source = e.Request.Resource().Key()
 			if wire.IsFIFO(o.source) {
 				o.fifoEnd = o.end
 			}
 			if o.barrier < c.barriers[e.Shard] {
-				o.barrier, o.afterBarrier = c.barriers[e.Shard], end.Next
+				o.barrier = c.barriers[e.Shard]
+				o.afterBarrier = end.Next
 			}
 		}
 	}
@@ -109,7 +112,8 @@ func (c *outboxCheck) checkBarrier(e event.Command) {
 func (c *outboxCheck) outbox(from node.ShardID, to uint32) *outbox {
 	i := slices.IndexFunc(c.outboxes, func(o *outbox) bool { return o.from == from && o.to == to })
 	if i < 0 {
-		i, c.outboxes = len(c.outboxes), append(c.outboxes, &outbox{from: from, to: to, since: c.world.Now(), busySince: c.world.Now()})
+		i = len(c.outboxes)
+		c.outboxes = append(c.outboxes, &outbox{from: from, to: to, since: c.world.Now(), busySince: c.world.Now()})
 	}
 	return c.outboxes[i]
 }
@@ -119,9 +123,12 @@ func (c *outboxCheck) outbox(from node.ShardID, to uint32) *outbox {
 func (c *outboxCheck) checkPace(o *outbox) {
 	w := c.world
 	if o.settled < o.end {
-		since, moved, limit := o.since, uint64(0), w.plan.failover()
+		since := o.since
+		moved := uint64(0)
+		limit := w.plan.failover()
 		if w.Now()-since <= limit {
-			since, moved = o.busySince, o.settled-o.settledBefore
+			since = o.busySince
+			moved = o.settled - o.settledBefore
 			limit += time.Duration(moved) * w.plan.handover()
 		}
 
@@ -136,7 +143,9 @@ func (c *outboxCheck) checkPace(o *outbox) {
 		}
 	}
 
-	o.since, o.busySince, o.settledBefore = w.Now(), w.Now(), o.settled
+	o.since = w.Now()
+	o.busySince = w.Now()
+	o.settledBefore = o.settled
 }
 
 // lateTransfers is an outbox that has been too slow since an instant.
@@ -148,7 +157,8 @@ type lateTransfers struct {
 
 // followOldRoute reports whether they have kept their order behind transfers from before a split, whose pace is checked too.
 func (l lateTransfers) followOldRoute() bool {
-	plan, lane := &l.world.plan, l.box.to-queue.TargetShard(l.box.to)
+	plan := &l.world.plan
+	lane := l.box.to - queue.TargetShard(l.box.to)
 	recently := max(l.since, l.world.Now()-plan.failover())
 	for shard := queue.TargetShard(l.box.to); int(shard) >= plan.cluster.first(); {
 		shard = plan.sharding().Parent(shard)
@@ -162,25 +172,37 @@ func (l lateTransfers) followOldRoute() bool {
 
 // wereHindered looks back by two call timeouts, after which a leader retries a transfer that a fault has hit.
 func (l lateTransfers) wereHindered() bool {
-	w, o, target := l.world, l.box, queue.TargetShard(l.box.to)
+	w := l.world
+	o := l.box
+	target := queue.TargetShard(l.box.to)
 	w.causes.update()
 
-	areCopies, recently := target != o.to, l.since-w.plan.handover()
+	areCopies := target != o.to
+	recently := l.since - w.plan.handover()
 	q := inquiry{from: l.since - 2*w.plan.cluster.callTimeout, to: w.Now(), delay: true, send: areCopies}
 	q.entry = w.machine(w.seen.Leaders.Latest[o.from])
 
 	hasNewLeader := func(shard int) bool {
 		return slices.ContainsFunc(w.causes.shards[shard].leaders, func(l leadership) bool { return l.expected && l.from >= q.from })
 	}
-	return w.causes.find(int(o.from), q) != "" || w.causes.find(int(target), q) != "" || l.routes.mayAwaitOldShard(o.from, target, q) ||
-		hasNewLeader(int(o.from)) || hasNewLeader(int(target)) || w.disaster.running ||
-		w.splits.cutovers.wasFrozen("", inquiry{from: recently, to: q.to, delay: true}) ||
-		(l.needNewerFormat() && w.causes.mayHaveOldFormat())
+	switch {
+	case w.causes.find(int(o.from), q) != "", w.causes.find(int(target), q) != "": // a fault at either end
+		return true
+	case l.routes.mayAwaitOldShard(o.from, target, q): // they may wait for the shard from which the target was split
+		return true
+	case hasNewLeader(int(o.from)), hasNewLeader(int(target)), w.disaster.running: // a change of leader, or a recovery
+		return true
+	case w.splits.cutovers.wasFrozen("", inquiry{from: recently, to: q.to, delay: true}): // a cutover
+		return true
+	}
+	return l.needNewerFormat() && w.causes.mayHaveOldFormat()
 }
 
 // needNewerFormat reports whether the target was too old for copies, or for the original send time that a FIFO message may have.
 func (l lateTransfers) needNewerFormat() bool {
-	o, formats, target := l.box, l.world.seen.Formats, queue.TargetShard(l.box.to)
+	o := l.box
+	formats := l.world.seen.Formats
+	target := queue.TargetShard(l.box.to)
 	if target != o.to {
 		return formats.Format4At[target] > l.since
 	}

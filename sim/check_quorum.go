@@ -34,9 +34,11 @@ func (c *quorumCheck) check(w *World, e event.Entry) {
 
 	members := w.machine(e.Machine).member(int(e.Shard)).replica.BasicStatus().Members
 	if !slices.Equal(members.Voters, c.members.Voters) {
-		c.former, c.lastFormer = c.members, 0
+		c.former = c.members
+		c.lastFormer = 0
 	}
-	c.applied, c.members = e.Index, members
+	c.applied = e.Index
+	c.members = members
 
 	formerMayCommit := c.lastFormer == 0 || e.Index <= c.lastFormer
 	if !w.quorumHasSynced(members, e) && !(formerMayCommit && w.quorumHasSynced(c.former, e)) {

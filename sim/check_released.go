@@ -37,17 +37,29 @@ type missingRelease struct {
 
 // wasPrevented reports whether the leader or the entry node may have missed the result, or had no time to release the messages.
 func (m missingRelease) wasPrevented() bool {
-	w, op := m.world, m.op
-	at, taken := w.seen.Log.All[m.commit].At, w.seen.Log.AppliedAt[m.commit]
+	w := m.world
+	op := m.op
+	at := w.seen.Log.All[m.commit].At
+	taken := w.seen.Log.AppliedAt[m.commit]
 	q := op.inquiry(time.Duration(op.Call), max(taken, op.settledAt)+w.plan.cluster.callTimeout)
-	q.delay, q.balanced, q.send = true, false, true
+	q.delay = true
+	q.balanced = false
+	q.send = true
 
 	leader := w.byNode(node.NodeID(at.Proposer))
 	exited := func(f *cause) bool {
 		return f.what == downtime && (f.at == leader || f.at == op.node) && q.from <= f.from && f.from <= q.to
 	}
-	return q.to > w.Now() || slices.ContainsFunc(w.causes.all, exited) || (!w.plan.faultFree && w.oracle.causeOf(op, q) != "") ||
-		(w.oracle.meetsLeaderChange(op, q) && leader.restored[at.Shard] >= taken)
+	switch {
+	case q.to > w.Now(): // the run ended before the release was due
+		return true
+	case slices.ContainsFunc(w.causes.all, exited): // the leader or the entry node has exited
+		return true
+	case !w.plan.faultFree && w.oracle.causeOf(op, q) != "": // a fault may have failed the release
+		return true
+	}
+	// A deposed leader that installs a snapshot never learns the result.
+	return w.oracle.meetsLeaderChange(op, q) && leader.restored[at.Shard] >= taken
 }
 
 // isStranded reports whether a message that a command took for an abandoned receive has stayed hidden without an excuse.
@@ -56,8 +68,8 @@ func isStranded(w *World, commit int, m wire.Message) bool {
 	req := log.All[commit].Request.(*wire.ReceiveMessageRequest)
 	return !released(log.All[commit+1:], m.ReceiptHandle) && !slices.ContainsFunc(w.clients.history, func(op *operation) bool {
 		r, ok := op.Request.(*wire.ReceiveMessageRequest)
-		return ok && op.Unknown && r.Name == req.Name && r.ReceiveRequestAttemptID == req.ReceiveRequestAttemptID &&
-			op.wasPending(0, log.AppliedAt[commit]) && isExcused(w, missingRelease{w, commit, op})
+		isSameReceive := ok && r.Name == req.Name && r.ReceiveRequestAttemptID == req.ReceiveRequestAttemptID
+		return isSameReceive && op.Unknown && op.wasPending(0, log.AppliedAt[commit]) && isExcused(w, missingRelease{w, commit, op})
 	})
 }
 
@@ -90,7 +102,9 @@ func neverReleased(w *World) *model.Violation {
 // hiddenByLoad finds a message that a receive took but that was neither written to a client nor released, or one that reached the
 // dead-letter queue although no consumer saw it.
 func hiddenByLoad(w *World) *model.Violation {
-	heavy, history, log := w.plan.load.heavy, w.clients.history, w.seen.Log.All
+	heavy := w.plan.load.heavy
+	history := w.clients.history
+	log := w.seen.Log.All
 	written, seen := map[string]bool{}, map[string]bool{} // by handle, and by message ID
 	for _, op := range history {
 		for _, m := range inspect.Received(op.result.Response) {

@@ -16,7 +16,8 @@ import (
 
 // checkSpace checks "Full disks" of docs/overload.md. It returns the promise that is in force while a node is low on space.
 func checkSpace(w *World) *promise[*process] {
-	low, full := newBootPromise(w, model.Live, "it ran low on disk space"), newBootPromise(w, model.NoSilentCorruption, "its disk filled up")
+	low := newBootPromise(w, model.Live, "it ran low on disk space")
+	full := newBootPromise(w, model.NoSilentCorruption, "its disk filled up")
 	w.on.spaceReported.Subscribe(func(p *process) {
 		low.follow(p, p.disk.Space() != node.SpaceOK)
 		full.follow(p, p.disk.Space() == node.SpaceFull)
@@ -39,13 +40,20 @@ func checkSpace(w *World) *promise[*process] {
 
 // unlessSparedReplica checks that no rebalance moves a replica to a machine. A repair may have no other choice.
 func unlessSparedReplica(p *process, since time.Duration, e event.Members) string {
-	w, id, replicas := p.world, p.marker.Node, p.world.plan.cluster.placement.replicas
+	w := p.world
+	replicas := w.plan.cluster.placement.replicas
 	from := w.Now() - lateRequest
-	if replicas > 0 && e.Shard != node.ControlShard && e.After.IsLearner(id) && !e.Before.IsMember(id) && from > since &&
-		len(e.Before.Voters) >= replicas && !slices.ContainsFunc(e.Before.Voters, w.leavers.mayLeave) && w.wasAllConnected(from) {
-		return fmt.Sprintf("node %d receives a replica of the fully replicated %v", p.id, model.Shard(e.Shard))
+	switch id := p.marker.Node; {
+	case replicas == 0, e.Shard == node.ControlShard: // only shards with a replication factor are checked
+		return ""
+	case !e.After.IsLearner(id), e.Before.IsMember(id): // the change does not add this node
+		return ""
+	case from <= since: // the decision may precede the lack of space
+		return ""
+	case len(e.Before.Voters) < replicas, slices.ContainsFunc(e.Before.Voters, w.leavers.mayLeave), !w.wasAllConnected(from):
+		return "" // it may be a repair
 	}
-	return ""
+	return fmt.Sprintf("node %d receives a replica of the fully replicated %v", p.id, model.Shard(e.Shard))
 }
 
 // unlessRefused checks that a machine proposes no new messages, whether or not a client waits for them.
@@ -93,7 +101,8 @@ func checkSends(w *World) {
 		}
 
 		// A topic is small if its subscribers are, which only the trial of teams checks.
-		isTopic, small := resource.Kind == wire.TopicKind, w.plan.cluster.smallQueue
+		isTopic := resource.Kind == wire.TopicKind
+		small := w.plan.cluster.smallQueue
 		switch err := e.Result.Err; {
 		case e.Result.At.Proposer != 0 && (err == nil || (err.Code == wire.QueueDoesNotExist && !e.Result.At.Read)): // either fills the log
 			measuresSubscribers := w.seen.Formats.Format8At[e.Result.At.Shard] <= w.Now()

@@ -151,7 +151,8 @@ func (c *client) nextCall() {
 		return
 	}
 
-	idle, solo := c.world.plan.idle, c.world.plan.solo
+	idle := c.world.plan.idle
+	solo := c.world.plan.solo
 	switch {
 	case c.isSolo():
 		c.goOnSolo()
@@ -231,12 +232,16 @@ func (c *client) call(req wire.Request, then func()) *operation {
 func (c *client) begin(s Step, then func()) *operation {
 	w := c.world
 	p := c.chooseNode()
-	s.Number, s.Client = w.clients.numbers, c.id
+	s.Number = w.clients.numbers
+	s.Client = c.id
 
-	if s.Node != 0 && slices.Contains(w.cluster(), w.machine(s.Node)) {
+	switch {
+	case s.Node != 0 && slices.Contains(w.cluster(), w.machine(s.Node)):
 		p = w.machine(s.Node)
-	} else if s.Node = p.id; s.Replay || (c.random.Chance(w.plan.work.balanced) && w.Now() > balancerStarts) {
-		s.Node = 0
+	case s.Replay, c.random.Chance(w.plan.work.balanced) && w.Now() > balancerStarts:
+		s.Node = 0 // the load balancer chooses
+	default:
+		s.Node = p.id
 	}
 	w.clients.numbers++
 	if !p.healed && !w.clients.stopped {
@@ -305,10 +310,12 @@ func (c *client) perform(s Step, then func()) *operation {
 	}
 
 	s.At = w.Now()
-	if req = s.withAttempt(req); !c.labelsSends() {
+	req = s.withAttempt(req)
+	if !c.labelsSends() {
 		req.By().Attempt = wire.Attempt{}
 	}
-	req.By().Retries, req.By().LastAttempt = c.isSDK() && s.Attempt < mostAttempts, s.Attempt == mostAttempts
+	req.By().Retries = c.isSDK() && s.Attempt < mostAttempts
+	req.By().LastAttempt = s.Attempt == mostAttempts
 	req.By().Proxied = s.Node == 0
 	req.By().Identity = cmp.Or(w.keys.signer(s.Number), c.identity())
 	req.By().Access = w.plan.accessOf(req.By().Identity)
@@ -434,7 +441,10 @@ func (c *clients) operations() []model.Operation {
 	for _, op := range c.history {
 		if !op.neverArrived && !op.barred {
 			by := op.Request.By()
-			by.Retries, by.LastAttempt, by.Proxied, by.Resubmitted, by.Waited = false, false, false, false, 0 // as in the log
+			// The log has none of these fields.
+			by.Retries, by.LastAttempt = false, false
+			by.Proxied, by.Resubmitted = false, false
+			by.Waited = 0
 			ops = append(ops, op.Operation)
 			ops[len(ops)-1].Call = cmp.Or(op.began, op.Call)
 		}

@@ -65,7 +65,8 @@ func (c *clientConn) Abort() {
 func (op *operation) connect() (c *clientConn) {
 	if idle := &op.node.idleConns; len(*idle) > 0 {
 		c, *idle = (*idle)[len(*idle)-1], (*idle)[:len(*idle)-1]
-		c.op, c.reused = op, true
+		c.op = op
+		c.reused = true
 		return c
 	}
 
@@ -90,18 +91,22 @@ func (op *operation) announcedBytes() int {
 
 // serve is the task of a request at its node.
 func (op *operation) serve(ctx context.Context) {
-	w, conn := op.client.world, op.connect()
-	w.task.op, op.http.trusted = op, conn.reused || (w.plan.keys == 0 && op.Client%3 != 1)
+	w := op.client.world
+	conn := op.connect()
+	w.task.op = op
+	op.http.trusted = conn.reused || (w.plan.keys == 0 && op.Client%3 != 1)
 
 	delivered := op.execute(flow.WithClient(ctx, conn.account), conn.account) && op.write(ctx, conn.account)
-	if conn.account.End(delivered); ctx.Err() == nil && !op.isChunked() {
+	conn.account.End(delivered)
+	if ctx.Err() == nil && !op.isChunked() {
 		op.node.idleConns = append(op.node.idleConns, conn)
 	}
 
 	op.forget()
 	switch result := op.result; {
 	case !delivered:
-		op.interrupted, op.abandoned = true, op.abandoned || len(inspect.Received(result.Response)) > 0
+		op.interrupted = true
+		op.abandoned = op.abandoned || len(inspect.Received(result.Response)) > 0
 		w.After(op.hops.answer, op.end)
 	case !op.loses(LoseResponse):
 		w.After(op.hops.answer, func() { op.respond(result) })
@@ -128,14 +133,16 @@ func (op *operation) execute(ctx context.Context, account *flow.Client) bool {
 		}
 	}
 
-	if op.checkWatched(err); err != nil && op.result.Err == nil { // otherwise op.result has more detail
+	op.checkWatched(err)
+	if err != nil && op.result.Err == nil { // otherwise op.result has more detail
 		op.result = node.Result{Err: err}
 	}
 	return true
 }
 
 func (op *operation) admit(ctx context.Context, account *flow.Client) *wire.Error {
-	if op.enter(admitting); op.http.trusted {
+	op.enter(admitting)
+	if op.http.trusted {
 		return account.Admit(ctx, op.Request.Resource().Key(), op.announcedBytes())
 	}
 	return account.AdmitUnauthenticated(ctx, fmt.Sprint("address ", op.Client%4), op.announcedBytes())
@@ -144,7 +151,8 @@ func (op *operation) admit(ctx context.Context, account *flow.Client) *wire.Erro
 // read reads an admitted body, and reports whether it is complete.
 func (op *operation) read(ctx context.Context, account *flow.Client) bool {
 	bytes := inspect.SentBytes(op.Request)
-	if op.enter(uploading); op.isChunked() {
+	op.enter(uploading)
+	if op.isChunked() {
 		op.node.printf("reads the chunked body of operation %d", op.ID)
 		account.SizeIsLimit()
 	}
@@ -202,7 +210,8 @@ func (op *operation) crossResponse(c *node.Call) {
 
 	done := c.Done
 	c.Done = func(r node.Result) {
-		if done(r); len(inspect.Received(r.Response)) > 0 && !op.ended {
+		done(r)
+		if len(inspect.Received(r.Response)) > 0 && !op.ended {
 			op.client.world.After(0, func() {
 				op.node.printf("loses the client of operation %d", op.ID)
 				op.cancel()

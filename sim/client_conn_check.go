@@ -86,8 +86,10 @@ func (op *operation) checkWatched(err *wire.Error) {
 
 // checkBodiesCounted compares a node's counters with the bodies that it has now. A request counts twice, as text and decoded.
 func (op *operation) checkBodiesCounted() {
-	w, s, small := op.client.world, op.node.flow.Stats(), op.node.flow.SmallBody()
-	least, most, written := 0, 0, 0
+	w := op.client.world
+	s := op.node.flow.Stats()
+	small := op.node.flow.SmallBody()
+	var least, most, written int
 
 	for _, other := range w.clients.inFlight[op.node.id-1] {
 		bytes := other.announcedBytes()
@@ -95,18 +97,21 @@ func (op *operation) checkBodiesCounted() {
 		case admitting: // it may have the memory before its task has resumed
 			most += 2 * bytes
 		case executing:
-			if bytes = inspect.SentBytes(other.Request); publishes && other.step.Size == 0 { // so may its filters
+			bytes = inspect.SentBytes(other.Request)
+			if publishes && other.step.Size == 0 { // so may its filters
 				most += s.Budget
 			}
 			fallthrough
 		case uploading:
-			if most += 2 * max(bytes, small); other.http.phase == uploading && other.isChunked() && other.http.moved > 0 {
+			most += 2 * max(bytes, small)
+			if other.http.phase == uploading && other.isChunked() && other.http.moved > 0 {
 				least += 2 * other.http.moved // the node may have reduced its reservation to the client's pace
 			} else if bytes > small {
 				least += 2 * bytes
 			}
 		case responding:
-			if bytes = inspect.ReturnedBytes(other.result.Response); bytes > small {
+			bytes = inspect.ReturnedBytes(other.result.Response)
+			if bytes > small {
 				written += encodedBytes(bytes)
 			}
 		}

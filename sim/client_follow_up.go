@@ -64,10 +64,12 @@ func (c *client) drawAction() action {
 
 // afterCall continues after a call, sometimes with a follow-up call.
 func (c *client) afterCall(op *operation) {
-	start, ok := op.Request.(*wire.StartMessageMoveTaskRequest)
-	if ok && !op.Unknown && op.Err == nil && start.Destination != "" && !c.world.isSolo() && !c.world.clients.stopped && c.random.Chance(60) {
-		c.cancelAfterDelete(op.ID, start)
-		return
+	if start, ok := op.Request.(*wire.StartMessageMoveTaskRequest); ok && !op.Unknown && op.Err == nil && start.Destination != "" {
+		const deleteDestinationPercent = 60
+		if !c.world.isSolo() && !c.world.clients.stopped && c.random.Chance(deleteDestinationPercent) {
+			c.cancelAfterDelete(op.ID, start)
+			return
+		}
 	}
 
 	if next, ok := c.nextAttempt(op); ok {

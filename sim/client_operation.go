@@ -102,15 +102,15 @@ func (op *operation) arrive() {
 type backend struct{ *process }
 
 func (b backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
-	w, op := b.world, b.world.task.op
+	w := b.world
+	op := b.world.task.op
 	if _, isStale := op.result.Response.(*wire.FiltersResponse); isStale {
 		w.probe(probeStaleFilters)
-	} else if op.submits++; op.submits > 1 {
-		w.probe(probeServerRetry)
-		w.on.retried.Publish(nodeRetry{op, req})
-		first := *op // it may have taken effect, as if its client had given up
-		first.ID, first.ended, first.settled, first.settledAt = op.ID+serverRetries, true, true, w.Now()
-		w.clients.history, op.Request, op.abandoned = append(w.clients.history, &first), req, false
+	} else {
+		op.submits++
+		if op.submits > 1 {
+			op.noteRetry(req)
+		}
 	}
 
 	op.waitedAtNode = false
@@ -122,9 +122,26 @@ func (b backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire
 	return copyMessages(op.result.Response, func(*wire.Message) {}), op.result.Err // package fanout would rewrite those of the history
 }
 
+// noteRetry adds the previous attempt to the history. It may have taken effect, as if its client had given up.
+func (op *operation) noteRetry(req wire.Request) {
+	w := op.client.world
+	w.probe(probeServerRetry)
+	w.on.retried.Publish(nodeRetry{op, req})
+
+	first := *op
+	first.ID += serverRetries
+	first.ended = true
+	first.settled, first.settledAt = true, w.Now()
+	w.clients.history = append(w.clients.history, &first)
+
+	op.Request = req
+	op.abandoned = false
+}
+
 // trackShard is called whenever the node submits the operation to a shard.
 func (op *operation) trackShard(shard node.ShardID, c *node.Call) {
-	op.submittedTo, op.inShard = &shard, true
+	op.submittedTo = &shard
+	op.inShard = true
 	done := c.Done
 	c.Done = func(r node.Result) {
 		if node.IsRedirect(r) {
@@ -148,7 +165,8 @@ const serverRetries = 1_000_000
 
 // publishResponse announces the response that the node begins to write.
 func (op *operation) publishResponse() {
-	w, result := op.client.world, op.result
+	w := op.client.world
+	result := op.result
 	_, isReceive := result.Response.(*wire.ReceiveMessageResponse)
 	op.endedByShutdown = isReceive && op.node.stopping && result.At == (node.Position{})
 	op.abandoned = op.abandoned || op.endedByShutdown
@@ -185,7 +203,8 @@ func (op *operation) respond(result node.Result) {
 	default:
 		op.Unknown = false
 		op.Return = int64(w.Now())
-		op.Response, op.Err, op.barred = result.Response, result.Err, isBarred(result)
+		op.Response, op.Err = result.Response, result.Err
+		op.barred = isBarred(result)
 		if result.At != (node.Position{}) {
 			at := w.seen.Log.Position(result.At)
 			if at.Read && result.Err == nil && wire.IsSend(op.Request) && (op.step.isRetry() || op.submits > 1) { // a first attempt must be stored
@@ -231,8 +250,10 @@ func (op *operation) end() {
 		return
 	}
 
-	op.ended, op.client.latest = true, op
-	w, machine := op.client.world, op.step.Node
+	op.ended = true
+	op.client.latest = op
+	w := op.client.world
+	machine := op.step.Node
 	if op.node != nil {
 		machine = op.node.id
 	}

@@ -47,7 +47,8 @@ func (c *client) isSolo() bool { return c.world.isSolo() && c.id == c.world.plan
 
 // disturbsSolo reports whether a request would advance the time of a shard that is reserved for the solo client.
 func (w *World) disturbsSolo(req wire.Request) bool {
-	h, sharding := &w.plan.solo, w.plan.sharding()
+	h := &w.plan.solo
+	sharding := w.plan.sharding()
 	return w.isSolo() && (h.allShards || req.Resource().Name == "" || sharding.First(req.Resource().Key()) == sharding.First(h.queue))
 }
 
@@ -76,7 +77,8 @@ func (op *operation) hasMessages() bool { return len(inspect.Received(op.Respons
 // soloRequest draws a request for the solo period. During an idle period the client holds messages until they expire, so that only expiry
 // frees capacity under the in-flight limit.
 func (c *client) soloRequest() wire.Request {
-	name, inLull := c.world.plan.solo.queue, c.world.plan.idle.until > 0
+	name := c.world.plan.solo.queue
+	inLull := c.world.plan.idle.until > 0
 	ref := refTo(name)
 	timeout := int32(c.random.Between(1, 2))
 	if inLull {

@@ -55,7 +55,8 @@ func (c *client) withDedup(pairs wire.Pairs) wire.Pairs {
 
 // creation adds the attributes that CreateQueue requires.
 func (c *client) creation(queue string, pairs wire.Pairs) wire.Pairs {
-	if pairs = c.withPolicy(queue, pairs); !wire.IsFIFO(queue) {
+	pairs = c.withPolicy(queue, pairs)
+	if !wire.IsFIFO(queue) {
 		return pairs
 	}
 
@@ -81,7 +82,8 @@ func (c *client) withRedrive(queue string, pairs wire.Pairs) wire.Pairs {
 		return pairs.With(wire.AttrRedriveAllowPolicy, c.allowPolicy())
 	}
 
-	target, most := c.queueName(), c.random.Between(1, 3)
+	target := c.queueName()
+	most := c.random.Between(1, 3)
 	if target == queue || wire.IsFIFO(target) != wire.IsFIFO(queue) {
 		target = c.queueName() // most policies should be valid
 	}
@@ -90,7 +92,8 @@ func (c *client) withRedrive(queue string, pairs wire.Pairs) wire.Pairs {
 	}
 	if c.world.isBeforeIdle() && c.random.Chance(50) {
 		if other := c.elsewhere(queue); other != "" {
-			target, most = other, 1
+			target = other
+			most = 1
 		}
 	}
 
@@ -208,7 +211,8 @@ func (c *client) taskFrom(source string) *wire.StartMessageMoveTaskRequest {
 
 	switch {
 	case c.unusually(10): // the destination may be missing
-		if to = oneOf(c.random, c.queueName(), "missing-"+source); to != source && wire.IsFIFO(to) == wire.IsFIFO(source) {
+		to = oneOf(c.random, c.queueName(), "missing-"+source)
+		if to != source && wire.IsFIFO(to) == wire.IsFIFO(source) {
 			r.DestinationARN, r.Destination = arnOf(to), to
 		}
 	case r.Destination == "" && c.unusually(20): // as the authorizer does for a restricted caller

@@ -73,7 +73,8 @@ func (c *client) shortenDelay() bool {
 		r := &wire.SendMessageBatchRequest{QueueRef: ref}
 		for i := range messages {
 			m := c.plainMessage()
-			m.MessageGroupID, m.MessageDeduplicationID = "g0", fmt.Sprintf("d-%d-%d", c.id, c.sent)
+			m.MessageGroupID = "g0"
+			m.MessageDeduplicationID = fmt.Sprintf("d-%d-%d", c.id, c.sent)
 			r.Entries = append(r.Entries, wire.SendMessageBatchEntry{ID: fmt.Sprintf("e%d", i), NewMessage: m})
 		}
 		validateEntries(r)

@@ -73,7 +73,8 @@ func (c *client) vary(req wire.Request) {
 		a := oneOf(c.random, unusualSettings...)
 		r.Attributes = r.Attributes.With(a.Name, a.Value)
 	case *wire.AddPermissionRequest:
-		r.AWSAccountIDs, r.Actions = append(r.AWSAccountIDs, account), oneOf(c.random, wire.Names{"*"}, append(r.Actions, "DeleteMessage"))
+		r.AWSAccountIDs = append(r.AWSAccountIDs, account)
+		r.Actions = oneOf(c.random, wire.Names{"*"}, append(r.Actions, "DeleteMessage"))
 	case *wire.ListQueuesRequest:
 		name := c.queueName()
 		r.QueueNamePrefix = name[:c.random.Between(1, len(name))]
@@ -104,7 +105,8 @@ func withEntry[E any](c *client, entries []E, e E) []E {
 
 // manyTags draws one tag or half of the limit, so that a few requests reach the limit exactly or exceed it.
 func (c *client) manyTags() (tags wire.Pairs) {
-	prefix, value := oneOf(c.random, "a", "b", "c"), oneOf(c.random, "1", "2")
+	prefix := oneOf(c.random, "a", "b", "c")
+	value := oneOf(c.random, "1", "2")
 	for i := range oneOf(c.random, 1, wire.MaxTags/2, wire.MaxTags/2) {
 		tags = tags.With(fmt.Sprint(prefix, i), value)
 	}
@@ -122,7 +124,8 @@ func (c *client) discard(peek *operation) wire.Request {
 	if c.lastPeek == nil || c.random.Chance(75) {
 		c.lastPeek = peek
 	}
-	name, seen := c.lastPeek.Request.Resource().Name, c.lastPeek.Response.(*wire.PeekResponse).Messages
+	name := c.lastPeek.Request.Resource().Name
+	seen := c.lastPeek.Response.(*wire.PeekResponse).Messages
 
 	r := &wire.DiscardRequest{QueueRef: refTo(name)}
 	for range c.random.Between(1, min(len(seen)+1, w.plan.work.batch)) {

@@ -44,7 +44,8 @@ type activitySet uint64
 func (s activitySet) has(a Activity) bool { return s&(1<<a) != 0 }
 
 func (s *activitySet) set(a Activity, is bool) {
-	if *s &^= 1 << a; is {
+	*s &^= 1 << a
+	if is {
 		*s |= 1 << a
 	}
 }
@@ -111,7 +112,8 @@ func (t *activities) noteProbe(e event.Probe) {
 			t.world.probe(node.Probe(Pair{a, sleep}.Probe()))
 		}
 	} else if s := &t.shards[shard]; e.Name == queue.ProbeExpiredMoved {
-		if s.expired++; s.expired == manyExpired {
+		s.expired++
+		if s.expired == manyExpired {
 			t.note(shard, bulkExpiry)
 		}
 	}
@@ -119,7 +121,8 @@ func (t *activities) noteProbe(e event.Probe) {
 
 func (t *activities) noteCommand(e event.Command) {
 	w := t.world
-	shard, result := e.Shard, e.Result
+	shard := e.Shard
+	result := e.Result
 	switch cmd := e.Request.(type) {
 	case *wire.PurgeQueueRequest:
 		if _, redirected := result.Response.(*queue.Redirect); result.Err == nil && !redirected {
@@ -140,11 +143,13 @@ func (t *activities) noteStatus(e event.Progress) {
 		return // the control group has no queues
 	}
 
-	s, leader := &t.shards[status.Shard], e.State
+	s := &t.shards[status.Shard]
+	leader := e.State
 	s.expired = 0
 	isRunning := func(task wire.MoveTaskResult) bool { return task.Status == wire.MoveTaskRunning }
 	if at := [2]uint64{status.Term, status.Applied}; s.mayMove && at != s.listedAt { // listing the tasks is slow
-		s.listedAt, s.hasTask = at, slices.ContainsFunc(leader.MoveTasks(), isRunning)
+		s.listedAt = at
+		s.hasTask = slices.ContainsFunc(leader.MoveTasks(), isRunning)
 	}
 	s.mayMove = s.mayMove && s.hasTask
 
@@ -172,7 +177,8 @@ func (t *activities) observe(shard int) {
 	s := &t.shards[shard]
 	now := t.inProgress(shard)
 	begun := now &^ s.current
-	if s.current = now; begun == 0 {
+	s.current = now
+	if begun == 0 {
 		return
 	}
 

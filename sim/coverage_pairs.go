@@ -200,7 +200,8 @@ func (f *features) note(queue string, feature Activity, isUsed bool) {
 }
 
 func (f *features) noteCommand(e event.Command) {
-	c, plan := e.Commit, &f.world.plan
+	c := e.Commit
+	plan := &f.world.plan
 	if _, redirected := c.Response.(*model.Redirect); c.Err != nil || redirected {
 		return
 	}

@@ -40,15 +40,20 @@ const crossingSource = 0
 
 // drawCrossing makes some runs crossing. They need a split with two other shards, or a disaster that can spare a shard.
 func (p *Plan) drawCrossing(r engine.Random) {
-	c, work := &p.cluster, &p.work
+	c := &p.cluster
+	work := &p.work
 	canSplit := c.later > 0 && c.first() >= 3
 	canSpare := p.Profile == Recovery && c.placement.replicas > 0 && c.first() >= 2
-	needsFewQueues := p.dense && len(work.queues) < 4
 	percent := 75
 	if p.Profile == Placement { // all its runs have splits
 		percent = 25
 	}
-	if (!canSplit && !canSpare) || p.faultFree || p.idle.until != 0 || needsFewQueues || !r.Chance(percent) {
+	switch {
+	case !canSplit && !canSpare, p.faultFree, p.idle.until != 0:
+		return
+	case p.dense && len(work.queues) < 4: // its features must meet in few queues
+		return
+	case !r.Chance(percent):
 		return
 	}
 
@@ -71,7 +76,8 @@ func (p *Plan) drawCrossing(r engine.Random) {
 
 // crossingQueues names four queues, which have the types of the plan's first two.
 func (p *Plan) crossingQueues() (names []string) {
-	sharding, shards := p.sharding(), uint32(p.cluster.first())
+	sharding := p.sharding()
+	shards := uint32(p.cluster.first())
 	for i, shard := range []uint32{crossingSource, crossingSource, 1, min(2, shards-1)} {
 		like := fmt.Sprintf("q%d", i)
 		if wire.IsFIFO(p.work.queues[i%2%len(p.work.queues)]) {
@@ -90,10 +96,12 @@ func (c *client) crossShards() bool {
 	if !w.plan.work.crossing || c.readsCounters {
 		return false
 	}
-	sources, percent := w.plan.work.queues, 5
+	sources := w.plan.work.queues
+	percent := 5
 	switch {
 	case w.splits.beginsToMove(crossingSource):
-		sources, percent = sources[:2], 60
+		sources = sources[:2]
+		percent = 60
 	case w.plan.Profile == Recovery:
 		percent = 15
 	}

@@ -98,7 +98,8 @@ func (d *disaster) noteWait(e event.Command) {
 		return
 	}
 
-	w, shard := d.world, int(e.Shard)
+	w := d.world
+	shard := int(e.Shard)
 	switch cmd := e.Request.(type) {
 	case *queue.RecoverCommand:
 		if cmd.Empty {
@@ -129,7 +130,10 @@ func (d *disaster) isPossible(victims []node.NodeID) bool {
 
 func (d *disaster) strike(e FaultEvent) {
 	w := d.world
-	d.strikes, d.struckAt, d.lasting, d.backup = d.strikes+1, w.Now(), e.Persistent, w.backups.latest
+	d.strikes++
+	d.struckAt = w.Now()
+	d.lasting = e.Persistent
+	d.backup = w.backups.latest
 	d.restorable.add(d.backup)
 
 	if w.seen.Log.WasRecovered() {
@@ -141,7 +145,8 @@ func (d *disaster) strike(e FaultEvent) {
 
 	for i, machine := range append([]node.NodeID{e.Node}, e.Side...) {
 		p := w.machine(machine)
-		if d.ids = append(d.ids, p.marker.Node); !slices.Contains(d.lost, p) {
+		d.ids = append(d.ids, p.marker.Node)
+		if !slices.Contains(d.lost, p) {
 			d.lost = append(d.lost, p)
 		}
 		if i > 0 || !e.State || !p.corruptState() {
@@ -163,7 +168,9 @@ func (p *process) corruptState() bool {
 	if !p.open || corruption == nil {
 		return false
 	}
-	corruption.Lasting, p.disk.State.Corruption, p.loss = true, corruption, &dataLoss{expected: disk.ErrCorrupt, abandoned: true}
+	corruption.Lasting = true
+	p.disk.State.Corruption = corruption
+	p.loss = &dataLoss{expected: disk.ErrCorrupt, abandoned: true}
 	p.takeOut()
 	return true
 }
@@ -218,7 +225,9 @@ type fencedResponse struct {
 
 // isFromSoleVoter trusts the machine's own voter set only if the record has one that is at most one removal away.
 func (r fencedResponse) isFromSoleVoter() bool {
-	p, w, id := r.at, r.at.world, r.at.marker.Node
+	p := r.at
+	w := r.at.world
+	id := r.at.marker.Node
 	confirms := func(v voters) bool { return len(v.ids) <= 2 && slices.Contains(v.ids, id) }
 	hasTold := func(q *process) bool {
 		hinders := func(f *cause) bool {
@@ -237,7 +246,8 @@ func (p *process) isAbandoned() bool { return p.hasLostData() || p.isRejoining()
 
 // finish runs once the faults have ended. It waits for the recovery, and then for the lost nodes to be removed or to rejoin.
 func (d *disaster) finish() {
-	w, o := d.world, d.world.operator
+	w := d.world
+	o := d.world.operator
 	if d.strikes == 0 {
 		return
 	}
@@ -280,9 +290,11 @@ var faultComeBack = &faultKind{
 	fields: []string{"rebuilt"}, secondary: true, betweenNodes: true,
 	inject: func(f *faults, e FaultEvent) {
 		// Two fenced nodes could form a quorum of their own.
-		w, p := f.world, f.victim(e)
+		w := f.world
+		p := f.victim(e)
 		if p.retired && w.disaster.strikes == 1 && slices.Contains(w.disaster.lost, p) && !slices.ContainsFunc(w.cluster(), (*process).isFenced) {
-			if f.happens(e); e.State && p.isFenced() {
+			f.happens(e)
+			if e.State && p.isFenced() {
 				w.probe(probeRebuiltAfterDisaster)
 				p.rebuild()
 			}
@@ -293,7 +305,8 @@ var faultComeBack = &faultKind{
 
 // drawAftermath schedules what follows a recovery.
 func (f *faults) drawAftermath() {
-	w, r := f.world, f.triggers.random
+	w := f.world
+	r := f.triggers.random
 	if f.stopped {
 		return
 	}
@@ -308,7 +321,8 @@ func (f *faults) drawAftermath() {
 	for _, kind := range []*faultKind{faultJoin, faultJoin, faultRemove, faultRejoin, faultDrain, faultAddShards, faultBackup} {
 		f.at(w.Now()+r.Duration(0, 4*time.Second), func() {
 			e := f.decide(kind)
-			if e.Side = nil; kind == faultAddShards {
+			e.Side = nil
+			if kind == faultAddShards {
 				e.Count = w.plan.cluster.shards
 			}
 			if e.Node != 0 && ((kind == faultAddShards && e.Count > w.splits.wanted) || (kind != faultAddShards && r.Chance(50))) {
@@ -343,7 +357,8 @@ func (f *faults) corruptSoleReplica() {
 
 // aimSecondDisaster keeps trying until the cluster has a node that would survive.
 func (f *faults) aimSecondDisaster() {
-	w, r := f.world, f.triggers.random
+	w := f.world
+	r := f.triggers.random
 	if w.disaster.strikes == 1 {
 		f.aimDisaster(w.busyShard(r), r.Chance(50))
 		f.at(w.Now()+2*time.Second, f.aimSecondDisaster)

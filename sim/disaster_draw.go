@@ -17,12 +17,16 @@ const twoDisasters = 28 * time.Second
 // drawDisaster turns a plan into one of the recovery profile.
 func (p *Plan) drawDisaster(r engine.Random) {
 	c := &p.cluster
-	if c.nodes = oneOf(r, 3, 3, 4, 5, 5, 6); c.nodes > 3 && (c.nodes != 5 || r.Chance(40)) {
+	c.nodes = oneOf(r, 3, 3, 4, 5, 5, 6)
+	if c.nodes > 3 && (c.nodes != 5 || r.Chance(40)) {
 		c.placement = placementPlan{replicas: 3, zones: oneOf(r, 0, 3), replaceAfter: oneOf(r, 3*time.Second, 10*time.Minute)}
 	}
 
-	p.core, p.idle, p.solo, c.spares = nil, idlePlan{}, soloPlan{}, oneOf(r, 0, 1, 2)
-	p.Chaos, p.faults.every = r.Duration(18*time.Second, 22*time.Second), oneOf(r, time.Second, 4*time.Second)
+	p.core = nil
+	p.idle, p.solo = idlePlan{}, soloPlan{}
+	c.spares = oneOf(r, 0, 1, 2)
+	p.Chaos = r.Duration(18*time.Second, 22*time.Second)
+	p.faults.every = oneOf(r, time.Second, 4*time.Second)
 	if r.Chance(40) {
 		p.Chaos = twoDisasters
 	}
@@ -36,7 +40,8 @@ func (p *Plan) drawDisaster(r engine.Random) {
 
 // awaitDisaster schedules the disaster of a run in the recovery profile. In a run with splits, it usually strikes while a queue moves.
 func (f *faults) awaitDisaster() {
-	w, r := f.world, f.triggers.random
+	w := f.world
+	r := f.triggers.random
 	if w.plan.Profile != Recovery {
 		return
 	}
@@ -44,11 +49,13 @@ func (f *faults) awaitDisaster() {
 	w.on.recovered.Subscribe(func(struct{}) { f.drawAftermath() })
 	at := r.Duration(3*time.Second, 7*time.Second)
 	if w.plan.cluster.later > 0 && r.Chance(85) {
-		at, f.waiting[oneOf(r, onCopy, onCutover)] = 9*time.Second, true
+		at = 9 * time.Second
+		f.waiting[oneOf(r, onCopy, onCutover)] = true
 	}
 
 	f.at(f.prepareDisaster(at), func() {
-		f.waiting[onCopy], f.waiting[onCutover], f.waiting[onTransfer] = false, false, false
+		f.waiting[onCopy], f.waiting[onCutover] = false, false
+		f.waiting[onTransfer] = false
 		if w.disaster.strikes == 0 {
 			f.aimDisaster(w.busyShard(r), r.Chance(85))
 		}
@@ -87,7 +94,8 @@ func (f *faults) seeDeadLetter(e event.Command) {
 // aimDisaster loses a majority of a shard's voters, or all of them. If lags is set, one of the others misses the latest entries before.
 // The spared machines are the last to be lost.
 func (f *faults) aimDisaster(shard int, lags bool, spared ...*process) {
-	w, r := f.world, f.triggers.random
+	w := f.world
+	r := f.triggers.random
 	var voters []node.NodeID
 	for _, p := range w.having(shard) {
 		voters = append(voters, p.id)
@@ -102,7 +110,8 @@ func (f *faults) aimDisaster(shard int, lags bool, spared ...*process) {
 		return slices.Index(spared, w.machine(a)) - slices.Index(spared, w.machine(b))
 	})
 
-	victims, lag := len(voters)-check.Quorum(len(voters))+1, time.Duration(0)
+	victims := len(voters) - check.Quorum(len(voters)) + 1
+	lag := time.Duration(0)
 	switch {
 	case len(voters) == 3 && len(w.cluster()) > 3 && r.Chance(f.totalLossPercent()):
 		victims = 3
@@ -112,7 +121,8 @@ func (f *faults) aimDisaster(shard int, lags bool, spared ...*process) {
 	}
 
 	e := FaultEvent{Kind: faultDisaster, Node: voters[0], Side: voters[1:victims], Persistent: r.Chance(25)}
-	if e.State = r.Chance(10) || (victims == len(voters) && r.Chance(50)); !e.State && r.Chance(25) {
+	e.State = r.Chance(10) || (victims == len(voters) && r.Chance(50))
+	if !e.State && r.Chance(25) {
 		e.Duration = r.Duration(4*time.Second, 8*time.Second)
 	}
 	f.injectAfter(lag, e)
@@ -160,7 +170,9 @@ func (f *faults) prepareDisaster(at time.Duration) time.Duration {
 		at = 12 * time.Second
 	case atCutover, missedCutover:
 		f.injectAfter(2*time.Second, FaultEvent{Kind: faultAddShards, Node: 1, Count: plan.cluster.shards})
-		at, f.waiting[onCopy], f.waiting[onCutover] = 12*time.Second, focus == missedCutover, focus == atCutover
+		at = 12 * time.Second
+		f.waiting[onCopy] = focus == missedCutover
+		f.waiting[onCutover] = focus == atCutover
 		if focus == missedCutover { // its split often begins late
 			at = plan.Chaos - 5*time.Second
 		}

@@ -22,7 +22,8 @@ func (d *disaster) respond() {
 	w := d.world
 	d.running = true
 	w.operator.try("recover", time.Minute, d.recover, func(err error) {
-		if d.running = err != nil || w.Now() < d.struckAt+2*w.noticeTime(); d.running {
+		d.running = err != nil || w.Now() < d.struckAt+2*w.noticeTime()
+		if d.running {
 			w.After(w.operator.random.Duration(100*time.Millisecond, time.Second), d.respond)
 			return
 		}
@@ -72,8 +73,10 @@ func (d *disaster) recover(ctx context.Context, at *process) error {
 
 // confirm returns the command that executes a plan.
 func (d *disaster) confirm(plan *recovery.Plan) adminCommand {
-	w, voters := d.world, d.world.voters()
-	d.declared, d.confirmed = append(d.declared, plan.Lost...), plan.Lost
+	w := d.world
+	voters := d.world.voters()
+	d.declared = append(d.declared, plan.Lost...)
+	d.confirmed = plan.Lost
 	w.on.RecoveryConfirmed.Publish(plan)
 
 	return ensure("sqsd recover", func(ctx context.Context, at *process) error {
@@ -171,7 +174,8 @@ func checkRecovery(w *World, survivor *process, shard node.ShardID) {
 		}
 	}
 
-	kept, committed := log.Last(), w.seen.Log.Terms[shard]
+	kept := log.Last()
+	committed := w.seen.Log.Terms[shard]
 	for i := log.Meta().Index + 1; i <= kept && i < uint64(len(committed)); i++ {
 		if term, _ := log.Term(i); term != committed[i] {
 			kept = i - 1

@@ -28,7 +28,8 @@ const mostDetours = 3 // per run
 
 // restore takes the next step towards resuming the shards that wait.
 func (d *disaster) restore(ctx context.Context, at *process) error {
-	r, whole := d.world.imports.restores, backup.Selection{Shards: d.importing}
+	r := d.world.imports.restores
+	whole := backup.Selection{Shards: d.importing}
 	if d.backup == nil {
 		return d.giveUp(ctx, at)
 	}
@@ -57,7 +58,8 @@ func (d *disaster) restore(ctx context.Context, at *process) error {
 	}
 
 	if w := d.world; w.plan.drills && r.detours > 0 && r.replaced == nil && len(w.imports.jobs) == 0 && r.random.Chance(50) {
-		whole.Replace, r.replaced = true, slices.Clone(d.importing) // only once, because a split may forbid it
+		whole.Replace = true // only once, because a split may forbid it
+		r.replaced = slices.Clone(d.importing)
 	}
 
 	whole.Verified = plan.Checksum
@@ -103,7 +105,8 @@ func (d *disaster) giveUp(ctx context.Context, at *process) error {
 
 // detour runs an import that selects only a part of what waits, is interrupted, or both.
 func (r *restores) detour(ctx context.Context, at *process, file []byte) error {
-	w, s := r.world, backup.Selection{Shards: r.waiting(), Again: oneOf(r.random, "", "", "again")}
+	w := r.world
+	s := backup.Selection{Shards: r.waiting(), Again: oneOf(r.random, "", "", "again")}
 	switch content, _ := readBackup(file); {
 	case r.random.Chance(30):
 		s.Shards = []node.ShardID{oneOf(r.random, s.Shards...)}
@@ -323,7 +326,8 @@ func (r *restores) checkComplete(shard node.ShardID, s *shardRestore) {
 		if !owns(q.Name) {
 			continue
 		}
-		if require(q.Name, "queue"); !slices.Equal(s.messages[q.Name], want[q.Name]) {
+		require(q.Name, "queue")
+		if !slices.Equal(s.messages[q.Name], want[q.Name]) {
 			engine.Violate(model.Durable, q.Name, "%v resumed with %d restored messages, which are not the backup's %d in their order: %v",
 				model.Shard(shard), len(s.messages[q.Name]), len(want[q.Name]), model.Compare("IDs", s.messages[q.Name], want[q.Name]))
 		}
@@ -332,7 +336,8 @@ func (r *restores) checkComplete(shard node.ShardID, s *shardRestore) {
 
 // checkSelection checks that an import of some shards reports no more queues and topics than they can hold at any stage of a split.
 func (r *restores) checkSelection(file []byte, shards []node.ShardID, got backup.Restored) {
-	plan, selected := r.world.plan, map[string]bool{}
+	plan := r.world.plan
+	selected := map[string]bool{}
 	see := func(key string) {
 		for n := plan.cluster.first(); n <= plan.cluster.shards; n++ {
 			if slices.Contains(shards, node.ShardID(plan.sharding().Owner(key, n))) {

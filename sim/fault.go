@@ -284,8 +284,12 @@ func (f *faults) victim(e FaultEvent) *process { return f.world.machine(e.Node) 
 
 // heal ends all faults of the selected nodes and of the links between them. No new fault starts afterwards.
 func (f *faults) heal(nodes func(i int) bool) {
-	w, r := f.world, engine.NewRandom(f.world.plan.environment(), "heal")
-	f.stopped, f.wrongClock, f.rolledBack, f.healedAt = true, nil, nil, w.Now()
+	w := f.world
+	r := engine.NewRandom(f.world.plan.environment(), "heal")
+	f.stopped = true
+	f.wrongClock = nil
+	f.rolledBack = nil
+	f.healedAt = w.Now()
 	f.partitions++
 	w.network.heal(nodes)
 	f.allNewest()
@@ -299,10 +303,13 @@ func (f *faults) heal(nodes func(i int) bool) {
 }
 
 func (f *faults) healNode(p *process, skew time.Duration) {
-	p.healed, p.control = true, controlFaults{}
+	p.healed = true
+	p.control = controlFaults{}
 	f.world.on.Healed.Publish(p.id)
 
-	p.disk.StalledUntil, p.disk.FullUntil, p.disk.LowUntil, p.slowUntil = 0, 0, 0, 0
+	p.disk.StalledUntil = 0
+	p.disk.FullUntil, p.disk.LowUntil = 0, 0
+	p.slowUntil = 0
 	p.reportSpace()
 	f.stallsEnd = max(f.stallsEnd, p.disk.SyncedAt())
 

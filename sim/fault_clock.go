@@ -30,7 +30,8 @@ var faultJump = &faultKind{
 	fields: []string{"skew"},
 	draw: func(f *faults, e *FaultEvent) {
 		skew := f.world.plan.clock.skew
-		e.Duration, e.Skew = 0, f.random.Duration(-skew, skew)
+		e.Duration = 0
+		e.Skew = f.random.Duration(-skew, skew)
 	},
 	check: func(e *FaultEvent, p *Plan) error { return e.checkSkew(e.Skew, p) },
 	inject: func(f *faults, e FaultEvent) {
@@ -46,7 +47,8 @@ var faultDrift = &faultKind{
 	fields: []string{"ppm"},
 	draw: func(f *faults, e *FaultEvent) {
 		drift := f.world.plan.clock.drift
-		e.Duration, e.Drift = 0, f.random.Between(-drift, drift)
+		e.Duration = 0
+		e.Drift = f.random.Between(-drift, drift)
 	},
 	check: func(e *FaultEvent, p *Plan) error {
 		if abs(e.Drift) > p.clock.drift {
@@ -64,7 +66,8 @@ var faultBadClock = &faultKind{
 	name: "bad clock", formerly: "astray", about: "the wall clock is wrong",
 	fields: []string{"skew", "for", "then"}, betweenNodes: true,
 	draw: func(f *faults, e *FaultEvent) {
-		r, clock := f.random, &f.world.plan.clock
+		r := f.random
+		clock := &f.world.plan.clock
 		e.Duration *= 3
 
 		e.Skew = oneOf(r, r.Duration(2, 5)*clock.maxSkew, r.Duration(2, 5)*clock.maxSkew, r.Duration(1, 20)*time.Minute, time.Hour,
@@ -165,7 +168,8 @@ func (f *faults) misset(p *process, lasts time.Duration, right func()) bool {
 		return false
 	}
 
-	f.wrongClock, f.hadWrongClock = p, true
+	f.wrongClock = p
+	f.hadWrongClock = true
 	f.watchLeaders(p, w.Now())
 	f.correctClock(p, w.Now()+lasts, right)
 	return true
@@ -173,7 +177,8 @@ func (f *faults) misset(p *process, lasts time.Duration, right func()) bool {
 
 // correctClock corrects a wrong clock at an instant, or earlier, before a sole voter can serve by it.
 func (f *faults) correctClock(p *process, at time.Duration, right func()) {
-	w, isCorrected := f.world, false
+	w := f.world
+	isCorrected := false
 
 	correct := func() {
 		if isCorrected || f.wrongClock != p {
@@ -237,14 +242,16 @@ func (p *process) checkAccessTime() {
 
 // forceElection adds a fault while a clock is wrong, so that its node gets a chance to lead.
 func (f *faults) forceElection(lasts time.Duration) {
-	w, r := f.world, f.triggers.random
+	w := f.world
+	r := f.triggers.random
 	switch leader := w.anyLeader(r); {
 	case r.Chance(25): // the wrong clock boots first, and one of the others late
 		e := FaultEvent{Kind: faultPowerLoss}
 		for range w.processes {
 			e.Times = append(e.Times, r.Duration(0, lasts/8))
 		}
-		e.Times[oneOf(r, w.cluster()...).id-1], e.Times[f.wrongClock.id-1] = lasts, 0
+		e.Times[oneOf(r, w.cluster()...).id-1] = lasts
+		e.Times[f.wrongClock.id-1] = 0
 		f.injectAfter(0, e)
 	case r.Chance(30):
 		f.injectAfter(r.Duration(0, lasts/2), FaultEvent{Kind: faultClockRestart, Node: f.wrongClock.id, Duration: r.Duration(0, lasts/2)})

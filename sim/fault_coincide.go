@@ -54,9 +54,14 @@ func (p *Plan) allows(a Activity) bool {
 
 // seeActivity is called when an activity begins in a shard.
 func (f *faults) seeActivity(begun Activity, shard int) {
-	w, c := f.world, &f.coincidences
-	if w.plan.Script != nil || !w.plan.coinciding.has(begun) || f.stopped || w.isFaultFree() || w.Now() < f.exclusiveUntil ||
-		c.triggered[begun] == mostTriggers || w.Now() < c.latest[begun]+triggerPause {
+	w := f.world
+	c := &f.coincidences
+	switch {
+	case w.plan.Script != nil, !w.plan.coinciding.has(begun):
+		return
+	case f.stopped, w.isFaultFree(), w.Now() < f.exclusiveUntil: // faults are suppressed
+		return
+	case c.triggered[begun] == mostTriggers, w.Now() < c.latest[begun]+triggerPause: // too often or too soon
 		return
 	}
 
@@ -72,8 +77,10 @@ func (f *faults) seeActivity(begun Activity, shard int) {
 
 // startActivity takes the quickest action that leads to an activity in a shard. No action can force a shard to sleep.
 func (f *faults) startActivity(a Activity, shard int) {
-	w, r := f.world, f.triggers.random
-	leader, anyNode := w.seen.Leaders.Latest[shard], oneOf(r, w.cluster()...).id
+	w := f.world
+	r := f.triggers.random
+	leader := w.seen.Leaders.Latest[shard]
+	anyNode := oneOf(r, w.cluster()...).id
 	lasts := r.Duration(200*time.Millisecond, time.Second)
 
 	switch a {

@@ -97,7 +97,8 @@ func (s *pipe) isStalled() bool {
 func (s *pipe) drawReset() {
 	w := s.from.world
 	if max(s.from.control.resetUntil, s.to.control.resetUntil) > w.Now() && s.from.jitter("resets").Chance(15) {
-		s.sent, s.ended = append(s.sent[:s.from.jitter("resets").IntN(len(s.sent))], segment{err: errReset}), true
+		s.sent = append(s.sent[:s.from.jitter("resets").IntN(len(s.sent))], segment{err: errReset})
+		s.ended = true
 	}
 }
 

@@ -121,7 +121,9 @@ func emptyDisk() *diskCopy { return &diskCopy{log: memdisk.New(), state: memdisk
 
 // restore replaces the contents of a stopped node's stores.
 func (p *process) restore(c *diskCopy) {
-	p.marker, p.staged, p.quarantine = c.marker, nil, nil
+	p.marker = c.marker
+	p.staged = nil
+	p.quarantine = nil
 	p.files = directoryFaults{}
 	p.disk.Log.Restore(c.log)
 	p.disk.State.Restore(c.state)
@@ -245,7 +247,8 @@ func (p *process) noteAdmitted() {
 	if p.hasLostData() && p.loss.expected == identity.ErrDataLost && p.loss.mustBeNoticed {
 		engine.Violate(model.NoSilentCorruption, "", "node %d joined the cluster without detecting its data loss: %v", p.id, p.loss.expected)
 	}
-	if p.admitted = true; w.faults.formedAt == 0 && w.allAdmitted() {
+	p.admitted = true
+	if w.faults.formedAt == 0 && w.allAdmitted() {
 		w.faults.formedAt = w.Now()
 	}
 }
@@ -281,7 +284,8 @@ var faultLogDamage = &faultKind{
 	fields: []string{"file", "for"}, ownDraw: true, betweenNodes: true, disconnects: true,
 	draw: func(f *faults, e *FaultEvent) { e.damage = simdisk.Damage(f.random.IntN(int(simdisk.Damages))) },
 	inject: func(f *faults, e FaultEvent) {
-		w, p := f.world, f.victim(e)
+		w := f.world
+		p := f.victim(e)
 		if !p.inCluster() || !w.operator.isIdle() || !w.operator.isRedundant() || !f.lose(p, disk.ErrCorrupt) {
 			return
 		}
@@ -289,7 +293,8 @@ var faultLogDamage = &faultKind{
 		f.happens(e)
 		p.crash("log damaged")
 		f.restart(p, e.Duration)
-		if p.disk.DamageLog(e.damage); p.disk.LogError() == nil {
+		p.disk.DamageLog(e.damage)
+		if p.disk.LogError() == nil {
 			p.loss = nil
 			return
 		}
@@ -305,12 +310,16 @@ var faultLogDamage = &faultKind{
 // former self only at the same address, so these runs have no core and no moves.
 func (p *Plan) drawLogDamage(r engine.Random) {
 	others := p.faults.totalWeight()
-	if p.faultFree || others == 0 || p.cluster.nodes < 3 || p.Profile == Lite || p.Profile == Recovery || !r.Chance(25) {
+	if p.faultFree || others == 0 || p.cluster.nodes < 3 { // it has no random faults, or cannot spare a node
+		return
+	}
+	if p.Profile == Lite || p.Profile == Recovery || !r.Chance(25) {
 		return
 	}
 
 	p.faults.weights[faultLogDamage.number()] = 1 + others/4
-	p.core, p.cluster.moving = nil, 0
+	p.core = nil
+	p.cluster.moving = 0
 }
 
 // lossProbes names the probe for each error with which a node detects data loss.

@@ -73,7 +73,8 @@ func (p *process) drawMarkerDamage(r engine.Random) *markerDamage {
 		file = oneOf(r, append(p.files.history, file)...)
 	case 5: // without a checksum, as an older release or an operator writes it
 		m := p.marker
-		m.Format, m.Shards = 1, m.Shards+r.Between(0, 1)
+		m.Format = 1
+		m.Shards = m.Shards + r.Between(0, 1)
 		file, _ = json.Marshal(m)
 	case 6:
 		return &markerDamage{file, oneOf(r, p.files.staged, file[:len(file)/2])}
@@ -106,7 +107,9 @@ func (p *process) markerFile() []byte {
 
 // setMarker records a write of the marker file.
 func (p *process) setMarker(m daemon.Marker) {
-	p.marker, p.files.damage, p.files.history = m, nil, append(p.files.history, m.Encode())
+	p.marker = m
+	p.files.damage = nil
+	p.files.history = append(p.files.history, m.Encode())
 }
 
 // checkMarkerKept checks that a marker which the node reads or writes has everything that it wrote before.
@@ -115,12 +118,14 @@ func (p *process) checkMarkerKept(m daemon.Marker) {
 	want.Contacts = m.Contacts // see checkContacts
 
 	if want.Provisional && !m.Provisional {
-		want.Cluster, want.Provisional = m.Cluster, false
+		want.Cluster = m.Cluster
+		want.Provisional = false
 	}
 	if want.Existing == nil {
 		want.Existing = m.Existing
 	}
-	want.KeepQuarantine, want.Leaving = want.KeepQuarantine || m.KeepQuarantine, want.Leaving || m.Leaving
+	want.KeepQuarantine = want.KeepQuarantine || m.KeepQuarantine
+	want.Leaving = want.Leaving || m.Leaving
 	want.EmptyQuarantine = want.EmptyQuarantine && m.EmptyQuarantine
 
 	if !bytes.Equal(m.Encode(), want.Encode()) {
@@ -145,7 +150,8 @@ var faultVanish = &faultKind{
 		}
 
 		f.happens(e)
-		p.files.vanished, p.disk.RepairTime = p.boot, e.Duration
+		p.files.vanished = p.boot
+		p.disk.RepairTime = e.Duration
 
 		p.tasks.Go(func() {
 			for i := 0; p.hasVanished(); i++ {
@@ -173,7 +179,8 @@ func (d directory) CheckFiles() error {
 func checkLegacyMarker(p *process) {
 	resolve := func(shards int) error {
 		m := p.marker
-		m.Format, m.Shards = 1, shards
+		m.Format = 1
+		m.Shards = shards
 		file, _ := json.Marshal(m)
 		_, _, err := daemon.MarkerEvidence{
 			File: file, Log: legacyStore{p.disk.Log.Visible}, State: func() disk.Reader { return legacyStore{p.disk.State.Visible} },

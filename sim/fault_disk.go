@@ -15,7 +15,8 @@ var faultStall = &faultKind{
 	name: "stall", about: "disk syncs are slow",
 	fields: []string{"for"},
 	inject: func(f *faults, e FaultEvent) {
-		w, d := f.world, f.victim(e).disk
+		w := f.world
+		d := f.victim(e).disk
 		if until := w.Now() + e.Duration; until > max(d.StalledUntil, w.Now()) {
 			f.happens(e)
 			d.StalledUntil = until
@@ -46,7 +47,8 @@ var faultLowSpace = &faultKind{
 	about:  "the node is low on disk space: it gives up leadership, and stops taking part if the disk is full",
 	fields: []string{"full", "for"}, disconnects: true,
 	draw: func(f *faults, e *FaultEvent) {
-		if e.Full = f.random.Chance(50); f.random.Chance(20) {
+		e.Full = f.random.Chance(50)
+		if f.random.Chance(20) {
 			e.Duration += 15 * time.Second // long enough for the node to consider a rejoin
 		}
 	},
@@ -62,7 +64,10 @@ var faultLowSpace = &faultKind{
 var faultAllLow = &faultKind{
 	name: "all low", about: "all nodes are low on disk space, as when a backlog fills their replicas alike",
 	fields: []string{"full", "for"}, everyone: true, betweenNodes: true, disconnects: true,
-	draw: func(f *faults, e *FaultEvent) { e.Full, e.Duration = f.random.Chance(50), 2*e.Duration },
+	draw: func(f *faults, e *FaultEvent) {
+		e.Full = f.random.Chance(50)
+		e.Duration *= 2
+	},
 	inject: func(f *faults, e FaultEvent) {
 		f.happens(e)
 		for _, p := range f.world.cluster() {
@@ -82,7 +87,9 @@ func (e *FaultEvent) space() node.Space {
 
 // shorten reduces a node's free space until the given time.
 func (p *process) shorten(s node.Space, until time.Duration) {
-	p.disk.Low, p.disk.LowSince, p.disk.LowUntil = s, p.world.Now(), until
+	p.disk.Low = s
+	p.disk.LowSince = p.world.Now()
+	p.disk.LowUntil = until
 	p.reportSpace()
 	p.world.After(until-p.world.Now(), p.reportSpace)
 }
@@ -102,7 +109,8 @@ var faultFull = &faultKind{
 	fields: []string{"for"}, disconnects: true,
 	inject: func(f *faults, e FaultEvent) {
 		f.happens(e)
-		w, d := f.world, f.victim(e).disk
+		w := f.world
+		d := f.victim(e).disk
 		d.Fail(disk.ErrNoSpace, e.Duration/restarts)
 		d.FullUntil = max(d.FullUntil, w.Now()+e.Duration)
 

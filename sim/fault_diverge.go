@@ -26,7 +26,8 @@ var faultDiverge = &faultKind{
 	name: "diverge", about: "the node restarts with a replica that differs from the others",
 	fields: []string{"shard"}, ownDraw: true, disconnects: true, betweenNodes: true,
 	draw: func(f *faults, e *FaultEvent) {
-		e.Duration, e.Shard = 0, node.ShardID(oneOf(f.random, f.world.groups()...))
+		e.Duration = 0
+		e.Shard = node.ShardID(oneOf(f.random, f.world.groups()...))
 	},
 	subscribe: func(f *faults, on *events) {
 		on.Probed.Subscribe(f.followDivergence)
@@ -34,7 +35,8 @@ var faultDiverge = &faultKind{
 		on.ReplicaOpened.Subscribe(func(e event.Progress) { f.divergence.noteState(e.Replica, e.Status.Applied) }) // a crash may hide an install
 	},
 	inject: func(f *faults, e FaultEvent) {
-		w, p := f.world, f.victim(e)
+		w := f.world
+		p := f.victim(e)
 		if f.divergence != nil || !w.operator.isIdle() || !w.operator.isRedundant() || !p.open ||
 			!w.seen.Members.Of[e.Shard].IsVoter(p.marker.Node) {
 			return
@@ -89,7 +91,8 @@ func (p *process) alterChecksum(shard node.ShardID, generation uint64) (found bo
 	var b disk.Batch
 	lo := nodestore.GenerationPrefix(shard, generation)
 	_ = p.disk.State.Durable().Scan(lo, nodestore.GenerationPrefix(shard, generation+1), func(key, value []byte) bool {
-		if found = nodestore.IsChecksumKey(key[len(lo):]) && node.Format(value[0]) >= codec.FormatChecksums; found {
+		found = nodestore.IsChecksumKey(key[len(lo):]) && node.Format(value[0]) >= codec.FormatChecksums
+		if found {
 			value = slices.Clone(value)
 			value[len(value)-1] ^= 1
 			b.Set(key, value)
@@ -103,7 +106,8 @@ func (p *process) alterChecksum(shard node.ShardID, generation uint64) (found bo
 
 // isOver reports whether the replica has been replaced by a snapshot, or deleted.
 func (d *divergence) isOver() bool {
-	p, w := d.at, d.at.world
+	p := d.at
+	w := d.at.world
 	if d.spread {
 		return true
 	}
@@ -163,7 +167,9 @@ func (r outvotedReplica) followsSpread() bool {
 
 // followDivergence notes when the diverged replica sends a snapshot or detects its state. No other replica may report divergence.
 func (f *faults) followDivergence(e event.Probe) {
-	d, p, shard := f.divergence, f.world.machine(e.Machine), int(e.Shard)
+	d := f.divergence
+	p := f.world.machine(e.Machine)
+	shard := int(e.Shard)
 	switch e.Name {
 	case node.ProbeSnapshotSent:
 		if !d.isAt(p, shard) {
@@ -180,7 +186,9 @@ func (f *faults) followDivergence(e event.Probe) {
 			engine.Violate(model.NoSilentCorruption, "", "the checksum of node %d differs from the others in %v", p.id, model.Shard(shard))
 		}
 		s := p.member(shard).replica.BasicStatus()
-		if d.noticedIn, d.last = p.boot, s.Last; !slices.Contains(d.outvoted, s.Member) {
+		d.noticedIn = p.boot
+		d.last = s.Last
+		if !slices.Contains(d.outvoted, s.Member) {
 			d.outvoted = append(d.outvoted, s.Member)
 		}
 	}

@@ -18,6 +18,7 @@ type faultPlan struct {
 }
 
 func drawFaults(r engine.Random, profile Profile, nodes int) faultPlan {
+	const keepRarePercent, noWrongClockPercent = 25, 50
 	f := faultPlan{
 		weights: make([]int, len(faultKinds)),
 		every:   oneOf(r, densest, 500*time.Millisecond, 1500*time.Millisecond),
@@ -30,7 +31,10 @@ func drawFaults(r engine.Random, profile Profile, nodes int) faultPlan {
 			continue
 		}
 		f.weights[i] = oneOf(r, 0, 0, 1, 1, 5)
-		if (nodes == 1 && k.betweenNodes) || (profile == Lite && !k.lite) || (k.rare && profile != Corruption && !r.Chance(25)) {
+		switch {
+		case nodes == 1 && k.betweenNodes, profile == Lite && !k.lite: // the run cannot have it
+			f.weights[i] = 0
+		case k.rare && profile != Corruption && !r.Chance(keepRarePercent):
 			f.weights[i] = 0
 		}
 		if k.rare && profile == Corruption && nodes > 1 {
@@ -38,7 +42,7 @@ func drawFaults(r engine.Random, profile Profile, nodes int) faultPlan {
 		}
 	}
 
-	if r.Chance(50) { // a wrong clock widens the tolerance of the whole run
+	if r.Chance(noWrongClockPercent) { // a wrong clock widens the tolerance of the whole run
 		f.weights[faultBadClock.number()], f.weights[faultStuck.number()] = 0, 0
 	}
 	return f
@@ -109,10 +113,19 @@ const sparsest = 6 * time.Second
 
 // drawSparse gives some runs few, long faults on a reliable network.
 func (p *Plan) drawSparse(r engine.Random) {
-	if p.Profile == Lite || (!r.Chance(20) && (p.Profile != Placement || r.Chance(75))) {
+	const sparsePercent, placementDensePercent = 20, 75
+	switch {
+	case p.Profile == Lite: // never sparse
+		return
+	case r.Chance(sparsePercent): // chosen, in any other profile
+	case p.Profile != Placement: // only that profile has a second chance
+		return
+	case r.Chance(placementDensePercent): // not chosen this time either
 		return
 	}
-	p.faults.every, p.faults.lasts = sparsest, oneOf(r, time.Second, 10*time.Second)
+
+	p.faults.every = sparsest
+	p.faults.lasts = oneOf(r, time.Second, 10*time.Second)
 	p.link.Loss, p.link.Tail = 0, 0
 }
 

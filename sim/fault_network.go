@@ -49,7 +49,8 @@ var faultBridge = &faultKind{
 	fields: []string{"with", "for"}, lite: true, betweenNodes: true, disconnects: true,
 	draw: drawSide,
 	inject: func(f *faults, e FaultEvent) {
-		side, victim := f.side(e), int(e.Node)-1
+		side := f.side(e)
+		victim := int(e.Node) - 1
 		f.injectPartition(e, func(from, to int) bool { return from != victim && to != victim && side[from] != side[to] })
 	},
 }
@@ -79,14 +80,16 @@ var faultFlap = &faultKind{
 		}
 
 		mean := oneOf(r, 10*time.Millisecond, 50*time.Millisecond, 250*time.Millisecond)
-		e.Duration, e.Times = 0, []time.Duration{r.Spread(mean)}
+		e.Duration = 0
+		e.Times = []time.Duration{r.Spread(mean)}
 		for range r.Between(2, 6) {
 			e.Times = append(e.Times, r.Spread(mean), r.Spread(mean))
 		}
 	},
 	check: func(e *FaultEvent, _ *Plan) error { return e.checkTimes("partitioned, healed, ..., partitioned") },
 	inject: func(f *faults, e FaultEvent) {
-		off, victim := f.side(e), int(e.Node)-1
+		off := f.side(e)
+		victim := int(e.Node) - 1
 		off[victim] = false
 		lost := func(from, to int) bool { return (from == victim && off[to]) || (to == victim && off[from]) }
 
@@ -120,7 +123,8 @@ var faultBadFrame = &faultKind{
 	fields: []string{"from", "shard", "frame"},
 	draw: func(f *faults, e *FaultEvent) {
 		drawPeer(f, e)
-		e.Duration, e.Frame = 0, []byte{strangeVersion}
+		e.Duration = 0
+		e.Frame = []byte{strangeVersion}
 
 		n := f.random.IntN(40)
 		if n%2 == 1 {

@@ -108,7 +108,8 @@ var faultCrashLoop = &faultKind{
 	fields: []string{"times"}, lite: true, disconnects: true,
 	draw: func(f *faults, e *FaultEvent) {
 		r := f.random
-		e.Duration, e.Times = 0, []time.Duration{r.Duration(0, 50*time.Millisecond)}
+		e.Duration = 0
+		e.Times = []time.Duration{r.Duration(0, 50*time.Millisecond)}
 		for range r.Between(1, 3) {
 			e.Times = append(e.Times, r.Spread(100*time.Millisecond), r.Duration(0, 50*time.Millisecond))
 		}

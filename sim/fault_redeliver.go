@@ -20,11 +20,14 @@ var faultRedeliver = &faultKind{
 	fields: []string{"late", "for"}, betweenNodes: true, disconnects: true, ownDraw: true,
 	draw: func(f *faults, e *FaultEvent) {
 		// Keep the delays short, because the senders give up after an election.
-		e.Duration, e.Delay = f.random.Duration(0, 100*time.Millisecond), f.random.Duration(5*time.Millisecond, 400*time.Millisecond)
+		e.Duration = f.random.Duration(0, 100*time.Millisecond)
+		e.Delay = f.random.Duration(5*time.Millisecond, 400*time.Millisecond)
 	},
 	inject: func(f *faults, e FaultEvent) {
 		p := f.victim(e)
-		boot, id, copies := p.boot, p.marker.Node, f.echoes.of(p)
+		boot := p.boot
+		id := p.marker.Node
+		copies := f.echoes.of(p)
 		happens := f.happensOnce(e)
 		if p.alive {
 			happens()

@@ -27,7 +27,8 @@ var faultRollback = &faultKind{
 	draw:  func(f *faults, e *FaultEvent) { e.Age = f.random.Spread(oneOf(f.random, time.Second, 5*time.Second)) },
 	check: checkLoss,
 	inject: func(f *faults, e FaultEvent) {
-		w, p := f.world, f.victim(e)
+		w := f.world
+		p := f.victim(e)
 		if !w.allAdmitted() || !p.open {
 			return
 		}
@@ -50,7 +51,8 @@ const rollbackNotice = 3 * time.Second
 
 // rollBack crashes the victim and restarts it on an older copy, as soon as its peers could detect that. It gives up after the given tries.
 func (f *faults) rollBack(e FaultEvent, c *diskCopy, tries int) {
-	w, p := f.world, f.victim(e)
+	w := f.world
+	p := f.victim(e)
 	e.Duration = min(e.Duration, time.Second)
 	lasts := e.Duration
 	if f.rolledBack != nil || !f.othersKnowBetter(p, c) || (c.boot == p.boot && !w.network.SuspendFaults(lasts+rollbackNotice)) ||
@@ -102,7 +104,8 @@ func (f *faults) othersKnowBetter(p *process, c *diskCopy) bool {
 		return false
 	}
 
-	sameLife, others := c.boot == p.boot, 0
+	sameLife := c.boot == p.boot
+	others := 0
 	if sameLife && (p.ledAt >= c.at || !f.allFollow()) {
 		return false
 	}

@@ -79,7 +79,8 @@ func (f *faults) injectOrDefer(e FaultEvent) {
 	case m != atOnce && f.triggers.random.Chance(75):
 		f.waiting[m] = true
 		if m == onRead && !f.hadExclusive {
-			f.hadExclusive, f.exclusiveUntil = true, f.world.Now()+readTimeout
+			f.hadExclusive = true
+			f.exclusiveUntil = f.world.Now() + readTimeout
 		}
 	default:
 		f.waiting[onMemberChange] = f.waiting[onMemberChange] || (slices.Contains(memberFaults, e.Kind) && !f.world.plan.faultFree)
@@ -131,7 +132,8 @@ func (f *faults) seeCall(r event.Request) {
 
 	e := FaultEvent{Kind: faultSuspend, Node: r.Machine, Duration: f.drawTimeouts(3, 4)}
 	f.injectAfter(w.plan.batching+f.triggers.random.Duration(0, w.plan.link.Latency), e)
-	f.exclusiveUntil, f.suspendedLeader = w.Now()+e.Duration, w.machine(r.Machine)
+	f.exclusiveUntil = w.Now() + e.Duration
+	f.suspendedLeader = w.machine(r.Machine)
 }
 
 // isWhole reports whether all nodes are up and connected.
@@ -183,7 +185,8 @@ func (f *faults) seeSync(p *process, shard int) {
 	}
 
 	f.snapshotReceiver = nil
-	leader, r := f.world.seen.Leaders.Latest[shard], f.triggers.random
+	leader := f.world.seen.Leaders.Latest[shard]
+	r := f.triggers.random
 	if leader == 0 || leader == p.id {
 		return
 	}
@@ -218,7 +221,8 @@ var faultShortPause = &faultKind{
 
 // pauseLeader pauses a leader while another node's clock is wrong.
 func (f *faults) pauseLeader(lasts time.Duration) {
-	w, r := f.world, f.triggers.random
+	w := f.world
+	r := f.triggers.random
 	leader := w.anyLeader(r)
 	if leader == 0 || leader == f.wrongClock.id {
 		return

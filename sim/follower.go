@@ -55,7 +55,8 @@ func checkFollowers(w *World) {
 }
 
 func (h *hooks) startLateAcks() {
-	w, s := h.world, h.enabled[lateAcks]
+	w := h.world
+	s := h.enabled[lateAcks]
 	if s == nil {
 		return
 	}
@@ -129,7 +130,8 @@ func checkOneRoundTrip(w *World) {
 
 	late := 0
 	w.on.Responded.Subscribe(func(e event.Response) {
-		at, p := e.Result.At, w.machine(e.Machine)
+		at := e.Result.At
+		p := w.machine(e.Machine)
 		if _, isSend := e.Op.Request.(*wire.SendMessageRequest); !isSend || e.Result.Err != nil || at.Read || at.Proposer == p.marker.Node {
 			return
 		}

@@ -110,10 +110,13 @@ func (v *verdicts) surveyWithFailedQuery(at *process) {
 
 func (v *verdicts) awaitSurveyAt(at *process) string {
 	w := v.world
-	wrong, ended := "sqsd doctor does not respond", false
+	wrong := "sqsd doctor does not respond"
+	ended := false
 
 	v.survey(at, func(unfounded *health.Problem) {
-		if wrong, ended = "", true; unfounded != nil {
+		ended = true
+		wrong = ""
+		if unfounded != nil {
 			wrong = "sqsd doctor still reports " + problemText(*unfounded)
 		}
 	})
@@ -130,7 +133,8 @@ func (v *verdicts) survey(at *process, then func(unfounded *health.Problem)) {
 		s := at.daemon.Survey(ctx)
 		facts.sample()
 
-		verdict, unfounded := s.Verdict(), (*health.Problem)(nil)
+		verdict := s.Verdict()
+		var unfounded *health.Problem
 		if i := slices.IndexFunc(verdict.Problems, func(p health.Problem) bool { return !facts.accountsFor(p.Kind) }); i >= 0 {
 			unfounded = &verdict.Problems[i]
 		}
@@ -149,7 +153,8 @@ func (v *verdicts) survey(at *process, then func(unfounded *health.Problem)) {
 }
 
 func (v *verdicts) checkHealth(at *process, verdict *health.Verdict, unfounded *health.Problem, facts *healthFacts) {
-	w, calm := v.world, facts.isCalm()
+	w := v.world
+	calm := facts.isCalm()
 	for _, d := range facts.lasting {
 		w.probe(probeUnhealthy)
 		if verdict.Healthy || (calm && len(verdict.Of(d.kind)) == 0) {
@@ -160,7 +165,8 @@ func (v *verdicts) checkHealth(at *process, verdict *health.Verdict, unfounded *
 	if !calm {
 		return
 	}
-	if w.probe(probeHealthy); unfounded != nil {
+	w.probe(probeHealthy)
+	if unfounded != nil {
 		engine.Violate(model.Live, "", "sqsd doctor at node %d reports %s, without a cause", at.id, problemText(*unfounded))
 	}
 
@@ -189,26 +195,33 @@ func (v *verdicts) checkStop(at *process, s *health.Survey, facts *healthFacts, 
 		!slices.ContainsFunc(stopped, func(id node.NodeID) bool { return !w.seen.Registry.HasStarted(id) })
 
 	for _, g := range w.groups() {
-		voters, left, certain := w.seen.Members.Of[g].Voters, []node.NodeID(nil), 0
+		voters := w.seen.Members.Of[g].Voters
+		var left []node.NodeID // the voters that may still vote
+		certain := 0           // how many of them surely can
 		for _, id := range voters {
 			if !isStopped(id) && !facts.cannotVote(id, g) {
-				if left = append(left, id); facts.isUndisturbed(w.machineOf(id)) {
+				left = append(left, id)
+				if facts.isUndisturbed(w.machineOf(id)) {
 					certain++
 				}
 			}
 		}
 
-		quorum, possible := check.Quorum(len(voters)), facts.mostConnected(left)
+		quorum := check.Quorum(len(voters))
+		possible := facts.mostConnected(left)
 		mustBeSafe = mustBeSafe && certain >= quorum && facts.hasSteadyLeader(g)
 		if next := facts.afterRemoval(voters); possible >= quorum && len(next) < len(voters) {
 			left = slices.DeleteFunc(left, func(id node.NodeID) bool { return !slices.Contains(next, id) })
-			voters, quorum, possible = next, check.Quorum(len(next)), facts.mostConnected(left)
+			voters = next
+			quorum = check.Quorum(len(next))
+			possible = facts.mostConnected(left)
 		}
 
 		if possible >= quorum || !slices.ContainsFunc(voters, isStopped) || w.causes.votersSince(node.ShardID(g)) >= facts.from {
 			continue
 		}
-		if w.probe(probeUnsafe); verdict.Safe {
+		w.probe(probeUnsafe)
+		if verdict.Safe {
 			engine.Violate(model.Live, "", "node %d calls it safe to stop nodes %v, which leaves %v only %d of its voters %v", at.id,
 				verdict.Nodes, model.Shard(g), possible, voters)
 		}
@@ -217,7 +230,8 @@ func (v *verdicts) checkStop(at *process, s *health.Survey, facts *healthFacts, 
 	if !mustBeSafe {
 		return
 	}
-	if w.probe(probeSafe); !verdict.Safe {
+	w.probe(probeSafe)
+	if !verdict.Safe {
 		engine.Violate(model.Live, "", "node %d calls it unsafe to stop nodes %v, although all groups keep a quorum: %v", at.id, verdict.Nodes,
 			verdict.Blockers)
 	}
@@ -259,14 +273,17 @@ func newHealthHistory(w *World) *healthHistory {
 	w.on.RegistryChanged.Subscribe(func(*controller.Registry) { h.changedAt = w.Now() })
 	w.on.RolledBack.Subscribe(func(e event.Rollback) { h.groups[e.Shard].droppedAt = time.Time{} })
 	w.on.GroupAdvanced.Subscribe(func(e event.Progress) {
-		g, s := &h.groups[e.Shard], e.Status
+		g := &h.groups[e.Shard]
+		s := e.Status
 		if s.FanOut.Dropped > g.dropped && g.format >= codec.FormatDropTime {
 			g.droppedAt = time.UnixMilli(int64(s.Time))
 		}
 		if s.Format != g.format {
 			h.changedAt = w.Now()
 		}
-		g.format, g.awaitsImport, g.dropped = s.Format, s.AwaitsImport, s.FanOut.Dropped
+		g.format = s.Format
+		g.awaitsImport = s.AwaitsImport
+		g.dropped = s.FanOut.Dropped
 	})
 	return h
 }
@@ -318,7 +335,8 @@ func (f *healthFacts) sample() {
 }
 
 func (f *healthFacts) defects() (all []defect) {
-	w, registry := f.world, f.world.seen.Registry.Latest
+	w := f.world
+	registry := f.world.seen.Registry.Latest
 	see := func(is bool, kind health.Kind, format string, subject any) {
 		if is {
 			all = append(all, defect{kind: kind, text: fmt.Sprintf(format, subject)})
@@ -331,7 +349,9 @@ func (f *healthFacts) defects() (all []defect) {
 	}
 
 	for _, g := range w.groups() {
-		m, state, name := w.seen.Members.Of[g], &f.groups[g], model.Shard(g)
+		m := w.seen.Members.Of[g]
+		state := &f.groups[g]
+		name := model.Shard(g)
 		see(len(m.Voters) < wanted, health.TooFewNodes, "%v has too few replicas", name)
 		see(len(m.Learners) > 0, health.Rebalancing, "%v has a learner", name)
 		isCut := func(id node.NodeID) bool { return f.reached(id, m.Voters) < len(m.Voters) }
@@ -436,7 +456,8 @@ func (f *healthFacts) afterRemoval(voters []node.NodeID) []node.NodeID {
 
 // isStopping reports whether a machine has had the time to act on the signal to shut down.
 func (f *healthFacts) isStopping(p *process) bool {
-	w, since := f.world, f.signalledAt[p]
+	w := f.world
+	since := f.signalledAt[p]
 	return p.closed || (p.stopping && w.Now() > since+w.plan.cluster.tick && w.wasFaultless([]*process{p}, since))
 }
 
@@ -472,8 +493,15 @@ func (f *healthFacts) isSettled() bool {
 		return d.kind == health.Rebalancing || d.kind == health.Leaving || d.kind == health.Splitting
 	}
 	hasSurplus := func(g int) bool { return len(w.seen.Members.Of[g].Voters) > w.plan.votersOf(g, len(w.cluster())) }
-	return f.changedAt < f.from-calmTime && w.operator.isIdle() && !w.disaster.running && !slices.ContainsFunc(f.ever, changes) &&
-		!slices.ContainsFunc(w.groups(), hasSurplus) && (w.faults.divergence == nil || w.faults.divergence.over)
+	switch {
+	case f.changedAt >= f.from-calmTime: // a recent change
+		return false
+	case !w.operator.isIdle(), w.disaster.running: // the operator is at work
+		return false
+	case slices.ContainsFunc(f.ever, changes), slices.ContainsFunc(w.groups(), hasSurplus): // the controller is at work
+		return false
+	}
+	return w.faults.divergence == nil || w.faults.divergence.over
 }
 
 // isUndisturbed reports whether a machine and its links have had no recent fault.

@@ -84,7 +84,8 @@ func hookProbes() rarities {
 	probes := rarities{}
 	for _, k := range hookKinds {
 		runs := max(k.rarity, defaultRarity)
-		if probes[k.probe()] = (rarity{Default: runs, Moves: runs}); k.point == holdRecovery {
+		probes[k.probe()] = rarity{Default: runs, Moves: runs}
+		if k.point == holdRecovery {
 			probes[k.probe()] = rarity{Recovery: runs}
 		}
 		for _, c := range k.awaits {
@@ -122,9 +123,12 @@ func (p *Plan) drawHooks(r engine.Random) {
 		return
 	}
 
-	branches, pipeline, tasks := oneOf(r, 25, 50, 80), oneOf(r, 25, 100), oneOf(r, 0, 70)
+	branches := oneOf(r, 25, 50, 80)
+	pipeline := oneOf(r, 25, 100)
+	tasks := oneOf(r, 0, 70)
 	for i := range hookKinds {
-		k, share := &hookKinds[i], branches
+		k := &hookKinds[i]
+		share := branches
 		if i < len(pipelineHooks) {
 			share = pipeline
 		} else if i >= len(hookKinds)-len(taskHooks) {
@@ -218,14 +222,17 @@ func (h *hooks) fires(s *hookState, r event.Replica) bool {
 		return false
 	}
 
-	s.recent[r.Shard], h.latest[r] = appendBounded(s.recent[r.Shard], w.Now(), s.most), firing{s.point, w.Now()}
+	s.recent[r.Shard] = appendBounded(s.recent[r.Shard], w.Now(), s.most)
+	h.latest[r] = firing{s.point, w.Now()}
 	w.probe(s.probe())
 	return true
 }
 
 // rate returns the percentage with which a hook fires now.
 func (h *hooks) rate(s *hookState, r event.Replica) int {
-	w, recent, last := h.world, s.recent[r.Shard], h.latest[r]
+	w := h.world
+	recent := s.recent[r.Shard]
+	last := h.latest[r]
 	roundTrip := 2*w.plan.link.Latency + w.plan.disk.latency
 	fills := s.point == hook.ShortEntry || s.point == hook.FillPipeline || s.point == hook.ExtraTick
 
@@ -271,7 +278,8 @@ type callFailure struct{ executes, timesOut bool }
 
 // failureOfCall decides whether the call that the running task is about to make fails.
 func (h *hooks) failureOfCall(p *process) (f callFailure, fails bool) {
-	w, s := h.world, h.enabled[failCall]
+	w := h.world
+	s := h.enabled[failCall]
 	if s == nil || w.plan.faultFree || !h.mayDisturbTask(p) {
 		return f, false
 	}
@@ -281,7 +289,8 @@ func (h *hooks) failureOfCall(p *process) (f callFailure, fails bool) {
 		return f, false
 	}
 
-	h.failed[at], f = true, callFailure{executes: s.random.Chance(35), timesOut: s.random.Chance(50)}
+	h.failed[at] = true
+	f = callFailure{executes: s.random.Chance(35), timesOut: s.random.Chance(50)}
 	text := failCall + ": a call at " + at.lines + " fails"
 	if f.executes {
 		text += " after its execution"
@@ -298,7 +307,8 @@ func (h *hooks) failureOfCall(p *process) (f callFailure, fails bool) {
 // submit hands a call to a replica, or only responds to it. Its task sees an error in both cases.
 func (f callFailure) submit(r *node.Replica, c *node.Call) {
 	done := c.Done
-	if c.Done = func(node.Result) { done(node.Result{Err: errFailedCall}) }; f.executes {
+	c.Done = func(node.Result) { done(node.Result{Err: errFailedCall}) }
+	if f.executes {
 		r.Submit(c)
 	} else {
 		c.Done(node.Result{})

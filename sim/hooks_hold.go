@@ -111,8 +111,11 @@ type hold struct {
 
 func (h *hooks) startHolds() {
 	w := h.world
-	h.heldOps, h.sites, h.timesHeld = map[*operation]bool{}, map[callStack]site{}, map[site]int{}
-	h.provoking, h.nextHold = engine.NewRandom(w.plan.environment(), "conflicts"), engine.Forever
+	h.heldOps = map[*operation]bool{}
+	h.sites = map[callStack]site{}
+	h.timesHeld = map[site]int{}
+	h.provoking = engine.NewRandom(w.plan.environment(), "conflicts")
+	h.nextHold = engine.Forever
 	if !w.plan.faultFree && slices.ContainsFunc(taskHolds, func(k hookKind) bool { return h.enabled[k.point] != nil }) {
 		h.nextHold = time.Second
 	}
@@ -157,7 +160,8 @@ func (h *hooks) beforeSubmit(p *process, shard node.ShardID) {
 		return
 	}
 
-	op, s := w.task.op, h.enabled[holdRequest]
+	op := w.task.op
+	s := h.enabled[holdRequest]
 	if _, publishes := op.Request.(*wire.PublishRequest); publishes {
 		s = h.enabled[holdPublish]
 	}
@@ -214,7 +218,8 @@ func (f *cause) isHarmlessHold(command string) bool {
 
 // hold blocks the running task until a conflict has completed, or for the longest time.
 func (h *hooks) hold(p *process, s *hookState, what, name string, longest time.Duration) {
-	w, released := h.world, &signal{rt: &p.tasks}
+	w := h.world
+	released := &signal{rt: &p.tasks}
 	held := &hold{awaits: oneOf(s.random, s.awaits...), name: name, release: released.Notify}
 	if name != "" && slices.Contains(w.splits.cutovers.copying, name) {
 		held.awaits = queueMove
@@ -238,7 +243,10 @@ const mostProvoked = 3
 
 // provoke starts a conflict with ordinary steps, which the script records.
 func (h *hooks) provoke(held *hold) {
-	w, r, c, name := h.world, h.provoking, held.awaits, held.name
+	w := h.world
+	r := h.provoking
+	c := held.awaits
+	name := held.name
 	switch {
 	case w.plan.Script != nil || w.isFaultFree():
 	case c.request != nil:
@@ -326,10 +334,12 @@ func siteOf(frames *runtime.Frames, depth int) (at site) {
 		f, more = frames.Next()
 
 		path := strings.Split(f.File, "/")
-		if path = path[max(0, len(path)-3):]; len(path) < 3 || path[0] != "node" || path[1] == "task" || path[1] == "host" {
+		path = path[max(0, len(path)-3):]
+		if len(path) < 3 || path[0] != "node" || path[1] == "task" || path[1] == "host" {
 			continue
 		}
-		if lines = append(lines, fmt.Sprintf("%s/%s:%d", path[1], path[2], f.Line)); at.point == "" {
+		lines = append(lines, fmt.Sprintf("%s/%s:%d", path[1], path[2], f.Line))
+		if at.point == "" {
 			at.point = hook.Point("hold-" + path[1])
 		}
 	}

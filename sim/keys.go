@@ -109,7 +109,8 @@ func (l *keyRotation) start() {
 // reached all shards.
 func (l *keyRotation) replace() {
 	w := l.world
-	if l.latest++; l.random.Chance(20) {
+	l.latest++
+	if l.random.Chance(20) {
 		w.operator.try("key create", commandTimeout, l.create("second operator"), func(error) {})
 	}
 	w.operator.insist("key create", l.create("first operator"), func() { l.later(w.plan.keys, l.replace) })
@@ -165,7 +166,8 @@ func (l *keyRotation) unlessEnforced(u queue.Users, shards int) string {
 
 func (l *keyRotation) setValid(version uint64) {
 	if version != l.valid {
-		l.valid, l.wasValid = version, append(l.wasValid, version)
+		l.valid = version
+		l.wasValid = append(l.wasValid, version)
 		l.revoked.endAll()
 		l.revoked.begin(version)
 	}
@@ -194,7 +196,8 @@ func (l *keyRotation) unlessShardHas(version uint64, _ time.Duration, e event.Co
 
 // unlessNodeHas checks that a node uses the version that its replica has, whether that came from the log, a snapshot or the disk.
 func (l *keyRotation) unlessNodeHas(version uint64, _ time.Duration, e event.Progress) string {
-	p, s := l.world.machine(e.Machine), e.Status
+	p := l.world.machine(e.Machine)
+	s := e.Status
 	has := p.users.Latest().Version
 	if has >= version || s.Failed != nil || p.hasLostData() || !s.Members.Has(s.Member) || l.world.disaster.running {
 		return ""
@@ -217,7 +220,8 @@ func (l *keyRotation) rollBack(e event.Rollback) {
 	}
 
 	l.serves[e.Shard] = false
-	for l.setValid(min(l.valid, seen)); l.applied[e.Shard].entry > e.Kept; {
+	l.setValid(min(l.valid, seen))
+	for l.applied[e.Shard].entry > e.Kept {
 		l.applied[e.Shard] = *l.applied[e.Shard].before
 	}
 
@@ -278,7 +282,8 @@ func isBarred(r node.Result) bool { return r.Err != nil && r.Err.Code == wire.Un
 
 // checkResponse checks that a request was served or denied correctly. arrival is the last index of wasValid when it arrived.
 func (l *keyRotation) checkResponse(p *process, req wire.Request, arrival int, r node.Result) {
-	key, valid := keyOf(req), slices.Min(l.wasValid[arrival:]) // a recovery may have undone the revocation since
+	key := keyOf(req)
+	valid := slices.Min(l.wasValid[arrival:]) // a recovery may have undone the revocation since
 	switch {
 	case key == 0:
 	case r.Err == nil && key < valid && r.At.Read && wire.IsSend(req):
@@ -297,7 +302,8 @@ func (l *keyRotation) checkResponse(p *process, req wire.Request, arrival int, r
 
 // call uses one of the latest keys for a read, or for a command that changes nothing.
 func (l *keyRotation) call() {
-	arrival, by := len(l.wasValid)-1, wire.Caller{Identity: l.oneOfLatest(l.random)}
+	arrival := len(l.wasValid) - 1
+	by := wire.Caller{Identity: l.oneOfLatest(l.random)}
 	req := oneOf[wire.Request](l.random, &queue.BarrierCommand{Caller: by}, &queue.GetUsersCommand{Caller: by})
 
 	shards := l.world.plan.cluster.first()
@@ -324,8 +330,10 @@ const (
 func (l *keyRotation) checkApplied(at node.Position, cmd wire.Request) {
 	last := &l.applied[at.Shard]
 	if put, ok := cmd.(*queue.PutUsersCommand); ok && put.Version > last.version {
-		if *last = (keyPut{put.Version, at.Index, new(*last)}); at.Shard == 0 {
-			l.documents[put.Version], l.latest = cmp.Or(l.documents[put.Version], put.Document), max(l.latest, put.Version)
+		*last = keyPut{put.Version, at.Index, new(*last)}
+		if at.Shard == 0 {
+			l.documents[put.Version] = cmp.Or(l.documents[put.Version], put.Document)
+			l.latest = max(l.latest, put.Version)
 		}
 	}
 

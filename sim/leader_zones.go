@@ -58,7 +58,8 @@ func (p *Plan) drawLeaderZones(r engine.Random) {
 func watchLeaderZones(w *World) {
 	w.settings.zones.agreed = w.plan.cluster.leaderZones
 	w.on.Balancing.Subscribe(func(e event.Transfer) {
-		p, g := w.machine(e.Machine), int(e.Shard)
+		p := w.machine(e.Machine)
+		g := int(e.Shard)
 		if w.settings.zones.settled && p == preferredLeader(w, g) && !p.mayAvoidLeading(e.Shard) {
 			engine.Violate(model.Live, "", "node %d hands %v to node %d, although the leader zones %v prefer it", p.id, model.Shard(g), e.To,
 				w.settings.zones.agreed)
@@ -75,14 +76,16 @@ func votersInZone(w *World, shard int) []node.NodeID {
 }
 
 func editLeaderZones(w *World) {
-	z, nodes := &w.settings.zones, w.cluster()
+	z := &w.settings.zones
+	nodes := w.cluster()
 	if !w.plan.trials || len(z.agreed) == 0 || !w.operator.isRedundant() {
 		return
 	}
 
 	r := w.stream("leader zones")
 	r.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
-	next, last := oneOf(r, append(slices.Clip(leaderZoneChoices), nil)...), nodes[len(nodes)-1]
+	next := oneOf(r, append(slices.Clip(leaderZoneChoices), nil)...)
+	last := nodes[len(nodes)-1]
 	z.flags = map[*process][]string{}
 	for _, p := range nodes {
 		z.flags[p] = z.agreed
@@ -99,7 +102,8 @@ func editLeaderZones(w *World) {
 			w.balancer.awaitReady()
 			checkLeadersSettle(w)
 		}
-		if z.flags[p] = next; i == len(nodes)/2 {
+		z.flags[p] = next
+		if i == len(nodes)/2 {
 			z.agreed = next
 		}
 		p.daemon.Settings.Configure(p.loadSettings)

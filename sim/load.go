@@ -81,14 +81,20 @@ func (p *Plan) addLoad(r engine.Random) {
 		l.entry = oneOf(r, 0, entry)
 		p.scaleDown(256<<20, 1)
 	case 1: // saturate one node's response memory
-		l.slowReaders, l.ramp = 100, 500*time.Millisecond
+		l.slowReaders = 100
+		l.ramp = 500 * time.Millisecond
 		p.scaleDown(32<<20, 0)
 	case 2: // saturate its request memory
 		l.slowSenders = 30
 		p.scaleDown(oneOf(r, 64<<20, 256<<20), 0)
 	default:
-		l.backlog, l.producers, l.consumers, l.large = r.Chance(60), oneOf(r, 20, burstSends), oneOf(r, 15, 40), oneOf(r, 10, 50, 100)
-		l.entry, l.slowSenders, l.slowReaders = oneOf(r, 0, entry), oneOf(r, 0, 5), oneOf(r, 0, 20, 100)
+		l.backlog = r.Chance(60)
+		l.producers = oneOf(r, 20, burstSends)
+		l.consumers = oneOf(r, 15, 40)
+		l.large = oneOf(r, 10, 50, 100)
+		l.entry = oneOf(r, 0, entry)
+		l.slowSenders = oneOf(r, 0, 5)
+		l.slowReaders = oneOf(r, 0, 20, 100)
 		p.scaleDown(oneOf(r, 32<<20, 64<<20, 256<<20), oneOf(r, 0, 1, 1, 4))
 	}
 
@@ -99,13 +105,16 @@ func (p *Plan) addLoad(r engine.Random) {
 }
 
 func (p *Plan) nameLoad(r engine.Random) {
-	l, c, kind := &p.load, &p.cluster, oneOf(r, "", "", ".fifo")
+	l := &p.load
+	c := &p.cluster
+	kind := oneOf(r, "", "", ".fifo")
 	heavy := "q-heavy" + kind
 	if c.later > 0 && r.Chance(50) {
 		heavy = c.nameToLeave(heavy)
 	}
 
-	if l.heavy = []string{heavy}; r.Chance(50) {
+	l.heavy = []string{heavy}
+	if r.Chance(50) {
 		l.heavy = append(l.heavy, fmt.Sprintf("q-dead%d%s", r.IntN(4), kind))
 	}
 
@@ -116,7 +125,8 @@ func (p *Plan) nameLoad(r engine.Random) {
 	}
 
 	if len(c.old) == 0 && (r.Chance(30) || (p.faultFree && r.Chance(40))) { // only fault-free runs bound the pending copies
-		l.topic, l.subscribers = "t-heavy"+kind, oneOf(r, 3, 5, 0)
+		l.topic = "t-heavy" + kind
+		l.subscribers = oneOf(r, 3, 5, 0)
 	}
 	if l.subscribers > 0 { // the publish window of a single node would bound the copies by itself
 		l.entry = 0
@@ -128,11 +138,15 @@ func (p *Plan) nameLoad(r engine.Random) {
 
 // scaleDown sets the sizes for a budget in production. width is the bandwidth as a multiple of the narrowest, or 0 for no limit.
 func (p *Plan) scaleDown(budget, width int) {
-	c, production := &p.cluster, node.DefaultConfig()
+	c := &p.cluster
+	production := node.DefaultConfig()
 	c.budget = budget / loadScale
-	c.maxEntry, c.maxPending, c.chunk = production.MaxEntryBytes/loadScale, production.MaxPendingBytes/loadScale, 1<<16
+	c.maxEntry = production.MaxEntryBytes / loadScale
+	c.maxPending = production.MaxPendingBytes / loadScale
+	c.chunk = 1 << 16
 	c.checkpoint = max(c.checkpoint, production.CheckpointBytes/loadScale)
-	c.limits.MaxInFlight, c.maxQueue = queue.DefaultLimits().MaxInFlight, 0
+	c.limits.MaxInFlight = queue.DefaultLimits().MaxInFlight
+	c.maxQueue = 0
 
 	narrowest := int(largestResponse * time.Second / (c.callTimeout / 5))
 	p.link.Bandwidth, p.link.Narrow = 0, narrowest*width
@@ -278,7 +292,8 @@ func (c *client) loadMessage(queue string) wire.NewMessage {
 	c.sent++
 	m := wire.NewMessage{MessageBody: fmt.Sprintf("m-%d-%d", c.id, c.sent)}
 	if wire.IsFIFO(queue) {
-		m.MessageGroupID, m.MessageDeduplicationID = fmt.Sprintf("g%d", c.id%30), m.MessageBody
+		m.MessageGroupID = fmt.Sprintf("g%d", c.id%30)
+		m.MessageDeduplicationID = m.MessageBody
 	}
 	return m
 }
@@ -295,7 +310,8 @@ func (b *burst) produce(c *client, then func()) {
 		s.Request = &wire.PublishRequest{TopicRef: topicRef(b.topic), Entries: []wire.PublishEntry{{NewMessage: m}}}
 	case c.random.Chance(10):
 		entries := []wire.SendMessageBatchEntry{{ID: "e0", NewMessage: m}, {ID: "e1", NewMessage: c.loadMessage(name)}}
-		s.Request, s.Size = &wire.SendMessageBatchRequest{QueueRef: refTo(name), Entries: entries}, s.Size/len(entries)
+		s.Request = &wire.SendMessageBatchRequest{QueueRef: refTo(name), Entries: entries}
+		s.Size /= len(entries)
 	default:
 		s.Request = &wire.SendMessageRequest{QueueRef: refTo(name), NewMessage: m}
 	}
@@ -315,7 +331,8 @@ func (b *burst) send(c *client, s Step, then func()) {
 }
 
 func (b *burst) consume(c *client, then func()) {
-	ref, most := refTo(b.heavy[0]), wire.Int(oneOf[int32](c.random, 1, 10, 10, 10))
+	ref := refTo(b.heavy[0])
+	most := wire.Int(oneOf[int32](c.random, 1, 10, 10, 10))
 	if c.random.Chance(20) {
 		ref = refTo(oneOf(c.random, b.consumed()...))
 	}
@@ -340,7 +357,8 @@ func (b *burst) process(c *client, op *operation, deletes bool, then func()) {
 	ref := refTo(op.Request.Resource().Name)
 	del, change := &wire.DeleteMessageBatchRequest{QueueRef: ref}, &wire.ChangeMessageVisibilityBatchRequest{QueueRef: ref}
 	for i := range got.Messages {
-		id, handle := fmt.Sprintf("e%d", i), messageReference(op.ID, i+1)
+		id := fmt.Sprintf("e%d", i)
+		handle := messageReference(op.ID, i+1)
 		del.Entries = append(del.Entries, wire.DeleteMessageBatchEntry{ID: id, ReceiptHandle: handle})
 		change.Entries = append(change.Entries,
 			wire.ChangeMessageVisibilityBatchEntry{ID: id, ReceiptHandle: handle, VisibilityTimeout: wire.Int(0)})

@@ -57,7 +57,8 @@ func (a *availability) isEarly(op *operation) bool {
 // checkMemory counts the bytes that each node holds for requests in progress: admitted bodies, messages that were taken for its clients and
 // are not yet written, and the requests and responses that wait for its links.
 func (a *availability) checkMemory() {
-	w, held := a.world, map[*operation]int{}
+	w := a.world
+	held := map[*operation]int{}
 	hold := func(b buffer) {
 		if a.isEarly(b.op) {
 			return
@@ -103,21 +104,24 @@ func (a *availability) checkMemory() {
 // leader it has only one window, whose size follows from its throughput. After a split, retries pass through the old shard, whose leader
 // has another window.
 func (a *availability) checkSendsInFlight() {
-	w, submitted := a.world, map[*operation]int{}
+	w := a.world
+	submitted := map[*operation]int{}
 	w.on.submitted.Subscribe(func(op *operation) {
 		if op.step.Size == 0 || !w.plan.faultFree {
 			return
 		}
 
 		submitted[op] = inspect.SentBytes(op.Request)
-		total, resource := 0, op.Request.Resource()
+		total := 0
+		resource := op.Request.Resource()
 		for _, other := range w.clients.inFlight[op.node.id-1] {
 			if other.Request.Resource() == resource && other.submittedTo != nil && *other.submittedTo == *op.submittedTo {
 				total += submitted[other]
 			}
 		}
 
-		limit, since := w.plan.cluster.budget/16+6*largestMessage, time.Duration(w.clients.inFlight[op.node.id-1][0].Call)
+		limit := w.plan.cluster.budget/16 + 6*largestMessage
+		since := time.Duration(w.clients.inFlight[op.node.id-1][0].Call)
 		if resource.Kind == wire.QueueKind && a.wasStable(since) && op.node.openedAt < since-w.plan.failover() {
 			limit = largestWindow(op.node) + 2*largestMessage
 		}
@@ -132,7 +136,9 @@ func (a *availability) checkSendsInFlight() {
 // half of its weight in each halfLife.
 func largestWindow(p *process) int {
 	const halfLife = 400 * time.Millisecond
-	w, budget, bytes := p.world, p.world.plan.cluster.budget, 0
+	w := p.world
+	budget := p.world.plan.cluster.budget
+	bytes := 0
 	for _, op := range w.clients.history {
 		if op.node == p && op.settled && wire.IsSend(op.Request) {
 			bytes += max(documentedBytes(op.Request), 2*p.flow.SmallBody()) >> ((w.Now() - op.settledAt) / halfLife)
@@ -144,9 +150,12 @@ func largestWindow(p *process) int {
 // checkPendingCopies counts the published bytes that have yet to reach the heavy queues, since a light topic waits behind them. They may
 // amount to two full windows and two publishes.
 func (a *availability) checkPendingCopies() {
-	w, subscribers, published := a.world, map[string][]string{}, map[string]bool{}
+	w := a.world
+	subscribers := map[string][]string{}
+	published := map[string]bool{}
 	pending := map[[2]string]int{} // by message ID and queue
-	total, largest, emptyAt := 0, 0, time.Duration(0)
+	var total, largest int
+	var emptyAt time.Duration
 
 	w.on.Committed.Subscribe(func(e event.Command) {
 		topic := e.Request.Resource()
@@ -175,11 +184,14 @@ func (a *availability) checkPendingCopies() {
 			if total == 0 {
 				emptyAt = w.Now()
 			}
-			id, size := got.Messages[0].MessageID, inspect.SentBytes(e.Request)
+			id := got.Messages[0].MessageID
+			size := inspect.SentBytes(e.Request)
 			for _, name := range queues {
 				pending[[2]string{id, name}] = size
 			}
-			published[id], total, largest = true, total+size*len(queues), max(largest, size*len(queues))
+			published[id] = true
+			total += size * len(queues)
+			largest = max(largest, size*len(queues))
 
 			if limit := w.plan.cluster.budget/16 + 2*largest; total > limit && a.wasStable(emptyAt) {
 				w.findings.Overloaded(topic.Key(), "%d bytes of copies are waiting for delivery, want at most %d", total, limit)
@@ -202,7 +214,8 @@ func (a *availability) wasStable(since time.Duration) bool {
 // checkPortions checks that a leader limits a short poll to fewer messages only under pressure at the poll's node, which has its own
 // response window. After a fault, requests that have ended at that node may still fill the window. Long polls also share what arrives.
 func (a *availability) checkPortions() {
-	w, limits := a.world, map[node.Position]int32{}
+	w := a.world
+	limits := map[node.Position]int32{}
 	w.on.Committed.Subscribe(func(e event.Command) {
 		if r, ok := e.Request.(*wire.ReceiveMessageRequest); ok && longestWait(r) == 0 {
 			limits[e.At] = r.MaxNumberOfMessages.Or(1)
@@ -226,12 +239,14 @@ func (a *availability) checkPortions() {
 // checkLightQueue checks that a request for the light queue waits for no more than the log entries that are already on the links. Credit
 // that a fault has lost delays it until the lease ends.
 func (a *availability) checkLightQueue(op *operation) {
-	w, since := a.world, time.Duration(op.Call)
+	w := a.world
+	since := time.Duration(op.Call)
 	if !op.isLight() || (op.Unknown && !isRejection(op.unavailable)) {
 		return
 	}
 
-	limit, took := w.plan.promptness()+w.plan.transmission(largestResponse), w.Now()-since
+	limit := w.plan.promptness() + w.plan.transmission(largestResponse)
+	took := w.Now() - since
 	q := op.inquiry(since-w.plan.cluster.callTimeout, w.Now())
 	if (!op.Unknown && took <= limit) || a.isEarly(op) || a.countDelay(op, excuseFor[faultDelay](a, op, q)) {
 		return
@@ -253,7 +268,8 @@ func checkLeadersStay(w *World) {
 			return
 		}
 
-		since, leaders := w.Now()-w.plan.failover(), w.causes.shards[m.Shard].leaders
+		since := w.Now() - w.plan.failover()
+		leaders := w.causes.shards[m.Shard].leaders
 		if len(leaders) > 0 && leaders[0].from < since && w.causes.votersSince(m.Shard) < since &&
 			w.causes.latest[leaders[len(leaders)-1].at.id-1] < since {
 			w.findings.Tolerable(model.GracefulOverload, "", "load alone made node %d start an election in %v", m.Machine, model.Shard(m.Shard))
@@ -294,12 +310,14 @@ func (op *operation) largestStored() int {
 // an interval. A request weighs for one more call timeout after its response, in which followers catch up, copies are delivered and lost
 // credit is reclaimed.
 func (c *clients) underPressure(at *process, from, to time.Duration) bool {
-	plan, bytes := &c.world.plan.cluster, 0
+	plan := &c.world.plan.cluster
+	bytes := 0
 	for _, op := range c.heavy {
 		if (at != nil && op.node != at) || !op.wasPending(from-plan.callTimeout, to) {
 			continue
 		}
-		if bytes += op.demand(); bytes > plan.budget/256 {
+		bytes += op.demand()
+		if bytes > plan.budget/256 {
 			return true
 		}
 	}
@@ -315,7 +333,8 @@ func (a *availability) competesWithLoad(op *operation, from, to time.Duration) b
 // meetsLoadedShard reports whether an operation needs a loaded shard, its leader, or a narrow link of that leader. Every link that carries
 // load has such a leader at one end.
 func (a *availability) meetsLoadedShard(op *operation, from, to time.Duration) bool {
-	w, q := a.world, op.inquiry(from-a.world.plan.cluster.callTimeout, to)
+	w := a.world
+	q := op.inquiry(from-a.world.plan.cluster.callTimeout, to)
 	loaded := a.loadedShards(q)
 	var leaders []*process
 	for _, shard := range loaded {
@@ -359,7 +378,9 @@ func (op *operation) isLight() bool {
 // isExplainedByLoad reports whether the offered load excuses the delay or the rejection of an operation that has just ended. A node may
 // reject a request only after it has waited, at the limit of pending commands, or when a shutdown ends its wait.
 func (a *availability) isExplainedByLoad(op *operation) bool {
-	w, since, now := a.world, time.Duration(op.Call), a.world.Now()
+	w := a.world
+	since := time.Duration(op.Call)
+	now := a.world.Now()
 	_, publishes := op.Request.(*wire.PublishRequest)
 	switch {
 	case saysShutdown.matches(op.unavailable):
@@ -400,8 +421,10 @@ func (p *Plan) transferBytes() int {
 
 // offeredCommandBytes bounds the size of the requests that were pending at the leader that has rejected an operation.
 func (a *availability) offeredCommandBytes(rejected *operation) int {
-	w, since := a.world, time.Duration(rejected.Call)
-	c, isLoaded := &w.plan.cluster, a.meetsLoadedShard(rejected, since, w.Now())
+	w := a.world
+	since := time.Duration(rejected.Call)
+	c := &w.plan.cluster
+	isLoaded := a.meetsLoadedShard(rejected, since, w.Now())
 	bytes := w.seen.FanOut.PendingBytes(since) + w.imports.pendingBytes(since)
 
 	for _, op := range slices.Backward(w.clients.history) {

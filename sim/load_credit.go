@@ -35,7 +35,8 @@ func checkCreditTaken(w *World) {
 	})
 
 	w.on.Responded.Subscribe(func(e event.Response) {
-		p, bytes := w.machine(e.Machine), inspect.ReturnedBytes(e.Result.Response)
+		p := w.machine(e.Machine)
+		bytes := inspect.ReturnedBytes(e.Result.Response)
 		if bytes == 0 || w.seen.Formats.Format5At[e.Result.At.Shard] > e.Since() || w.disaster.strikes > 0 { // credit needs format 5
 			return
 		}
@@ -85,13 +86,16 @@ func (fillerConn) Abort() {}
 // checkCapacity checks that the main pools of an idle node admit exactly as much of the heavy queue as on a new node, and that this is
 // their documented size. It must run in a task, and at the end of a run, since it leaves the pools full.
 func checkCapacity(p *process) {
-	w, plan := p.world, &p.world.plan.cluster
+	w := p.world
+	plan := &p.world.plan.cluster
 	fresh := flow.New(flow.Config{
 		Budget: plan.budget, CallTimeout: plan.callTimeout, Runtime: &p.tasks, Logger: slog.New(slog.DiscardHandler),
 	})
-	queue, size := w.plan.load.heavy[0], 2*fresh.SmallBody()
+	queue := w.plan.load.heavy[0]
+	size := 2 * fresh.SmallBody()
 	hasShrunk := !slices.ContainsFunc(w.clients.history, func(op *operation) bool { return op.settledAt > w.Now()-windowMemory })
-	memory, window := plan.budget*3/10, min(plan.budget, flow.DefaultBudget)/128
+	memory := plan.budget * 3 / 10
+	window := min(plan.budget, flow.DefaultBudget) / 128
 
 	compare := func(pool string, limit int, admits func(*flow.Controller) bool) {
 		bytes := 0

@@ -26,7 +26,10 @@ import (
 var faultJoin = &faultKind{
 	name: "join", about: "the node joins the cluster",
 	ownDraw: true, disconnects: true, admin: true,
-	draw:   func(f *faults, e *FaultEvent) { e.Duration, e.Node = 0, f.world.operator.spare() },
+	draw: func(f *faults, e *FaultEvent) {
+		e.Duration = 0
+		e.Node = f.world.operator.spare()
+	},
 	check:  func(e *FaultEvent, p *Plan) error { return p.checkSpare(e.Node) },
 	inject: func(f *faults, e FaultEvent) { f.world.operator.add(memberTask{add: e.Node, fault: &e}) },
 }
@@ -59,7 +62,8 @@ var faultReplace = &faultKind{
 	name: "replace", about: "the node is permanently lost and replaced by a new one",
 	fields: []string{"by"}, ownDraw: true, disconnects: true, betweenNodes: true,
 	draw: func(f *faults, e *FaultEvent) {
-		e.Duration, e.Peer = 0, f.world.operator.spare()
+		e.Duration = 0
+		e.Peer = f.world.operator.spare()
 		if e.Peer == 0 {
 			e.Node = 0
 		}
@@ -78,11 +82,13 @@ var faultWipe = &faultKind{
 		f.aimAt(e, func(p *process) bool { return f.world.plan.joins(p.id) })
 	},
 	inject: func(f *faults, e FaultEvent) {
-		o, t := f.world.operator, memberTask{lost: e.Node, returns: true}
+		o := f.world.operator
+		t := memberTask{lost: e.Node, returns: true}
 		if !f.world.plan.joins(e.Node) || f.world.plan.cluster.placement.replicas == 0 || o.deferred != nil {
 			return
 		}
-		if f.happens(e); o.isPossible(t) {
+		f.happens(e)
+		if o.isPossible(t) {
 			o.add(t)
 		} else {
 			o.deferred = &t
@@ -116,7 +122,8 @@ func (p *Plan) drawMembers(r engine.Random) {
 		return
 	}
 
-	p.cluster.spares, p.cluster.fewest = r.Between(1, mostSpares), r.IntN(2)
+	p.cluster.spares = r.Between(1, mostSpares)
+	p.cluster.fewest = r.IntN(2)
 	others := p.faults.totalWeight()
 	for _, k := range memberFaults {
 		if !k.betweenNodes || p.cluster.nodes > 1 {
@@ -127,11 +134,13 @@ func (p *Plan) drawMembers(r engine.Random) {
 
 // drawPlacement gives each shard three replicas in a cluster of up to seven nodes.
 func (p *Plan) drawPlacement(r engine.Random) {
-	p.cluster.spares, p.cluster.placement = r.Between(6, 7)-p.cluster.nodes, placementPlan{
+	p.cluster.spares = r.Between(6, 7) - p.cluster.nodes
+	p.cluster.placement = placementPlan{
 		replicas: 3, zones: oneOf(r, 0, 2, 3), replaceAfter: oneOf(r, 500*time.Millisecond, 3*time.Second, 10*time.Second),
 		large: r.Chance(30),
 	}
-	if p.core = nil; p.faultFree {
+	p.core = nil
+	if p.faultFree {
 		p.cluster.placement.replaceAfter = 10 * time.Minute
 		return
 	}
@@ -164,7 +173,8 @@ func (p *Plan) drawMaintenance(r engine.Random) {
 	}
 
 	if r.Chance(40) {
-		p.cluster.old, p.cluster.oldFormat = p.nodes(), oneOf(r, codec.FormatTopics, node.NewestFormat-1)
+		p.cluster.old = p.nodes()
+		p.cluster.oldFormat = oneOf(r, codec.FormatTopics, node.NewestFormat-1)
 		p.faults.weights[faultRestart.number()] = 10
 	}
 }

@@ -59,7 +59,8 @@ type disturbedChange struct {
 
 // changeBegins is called when the operator begins a membership change.
 func (f *faults) changeBegins(t memberTask, staying []*process) {
-	if f.memberChange = (disturbedChange{}); f.fires(onMemberChange) {
+	f.memberChange = (disturbedChange{})
+	if f.fires(onMemberChange) {
 		f.disturb(cmp.Or(t.remove, t.back), t.lost, staying)
 	}
 }
@@ -71,7 +72,8 @@ func (f *faults) changeRequested(change node.MemberChange, voters []node.NodeID)
 		return
 	}
 
-	if f.nextDisturbance = w.Now() + 300*time.Millisecond; !f.triggers.random.Chance(25) {
+	f.nextDisturbance = w.Now() + 300*time.Millisecond
+	if !f.triggers.random.Chance(25) {
 		return
 	}
 
@@ -191,12 +193,18 @@ func (f *faults) removalKnown(p *process) {
 // crashDuringRebalance may restart the only voter in a zone while its shard has a surplus replica, once in a run. The controller removes
 // the surplus within a fraction of a second, so random crashes rarely meet it.
 func crashDuringRebalance(f *faults, on *events) {
-	w, done := f.world, false
-	c, r := &w.plan.cluster.placement, engine.NewRandom(w.plan.environment(), "crash during a rebalance")
+	w := f.world
+	done := false
+	c := &w.plan.cluster.placement
+	r := engine.NewRandom(w.plan.environment(), "crash during a rebalance")
 	on.MembersChanged.Subscribe(func(e event.Members) {
 		voters := e.After.Voters
-		if done || f.stopped || !w.plan.trials || w.plan.Script != nil || c.zones == 0 || c.replicas == 0 || len(voters) != c.replicas+1 ||
-			slices.ContainsFunc(voters, func(id node.NodeID) bool { return !w.isCurrent(id) }) {
+		switch {
+		case done, f.stopped, !w.plan.trials, w.plan.Script != nil:
+			return
+		case c.zones == 0, c.replicas == 0, len(voters) != c.replicas+1: // no zones, or no surplus
+			return
+		case slices.ContainsFunc(voters, func(id node.NodeID) bool { return !w.isCurrent(id) }): // a repair, not a rebalance
 			return
 		}
 
@@ -205,7 +213,8 @@ func crashDuringRebalance(f *faults, on *events) {
 			isNeighbor := func(other node.NodeID) bool {
 				return other != id && w.plan.Zone(w.byNode(other).id) == w.plan.Zone(p.id)
 			}
-			if done = !slices.ContainsFunc(voters, isNeighbor) && !mayHaveFailed(p) && r.Chance(50); done {
+			done = !slices.ContainsFunc(voters, isNeighbor) && !mayHaveFailed(p) && r.Chance(50)
+			if done {
 				f.injectAfter(0, FaultEvent{Kind: faultCrash, Node: p.id, Duration: r.Duration(time.Second, 4*time.Second)})
 				return
 			}

@@ -39,7 +39,8 @@ func checkZonesKept(w *World, e event.Members) {
 			return
 		}
 		zone := w.plan.Zone(w.byNode(id).id)
-		if before = append(before, zone); e.After.IsVoter(id) {
+		before = append(before, zone)
+		if e.After.IsVoter(id) {
 			after = append(after, zone)
 		} else {
 			dropped = w.byNode(id)
@@ -61,13 +62,15 @@ type (
 )
 
 func (l lostZone) hasCause() bool {
-	p, w := l.dropped, l.dropped.world
+	p := l.dropped
+	w := l.dropped.world
 	return slices.ContainsFunc(l.Before.Voters, w.leavers.mayLeave) || mayHaveFailed(p) || w.disaster.running ||
 		w.faults.staleUntil > max(0, w.Now()-staleDecision) || w.faults.divergence.explains(l)
 }
 
 func (l lostVoter) hasCause() bool {
-	p, w := l.dropped, l.dropped.world
+	p := l.dropped
+	w := l.dropped.world
 	cannotWait := w.causes.hadNoSpace(p) || w.Now() < w.leavers.irreplaceableUntil || w.leavers.tooFewAfterReplacement()
 	return (cannotWait && w.leavers.mayLeave(p.marker.Node)) ||
 		w.operator.keepsTooFew() || w.disaster.isDeclared(p.marker.Node) || w.faults.divergence.explains(lostZone(l))
@@ -202,7 +205,8 @@ func misplacement(w *World) string {
 	}
 
 	for _, shard := range w.groups() {
-		m, want := w.seen.Members.Of[shard], w.plan.votersOf(shard, len(nodes))
+		m := w.seen.Members.Of[shard]
+		want := w.plan.votersOf(shard, len(nodes))
 		var zones []string
 		for _, id := range m.Voters {
 			if !w.isCurrent(id) {

@@ -15,15 +15,19 @@ func checkEntrySizes(env *env, findings *Findings) {
 		encoded []byte
 	)
 	env.on.Committed.Subscribe(func(e event.Command) {
-		if encoded = encoded[:0]; wire.IsSend(e.Request) {
+		encoded = encoded[:0]
+		if wire.IsSend(e.Request) {
 			encoded = queue.AppendCommand(encoded, e.Request)
 		}
 
-		entry, limit := &entries[e.Shard], env.MaxEntryBytes
+		entry := &entries[e.Shard]
+		limit := env.MaxEntryBytes
 		if e.At.Sub == 0 {
-			entry.first, entry.total = len(encoded), 0
+			entry.first = len(encoded)
+			entry.total = 0
 		}
-		if entry.total += len(encoded); entry.total > max(entry.first, limit)+limit/16 {
+		entry.total += len(encoded)
+		if entry.total > max(entry.first, limit)+limit/16 {
 			findings.Overloaded("", "entry %d of %v has %d bytes of sends, but the limit is %d", e.At.Index, model.Shard(e.Shard),
 				entry.total, limit)
 		}
@@ -38,11 +42,13 @@ func checkApplyBatches(env *env, findings *Findings) {
 		bytes, largest int
 	}
 	var encoded []byte
-	sizes, batches := map[model.Location]int{}, byReplica[batch]{}
+	sizes := map[model.Location]int{}
+	batches := byReplica[batch]{}
 
 	env.on.Committed.Subscribe(func(e event.Command) {
 		at := model.Location{Shard: uint32(e.Shard), Index: e.At.Index}
-		if encoded = queue.AppendCommand(encoded[:0], e.Request); e.At.Sub == 0 { // a recovery reuses indexes
+		encoded = queue.AppendCommand(encoded[:0], e.Request)
+		if e.At.Sub == 0 { // a recovery reuses indexes
 			sizes[at] = 0
 		}
 		sizes[at] += len(encoded)
@@ -50,12 +56,15 @@ func checkApplyBatches(env *env, findings *Findings) {
 
 	env.on.ReplicaOpening.Subscribe(batches.reset)
 	env.on.Applying.Subscribe(func(e event.Entry) {
-		b, size := batches.of(e.Replica), sizes[model.Location{Shard: uint32(e.Shard), Index: e.Index}]
-		b.bytes, b.largest = b.bytes+size, max(b.largest, size)
+		b := batches.of(e.Replica)
+		size := sizes[model.Location{Shard: uint32(e.Shard), Index: e.Index}]
+		b.bytes += size
+		b.largest = max(b.largest, size)
 	})
 
 	env.on.Advanced.Subscribe(func(e event.Progress) {
-		b, follows := batches.of(e.Replica), e.Status.Leader != 0 && e.Status.Leader != e.Status.Member.Node()
+		b := batches.of(e.Replica)
+		follows := e.Status.Leader != 0 && e.Status.Leader != e.Status.Member.Node()
 		// Raft adds an entry of any size to a batch that waits for the disk and is not full.
 		if limit := max(env.MaxEntryBytes/16, 2<<10) + b.largest; b.hadLeader && follows && b.bytes > limit {
 			findings.Unavailable("", "node %d applied %d bytes of the log of %v while its requests waited, want at most %d", e.Machine,

@@ -60,7 +60,8 @@ func checkEntryWork(env *env, log *Log) {
 
 	env.on.Applying.Subscribe(func(e event.Entry) {
 		r := w.rounds.of(e.Replica)
-		r.last, r.counted = e.Index, e.Reads
+		r.last = e.Index
+		r.counted = e.Reads
 		r.entries++
 	})
 	env.on.Applied.Subscribe(w.addCommand)
@@ -82,7 +83,8 @@ func (w *entryWork) addCommand(e event.Command) {
 	case *wire.SetQueueAttributesRequest:
 		r.changes++
 	case *wire.StartMessageMoveTaskRequest:
-		r.startsTask, w.maxTaskStep = true, max(w.maxTaskStep, w.changed(c, e.Result))
+		r.startsTask = true
+		w.maxTaskStep = max(w.maxTaskStep, w.changed(c, e.Result))
 	case *queue.IngestCommand:
 		r.ingests = true
 	}
@@ -137,8 +139,10 @@ func (w *entryWork) checkRound(e event.StateWrite) {
 		return
 	}
 
-	scanned, inherits := 0, r.ingests && w.hasTask[w.env.Sharding.Parent(uint32(e.Shard))]
-	if w.hasTask[e.Shard] = w.hasTask[e.Shard] || r.startsTask || inherits; w.hasTask[e.Shard] {
+	scanned := 0
+	inherits := r.ingests && w.hasTask[w.env.Sharding.Parent(uint32(e.Shard))]
+	w.hasTask[e.Shard] = w.hasTask[e.Shard] || r.startsTask || inherits
+	if w.hasTask[e.Shard] {
 		scanned = r.entries * taskScan
 	}
 	excess := w.maxTaskStep // by which an entry's last timer may exceed DueBatch
@@ -147,7 +151,8 @@ func (w *entryWork) checkRound(e event.StateWrite) {
 	}
 
 	// In addition to the timers, the queues that are behind take a step before the commands, and one whose attributes change does so at once.
-	commands, batches := r.messages+r.entries, (2*r.entries+r.changes)*w.env.DueBatch
+	commands := r.messages + r.entries
+	batches := (2*r.entries + r.changes) * w.env.DueBatch
 	check := func(what string, n, limit int) {
 		if n > limit {
 			engine.Violate(model.Live, "", "%v performed %d %s for %d entries up to %v; their commands need at most %d",

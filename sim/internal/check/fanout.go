@@ -108,7 +108,8 @@ func (f *FanOut) checkArrival(r route, t *queue.Transfer) {
 
 // hadStalled reports whether the leader that executed a Publish saw an outbox settle nothing for a fifth of the call timeout.
 func (f *FanOut) hadStalled(p publish, to uint32) bool {
-	stall, since := onFastClock(f.env.CallTimeout/5), time.Duration(0)
+	stall := onFastClock(f.env.CallTimeout / 5)
+	since := time.Duration(0)
 	leader := event.Replica{Machine: f.env.MachineOf(p.Result.At.Proposer), Shard: p.Result.At.Shard}
 	for _, step := range f.outboxes.of(leader).steps {
 		if step.at >= p.at || (step.to != to && step.to != model.NoShard) {
@@ -145,7 +146,8 @@ func (f *FanOut) isDeadLetterTarget(topic, name string) bool {
 // noteResponse records the responses that must have waited for all copies. A leader stops waiting when it is deposed, or after three
 // fifths of the call timeout. It does not wait for the copies of an earlier attempt or of the original of a duplicate.
 func (f *FanOut) noteResponse(e event.Response) {
-	at, now := e.Result.At, f.env.Now()
+	at := e.Result.At
+	now := f.env.Now()
 	got, ok := e.Result.Response.(*wire.PublishResponse)
 	if !ok || at.Read || f.leaders.deposedAt[at.Shard] >= e.Since() || now-e.Since() >= onFastClock(f.env.CallTimeout*3/5) {
 		return
@@ -177,15 +179,18 @@ func returns(response wire.Response, id string) bool {
 func (f *FanOut) noteSettled(e event.Command) {
 	if req, ok := e.Commit.Request.(*model.Settle); ok && req.Deliveries {
 		if r, end := f.outboxes.of(e.Replica), req.First+uint64(len(req.Accepted)); end > r.settled[req.To] {
-			r.settled[req.To], r.steps = end, append(r.steps, outboxStep{f.env.Now(), req.To})
+			r.settled[req.To] = end
+			r.steps = append(r.steps, outboxStep{f.env.Now(), req.To})
 		}
 	}
 }
 
 func (f *FanOut) noteBacklog(e event.Progress) {
-	pending, r := e.Status.PendingDeliveries, f.outboxes.of(e.Replica)
+	pending := e.Status.PendingDeliveries
+	r := f.outboxes.of(e.Replica)
 	if r.isBusy != (pending > 0) {
-		if r.isBusy = !r.isBusy; r.isBusy {
+		r.isBusy = !r.isBusy
+		if r.isBusy {
 			r.steps = append(r.steps, outboxStep{f.env.Now(), model.NoShard})
 		}
 	}

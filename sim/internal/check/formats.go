@@ -81,7 +81,8 @@ func checkFormats(env *env, registry *Registry) *Formats {
 
 		for _, m := range f.milestones {
 			if e.Status.Format >= m.format && m.at[e.Shard] == engine.Forever {
-				m.at[e.Shard], m.index[e.Shard] = env.Now(), e.Status.Applied
+				m.at[e.Shard] = env.Now()
+				m.index[e.Shard] = e.Status.Applied
 			}
 		}
 	})
@@ -103,7 +104,8 @@ func (f *Formats) checkSwitch(e event.Progress) {
 			f.checkSupport(e)
 			*from = s.Applied
 		}
-		*from, *f.upgraded.of(e.Replica) = min(*from, s.Applied), true
+		*from = min(*from, s.Applied)
+		*f.upgraded.of(e.Replica) = true
 	case *from != 0 && s.Applied >= *from:
 		engine.Violate(model.Durable, "", "node %d has %v in format %d at entry %d, but another replica had a newer format at entry %d",
 			e.Machine, model.Shard(e.Shard), s.Format, s.Applied, *from)

@@ -191,7 +191,9 @@ func optionalPart(req wire.Request) (part []string, since node.Format, g model.G
 // checkOptionalParts checks that a request keeps its optional part if its node had the shard in a format that can log it. The other checks
 // see the request only as it was logged.
 func checkOptionalParts(env *env) {
-	formats, want, got := byReplica[node.Format]{}, map[*model.Operation][]string{}, map[node.Position][]string{}
+	formats := byReplica[node.Format]{}
+	want := map[*model.Operation][]string{}
+	got := map[node.Position][]string{}
 	env.on.Advanced.Subscribe(func(e event.Progress) { *formats.of(e.Replica) = e.Status.Format })
 	env.on.Crashed.Subscribe(formats.resetMachine)
 

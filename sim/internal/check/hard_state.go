@@ -51,7 +51,8 @@ func (s *hardState) check(m event.RaftMessage) {
 			"node %d responded in term %d of %v, but had already responded in term %d: the term was not on stable storage", m.Machine,
 			m.Term, model.Shard(m.Shard), s.term)
 	case m.Term > s.term:
-		s.term, s.vote = m.Term, 0
+		s.term = m.Term
+		s.vote = 0
 	}
 
 	if m.Kind == raftpb.MsgAppResp || m.Reject {

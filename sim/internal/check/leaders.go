@@ -51,7 +51,8 @@ func (l *Leaders) check(e event.Progress) {
 	t := term{e.Shard, e.Status.Term}
 	switch leader, known := l.terms[t]; {
 	case !known:
-		l.terms[t], l.Latest[e.Shard] = e.Machine, e.Machine
+		l.terms[t] = e.Machine
+		l.Latest[e.Shard] = e.Machine
 		l.Elections++
 	case leader != e.Machine:
 		engine.Violate(model.Linearizable, "", "nodes %d and %d both lead %v in term %d", leader, e.Machine, model.Shard(e.Shard), t.number)

@@ -84,12 +84,15 @@ func (l *Log) checkTerm(e event.Entry) {
 }
 
 func (l *Log) checkCommand(e event.Command) {
-	c, log, commit := l.cursors.of(e.Replica), l.Commands[e.Shard], *e.Commit
+	c := l.cursors.of(e.Replica)
+	log := l.Commands[e.Shard]
+	commit := *e.Commit
 	if c.diverged {
 		return
 	}
 	if !c.started {
-		c.started, c.next = true, search(log, commit.At)
+		c.started = true
+		c.next = search(log, commit.At)
 	}
 
 	switch {
@@ -147,7 +150,8 @@ func (l *Log) extend(c model.Commit) {
 
 	l.Commands[shard] = append(log, c)
 	if node.ShardID(shard) != node.ControlShard { // the specification has only queues
-		l.All, l.AppliedAt = append(l.All, c), append(l.AppliedAt, l.env.Now())
+		l.All = append(l.All, c)
+		l.AppliedAt = append(l.AppliedAt, l.env.Now())
 	}
 }
 
@@ -177,7 +181,8 @@ func (l *Log) skipTo(e event.Snapshot) {
 }
 
 func (l *Log) rollBack(e event.Rollback) {
-	terms, log := l.Terms[e.Shard], l.Commands[e.Shard]
+	terms := l.Terms[e.Shard]
+	log := l.Commands[e.Shard]
 	kept := l.Position(node.Position{Shard: e.Shard, Index: min(e.Kept, uint64(max(1, len(terms))-1))})
 	end := search(log, model.Position{Index: kept.Index + 1})
 
@@ -185,10 +190,12 @@ func (l *Log) rollBack(e event.Rollback) {
 		l.env.on.Discarded.Publish(c)
 	}
 
-	l.Terms[e.Shard], l.Commands[e.Shard] = terms[:min(int(kept.Index)+1, len(terms))], log[:end]
+	l.Terms[e.Shard] = terms[:min(int(kept.Index)+1, len(terms))]
+	l.Commands[e.Shard] = log[:end]
 	l.kept[e.Shard] = append(l.kept[e.Shard], kept.Index)
 
-	if l.Rollbacks++; e.Shard != node.ControlShard {
+	l.Rollbacks++
+	if e.Shard != node.ControlShard {
 		now := l.env.Now()
 		l.AppliedAt = append(l.AppliedAt, now)
 		l.All = append(l.All, model.Commit{

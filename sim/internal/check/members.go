@@ -32,7 +32,8 @@ func checkMembers(env *env) *Members {
 	})
 
 	env.on.RolledBack.Subscribe(func(e event.Rollback) {
-		m.Applied[e.Shard], m.Of[e.Shard] = min(m.Applied[e.Shard], e.Kept), node.Members{}
+		m.Applied[e.Shard] = min(m.Applied[e.Shard], e.Kept)
+		m.Of[e.Shard] = node.Members{}
 		if e.Shard == 0 {
 			m.claims = nil
 		}
@@ -47,7 +48,8 @@ func (m *Members) follow(e event.Progress) {
 	}
 
 	before := m.Of[e.Shard]
-	m.Applied[e.Shard], m.Of[e.Shard] = s.Applied, s.Members
+	m.Applied[e.Shard] = s.Applied
+	m.Of[e.Shard] = s.Members
 	if !slices.Equal(before.Voters, s.Members.Voters) || !slices.Equal(before.Learners, s.Members.Learners) {
 		m.env.on.MembersChanged.Publish(event.Members{Shard: e.Shard, Format: s.Format, Before: before, After: s.Members})
 	}

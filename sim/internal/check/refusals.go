@@ -60,7 +60,8 @@ func (r *refusals) noteCommitted(e event.Command) {
 	}
 
 	for i := range min(len(accept.Transfers), len(got.Outcomes)) {
-		t, id := &accept.Transfers[i], numberedCopy{route{accept.From, accept.To}, accept.First + uint64(i)}
+		t := &accept.Transfers[i]
+		id := numberedCopy{route{accept.From, accept.To}, accept.First + uint64(i)}
 		if first, isResent := r.refused[id]; isResent {
 			r.probeIf(first != t.IsRefused(), ProbeJudgedAgain)
 		} else if got.Outcomes[i] != queue.Forwarded {

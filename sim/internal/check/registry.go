@@ -74,7 +74,8 @@ func (r *Registry) check(e event.Command) {
 		}
 	}
 
-	r.Latest, r.Since = now, min(r.Since, r.env.Now())
+	r.Latest = now
+	r.Since = min(r.Since, r.env.Now())
 	r.Moved = r.Moved || r.HasControlGroup()
 	r.env.on.RegistryChanged.Publish(now)
 }

@@ -62,7 +62,8 @@ func (s *Sizes) check(e event.Response) {
 }
 
 func (s *Sizes) follow(e event.Progress) {
-	shard, queues := int(e.Shard), e.State.Queues("", math.MaxInt)
+	shard := int(e.Shard)
+	queues := e.State.Queues("", math.MaxInt)
 	for i := range queues { // not only the plan's: an import creates missing subscribers
 		if name := queues[i].Name; s.history[name] == nil {
 			s.history[name] = []sizeAt{}
@@ -70,7 +71,8 @@ func (s *Sizes) follow(e event.Progress) {
 	}
 
 	for name, all := range s.history { // order: each queue by itself
-		now, last := sizeAt{from: s.env.Now(), shard: shard}, sizeAt{shard: -1}
+		now := sizeAt{from: s.env.Now(), shard: shard}
+		last := sizeAt{shard: -1}
 		if len(all) > 0 {
 			last = all[len(all)-1]
 		}
@@ -78,11 +80,13 @@ func (s *Sizes) follow(e event.Progress) {
 		i := slices.IndexFunc(queues, func(q node.QueueStatus) bool { return q.Name == name })
 		if i >= 0 {
 			limit, _ := wire.SizeLimit(queues[i].SizeLimit, uint64(s.env.MaxQueueBytes))
-			now.bytes, now.full = int(queues[i].Bytes), limit > 0 && queues[i].Bytes >= limit
+			now.bytes = int(queues[i].Bytes)
+			now.full = limit > 0 && queues[i].Bytes >= limit
 			now.deadLetterQueue = queues[i].DeadLetterQueue
 		}
 
-		if last.from = now.from; (i >= 0 || last.shard == shard) && now != last {
+		last.from = now.from
+		if (i >= 0 || last.shard == shard) && now != last {
 			s.history[name] = append(s.history[name], now)
 			if now.full || last.full || last.shard != shard {
 				s.room[name] = room{node.Position{Shard: e.Shard, Index: e.Status.Applied}, engine.Forever}
@@ -92,7 +96,8 @@ func (s *Sizes) follow(e event.Progress) {
 }
 
 func (s *Sizes) noteRoom(e event.Response) {
-	name, at := e.Op.Request.Resource().Key(), e.Result.At
+	name := e.Op.Request.Resource().Key()
+	at := e.Result.At
 	r, found := s.room[name]
 	if found && !at.Read && at.Shard == r.from.Shard && at.Index >= r.from.Index {
 		s.room[name] = room{r.from, min(r.acknowledged, s.env.Now())}

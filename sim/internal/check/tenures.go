@@ -56,9 +56,12 @@ func (t *Tenures) open(r event.Replica) *tenure {
 }
 
 func (t *Tenures) follow(e event.Progress) {
-	s, l, terms := e.Status, t.open(e.Replica), t.log.Terms[e.Shard]
+	s := e.Status
+	l := t.open(e.Replica)
+	terms := t.log.Terms[e.Shard]
 	if l != nil && (!s.Leading || s.Term != l.term) {
-		l.end, l = t.env.Now(), nil
+		l.end = t.env.Now()
+		l = nil
 	}
 	if !s.Leading || s.Applied >= uint64(len(terms)) || terms[s.Applied] != s.Term {
 		return
@@ -82,7 +85,8 @@ func (t *Tenures) noteResponse(e event.Response) {
 		return
 	}
 
-	l, terms := t.open(event.Replica{Machine: t.env.MachineOf(at.Proposer), Shard: at.Shard}), t.log.Terms[at.Shard]
+	l := t.open(event.Replica{Machine: t.env.MachineOf(at.Proposer), Shard: at.Shard})
+	terms := t.log.Terms[at.Shard]
 	if l != nil && at.Index < uint64(len(terms)) && terms[at.Index] == l.term {
 		key := e.Op.Request.Resource().Key()
 		l.acknowledged[key] = withStep(l.acknowledged[key], t.stepTo(at.Shard, at.Index))
@@ -111,7 +115,8 @@ func entryBefore(steps []tenureStep, at time.Duration) uint64 {
 
 // LeaderEntry implements [model.Admission.LeaderEntry].
 func (t *Tenures) LeaderEntry(shard uint32, id uint64, queue string, during model.Span) uint64 {
-	least, from := uint64(math.MaxUint64), time.Duration(during.From)
+	least := uint64(math.MaxUint64)
+	from := time.Duration(during.From)
 	for _, l := range t.all[shard] {
 		if l.end >= from && l.steps[0].at <= time.Duration(during.To) && (id == 0 || l.machine == t.env.MachineOf(node.NodeID(id))) {
 			least = min(least, max(l.steps[0].entry, entryBefore(l.steps, from), entryBefore(l.acknowledged[queue], from)))

@@ -55,7 +55,8 @@ func checkTiming(env *env, log *Log) {
 }
 
 func (t *timing) check(r route, c *model.Commit, settle *model.Settle, at model.Position, term uint64) {
-	accept, trips := c.Request.(*model.Accept), t.trips[r]
+	accept := c.Request.(*model.Accept)
+	trips := t.trips[r]
 	// A node that leads again may settle a batch that the leader in between has sent.
 	isOtherTerm := func(p roundTrip) bool { return p.term != term }
 	if accept.First != settle.First || slices.ContainsFunc(trips, isOtherTerm) {
@@ -69,7 +70,8 @@ func (t *timing) check(r route, c *model.Commit, settle *model.Settle, at model.
 		least, most = min(least, p.least), max(most, p.most)
 	}
 
-	if t.trips[r] = trips; len(trips) == tripsToLearn && (accept.Offset < least-offsetTolerance || accept.Offset > most+offsetTolerance) {
+	t.trips[r] = trips
+	if len(trips) == tripsToLearn && (accept.Offset < least-offsetTolerance || accept.Offset > most+offsetTolerance) {
 		engine.Violate(model.FanOut, accept.Transfers[0].Target, "%v ages its copies as if the time of %v were %d ms ahead, want %d to %d ms",
 			model.Shard(r.from), model.Shard(r.to), int(accept.Offset), int(least), int(most))
 	}

@@ -36,11 +36,13 @@ func (s *sharing) advance(now time.Duration) {
 }
 
 func (n *Network) scheduleCompletion(s *sharing) {
-	if s.version++; len(s.active) == 0 {
+	s.version++
+	if len(s.active) == 0 {
 		return
 	}
 
-	version, first := s.version, s.active[0]
+	version := s.version
+	first := s.active[0]
 	n.engine.After(first.left*time.Duration(len(s.active)), func() {
 		if s.version == version {
 			s.advance(n.engine.Now())

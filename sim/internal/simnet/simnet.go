@@ -178,7 +178,8 @@ func (n *Network) Arrive(l *Link, at time.Duration, take func()) {
 func (n *Network) Partition(lost func(from, to int) bool) {
 	for from := range n.Links {
 		for to := range n.Links[from] {
-			l, blocked := &n.Links[from][to], from != to && lost(from, to)
+			l := &n.Links[from][to]
+			blocked := from != to && lost(from, to)
 			if blocked && !l.Blocked {
 				l.BlockedSince = n.engine.Now()
 			}
@@ -192,7 +193,10 @@ func (n *Network) Heal(nodes func(i int) bool) {
 	for from := range n.Links {
 		for to := range n.Links[from] {
 			if l := &n.Links[from][to]; nodes(from) && nodes(to) {
-				l.Healed, l.Blocked, l.CloggedUntil, l.SlowUntil, l.lastArrival = true, false, 0, 0, 0
+				l.Healed = true
+				l.Blocked = false
+				l.CloggedUntil, l.SlowUntil = 0, 0
+				l.lastArrival = 0
 			}
 		}
 	}
