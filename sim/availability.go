@@ -150,7 +150,7 @@ func (a *availability) lacksFormat(op *operation, q inquiry) bool {
 	return slices.ContainsFunc(a.shardsOf(op, q), isOld) && w.causes.mayHaveOldFormat()
 }
 
-// longestHold is how long a response may wait for dead letters or deliveries to arrive.
+// longestHold is how long a response may wait for dead letters or copies to arrive.
 func (p *Plan) longestHold(req wire.Request) time.Duration {
 	if _, publishes := req.(*wire.PublishRequest); publishes {
 		return p.cluster.callTimeout * 3 / 5
@@ -318,7 +318,7 @@ func (a *availability) mayBeDelayed(op *operation, q inquiry) bool {
 // meetsLeaderChange reports whether a shard of an operation changed its leader at about that time, and had a reason to.
 func (a *availability) meetsLeaderChange(op *operation, q inquiry) bool {
 	w := a.world
-	margin := a.world.plan.handover()
+	margin := w.plan.handover()
 	changes := func(l leadership) bool { return l.expected && q.from-margin <= l.from && l.from <= q.to+margin }
 	return slices.ContainsFunc(a.shardsOf(op, q), func(g int) bool { return slices.ContainsFunc(w.causes.shards[g].leaders, changes) })
 }

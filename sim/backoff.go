@@ -44,12 +44,13 @@ func (c *client) drawSetting(queue string) string {
 
 // backoffRequest sometimes draws a change of a queue's backoff, limits or pause, and otherwise returns nil.
 func (c *client) backoffRequest() wire.Request {
+	const requestPercent, skipBeforeUpgradePercent = 6, 80
 	w := c.world
-	if !w.plan.work.backoff || c.readsCounters || !c.random.Chance(6) {
+	if !w.plan.work.backoff || c.readsCounters || !c.random.Chance(requestPercent) {
 		return nil
 	}
-	if slices.Max(w.seen.Formats.UpgradedAt[:w.plan.cluster.first()]) > w.Now() && c.random.Chance(80) { // it would be rejected
-		return nil
+	if slices.Max(w.seen.Formats.UpgradedAt[:w.plan.cluster.first()]) > w.Now() && c.random.Chance(skipBeforeUpgradePercent) {
+		return nil // it would be rejected
 	}
 
 	name := c.queueName()
@@ -78,7 +79,8 @@ func (c *client) backoffRequest() wire.Request {
 
 // limitsFollowUp aims at the queues that deliver: it sometimes limits one, or starts or ends a backoff there. Otherwise it returns nil.
 func (c *client) limitsFollowUp(op *operation) wire.Request {
-	if !c.world.plan.work.limited || !op.Succeeded() || !c.random.Chance(40) {
+	const followUpPercent = 40
+	if !c.world.plan.work.limited || !op.Succeeded() || !c.random.Chance(followUpPercent) {
 		return nil
 	}
 

@@ -151,7 +151,7 @@ type committedState struct {
 
 func (b *backups) committed() []committedState {
 	w := b.world
-	log := b.world.seen.Log
+	log := w.seen.Log
 	all := make([]committedState, w.plan.cluster.shards)
 	for shard := range all {
 		all[shard] = committedState{
@@ -321,11 +321,12 @@ func newRepositories() repositories {
 
 // write makes a full or an incremental backup.
 func (b *backups) write(ctx context.Context, at *process, file *bytes.Buffer, kind backupKind) (barrier uint64, err error) {
+	const plainEvery = 4
 	req := daemon.BackupRequest{Scope: gather.Scope{Partial: kind == partialBackup, Sends: true, Extended: true}}
 	r := &b.repositories
 	id := at.daemon.Peers.Cluster()
 	r.turn++
-	if kind != usualBackup || r.locked || r.turn%4 == 0 {
+	if kind != usualBackup || r.locked || r.turn%plainEvery == 0 {
 		barrier, err = at.daemon.Backup(ctx, file, req)
 		if err == nil && bytes.Contains(file.Bytes(), []byte(`,"from":`)) {
 			b.world.probe(probeBackupOfTransfers)

@@ -84,7 +84,7 @@ func (p *process) importWindow() int {
 // importSteps draws an import for some of the runs that have backups.
 func (p *Plan) importSteps() []FaultEvent {
 	r := engine.NewRandom(p.environment(), "imports")
-	if p.backups == 0 || (!r.Chance(p.byDensity(5, 50)) && (p.cluster.later == 0 || !r.Chance(12))) {
+	if p.backups == 0 || !p.drawFavoringSplits(r, p.byDensity(5, 50)) {
 		return nil
 	}
 
@@ -149,7 +149,7 @@ func (i *importJob) isDrill() bool { return i.world.plan.drills && i.step.Delay 
 // run runs the command at a node, and then at others until it has succeeded twice.
 func (i *importJob) run(p *process) {
 	w := i.world
-	since := i.world.Now()
+	since := w.Now()
 	var got backup.Restored
 	i.running = true
 
@@ -437,7 +437,7 @@ func (i *importJob) copyMessage(m queue.BackupMessage, number int, retention wir
 		m.Sent = i.world.machine(i.step.Node).hardware.wall() + wire.Time(i.step.Delay.Milliseconds()) - retention
 		m.FirstSent = 0
 	}
-	if number%9 == 8 {
+	if number%9 == 8 { // every ninth message expired a year ago
 		m.Sent -= retention + wire.Time((365 * 24 * time.Hour).Milliseconds())
 		m.FirstSent = 0
 		i.expired++

@@ -41,7 +41,8 @@ const briefOutage, longSilence = 2 * time.Second, 25 * time.Second
 // machineSteps draws the faults that rebuild or move machines, or replace a replica.
 func (p *Plan) machineSteps() (steps []FaultEvent) {
 	r := engine.NewRandom(p.environment(), "machines")
-	if (p.cluster.moving > 0 && p.cluster.spares > 0 && r.Chance(60)) || (p.Profile == Recovery && r.Chance(25)) {
+	canMove := p.cluster.moving > 0 && p.cluster.spares > 0
+	if (canMove && r.Chance(60)) || (p.Profile == Recovery && r.Chance(25)) {
 		steps = append(steps, FaultEvent{At: p.drawActiveTime(r), Kind: faultMoveAll})
 	}
 
@@ -79,8 +80,9 @@ func (p *process) search() daemon.Search {
 }
 
 func (f *faults) rebuildBootstrapMembers(e FaultEvent) {
+	const partitionPercent, crashPercent = 30, 40
 	w := f.world
-	r := engine.NewRandom(f.world.plan.environment(), "rebuild")
+	r := engine.NewRandom(w.plan.environment(), "rebuild")
 	members := w.processes[:w.plan.cluster.nodes]
 	others := outgrowBootstrapMembers(w)
 	if others == nil {
@@ -107,7 +109,7 @@ func (f *faults) rebuildBootstrapMembers(e FaultEvent) {
 		}
 	}
 
-	if r.Chance(30) {
+	if r.Chance(partitionPercent) {
 		w.network.partition(func(from, to int) bool { return from < len(members) != (to < len(members)) })
 		start()
 		if withJoin {
@@ -123,7 +125,7 @@ func (f *faults) rebuildBootstrapMembers(e FaultEvent) {
 		f.interrupt(others, r)
 	}
 
-	if p := oneOf(r, members...); r.Chance(40) {
+	if p := oneOf(r, members...); r.Chance(crashPercent) {
 		w.Until(w.Now()+r.Spread(300*time.Millisecond), nil)
 		p.crash("during its bootstrap")
 		f.restart(p, r.Spread(time.Second))

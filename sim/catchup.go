@@ -151,7 +151,7 @@ func (g *groupLog) bytes(after, through uint64) uint64 {
 
 func (g *groupLog) noteRound(e event.Progress) {
 	w := g.world
-	p := g.world.machine(e.Machine)
+	p := w.machine(e.Machine)
 	s := e.Status
 	r := g.copies[e.Machine-1]
 	if r == nil || s.Last > r.last {

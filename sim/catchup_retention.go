@@ -151,7 +151,7 @@ func (b backlog) size(overhead uint64) uint64 { return b.bytes + overhead*b.mess
 // checkRelease checks that a log is bounded at all times: beyond what members need, it has the kept entries and two checkpoint intervals.
 func (r *replicaCopy) checkRelease() {
 	w := r.world
-	c := &r.world.plan.cluster
+	c := &w.plan.cluster
 	if r.wasSole || r.bytes(r.start+c.keep, r.applied) <= 2*uint64(c.checkpoint) || r.isStartNeeded() {
 		r.surplusSince = 0
 		return

@@ -154,13 +154,13 @@ func (r *replicaCopy) checkChunk(e event.Chunk) {
 
 	since := t.began - w.plan.failover()
 	switch {
-	case isSameRound: // this round has been counted
-		return
-	case to == nil, to.status.Term != r.term, !to.hadRoom(since), r.wasDisturbed(to, t.began): // a fault explains it
+	case isSameRound, to == nil: // a round counts once, and only if the receiver runs
 		return
 	case w.hooks.enabled[hook.ResendSnapshotChunk] != nil: // a hook forces it
 		return
 	case w.plan.promptness() >= 3*w.plan.cluster.tick: // even a prompt acknowledgement may be too late
+		return
+	case to.status.Term != r.term, !to.hadRoom(since), r.wasDisturbed(to, t.began): // a fault explains it
 		return
 	}
 

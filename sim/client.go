@@ -185,19 +185,20 @@ func (c *client) nextCall() {
 }
 
 func (c *client) pause() {
+	const hurryPercent, noPausePercent = 90, 30
 	think := c.random.Spread(c.think)
 	beat := c.world.plan.work.beat
 	switch {
 	case c.latest != nil && c.latest.neverArrived && c.latest.node == nil: // it backs off while the load balancer has no node
 		think += c.random.Duration(0, checkEvery)
-	case c.isBusy() && c.random.Chance(90):
+	case c.isBusy() && c.random.Chance(hurryPercent):
 		think /= 4
 	case c.readsCounters:
 	case c.world.isPiling() && c.world.isBeforeIdle(), c.world.plan.idle.expiring && (c.world.isBeforeIdle() || c.world.isAfterIdle()):
 		think /= 4
 	case c.random.Chance(c.world.plan.work.together):
 		think = beat - c.world.Now()%beat
-	case c.random.Chance(30):
+	case c.random.Chance(noPausePercent):
 		think = 0
 	}
 	c.wait(think, c.nextCall)
@@ -244,6 +245,7 @@ func (c *client) begin(s Step, then func()) *operation {
 		s.Node = p.id
 	}
 	w.clients.numbers++
+
 	if !p.healed && !w.clients.stopped {
 		if c.random.PerMille(w.plan.work.impatient) {
 			// The timeout is often so short that the call is still in flight.
@@ -345,6 +347,7 @@ func (c *client) perform(s Step, then func()) *operation {
 		w.clients.sends[body] = append(w.clients.sends[body], op)
 	}
 	w.clients.open++
+
 	w.on.Sent.Publish(&op.Operation)
 	w.Trace.Hash(engine.KindCall, uint64(s.Node), uint64(op.ID))
 	if w.Trace.Writing() {
@@ -382,6 +385,11 @@ func (c *clients) disconnect(p *process, why error) {
 
 // remember records the parts of a response that later requests need.
 func (c *client) remember(op *operation) {
+	const (
+		mostOwn    = 20
+		mostShared = 60
+		mostFirst  = 30
+	)
 	all := c.world.clients
 	switch r := op.step.Request.(type) {
 	case *wire.ReceiveMessageRequest:
@@ -394,9 +402,9 @@ func (c *client) remember(op *operation) {
 		}
 		for i, m := range op.Response.(*wire.ReceiveMessageResponse).Messages {
 			d := knownDelivery{queue: r.Name, handle: messageReference(op.ID, i+1), message: m.MessageID, at: c.world.Now()}
-			c.own = appendBounded(c.own, d, 20)
-			all.deliveries = appendBounded(all.deliveries, d, 60)
-			if len(all.firstDeliveries) < 30 {
+			c.own = appendBounded(c.own, d, mostOwn)
+			all.deliveries = appendBounded(all.deliveries, d, mostShared)
+			if len(all.firstDeliveries) < mostFirst {
 				all.firstDeliveries = append(all.firstDeliveries, d)
 			}
 		}

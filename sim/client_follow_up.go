@@ -90,9 +90,10 @@ func (c *client) afterCall(op *operation) {
 // cancelAfterDelete deletes the destination of a new move task. It usually cancels the task just as the first messages are sent there and
 // rejected.
 func (c *client) cancelAfterDelete(task int, r *wire.StartMessageMoveTaskRequest) {
+	const noCancelPercent = 20
 	first := c.world.Now() + time.Second/time.Duration(min(r.MaxNumberOfMessagesPerSecond.Or(10), 10))
 	c.call(&wire.DeleteQueueRequest{QueueRef: refTo(r.Destination)}, func() {
-		if c.random.Chance(20) {
+		if c.random.Chance(noCancelPercent) {
 			c.pause()
 			return
 		}
@@ -178,10 +179,11 @@ func (c *client) afterPolicy(r *wire.SetQueueAttributesRequest) wire.Request {
 
 // afterReceive purges or deletes the queue. After an idle period it sets a retention period that most messages have exceeded.
 func (c *client) afterReceive(r *wire.ReceiveMessageRequest) wire.Request {
+	const shortenPercent, letExpirePercent = 60, 70
 	ref := refTo(r.Name)
 	moving := c.world.plan.work.redriven > 0 && c.world.plan.cluster.shards > 1
 	switch {
-	case c.world.isAfterIdle() && c.random.Chance(60) && !(c.world.isExpiring() && c.random.Chance(70)):
+	case c.world.isAfterIdle() && c.random.Chance(shortenPercent) && !(c.world.isExpiring() && c.random.Chance(letExpirePercent)):
 		return &wire.SetQueueAttributesRequest{
 			QueueRef: ref, Attributes: wire.Pairs{{Name: wire.AttrMessageRetentionPeriod, Value: "60"}},
 		}

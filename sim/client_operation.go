@@ -103,7 +103,7 @@ type backend struct{ *process }
 
 func (b backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
 	w := b.world
-	op := b.world.task.op
+	op := w.task.op
 	if _, isStale := op.result.Response.(*wire.FiltersResponse); isStale {
 		w.probe(probeStaleFilters)
 	} else {

@@ -114,7 +114,8 @@ const recreateEvery = 50 * time.Millisecond
 
 // drawRecreate puts the period into the first third of some runs.
 func (p *Plan) drawRecreate(r engine.Random) {
-	if !r.Chance(25) || p.idle.expiring {
+	const runPercent = 25
+	if !r.Chance(runPercent) || p.idle.expiring {
 		return
 	}
 

@@ -206,7 +206,8 @@ func (c *client) withHandles(a action) wire.Request {
 // timeout draws a visibility timeout, usually of a few seconds. Only old deliveries may get twelve hours, which is rejected for them. It
 // would hide a new delivery beyond the end of the run.
 func (c *client) timeout(d knownDelivery) int32 {
-	timeouts := []int32{0, 0, 1, 2, 3, 4, 7, 43200}
+	const twelveHours = 43200
+	timeouts := []int32{0, 0, 1, 2, 3, 4, 7, twelveHours}
 	if c.world.Now()-d.at < 3*time.Second {
 		timeouts = timeouts[:len(timeouts)-1]
 	}
@@ -216,6 +217,11 @@ func (c *client) timeout(d knownDelivery) int32 {
 // delivery draws a delivery to delete or change, usually a recent one of this client. It may also be old, belong to another client, or name
 // the wrong queue.
 func (c *client) delivery() (knownDelivery, bool) {
+	const (
+		olderPercent         = 40
+		wrongQueuePercent    = 3
+		invalidHandlePercent = 1
+	)
 	pool := c.own
 	if len(pool) == 0 || c.random.Chance(c.world.plan.work.foreign) {
 		pool = c.world.clients.deliveries
@@ -229,15 +235,15 @@ func (c *client) delivery() (knownDelivery, bool) {
 	}
 
 	i := len(pool) - 1
-	if c.random.Chance(40) {
+	if c.random.Chance(olderPercent) {
 		i = c.random.IntN(len(pool))
 	}
 	d := pool[i]
 
-	if c.random.Chance(3) {
+	if c.random.Chance(wrongQueuePercent) {
 		d.queue = c.queueName()
 	}
-	if c.random.Chance(1) {
+	if c.random.Chance(invalidHandlePercent) {
 		d.handle = "bm90IGEgaGFuZGxl"
 	}
 	return d, true
@@ -295,6 +301,7 @@ func (c *client) newMessage(queue string) wire.NewMessage {
 
 // fifoMessage draws a message for a FIFO queue. It may duplicate an earlier message or reuse its deduplication ID.
 func (c *client) fifoMessage() wire.NewMessage {
+	const duplicatePercent = 50
 	earlier := c.world.clients.fifoSends
 	again := len(earlier) > 0 && (c.random.Chance(c.world.plan.work.repeated) || (c.world.isAfterIdle() && c.random.Chance(60)))
 
@@ -302,7 +309,7 @@ func (c *client) fifoMessage() wire.NewMessage {
 	if again {
 		before = earlier[c.random.IntN(len(earlier))]
 	}
-	if again && c.random.Chance(50) {
+	if again && c.random.Chance(duplicatePercent) {
 		return before
 	}
 

@@ -70,11 +70,12 @@ func (c *client) creation(queue string, pairs wire.Pairs) wire.Pairs {
 // withRedrive may add a redrive policy, whose target is any queue, including this one or one that never exists. Sometimes it adds a redrive
 // allow policy instead.
 func (c *client) withRedrive(queue string, pairs wire.Pairs) wire.Pairs {
+	const partnerPercent = 65
 	if !c.random.Chance(c.world.plan.work.redriven) && !c.world.deletesTargets(beforeIdle) {
 		return pairs
 	}
 
-	if c.world.plan.dense && c.random.Chance(65) {
+	if c.world.plan.dense && c.random.Chance(partnerPercent) {
 		policy := wire.RedrivePolicy{TargetARN: arnOf(c.world.plan.partnerOf(queue)), MaxReceiveCount: oneOf(c.random, 1, 1, 2)}
 		return pairs.With(wire.AttrRedrivePolicy, policy.String())
 	}

@@ -57,7 +57,8 @@ func (c *client) straddlesSplit(req wire.Request) bool {
 
 // shortenDelay sometimes delays a burst of messages in one FIFO group, ends the delay, and sends more. It reports whether it has begun to.
 func (c *client) shortenDelay() bool {
-	if !c.isTargeting() || !c.random.Chance(2) {
+	const burstPercent = 2
+	if !c.isTargeting() || !c.random.Chance(burstPercent) {
 		return false
 	}
 	name := c.queueName()

@@ -92,6 +92,7 @@ func (p *Plan) crossingQueues() (names []string) {
 
 // crossShards sometimes sends a message, and receives it until it moves to another shard. It reports whether it has begun to.
 func (c *client) crossShards() bool {
+	const keepTargetPercent = 95
 	w := c.world
 	if !w.plan.work.crossing || c.readsCounters {
 		return false
@@ -121,7 +122,7 @@ func (c *client) crossShards() bool {
 		receive(),
 	}
 
-	if c.random.Chance(95) {
+	if c.random.Chance(keepTargetPercent) {
 		c.callInTurn(append(requests, receive())...)
 		return true
 	}

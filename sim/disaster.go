@@ -185,7 +185,8 @@ func (p *process) comeBack() {
 
 // recoveryContinues may crash a node that takes part in a recovery.
 func (f *faults) recoveryContinues(p *process) {
-	if r := f.triggers.random; f.world.plan.Script == nil && !f.stopped && r.Chance(15) {
+	const crashPercent = 15
+	if r := f.triggers.random; f.world.plan.Script == nil && !f.stopped && r.Chance(crashPercent) {
 		f.injectAfter(r.Duration(0, 4*f.world.plan.disk.latency), FaultEvent{Kind: faultCrash, Node: p.id, Duration: r.Spread(f.plan.lasts)})
 	}
 }
@@ -247,7 +248,7 @@ func (p *process) isAbandoned() bool { return p.hasLostData() || p.isRejoining()
 // finish runs once the faults have ended. It waits for the recovery, and then for the lost nodes to be removed or to rejoin.
 func (d *disaster) finish() {
 	w := d.world
-	o := d.world.operator
+	o := w.operator
 	if d.strikes == 0 {
 		return
 	}
@@ -305,6 +306,7 @@ var faultComeBack = &faultKind{
 
 // drawAftermath schedules what follows a recovery.
 func (f *faults) drawAftermath() {
+	const comeBackPercent, rebuiltPercent = 70, 40
 	w := f.world
 	r := f.triggers.random
 	if f.stopped {
@@ -312,9 +314,9 @@ func (f *faults) drawAftermath() {
 	}
 
 	for i, p := range w.disaster.lost {
-		if !w.disaster.lasting && r.Chance(70) {
+		if !w.disaster.lasting && r.Chance(comeBackPercent) {
 			delay := time.Duration(i)*time.Second + r.Spread(200*time.Millisecond)
-			f.injectAfter(delay, FaultEvent{Kind: faultComeBack, Node: p.id, State: r.Chance(40)})
+			f.injectAfter(delay, FaultEvent{Kind: faultComeBack, Node: p.id, State: r.Chance(rebuiltPercent)})
 		}
 	}
 
@@ -325,7 +327,10 @@ func (f *faults) drawAftermath() {
 			if kind == faultAddShards {
 				e.Count = w.plan.cluster.shards
 			}
-			if e.Node != 0 && ((kind == faultAddShards && e.Count > w.splits.wanted) || (kind != faultAddShards && r.Chance(50))) {
+			switch {
+			case e.Node == 0: // no node fits
+			case kind == faultAddShards && e.Count <= w.splits.wanted: // all shards have been requested
+			case kind == faultAddShards, r.Chance(50):
 				f.injectAfter(0, e)
 			}
 		})
@@ -360,7 +365,8 @@ func (f *faults) aimSecondDisaster() {
 	w := f.world
 	r := f.triggers.random
 	if w.disaster.strikes == 1 {
-		f.aimDisaster(w.busyShard(r), r.Chance(50))
+		const lagPercent = 50
+		f.aimDisaster(w.busyShard(r), r.Chance(lagPercent))
 		f.at(w.Now()+2*time.Second, f.aimSecondDisaster)
 	}
 }

@@ -40,6 +40,7 @@ func (p *Plan) drawDisaster(r engine.Random) {
 
 // awaitDisaster schedules the disaster of a run in the recovery profile. In a run with splits, it usually strikes while a queue moves.
 func (f *faults) awaitDisaster() {
+	const duringMovePercent, lagPercent = 85, 85
 	w := f.world
 	r := f.triggers.random
 	if w.plan.Profile != Recovery {
@@ -48,7 +49,7 @@ func (f *faults) awaitDisaster() {
 
 	w.on.recovered.Subscribe(func(struct{}) { f.drawAftermath() })
 	at := r.Duration(3*time.Second, 7*time.Second)
-	if w.plan.cluster.later > 0 && r.Chance(85) {
+	if w.plan.cluster.later > 0 && r.Chance(duringMovePercent) {
 		at = 9 * time.Second
 		f.waiting[oneOf(r, onCopy, onCutover)] = true
 	}
@@ -57,7 +58,7 @@ func (f *faults) awaitDisaster() {
 		f.waiting[onCopy], f.waiting[onCutover] = false, false
 		f.waiting[onTransfer] = false
 		if w.disaster.strikes == 0 {
-			f.aimDisaster(w.busyShard(r), r.Chance(85))
+			f.aimDisaster(w.busyShard(r), r.Chance(lagPercent))
 		}
 	})
 }
@@ -94,6 +95,11 @@ func (f *faults) seeDeadLetter(e event.Command) {
 // aimDisaster loses a majority of a shard's voters, or all of them. If lags is set, one of the others misses the latest entries before.
 // The spared machines are the last to be lost.
 func (f *faults) aimDisaster(shard int, lags bool, spared ...*process) {
+	const (
+		corruptPercent         = 10
+		corruptLastCopyPercent = 50
+		comeBackPercent        = 25
+	)
 	w := f.world
 	r := f.triggers.random
 	var voters []node.NodeID
@@ -121,8 +127,8 @@ func (f *faults) aimDisaster(shard int, lags bool, spared ...*process) {
 	}
 
 	e := FaultEvent{Kind: faultDisaster, Node: voters[0], Side: voters[1:victims], Persistent: r.Chance(25)}
-	e.State = r.Chance(10) || (victims == len(voters) && r.Chance(50))
-	if !e.State && r.Chance(25) {
+	e.State = r.Chance(corruptPercent) || (victims == len(voters) && r.Chance(corruptLastCopyPercent))
+	if !e.State && r.Chance(comeBackPercent) {
 		e.Duration = r.Duration(4*time.Second, 8*time.Second)
 	}
 	f.injectAfter(lag, e)

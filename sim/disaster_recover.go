@@ -74,7 +74,7 @@ func (d *disaster) recover(ctx context.Context, at *process) error {
 // confirm returns the command that executes a plan.
 func (d *disaster) confirm(plan *recovery.Plan) adminCommand {
 	w := d.world
-	voters := d.world.voters()
+	voters := w.voters()
 	d.declared = append(d.declared, plan.Lost...)
 	d.confirmed = plan.Lost
 	w.on.RecoveryConfirmed.Publish(plan)

@@ -28,6 +28,7 @@ const mostDetours = 3 // per run
 
 // restore takes the next step towards resuming the shards that wait.
 func (d *disaster) restore(ctx context.Context, at *process) error {
+	const detourPercent = 65
 	r := d.world.imports.restores
 	whole := backup.Selection{Shards: d.importing}
 	if d.backup == nil {
@@ -52,7 +53,7 @@ func (d *disaster) restore(ctx context.Context, at *process) error {
 	case len(plan.Problems) > 0:
 		d.checkProblems(plan.Problems)
 		return d.giveUp(ctx, at)
-	case r.detours < mostDetours && len(r.waiting()) > 0 && r.random.Chance(65):
+	case r.detours < mostDetours && len(r.waiting()) > 0 && r.random.Chance(detourPercent):
 		r.detours++
 		return cmp.Or(r.detour(ctx, at, d.backup), errors.New("the restore may be incomplete"))
 	}
@@ -115,9 +116,9 @@ func (r *restores) detour(ctx context.Context, at *process, file []byte) error {
 	}
 
 	switch delay := r.random.Spread(restoreUpload); r.random.Between(0, 3) {
-	case 0:
+	case 0: // a truncated upload
 		file = file[:r.random.Between(0, len(file)-2)]
-	case 1:
+	case 1: // a cancelled command
 		interrupted, cancel := at.tasks.WithTimeout(ctx, delay, nil)
 		defer cancel()
 		ctx = interrupted

@@ -285,7 +285,7 @@ func (f *faults) victim(e FaultEvent) *process { return f.world.machine(e.Node) 
 // heal ends all faults of the selected nodes and of the links between them. No new fault starts afterwards.
 func (f *faults) heal(nodes func(i int) bool) {
 	w := f.world
-	r := engine.NewRandom(f.world.plan.environment(), "heal")
+	r := engine.NewRandom(w.plan.environment(), "heal")
 	f.stopped = true
 	f.wrongClock = nil
 	f.rolledBack = nil

@@ -268,8 +268,9 @@ const leaderless = 8 * time.Second
 
 // watchLeaders checks that the other nodes have leaders while one clock is wrong. led is when they last had them.
 func (f *faults) watchLeaders(p *process, led time.Duration) {
+	const tolerableLossPerMille = 5
 	w := f.world
-	slow := w.plan.link.Loss > 5 || w.plan.link.Bandwidth > 0 || w.plan.link.Narrow > 0
+	slow := w.plan.link.Loss > tolerableLossPerMille || w.plan.link.Bandwidth > 0 || w.plan.link.Narrow > 0
 	stalled := slices.ContainsFunc(w.processes, func(p *process) bool { return p.disk.StalledUntil > w.Now() })
 	disconnected := slices.ContainsFunc(f.script, func(e FaultEvent) bool { return e.Kind.disconnects })
 	disconnected = disconnected || slices.ContainsFunc(w.cluster(), func(p *process) bool { return !p.open })

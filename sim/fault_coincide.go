@@ -25,21 +25,28 @@ type coincidences struct {
 
 // drawCoincidence draws the group. It favors the activities that few plans allow.
 func (p *Plan) drawCoincidence(r engine.Random) {
+	const runPercent, favoredPercent, othersPercent = 8, 85, 45
 	if p.cluster.slowTransfer > 0 { // cutovers and backups must meet messages in transfer
 		for _, a := range []Activity{splitCopy, moveTask, backingUp} {
 			p.coinciding.set(a, true)
 		}
 	}
-	if p.solo.until != 0 || (!r.Chance(8) && (p.cluster.later == 0 || !r.Chance(12))) {
+	if p.solo.until != 0 || !p.drawFavoringSplits(r, runPercent) {
 		return
 	}
 	for _, a := range []Activity{splitCopy, rebalance, moveTask, formatUpgrade} {
-		p.coinciding.set(a, p.allows(a) && r.Chance(85))
+		p.coinciding.set(a, p.allows(a) && r.Chance(favoredPercent))
 	}
 	for _, a := range []Activity{snapshot, bulkExpiry, purging, backingUp, importing, fullDisk, leaderTransfer, sleep} {
-		p.coinciding.set(a, r.Chance(45))
+		p.coinciding.set(a, r.Chance(othersPercent))
 	}
-	p.coinciding.set(fanOut, p.allows(fanOut) && r.Chance(85))
+	p.coinciding.set(fanOut, p.allows(fanOut) && r.Chance(favoredPercent))
+}
+
+// drawFavoringSplits returns true with the given probability. A run with splits has a second chance.
+func (p *Plan) drawFavoringSplits(r engine.Random, percent int) bool {
+	const secondChancePercent = 12
+	return r.Chance(percent) || (p.cluster.later > 0 && r.Chance(secondChancePercent))
 }
 
 // allows reports whether the plan has what an activity needs.

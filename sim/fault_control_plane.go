@@ -55,7 +55,10 @@ func (p *Plan) controlSteps() (steps []FaultEvent) {
 	}
 
 	for _, kind := range []*faultKind{faultSlowTasks, faultStallStreams, faultResetStreams} {
-		if !r.Chance(15) && !(p.Profile == Placement && r.Chance(20)) { // few nodes have all shards there, so that streams matter most
+		// The placement profile has a second chance: few of its nodes have all shards, so streams matter most there.
+		const kindPercent, secondChancePercent = 15, 20
+		isEnabled := r.Chance(kindPercent) || (p.Profile == Placement && r.Chance(secondChancePercent))
+		if !isEnabled {
 			continue
 		}
 		for range r.Between(1, 3) {

@@ -74,7 +74,7 @@ func (p *process) drawMarkerDamage(r engine.Random) *markerDamage {
 	case 5: // without a checksum, as an older release or an operator writes it
 		m := p.marker
 		m.Format = 1
-		m.Shards = m.Shards + r.Between(0, 1)
+		m.Shards += r.Between(0, 1)
 		file, _ = json.Marshal(m)
 	case 6:
 		return &markerDamage{file, oneOf(r, p.files.staged, file[:len(file)/2])}

@@ -117,10 +117,9 @@ func (p *Plan) drawSparse(r engine.Random) {
 	switch {
 	case p.Profile == Lite: // never sparse
 		return
-	case r.Chance(sparsePercent): // chosen, in any other profile
-	case p.Profile != Placement: // only that profile has a second chance
-		return
-	case r.Chance(placementDensePercent): // not chosen this time either
+	case r.Chance(sparsePercent): // chosen at the first draw
+	case p.Profile == Placement && !r.Chance(placementDensePercent): // a placement run has a second chance
+	default:
 		return
 	}
 
@@ -188,12 +187,13 @@ func (f *faults) drawDuration() time.Duration {
 
 // scheduleCalm schedules the calm periods from an instant on.
 func (f *faults) scheduleCalm(at time.Duration) {
+	const loneFaultPercent = 30
 	if f.plan.calm == 0 {
 		return
 	}
 	f.at(at, func() {
 		f.world.network.SuspendFaults(f.plan.calm)
-		if f.world.plan.Script == nil && len(f.world.cluster()) >= 3 && f.random.Chance(30) {
+		if f.world.plan.Script == nil && len(f.world.cluster()) >= 3 && f.random.Chance(loneFaultPercent) {
 			f.injectRandom(f.plan.calm + overhang)
 		}
 		f.scheduleCalm(at + f.plan.calm + f.plan.burst)

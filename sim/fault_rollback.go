@@ -34,7 +34,8 @@ var faultRollback = &faultKind{
 		}
 
 		copied := &diskCopy{boot: p.boot, at: w.Now(), marker: p.marker, log: p.disk.Log.Durable().Clone(), state: p.disk.State.Durable().Clone()}
-		f.at(w.Now()+e.Age, func() { f.rollBack(e, copied, 100) })
+		const tries = 100
+		f.at(w.Now()+e.Age, func() { f.rollBack(e, copied, tries) })
 	},
 }
 

@@ -74,9 +74,10 @@ func (f *faults) triggerOf(k *faultKind) trigger {
 
 // injectOrDefer injects a fault or defers it until its trigger. It drops the fault while other faults are suppressed.
 func (f *faults) injectOrDefer(e FaultEvent) {
+	const deferPercent, restartPercent = 75, 60
 	switch m := f.triggerOf(e.Kind); {
 	case f.world.Now() < f.exclusiveUntil:
-	case m != atOnce && f.triggers.random.Chance(75):
+	case m != atOnce && f.triggers.random.Chance(deferPercent):
 		f.waiting[m] = true
 		if m == onRead && !f.hadExclusive {
 			f.hadExclusive = true
@@ -91,7 +92,7 @@ func (f *faults) injectOrDefer(e FaultEvent) {
 			f.forceElection(e.Duration)
 		}
 
-		if r := f.triggers.random; e.Kind == faultCorrupt && e.Persistent && r.Chance(60) { // only a start reads most records
+		if r := f.triggers.random; e.Kind == faultCorrupt && e.Persistent && r.Chance(restartPercent) { // only a start reads most records
 			f.injectAfter(0, FaultEvent{Kind: faultCrash, Node: e.Node, Duration: r.Spread(100 * time.Millisecond)})
 		}
 	}
@@ -197,9 +198,10 @@ func (f *faults) seeSync(p *process, shard int) {
 
 // seeMarkerWrite may crash a node that has just recorded a step of a join or a rejoin, so that it must resume from there.
 func (f *faults) seeMarkerWrite(p *process) {
+	const crashPercent = 30
 	plan := &f.world.plan
 	r := engine.NewNumberedRandom(plan.environment(), "marker writes", int(f.world.Now()/time.Microsecond))
-	if plan.Script == nil && f.formedAt > 0 && f.plan.has(func(k *faultKind) bool { return k == faultCrash }) && r.Chance(30) {
+	if plan.Script == nil && f.formedAt > 0 && f.plan.has(func(k *faultKind) bool { return k == faultCrash }) && r.Chance(crashPercent) {
 		f.injectAfter(r.Duration(0, 4*plan.disk.latency), FaultEvent{Kind: faultCrash, Node: p.id, Duration: r.Spread(100 * time.Millisecond)})
 	}
 }

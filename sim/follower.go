@@ -89,14 +89,15 @@ func (h *hooks) ackDelay(shard node.ShardID, frame []byte) time.Duration {
 
 // raceLeader may follow a response with a request to the leader, if that has yet to apply the command. It reports whether it has.
 func (c *client) raceLeader(op *operation) bool {
+	const racePercent, publishPercent = 30, 30
 	w := c.world
-	if !op.isCommitted() || !w.isAheadOfLeader(op.result.At) || w.clients.stopped || w.plan.hasLoad() || !c.random.Chance(30) {
+	if !op.isCommitted() || !w.isAheadOfLeader(op.result.At) || w.clients.stopped || w.plan.hasLoad() || !c.random.Chance(racePercent) {
 		return false
 	}
 
 	name := op.Request.Resource().Name
 	req := c.requestFor(oneOf(c.random, actAttributes, actAttributes, actReceive, actSend), name)
-	if topics := w.plan.work.topics.names; len(topics) > 0 && c.random.Chance(30) {
+	if topics := w.plan.work.topics.names; len(topics) > 0 && c.random.Chance(publishPercent) {
 		req = c.publish(topicRef(oneOf(c.random, topics...)), 1)
 	}
 	if w.disturbsSolo(req) {

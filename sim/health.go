@@ -336,7 +336,7 @@ func (f *healthFacts) sample() {
 
 func (f *healthFacts) defects() (all []defect) {
 	w := f.world
-	registry := f.world.seen.Registry.Latest
+	registry := w.seen.Registry.Latest
 	see := func(is bool, kind health.Kind, format string, subject any) {
 		if is {
 			all = append(all, defect{kind: kind, text: fmt.Sprintf(format, subject)})

@@ -119,10 +119,12 @@ func parseHook(text string) (enabledHook, error) {
 
 // drawHooks enables hooks in most runs. A run with load has no time to spare, and a solo period needs a constant queue time.
 func (p *Plan) drawHooks(r engine.Random) {
-	if p.Profile == Lite || p.solo.until != 0 || !r.Chance(65) {
+	const runPercent = 65
+	if p.Profile == Lite || p.solo.until != 0 || !r.Chance(runPercent) {
 		return
 	}
 
+	// The percentage of each group of hooks that is enabled.
 	branches := oneOf(r, 25, 50, 80)
 	pipeline := oneOf(r, 25, 100)
 	tasks := oneOf(r, 0, 70)

@@ -180,6 +180,7 @@ func (h *hooks) beforeSubmit(p *process, shard node.ShardID) {
 
 // holdTask may hold the running task, unless it serves a request. It prefers the sites that it has held least often.
 func (h *hooks) holdTask(p *process) {
+	const oddsPerHold = 20
 	w := h.world
 	if w.Now() < h.nextHold || !h.mayDisturbTask(p) {
 		return
@@ -187,7 +188,7 @@ func (h *hooks) holdTask(p *process) {
 
 	at := h.currentSite(holdSiteDepth)
 	s := h.enabled[at.point]
-	if s == nil || s.random.IntN(1+20*h.timesHeld[at]) > 0 || !h.fires(s, p.replica(0)) {
+	if s == nil || s.random.IntN(1+oddsPerHold*h.timesHeld[at]) > 0 || !h.fires(s, p.replica(0)) {
 		return
 	}
 

@@ -108,9 +108,10 @@ func (l *keyRotation) start() {
 // replace creates the next key at any node, sometimes in a race with a second operator. The previous key is revoked when a change has
 // reached all shards.
 func (l *keyRotation) replace() {
+	const racePercent = 20
 	w := l.world
 	l.latest++
-	if l.random.Chance(20) {
+	if l.random.Chance(racePercent) {
 		w.operator.try("key create", commandTimeout, l.create("second operator"), func(error) {})
 	}
 	w.operator.insist("key create", l.create("first operator"), func() { l.later(w.plan.keys, l.replace) })

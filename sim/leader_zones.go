@@ -43,8 +43,9 @@ func (z *leaderZones) flagOf(p *process) []string {
 }
 
 func (p *Plan) drawLeaderZones(r engine.Random) {
+	const runPercent = 25
 	c := &p.cluster.placement
-	if p.cluster.nodes < 3 || !r.Chance(25) {
+	if p.cluster.nodes < 3 || !r.Chance(runPercent) {
 		return
 	}
 
@@ -76,6 +77,7 @@ func votersInZone(w *World, shard int) []node.NodeID {
 }
 
 func editLeaderZones(w *World) {
+	const nodeDownPercent = 50
 	z := &w.settings.zones
 	nodes := w.cluster()
 	if !w.plan.trials || len(z.agreed) == 0 || !w.operator.isRedundant() {
@@ -91,7 +93,7 @@ func editLeaderZones(w *World) {
 		z.flags[p] = z.agreed
 	}
 
-	if w.plan.cluster.placement.replicas == 0 && r.Chance(50) {
+	if w.plan.cluster.placement.replicas == 0 && r.Chance(nodeDownPercent) {
 		last.stop(func() {})
 		w.Until(w.Now()+recoveryTime, func() bool { return !last.alive })
 	}

@@ -124,7 +124,8 @@ func (p *Plan) nameLoad(r engine.Random) {
 		}
 	}
 
-	if len(c.old) == 0 && (r.Chance(30) || (p.faultFree && r.Chance(40))) { // only fault-free runs bound the pending copies
+	const topicPercent, secondChancePercent = 30, 40 // only fault-free runs bound the pending copies
+	if len(c.old) == 0 && (r.Chance(topicPercent) || (p.faultFree && r.Chance(secondChancePercent))) {
 		l.topic = "t-heavy" + kind
 		l.subscribers = oneOf(r, 3, 5, 0)
 	}
@@ -331,6 +332,7 @@ func (b *burst) send(c *client, s Step, then func()) {
 }
 
 func (b *burst) consume(c *client, then func()) {
+	const deletePercent = 70
 	ref := refTo(b.heavy[0])
 	most := wire.Int(oneOf[int32](c.random, 1, 10, 10, 10))
 	if c.random.Chance(20) {
@@ -343,7 +345,7 @@ func (b *burst) consume(c *client, then func()) {
 		s.Request = &wire.PeekRequest{QueueRef: ref, MaxResults: wire.Int(2)}
 	}
 
-	b.call(c, time.Millisecond, s, func(op *operation) { b.process(c, op, c.random.Chance(70), then) })
+	b.call(c, time.Millisecond, s, func(op *operation) { b.process(c, op, c.random.Chance(deletePercent), then) })
 }
 
 // process deletes the messages that an operation has received, or makes them visible again.

@@ -137,7 +137,7 @@ func (a *availability) checkSendsInFlight() {
 func largestWindow(p *process) int {
 	const halfLife = 400 * time.Millisecond
 	w := p.world
-	budget := p.world.plan.cluster.budget
+	budget := w.plan.cluster.budget
 	bytes := 0
 	for _, op := range w.clients.history {
 		if op.node == p && op.settled && wire.IsSend(op.Request) {
@@ -334,7 +334,7 @@ func (a *availability) competesWithLoad(op *operation, from, to time.Duration) b
 // load has such a leader at one end.
 func (a *availability) meetsLoadedShard(op *operation, from, to time.Duration) bool {
 	w := a.world
-	q := op.inquiry(from-a.world.plan.cluster.callTimeout, to)
+	q := op.inquiry(from-w.plan.cluster.callTimeout, to)
 	loaded := a.loadedShards(q)
 	var leaders []*process
 	for _, shard := range loaded {
@@ -380,7 +380,7 @@ func (op *operation) isLight() bool {
 func (a *availability) isExplainedByLoad(op *operation) bool {
 	w := a.world
 	since := time.Duration(op.Call)
-	now := a.world.Now()
+	now := w.Now()
 	_, publishes := op.Request.(*wire.PublishRequest)
 	switch {
 	case saysShutdown.matches(op.unavailable):
@@ -421,6 +421,7 @@ func (p *Plan) transferBytes() int {
 
 // offeredCommandBytes bounds the size of the requests that were pending at the leader that has rejected an operation.
 func (a *availability) offeredCommandBytes(rejected *operation) int {
+	const commandOverhead = 100
 	w := a.world
 	since := time.Duration(rejected.Call)
 	c := &w.plan.cluster
@@ -433,7 +434,7 @@ func (a *availability) offeredCommandBytes(rejected *operation) int {
 			break
 		}
 		if (isLoaded || op.demand() == 0) && (op.wasPending(since, w.Now()) || (op.Unknown && sent > since-c.callTimeout)) {
-			bytes += len(inspect.JSON(op.Request)) + 100
+			bytes += len(inspect.JSON(op.Request)) + commandOverhead
 		}
 	}
 	return bytes

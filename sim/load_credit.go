@@ -87,7 +87,7 @@ func (fillerConn) Abort() {}
 // their documented size. It must run in a task, and at the end of a run, since it leaves the pools full.
 func checkCapacity(p *process) {
 	w := p.world
-	plan := &p.world.plan.cluster
+	plan := &w.plan.cluster
 	fresh := flow.New(flow.Config{
 		Budget: plan.budget, CallTimeout: plan.callTimeout, Runtime: &p.tasks, Logger: slog.New(slog.DiscardHandler),
 	})

@@ -45,8 +45,9 @@ func (w *World) hasNewestFormat() bool {
 
 // longDelayRequest sometimes draws a change of a queue's longest delay or a send that needs one, and otherwise returns nil.
 func (c *client) longDelayRequest() wire.Request {
+	const requestPercent = 12
 	w := c.world
-	if w.plan.longDelay == 0 || c.readsCounters || !c.random.Chance(12) {
+	if w.plan.longDelay == 0 || c.readsCounters || !c.random.Chance(requestPercent) {
 		return nil
 	}
 

@@ -115,7 +115,8 @@ func (p *Plan) checkSpare(machine node.NodeID) error {
 
 // drawMembers decides whether the membership changes during the run. It does not if nodes may lose data: see fault_data_loss.go.
 func (p *Plan) drawMembers(r engine.Random) {
-	if p.faultFree || p.Profile == Placement || p.Profile == Upgrade || r.Chance(50) {
+	const unchangedPercent = 50
+	if p.faultFree || p.Profile == Placement || p.Profile == Upgrade || r.Chance(unchangedPercent) {
 		return
 	}
 	if p.faults.has(func(k *faultKind) bool { return k.rare }) {
@@ -160,7 +161,8 @@ func (p *Plan) drawPlacement(r engine.Random) {
 
 // drawMaintenance lets an operator change and restart the nodes of most fault-free runs.
 func (p *Plan) drawMaintenance(r engine.Random) {
-	if !p.faultFree || p.solo.until > 0 || p.cluster.nodes < 3 || (p.Profile != Placement && r.Chance(40)) {
+	const noMaintenancePercent, upgradePercent = 40, 40
+	if !p.faultFree || p.solo.until > 0 || p.cluster.nodes < 3 || (p.Profile != Placement && r.Chance(noMaintenancePercent)) {
 		return
 	}
 
@@ -172,7 +174,7 @@ func (p *Plan) drawMaintenance(r engine.Random) {
 		p.faults.weights[k.number()] = oneOf(r, 0, 1, 3)
 	}
 
-	if r.Chance(40) {
+	if r.Chance(upgradePercent) {
 		p.cluster.old = p.nodes()
 		p.cluster.oldFormat = oneOf(r, codec.FormatTopics, node.NewestFormat-1)
 		p.faults.weights[faultRestart.number()] = 10

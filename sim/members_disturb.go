@@ -59,7 +59,7 @@ type disturbedChange struct {
 
 // changeBegins is called when the operator begins a membership change.
 func (f *faults) changeBegins(t memberTask, staying []*process) {
-	f.memberChange = (disturbedChange{})
+	f.memberChange = disturbedChange{}
 	if f.fires(onMemberChange) {
 		f.disturb(cmp.Or(t.remove, t.back), t.lost, staying)
 	}
@@ -67,13 +67,14 @@ func (f *faults) changeBegins(t memberTask, staying []*process) {
 
 // changeRequested is called when the controller asks for a change of one shard. There are many, so only some are disturbed.
 func (f *faults) changeRequested(change node.MemberChange, voters []node.NodeID) {
+	const disturbPercent = 25
 	w := f.world
 	if w.plan.cluster.placement.replicas == 0 || w.plan.Script != nil || w.plan.faultFree || f.stopped || w.Now() < f.nextDisturbance {
 		return
 	}
 
 	f.nextDisturbance = w.Now() + 300*time.Millisecond
-	if !f.triggers.random.Chance(25) {
+	if !f.triggers.random.Chance(disturbPercent) {
 		return
 	}
 
@@ -136,9 +137,10 @@ func (f *faults) isolateMember(members []node.NodeID) {
 
 // changeAccepted is called when a leader has accepted a change.
 func (f *faults) changeAccepted(leader *process) {
+	const replacePercent = 30
 	switch f.memberChange.how {
 	case leaderDown:
-		if f.world.plan.cluster.placement.replicas > 0 && f.triggers.random.Chance(30) {
+		if f.world.plan.cluster.placement.replicas > 0 && f.triggers.random.Chance(replacePercent) {
 			if spare := f.world.operator.spare(); spare != 0 { // the leader's replacement needs a spare
 				f.injectAfter(f.triggers.random.Duration(0, 20*time.Millisecond), FaultEvent{Kind: faultReplace, Node: leader.id, Peer: spare})
 				f.memberChange.how = undisturbed

@@ -38,7 +38,7 @@ type Config struct {
 	Failover        time.Duration // how long a shard may be unavailable after a fault
 	MaxEntryBytes   int
 	SmallQueueBytes int
-	MaxDeliveries   int // pending, per shard; 0 if the run cannot reach the limit
+	MaxDeliveries   int // pending copies, per shard; 0 if the run cannot reach the limit
 	MaxSubscribers  int // per topic
 }
 

@@ -19,12 +19,12 @@ type FanOut struct {
 	log     *Log
 	leaders *Leaders
 
-	arrived        map[route]uint64 // the number of the next delivery
+	arrived        map[route]uint64 // the number of the next copy
 	outboxes       byReplica[outboxRecord]
 	responded      map[string]publish             // by message ID: publishes whose response should have waited for all copies
-	fullAt         map[node.ShardID]time.Duration // when the shard last had as many pending deliveries as the plan allows
+	fullAt         map[node.ShardID]time.Duration // when the shard last had as many pending copies as the plan allows
 	pendingAt      map[node.ShardID]time.Duration // when it last had any
-	outrunAt       map[node.ShardID]time.Duration // when it last settled deliveries and still had a long backlog
+	outrunAt       map[node.ShardID]time.Duration // when it last settled copies and still had a long backlog
 	changes        []time.Duration                // when subscriptions changed
 	deadLetterARNs map[string][]string            // by topic: the dead-letter queues that clients have requested for its subscriptions
 }
@@ -37,12 +37,12 @@ type publish struct {
 
 // outboxRecord is the progress of a replica's outboxes.
 type outboxRecord struct {
-	isBusy  bool           // deliveries are pending
-	settled [Groups]uint64 // by target shard: the number of the next delivery
+	isBusy  bool           // copies are pending
+	settled [Groups]uint64 // by target shard: the number of the next copy
 	steps   []outboxStep
 }
 
-// outboxStep is an instant at which deliveries to a shard were settled. If the shard is model.NoShard, all outboxes were empty until then.
+// outboxStep is an instant at which copies to a shard were settled. If the shard is model.NoShard, all outboxes were empty until then.
 type outboxStep struct {
 	at time.Duration
 	to uint32
@@ -206,8 +206,8 @@ func (f *FanOut) noteBacklog(e event.Progress) {
 	}
 }
 
-// PendingBytes returns how much deliveries may have had pending at a shard since an instant: a batch with its envelopes from each shard
-// that was delivering.
+// PendingBytes returns how many bytes of copies may have been pending at a shard since an instant: a batch with its envelopes from each
+// shard that was delivering.
 func (f *FanOut) PendingBytes(since time.Duration) (bytes int) {
 	for _, at := range f.pendingAt { // order: a sum
 		if at > since-f.env.CallTimeout {
@@ -217,7 +217,7 @@ func (f *FanOut) PendingBytes(since time.Duration) (bytes int) {
 	return bytes
 }
 
-// WasFull reports whether a shard has had as many pending deliveries as the plan allows since an instant.
+// WasFull reports whether a shard has had as many pending copies as the plan allows since an instant.
 func (f *FanOut) WasFull(shard node.ShardID, since time.Duration) bool {
 	return f.fullAt[shard] > since
 }
@@ -225,7 +225,7 @@ func (f *FanOut) WasFull(shard node.ShardID, since time.Duration) bool {
 // longBacklog is a third of the number of small publishes that fill the smallest delivery window.
 const longBacklog = 64
 
-// WasOutrun reports whether a topic's shard has been working off a long backlog of deliveries since an instant. A stalled backlog does not
+// WasOutrun reports whether a topic's shard has been working off a long backlog of copies since an instant. A stalled backlog does not
 // count, because a subscriber's shard that is down must not slow publishers.
 func (f *FanOut) WasOutrun(topic wire.Resource, since time.Duration) bool {
 	return f.outrunAt[node.ShardID(f.env.Sharding.First(topic.Key()))] > since

@@ -72,6 +72,7 @@ func (r *refusals) noteCommitted(e event.Command) {
 }
 
 func (r *refusals) check(t *queue.Transfer, why queue.Cause, at model.Position) {
+	const lateMillis = 250
 	wasFull := r.sizes.WasAtLimit(t.Target, time.Duration(at.Time-r.env.Epoch)*time.Millisecond-r.env.ClockError())
 	wasFull = wasFull && !r.sizes.hasHadRoom(t.Target, r.published[t.MessageID()])
 	if !wasFull && (why == queue.Full || (t.IsRefused() && !r.env.EnforcesPolicies)) {
@@ -88,7 +89,7 @@ func (r *refusals) check(t *queue.Transfer, why queue.Cause, at model.Position) 
 	r.probeIf(why == queue.Full, ProbeRefusedCopy)
 	r.probeIf(why == queue.Denied, ProbeDeniedCopy)
 	r.probeIf(why == queue.TooLarge, ProbeLargeCopy)
-	r.probeIf(isAccepted && wasFull && at.Time-t.Sent() >= 250, ProbeLateCopy)
+	r.probeIf(isAccepted && wasFull && at.Time-t.Sent() >= lateMillis, ProbeLateCopy)
 	r.probeIf(isAccepted && r.env.EnforcesPolicies, ProbeAllowedCopy)
 	r.probeIf(!isAccepted && isDeadLetter, ProbeRefusedTwice)
 	r.probeIf(t.IsRefused() && why == queue.UnknownCause, ProbeRefusedInFormat4)

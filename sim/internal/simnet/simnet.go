@@ -51,6 +51,9 @@ const (
 	slowness      = 10      // how many times longer a frame takes on a slow link
 )
 
+// The trace hash includes where a frame was dropped.
+const dropOnSend, dropOnArrival, dropOnOverflow = 0, 1, 3
+
 // Link is one direction between two machines.
 type Link struct {
 	Latency      time.Duration
@@ -93,16 +96,17 @@ func New(e *engine.Engine, c Config, machines int, latency func(from, to int) ti
 // Send sends a frame of some size, and calls take each time that it arrives. It reports whether a link without an injected fault has
 // lost or delayed the frame, and until when.
 func (n *Network) Send(l *Link, r engine.Random, bytes int, take func()) (until time.Duration, disturbed bool) {
+	const promptDuplicatePercent = 50
 	now := n.engine.Now()
 	if l.Blocked || n.drawFault(l, r, n.config.Loss) {
-		n.engine.Trace.Hash(engine.KindDrop, l.receiver, 0)
+		n.engine.Trace.Hash(engine.KindDrop, l.receiver, dropOnSend)
 		return now, !l.Blocked
 	}
 
 	at, fits := n.carry(l, r, bytes, take)
 	switch {
 	case !n.drawFault(l, r, n.config.Duplication):
-	case n.config.Ordered || r.Chance(50):
+	case n.config.Ordered || r.Chance(promptDuplicatePercent):
 		n.carry(l, r, bytes, take)
 	default:
 		n.Arrive(l, now+l.Latency+r.Spread(500*time.Millisecond), take)
@@ -119,7 +123,7 @@ func (n *Network) drawFault(l *Link, r engine.Random, perMille int) bool {
 func (n *Network) carry(l *Link, r engine.Random, bytes int, take func()) (at time.Duration, fits bool) {
 	sent, fits := n.transmit(l, bytes+frameOverhead)
 	if !fits {
-		n.engine.Trace.Hash(engine.KindDrop, l.receiver, 3)
+		n.engine.Trace.Hash(engine.KindDrop, l.receiver, dropOnOverflow)
 		n.Overflowed()
 		return 0, false
 	}
@@ -167,7 +171,7 @@ func (n *Network) travelTime(l *Link, r engine.Random) time.Duration {
 func (n *Network) Arrive(l *Link, at time.Duration, take func()) {
 	n.engine.At(at, func() {
 		if l.Blocked {
-			n.engine.Trace.Hash(engine.KindDrop, l.receiver, 1)
+			n.engine.Trace.Hash(engine.KindDrop, l.receiver, dropOnArrival)
 			return
 		}
 		take()
