@@ -36,6 +36,7 @@ func newNetwork(w *World, plan simnet.Config, machines int) *network {
 	}
 	n := &network{world: w, Network: simnet.New(w.Engine, plan, machines, latency)}
 	n.Overflowed = func() { w.probe(probeLinkOverflow) }
+
 	n.deliver = func(to, from node.NodeID, boot uint64, shard node.ShardID, frame []byte) {
 		if delay := w.hooks.ackDelay(shard, frame); delay > 0 {
 			w.After(delay, func() { w.machine(to).deliver(from, boot, shard, frame) })
@@ -61,6 +62,7 @@ func (n *network) send(from, to node.NodeID, shard node.ShardID, frame []byte) {
 		})
 		return
 	}
+
 	w.follow.Left(frame)
 	id, sentAt := target.marker.Node, w.Now()
 	deliver := func() {
@@ -74,10 +76,12 @@ func (n *network) send(from, to node.NodeID, shard node.ShardID, frame []byte) {
 			n.deliver(to, from, boot, shard, slices.Clone(frame))
 		}
 	}
+
 	link := n.link(from, to)
 	if until, disturbed := n.Send(link, r, len(frame), deliver); disturbed {
 		w.causes.noteFrame(from, to, shard, frame, until)
 	}
+
 	if shard == membership.FrameShard && !link.Healed && !w.plan.faultFree && r.Chance(5) {
 		w.probe(probeLateRequest)
 		n.Arrive(link, w.Now()+r.Duration(0, lateRequest), deliver)
@@ -171,6 +175,7 @@ func (t *transport) put(c *connection, f link.Frame) {
 	if c.peer == nil {
 		return
 	}
+
 	if f.Shard != membership.FrameShard && node.IsRequestFrame(f.Body) {
 		c.lanes.owed = append(c.lanes.owed, f.Body)
 	}
@@ -258,11 +263,13 @@ func (w *World) reportEnd(ended *process) {
 		if !p.open {
 			continue
 		}
+
 		r := w.Jitter("refusals", int(p.id), int(ended.id))
 		gone, machine := p.transport.broken(ended), ended
 		if gone == 0 || r.Chance(10) {
 			continue
 		}
+
 		late := r.Duration(25*time.Millisecond, 75*time.Millisecond)
 		if !w.plan.faultFree && r.Chance(20) {
 			late = r.Spread(time.Second)
@@ -271,6 +278,7 @@ func (w *World) reportEnd(ended *process) {
 			machine = oneOf(r, w.cluster()...)
 			gone = machine.marker.Node
 		}
+
 		p.after(late, func() {
 			if p != machine && gone != 0 && !w.network.link(p.id, machine.id).Blocked {
 				p.printf("connection refused by node %d", machine.id)

@@ -79,10 +79,12 @@ func (t *transport) follow() {
 			t.outgoing = append(t.outgoing, &connection{to: id, heard: w.Now(), outbox: link.NewOutbox(w.plan.cluster.budget)})
 		}
 	}
+
 	t.outgoing = slices.DeleteFunc(t.outgoing, func(c *connection) bool {
 		c.addresses = known[c.to]
 		return c.addresses == nil
 	})
+
 	before := t.cluster
 	t.cluster = t.table.Cluster()
 	for _, c := range t.outgoing {
@@ -124,6 +126,7 @@ func (t *transport) Send(to node.NodeID, shard node.ShardID, frame []byte) {
 		w.network.send(p.id, p.id, shard, frame)
 		return
 	}
+
 	if shard != membership.FrameShard && !p.hasForked(shard) {
 		if m, ok := event.ReadRaftMessage(p.replica(int(shard)), frame); ok {
 			w.on.RaftSent.Publish(m)
@@ -133,6 +136,7 @@ func (t *transport) Send(to node.NodeID, shard node.ShardID, frame []byte) {
 			w.on.NoticeSent.Publish(p.replica(int(shard)))
 		}
 	}
+
 	if c := t.to(to); c != nil && t.table.Admitted() {
 		t.put(c, link.Frame{Shard: shard, Body: frame})
 	} else {
@@ -173,6 +177,7 @@ func (t *transport) connect(c *connection) {
 	if c.dialing || c.peer != nil || !t.process.open {
 		return
 	}
+
 	c.dialing = true
 	var dial func(tries int)
 	dial = func(tries int) {
@@ -204,6 +209,7 @@ func (t *transport) shake(c *connection, peer *process) {
 		if peer.checkRejection(p, hello, rejected); !respond {
 			return
 		}
+
 		reply := other.table.Hello(hello.From)
 		other.tell(p, t, func(*transport) {
 			if t.table.CheckReply(c.to, reply) != nil {
@@ -270,6 +276,7 @@ func (p *process) checkRejection(peer *process, h peers.Hello, err error) {
 	if err == nil || isEarly || (errors.Is(err, peers.ErrOtherNode) && h.To != p.marker.Node) {
 		return
 	}
+
 	p.printf("rejects node %d: %v", peer.id, err)
 	if p.failure == nil && peer.loss == nil && p.loss == nil && peer.isStill(h) && !p.world.disaster.isDeclared(h.From) &&
 		!p.world.disaster.isDeclared(h.To) {
@@ -297,11 +304,13 @@ func (p *process) deliver(machine node.NodeID, boot uint64, shard node.ShardID, 
 		p.world.Trace.Hash(engine.KindDrop, uint64(p.id), 2)
 		return
 	}
+
 	p.trace(engine.KindDeliver, xxhash.Sum64(frame)^uint64(from)<<32)
 	if shard == membership.FrameShard {
 		p.event(ofNode, func() { p.daemon.Members.Deliver(from, frame) })
 		return
 	}
+
 	if p.paused {
 		p.event(int(shard), func() { p.member(int(shard)).replica.Deliver(from, frame) })
 		return

@@ -141,10 +141,12 @@ func (p *process) dial(ctx context.Context, address string, body []byte, serve f
 	if peer == nil || (fails && !failure.executes) {
 		return nil, nil, errRefused
 	}
+
 	ctx, cancel := p.tasks.WithCancel(ctx)
 	up := &pipe{from: p, to: peer}
 	down := &pipe{from: peer, to: p, boot: p.boot, ctx: ctx, arrived: task.NewMailbox[segment](&p.tasks)}
 	stopServing := func(error) {}
+
 	up.opened = func() {
 		if up.opened = func() {}; !peer.open || ctx.Err() != nil {
 			up.ended = true
@@ -159,9 +161,11 @@ func (p *process) dial(ctx context.Context, address string, body []byte, serve f
 			err = serve(up.ctx, peer, up, down)
 		})
 	}
+
 	if _, _ = up.Write(body); body != nil {
 		up.Close()
 	}
+
 	response := stream{down, func() {
 		cancel(nil)
 		w.After(w.network.streamDelay(p, peer), func() { stopServing(errReset) }) // also after a reset, which ends both directions
@@ -171,6 +175,7 @@ func (p *process) dial(ctx context.Context, address string, body []byte, serve f
 			response.Close()
 		}
 	}()
+
 	if err := down.next(); err != nil && err != io.EOF {
 		response.Close()
 		return nil, nil, err
@@ -225,6 +230,7 @@ func (p *process) sendProbe(ctx context.Context, address string, h peers.Hello) 
 	if peer == nil {
 		return peers.Hello{}, errRefused
 	}
+
 	ctx, cancel := p.tasks.WithTimeout(ctx, probeTimeout, nil)
 	defer cancel()
 	travel := func(isBlocked func() bool) error {
@@ -234,9 +240,11 @@ func (p *process) sendProbe(ctx context.Context, address string, h peers.Hello) 
 		}
 		return err
 	}
+
 	if err := travel(func() bool { return peer.paused || (peer.opening && peer.answerProbe == nil) }); err != nil {
 		return peers.Hello{}, err
 	}
+
 	var reply peers.Hello
 	switch {
 	case peer.answerProbe != nil:

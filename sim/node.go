@@ -175,16 +175,19 @@ func (p *process) start() {
 	if !p.inCluster() || p.alive {
 		return
 	}
+
 	if p.boot == 0 {
 		p.learnAddresses()
 	} else {
 		p.drawAddress()
 	}
+
 	p.disk.Restart()
 	p.exec()
 	p.printf("starts, boot %d", p.boot)
 	p.world.record(Event{Kind: EventStart, Node: p.id, Number: p.boot})
 	p.world.on.Started.Publish(event.Start{Machine: p.id, Format: p.settings.format})
+
 	cfg := p.daemonConfig()
 	cfg.ImportWindow = p.importWindow()
 	p.daemon, p.opening = daemon.New(cfg), true
@@ -210,18 +213,22 @@ func (p *process) crash(why string) {
 	if !p.alive {
 		return
 	}
+
 	w := p.world
 	if !p.paused {
 		p.silentSince = w.Now()
 	}
+
 	p.crashedAt, p.closedAt = w.Now(), nil
 	p.trace(engine.KindCrash, p.boot)
 	p.printf("crashes: %s", why)
 	w.record(Event{Kind: EventCrash, Node: p.id, Text: why})
+
 	p.alive, p.open, p.paused, p.backlog = false, false, false, nil
 	p.tasks.kill()
 	p.instance = instance{}
 	p.disk.Crash()
+
 	w.on.Crashed.Publish(p.id)
 	w.clients.crashed(p)
 	w.reportEnd(p)
@@ -232,9 +239,11 @@ func (p *process) stop(exited func()) {
 	if !p.open || p.stopping {
 		return
 	}
+
 	w := p.world
 	p.stopping = true
 	w.on.stopBegan.Publish(p)
+
 	p.tasks.Go(func() {
 		led := slices.ContainsFunc(p.members, func(m *member) bool { return m.status.Leading })
 		drain := p.daemon.Leave()
@@ -242,17 +251,21 @@ func (p *process) stop(exited func()) {
 		if led && !slices.ContainsFunc(p.members, func(m *member) bool { return m.status.Leading }) {
 			w.probe(probeStopTransferred)
 		}
+
 		_ = task.Sleep(context.Background(), &p.tasks, drain)
 		p.flow.EndWaits()
 		p.drained = true
+
 		early, end := slices.Clone(w.clients.inFlight[p.id-1]), w.Now()+w.plan.cluster.callTimeout
 		isEarly := func(op *operation) bool { return slices.Contains(early, op) }
 		for drain > 0 && w.Now() < end && slices.ContainsFunc(w.clients.inFlight[p.id-1], isEarly) { // as api.Endpoint.Shutdown does
 			_ = task.Sleep(context.Background(), &p.tasks, 10*time.Millisecond)
 		}
+
 		for p.closed = true; len(w.clients.inFlight[p.id-1]) > 0; {
 			_ = task.Sleep(context.Background(), &p.tasks, 20*time.Millisecond)
 		}
+
 		p.after(0, func() {
 			p.exit()
 			exited()
@@ -271,6 +284,7 @@ func (p *process) exit() {
 		}
 		p.disk.State.Flush()
 	}
+
 	if p.crash("stopped"); clean {
 		p.crashedAt, p.closedAt = crashedAt, closedAt
 	}
@@ -287,6 +301,7 @@ func newProcess(w *World, id node.NodeID) *process {
 		p.settings.format = plan.cluster.oldFormat
 	}
 	p.tasks.process = p
+
 	clocks, disks := w.stream("clock %d", id), w.stream("disk %d", id)
 	p.hardware = hardwareClock{now: w.Now}
 	p.hardware.setDrift(int64(clocks.Between(-plan.clock.drift, plan.clock.drift)))

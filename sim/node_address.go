@@ -41,6 +41,7 @@ func (p *process) drawAddress() {
 	if percent := w.plan.cluster.moving; percent == 0 || w.faults.addressesFixed || !w.allAdmitted() || !p.jitter("address").Chance(percent) {
 		return
 	}
+
 	if p.moves++; !w.allCanFind(w.operator.staying()) {
 		p.moves--
 		return
@@ -132,6 +133,7 @@ func (w *World) moveAll() {
 		p.moves++
 		w.faults.restart(p, p.jitter("address").Duration(0, time.Second))
 	}
+
 	for _, p := range all {
 		for _, q := range all {
 			if p.toldAddresses[q.id-1] != "" || (p != q && w.plan.joins(p.id)) {

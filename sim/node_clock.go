@@ -100,6 +100,7 @@ func (c *nodeClock) arm() {
 	c.request++
 	request := c.request
 	c.armed, c.armedAt = true, c.wakeAt
+
 	p := c.process
 	wait := c.hardware.wait(c.wakeAt-c.Elapsed()) + p.world.Jitter("timers", int(p.id), c.shard).Duration(0, 200*time.Microsecond)
 	p.after(wait, func() {

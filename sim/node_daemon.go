@@ -42,14 +42,17 @@ func (p *process) daemonConfig() daemon.Config {
 	if w.follow != nil {
 		cfg.Tracer = &nodeTracer{p, map[string]string{}}
 	}
+
 	if c.nodes+c.spares == 1 {
 		return cfg // a single-node server
 	}
+
 	cfg.Address, cfg.Search = p.address(), p.search()
 	cfg.Join = slices.DeleteFunc(slices.Clone(p.toldAddresses), func(a string) bool { return a == "" })
 	if w.plan.joins(p.id) {
 		return cfg
 	}
+
 	cfg.Node, cfg.Shards, cfg.Peers = p.id, c.first(), cluster.Peers{}
 	for _, id := range w.plan.nodes() {
 		cfg.Peers[id] = p.toldAddresses[id-1]
@@ -71,9 +74,11 @@ func (p *process) openDaemon() error {
 		p.readCorrupt = true
 		return err
 	}
+
 	if err := d.OpenPeers(nodeDisk{p}); err != nil {
 		return err
 	}
+
 	p.transport = newTransport(p)
 	p.users = users.New(&p.tasks, func(u queue.Users) { w.keys.checkDocument(p, u) })
 	replica := w.plan.config(p.id)
@@ -82,17 +87,20 @@ func (p *process) openDaemon() error {
 		control.Tracer = &nodeTracer{process: p}
 	}
 	p.flow = flow.New(control)
+
 	replica.Format, replica.Authorize, replica.Flow = p.settings.format, p.authorize, p.flow
 	p.configure(d, &replica)
 	if err := d.Open(replica, stuckLoops{&loops{p, node.ClockTable{}}}, p.transport, p.users); err != nil {
 		return err
 	}
+
 	p.open, p.opening = true, false
 	d.Members.Hooks = w.hooks.of(p.replica(0))
 	p.api = retry.New(&fanout.Backend{Next: backend{p}, Format: d.Host.FormatFor, Elapsed: p.tasks.Elapsed, Hooks: w.hooks.of(p.replica(0))})
 	p.openedAt = w.Now()
 	p.noteAdmitted()
 	p.reportSpace()
+
 	d.Members.ForgetRemoved()
 	p.transport.start()
 	d.Run(ctx)
@@ -136,8 +144,10 @@ func (p *process) rejoin(reason error) {
 	if !daemon.IsUnusableData(reason) || !d.HasPeers() {
 		engine.Violate(model.Live, "", "node %d does not try to rejoin after: %v", p.id, reason)
 	}
+
 	p.noteLoss()
 	p.crash(reason.Error())
+
 	// The node may be killed first, and must then notice again after its next start. It has recorded every reason but corruption.
 	rereads := w.plan.trials && !errors.Is(reason, disk.ErrCorrupt) && !errors.Is(reason, errStart) &&
 		engine.NewNumberedRandom(w.plan.environment(), "rejoins", int(p.boot)).Chance(40)
@@ -145,6 +155,7 @@ func (p *process) rejoin(reason error) {
 		w.faults.restart(p, 10*time.Millisecond)
 		return
 	}
+
 	p.exec()
 	p.daemon = d
 	p.tasks.Go(func() {
@@ -203,6 +214,7 @@ func (d directory) StageMarker(m daemon.Marker) error {
 	if other := w.byNode(m.Node); other != nil || !w.plan.joins(m.Node) {
 		engine.Violate(model.NoSilentCorruption, "", "node %d was assigned the ID %d, which has been in use", d.id, m.Node)
 	}
+
 	d.printf("is assigned the ID %d", m.Node)
 	w.record(Event{Kind: EventAssigned, Node: d.id, Number: uint64(m.Node)})
 	d.staged, d.ids = &m, append(d.ids, m.Node)
@@ -238,6 +250,7 @@ func (d directory) CommitMarker() error {
 		d.world.on.Quarantined.Publish(d.id)
 		d.wiped()
 	}
+
 	d.staged, d.files.staged = nil, staged.Encode()
 	d.setMarker(*staged)
 	return nil

@@ -78,6 +78,7 @@ func (s *stateStore) Apply(b *disk.Batch) error {
 		sets = sets || kind == disk.OpSet
 		saves = saves || (kind == disk.OpSet && bytes.HasPrefix(key, s.generation))
 	})
+
 	if p := s.process; saves {
 		p.world.on.StateSaved.Publish(event.StateWrite{Replica: p.replica(s.shard), Writes: b.Len()})
 	} else if sets {
@@ -111,6 +112,7 @@ func (d nodeDisk) StateSizeOf(lo, hi []byte) (size uint64) {
 	default:
 		return 0
 	}
+
 	_ = d.disk.State.Visible.Scan(lo, hi, func(key, value []byte) bool {
 		size += uint64(len(key)+len(value)) * factor
 		return true

@@ -24,6 +24,7 @@ func (l *loops) Open(cfg node.Config) (err error) {
 	if shard >= w.plan.cluster.shards && (shard != controlGroup || !hasControlGroup) {
 		engine.Violate(model.NoSilentCorruption, "", "node %d opened %v, which nobody asked for", p.id, model.Shard(shard))
 	}
+
 	m := &member{clock: &nodeClock{hardware: &p.hardware, boot: p.tasks.started, process: p, shard: shard}}
 	m.elections = engine.NewByteStream(w.plan.environment(), fmt.Sprintf("node %d boot %d shard %d", p.id, p.boot, shard))
 	shards, control := p.members, p.controlMember
@@ -32,6 +33,7 @@ func (l *loops) Open(cfg node.Config) (err error) {
 	} else {
 		p.members = append(p.members, m)
 	}
+
 	w.on.ReplicaOpening.Publish(p.replica(shard))
 	cfg.Throttle = w.throttle(shard, cfg.Throttle)
 	env := node.Env{
@@ -42,17 +44,20 @@ func (l *loops) Open(cfg node.Config) (err error) {
 			State: p.stateStore(shard),
 		},
 	}
+
 	if p.work(m, func() { m.replica, err = node.Open(cfg, env) }); err != nil {
 		p.members, p.controlMember = shards, control
 		p.fail(fmt.Errorf("%w: %w", errStart, err))
 		return err
 	}
+
 	status := m.replica.Status()
 	w.on.ReplicaOpened.Publish(event.Progress{Replica: p.replica(shard), Status: &status, State: m.replica})
 	// A crash may come just after a snapshot was written, before Restored is called. A new shard begins at entry 1.
 	if closed, ok := p.closedAt[shard]; status.Applied > max(1, closed) && (ok || p.restored[shard] == 0) {
 		p.restored[shard] = w.Now()
 	}
+
 	p.advanceSoon(shard)
 	return nil
 }
@@ -67,6 +72,7 @@ func (l *loops) Submit(shard node.ShardID, c *node.Call) {
 			l.world.follow.Bind(c, task.op.ID)
 		}
 	}
+
 	if failure, fails := l.world.hooks.failureOfCall(l.process); fails {
 		l.world.task.failure = failure
 		l.Run(shard, func(r *node.Replica) { failure.submit(r, c) })
@@ -185,10 +191,12 @@ func (p *process) advanceSoon(shard int) {
 	if m.scheduled {
 		return
 	}
+
 	m.scheduled = true
 	if m.advance == nil {
 		m.advance, m.batching = p.inThisBoot(func() { p.advance(shard, m) }), p.world.Jitter("batching", int(p.id), shard)
 	}
+
 	d := max(m.batching.Duration(0, p.world.plan.batching), m.busyUntil-p.world.Now())
 	if p.slowUntil > p.world.Now() {
 		d += p.slowBy
@@ -229,11 +237,13 @@ func (p *process) pause(d time.Duration) {
 	if !p.isRunning() {
 		return
 	}
+
 	p.paused, p.silentSince = true, p.world.Now()
 	p.trace(engine.KindPause, 0)
 	p.world.causes.update()
 	p.printf("pauses for %v", d)
 	p.world.record(Event{Kind: EventPause, Node: p.id, Until: p.world.Now() + d})
+
 	boot := p.boot
 	p.world.After(d, func() {
 		if p.boot == boot && !p.staysFaulty {
@@ -254,10 +264,12 @@ func (p *process) resume() {
 	if !p.paused {
 		return
 	}
+
 	p.paused, p.losesFrom, p.resumedAt = false, 0, p.world.Now()
 	p.trace(engine.KindResume, uint64(len(p.backlog)))
 	p.printf("resumes with %d pending events", len(p.backlog))
 	p.world.record(Event{Kind: EventResume, Node: p.id})
+
 	backlog := p.backlog
 	p.backlog = nil
 	for _, run := range backlog {

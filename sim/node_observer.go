@@ -30,6 +30,7 @@ func (o replicaObserver) Applied(at node.Position, format node.Format, cmd wire.
 	if o.isFenced() {
 		return
 	}
+
 	commit := &model.Commit{
 		At: w.seen.Log.Position(at), Format: byte(format), Request: inspect.ModelCommand(cmd, w.imports.restoredMessage),
 		Response: inspect.ModelResponse(result.Response), Err: result.Err,
@@ -38,6 +39,7 @@ func (o replicaObserver) Applied(at node.Position, format node.Format, cmd wire.
 	if w.Trace.Writing() {
 		o.printf("applies %d/%d.%d at %d: %s", at.Shard, at.Index, at.Sub, at.Time, inspect.Command(cmd, commit))
 	}
+
 	w.record(Event{Kind: EventApply, Node: o.id, Shard: at.Shard, Number: at.Index, Sub: at.Sub})
 	w.on.Applied.Publish(event.Command{
 		Replica: o.replica(int(at.Shard)), At: at, Request: cmd, Result: result, Commit: commit, Reads: w.disks.Work.Reads,
@@ -104,6 +106,7 @@ func (p *process) publishProgress(shard int, m *member) {
 	if m.status.Leading {
 		p.ledAt = p.world.Now()
 	}
+
 	if m.status.Failed == nil {
 		if m.status.Removed {
 			on.ReplicaRemoved.Publish(e.Replica)
@@ -112,6 +115,7 @@ func (p *process) publishProgress(shard int, m *member) {
 			on.ChangeAccepted.Publish(*change)
 		}
 	}
+
 	if m.status.Leading != wasLeading {
 		on.LeaderChanged.Publish(e)
 	}

@@ -108,6 +108,7 @@ func (rt *taskRuntime) serve(c *coroutine, yield func(struct{}) bool) {
 			panic(engine.Stop{Violation: rt.process.world.panicked(r)}) // only here is the stack still known
 		}
 	}()
+
 	for c.yield = yield; ; {
 		c.run()
 		if rt.idle = append(rt.idle, c); !yield(struct{}{}) {
@@ -130,6 +131,7 @@ func (rt *taskRuntime) wake(c *coroutine) {
 	if c.woken || rt.killing {
 		return
 	}
+
 	c.woken = true
 	resume := func() {
 		rt.blocked = slices.DeleteFunc(rt.blocked, func(other *coroutine) bool { return other == c })
@@ -184,6 +186,7 @@ func (s *signal) wait(ctx, other context.Context) bool {
 	if rt.killing {
 		panic(killed{})
 	}
+
 	c := rt.process.world.task
 	if c.until = [2]context.Context{ctx, other}; !s.notified && !c.isOver() {
 		s.waiting, c.woken, rt.blocked = c, false, append(rt.blocked, c)
@@ -194,6 +197,7 @@ func (s *signal) wait(ctx, other context.Context) bool {
 		}
 		s.waiting = nil
 	}
+
 	// If both have happened, Go's select takes either.
 	if !s.notified || (c.isOver() && rt.process.jitter("signals").Chance(50)) {
 		c.op.follow(node.StepFailure, "its task's wait times out or is canceled")

@@ -16,6 +16,7 @@ func (p *process) drawUptime() time.Duration {
 	if !plan.clock.uptimes || r.Chance(25) {
 		return 0
 	}
+
 	overflow := oneOf(r, time.Microsecond, time.Millisecond, min(plan.cluster.tick, 200*time.Millisecond)) << r.Between(31, 32)
 	uptime := oneOf(r, r.Duration(time.Minute, time.Hour), r.Duration(day, 1000*day), overflow-r.Duration(0, 15*time.Second))
 	p.printf("its monotonic clock starts at %v", uptime)

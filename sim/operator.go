@@ -119,6 +119,7 @@ func (o *operator) isPossible(t memberTask) bool {
 	if t.add != 0 && w.machine(t.add).joined {
 		return false
 	}
+
 	staying := slices.DeleteFunc(o.staying(), func(p *process) bool { return !p.admitted || p.hasLostData() })
 	fewest := max(cmp.Or(c.fewest, min(3, c.nodes)), c.placement.replicas)
 	for _, id := range []node.NodeID{t.remove, t.lost, t.back, t.restart} {
@@ -130,6 +131,7 @@ func (o *operator) isPossible(t memberTask) bool {
 		}
 		staying = slices.DeleteFunc(staying, func(p *process) bool { return p.id == id })
 	}
+
 	switch left := len(staying) + min(int(t.add), 1); {
 	case t.restart != 0:
 		return o.isRedundant()
@@ -180,6 +182,7 @@ func (o *operator) begin(t memberTask) {
 		w.faults.happens(*t.fault)
 	}
 	w.on.taskBegan.Publish(t)
+
 	var notice time.Duration // until then no leader can know that a node is lost
 	if t.returns {
 		o.wipe(w.machine(t.lost))
@@ -188,6 +191,7 @@ func (o *operator) begin(t memberTask) {
 		notice = w.noticeTime()
 		o.remove(t.lost, o.random.Spread(min(w.plan.cluster.placement.replaceAfter, 10*time.Second)))
 	}
+
 	if t.add != 0 {
 		o.join(w.machine(t.add))
 	}
@@ -226,6 +230,7 @@ func (o *operator) wipe(p *process) {
 	p.admitted = false
 	p.learnAddresses()
 	p.start()
+
 	o.await(func() bool {
 		has := func(m node.Members) bool { return m.IsMember(old) }
 		return p.admitted && (!announced || p.address() != address || !slices.ContainsFunc(w.seen.Members.Of[:], has))
@@ -241,6 +246,7 @@ func (o *operator) remove(machine node.NodeID, delay time.Duration) {
 	w, p, done := o.world, o.world.machine(machine), o.job(machine)
 	var id node.NodeID
 	var remove func()
+
 	stop := func() {
 		if id != p.ids[len(p.ids)-1] && !p.retired { // it has rejoined meanwhile
 			remove()
@@ -248,6 +254,7 @@ func (o *operator) remove(machine node.NodeID, delay time.Duration) {
 		}
 		o.retire(p, done)
 	}
+
 	remove = func() {
 		o.insist("remove", func(ctx context.Context, at *process) error {
 			id = p.ids[len(p.ids)-1]
@@ -257,6 +264,7 @@ func (o *operator) remove(machine node.NodeID, delay time.Duration) {
 			o.linger(func() { w.After(o.random.Duration(0, time.Second), stop) })
 		})
 	}
+
 	w.After(delay, remove)
 }
 
@@ -293,11 +301,13 @@ func (o *operator) drain(p *process, lasts time.Duration) {
 	o.try("drain", lasts, func(ctx context.Context, at *process) error {
 		return o.change(ctx, at, "drain", p.marker.Node)
 	}, func(error) {})
+
 	reset := func() {
 		if p.open && p.boot == boot {
 			p.setDrained(false)
 		}
 	}
+
 	o.world.After(lasts, func() {
 		if !o.world.plan.drills || o.world.faults.stopped || !slices.Contains(o.staying(), p) { // the command would also undo an emptying
 			reset()
@@ -426,15 +436,18 @@ func (o *operator) runAt(p *process, name string, timeout time.Duration, run adm
 			then(err)
 		})
 	}
+
 	if !p.open || p.paused { // the admin endpoint serves until the end of a shutdown
 		finish(errRefused)
 		return
 	}
+
 	p.printf("admin command %s", name)
 	o.began.Publish(p)
 	if p.stopping {
 		w.probe(probeCommandInShutdown)
 	}
+
 	p.tasks.begin(func() {
 		err := errReset // the result if the process exits
 		defer func() { finish(err) }()

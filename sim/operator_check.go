@@ -51,9 +51,11 @@ func (o *operator) change(ctx context.Context, at *process, name string, id node
 		c := memberCommand{name: name, machine: p, id: id}
 		return c.observe(func() error { return at.daemon.Members.Change(ctx, name, id, func(string) {}) })
 	}
+
 	if p == nil {
 		return errRefused // the node has no ID yet
 	}
+
 	return ensure("sqsd members "+name, run, func(*process) string {
 		switch {
 		case name == "remove":
@@ -119,17 +121,20 @@ func checkCommandsSucceed(w *World) {
 	if !w.plan.trials {
 		return
 	}
+
 	at, other := oneOf(r, w.cluster()...), oneOf(r, w.cluster()...)
 	if r.Chance(50) {
 		w.verdicts.surveyWithFailedQuery(at)
 		return
 	}
+
 	mustSucceed(at, "members", listMembers)
 	mustSucceed(at, "key create", rewriteUsers)
 	mustSucceed(at, "queue list", func(ctx context.Context, at *process) error {
 		_, err := gatherOverview(ctx, at, 1000)
 		return err
 	})
+
 	if w.operator.isRedundant() {
 		drainAllButOne(at, other)
 	}
@@ -142,12 +147,15 @@ func drainAllButOne(at, willing *process) {
 	w := at.world
 	others := slices.DeleteFunc(w.cluster(), func(p *process) bool { return p == willing })
 	w.probe(probeOneWilling)
+
 	mustChange(at, "drain", others[0])
 	for _, p := range others[1:] { // the command would wait for groups that have no willing voter
 		p.setDrained(true)
 	}
+
 	w.Until(w.Now()+w.plan.failover()+w.plan.handover(), nil)
 	w.verdicts.awaitSurvey()
+
 	mustChange(at, "undrain", others[0])
 	undrainAll(w)
 }

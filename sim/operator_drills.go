@@ -26,22 +26,26 @@ func (o *operator) startDrills() {
 	if !w.plan.drills {
 		return
 	}
+
 	o.disturbCommands()
 	o.tryInvalid()
 	if w.plan.Script != nil { // the script already has these steps
 		return
 	}
+
 	r := engine.NewRandom(w.plan.environment(), "drill steps")
 	drill := func(percent int, p *process) {
 		if !w.isFaultFree() && w.Now() >= w.faults.exclusiveUntil && r.Chance(percent) {
 			w.faults.begin(o.drawCondition(r, p.id))
 		}
 	}
+
 	w.on.injected.Subscribe(func(e FaultEvent) {
 		if e.Kind == faultAddShards || e.Kind == faultJoin {
 			drill(50, oneOf(r, w.cluster()...))
 		}
 	})
+
 	added := 0
 	w.on.RegistryChanged.Subscribe(func(registry *controller.Registry) {
 		for ; added < len(registry.AddedShards); added++ { // most nodes have yet to open the shard
@@ -57,9 +61,11 @@ func (o *operator) drawCondition(r engine.Random, id node.NodeID) FaultEvent {
 	if plan.Profile == Recovery || plan.cluster.nodes < 3 {
 		return steps[0]
 	}
+
 	if plan.cluster.spares > 0 {
 		steps = append(steps, FaultEvent{Kind: faultRejoin, Node: id})
 	}
+
 	if plan.faultFree {
 		return oneOf(r, append(steps, FaultEvent{Kind: faultRestart, Node: id})...)
 	}
@@ -119,13 +125,16 @@ func (o *operator) invalidCommands() []invalidCommand {
 			return at.daemon.Members.GrowShards(ctx, count)
 		}}
 	}
+
 	all := []invalidCommand{
 		members(oneOf(o.drills, "drain", "undrain", "empty"), unknown, "no such node"),
 		shards(cluster.MaxShards+1, "too many"),
 	}
+
 	if w.disaster.strikes > 0 || registry.Version == 0 {
 		return all
 	}
+
 	all = append(all, members("remove", unknown, "no such node"), shards(max(registry.Shards, w.shards())-1, "fewer than before"))
 	if i := slices.IndexFunc(registry.Nodes, func(n controller.Node) bool { return n.State == controller.Removed }); i >= 0 {
 		all = append(all, members("undrain", registry.Nodes[i].ID, "a removed node"))
@@ -142,6 +151,7 @@ func (d *disaster) tryLosingSurvivor(ctx context.Context, at *process, plan *rec
 	if !w.plan.drills || at.isAbandoned() || d.isDeclared(id) || !w.operator.drills.Chance(30) {
 		return
 	}
+
 	c := recovery.Confirmation{Lost: append(slices.Clone(plan.Lost), id), Shards: plan.ShardIDs(), Empty: true}
 	hasFenced := func(p *process) bool { return slices.Contains(p.daemon.Peers.Lost(), id) }
 	if at.daemon.Recovery.Recover(ctx, c, func(string) {}) == nil || slices.ContainsFunc(w.sound(), hasFenced) {

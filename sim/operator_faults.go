@@ -24,6 +24,7 @@ func (o *operator) disturbCommands() {
 		if w.plan.faultFree || w.faults.stopped || w.isFaultFree() || w.isCalm() {
 			return
 		}
+
 		p, lasts := oneOf(r, at, oneOf(r, w.cluster()...)), r.Duration(0, drillLasts/2)
 		if untilStop--; untilStop == 0 && w.plan.Script == nil && w.Now() >= w.faults.exclusiveUntil {
 			w.faults.begin(FaultEvent{Kind: faultStop, Node: p.id, Delay: lasts, Duration: 100 * time.Millisecond})

@@ -59,6 +59,7 @@ func (v fileVersion) profiles() []nodesettings.Profile {
 	profile := func(key, name, secret string, policies ...nodesettings.Policy) nodesettings.Profile {
 		return nodesettings.Profile{AccessKey: key, Secret: secret, Rights: nodesettings.Rights{Name: name, Policies: policies}}
 	}
+
 	producer, consumer := nodesettings.Policy{Name: "producer"}, nodesettings.Policy{Name: "consumer"}
 	rewritten := profile(rewrittenKey, "a", "s", nodesettings.Policy{
 		Name: "a.json", Text: fmt.Sprintf(`{"Statement":{"Effect":"Allow","Action":["sqs:SendMessage","sqs:%s"],"Resource":"*"}}`, onlyIn[v]),
@@ -97,6 +98,7 @@ func (e *credentialsEdit) start(w *World) {
 	if !w.plan.editsProfiles {
 		return
 	}
+
 	e.files, e.checked = map[*process]fileVersion{}, map[*process]*nodesettings.View{}
 	r := engine.NewRandom(w.plan.environment(), "credentials edit")
 	for _, p := range w.processes {
@@ -136,6 +138,7 @@ func (e *credentialsEdit) checkServes(p *process) {
 	if e.checked[p] == v {
 		return
 	}
+
 	e.checked[p] = v
 	grants := v.Grants()
 	for _, key := range []string{widenedKey, narrowedKey, renamedKey, rewrittenKey} {
@@ -154,6 +157,7 @@ func (e *credentialsEdit) finish(w *World) {
 	if e.files == nil {
 		return
 	}
+
 	if nodes := w.cluster(); len(nodes) >= 3 {
 		e.writeAll(w, func(*process) fileVersion { return firstFile }) // faults may have kept the cluster from ever agreeing on it
 		e.writeAll(w, func(p *process) fileVersion {
@@ -164,6 +168,7 @@ func (e *credentialsEdit) finish(w *World) {
 		})
 		checkWithdrawn(nodes[0])
 	}
+
 	e.writeAll(w, func(*process) fileVersion { return finalFile })
 }
 
@@ -183,12 +188,14 @@ func checkWithdrawn(stale *process) {
 	if !stale.open {
 		return
 	}
+
 	grants := stale.daemon.Settings.View().Grants()
 	check := func(key, action string) {
 		if grantAllows(grants[key], action) {
 			engine.Violate(model.OneBadNode, "", "node %d allows %s to the access key %s, but no majority does", stale.id, action, key)
 		}
 	}
+
 	check(narrowedKey, "ReceiveMessage")
 	check(rotatedKey, "SendMessage")
 	check(removedKey, "SendMessage")

@@ -36,10 +36,12 @@ func (t *failoverTrial) fillDisksInTurn(leader *process, shard int) bool {
 	if !w.plan.trials || !r.Chance(15) || !w.operator.isRedundant() {
 		return false
 	}
+
 	a := &absenceTrial{failoverTrial: t, shard: shard, leader: leader}
 	a.call(&wire.CreateQueueRequest{QueueName: t.queue})
 	stop := t.keepSending(r, w.cluster())
 	before := w.seen.Members.Of[shard]
+
 	for _, a.absent = range w.having(shard) {
 		member := before.ID(a.absent.marker.Node)
 		// Where shards count as large, the trial's own messages make the controller move replicas.
@@ -48,6 +50,7 @@ func (t *failoverTrial) fillDisksInTurn(leader *process, shard int) bool {
 		a.awaitCaughtUpUnless(wasMoved, "of a briefly full disk", w.plan.failover())
 		w.Until(w.Now()+w.noticeTime(), nil)
 	}
+
 	stop()
 	a.deleteQueue()
 	w.probe(probeBrieflyFull)
@@ -75,17 +78,21 @@ func (t *failoverTrial) keepSending(r engine.Random, nodes []*process) (stop fun
 // fillDiskDuringSnapshot fills the follower's disk gradually: for a moment, its snapshot fits only in place of its replica.
 func (a *absenceTrial) fillDiskDuringSnapshot() {
 	w, p, r := a.world, a.absent, a.world.stream("briefly full disk in a snapshot")
+
 	member := w.seen.Members.Of[a.shard].ID(p.marker.Node)
 	stop := a.keepSending(r, a.others())
 	a.limitDisk()
 	w.Until(w.Now()+time.Second, nil)
+
 	if p.member(a.shard).replica.Status().MissingSpace == 0 {
 		engine.Violate(model.Live, "", "node %d does not wait for the space that its snapshot of %v lacks", p.id, model.Shard(a.shard))
 	}
+
 	p.fillDiskBriefly(r)
 	a.capacity, a.throttled = 0, false
 	a.awaitSnapshotResumed("a briefly full disk")
 	stop()
+
 	if !w.seen.Members.Of[a.shard].Has(member) {
 		engine.Violate(model.Live, "", "node %d gave up its replica of %v because its disk was briefly full", p.id, model.Shard(a.shard))
 	}

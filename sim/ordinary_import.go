@@ -57,10 +57,12 @@ func repeatImport(i *importJob, at *process) {
 	if slices.Contains(w.seen.Formats.Format4At[:w.plan.cluster.first()], engine.Forever) {
 		return
 	}
+
 	name := "jobs"
 	if i.step.Count%2 == 0 { // so that a plan can choose
 		name += ".fifo"
 	}
+
 	r := &repeatedImport{importJob: i, queue: i.rename(name), topic: i.prefix + "news.fifo"}
 	r.restarted = restorable{}
 	r.writeFiles(at.hardware.wall())
@@ -71,6 +73,7 @@ func (r *repeatedImport) writeFiles(now wire.Time) {
 	const day = wire.Time(24 * time.Hour / time.Millisecond)
 	first, half := slices.Index(r.world.imports.jobs, r.importJob)*mostImported, (r.step.Count+1)/2
 	r.subscription = importedID(first)
+
 	messages := func(from int, sent, firstSent wire.Time) (lines []byte) {
 		for n := from; n < from+half; n++ {
 			m := queue.BackupMessage{Queue: r.queue, ID: importedID(n), Sent: sent, FirstSent: firstSent}
@@ -81,10 +84,12 @@ func (r *repeatedImport) writeFiles(now wire.Time) {
 		}
 		return lines
 	}
+
 	file := func(id string, queues, messages int, lines ...[]byte) []byte {
 		header := backupLine("archive", backup.Header{Format: 2, ID: r.prefix + id, Account: account, Region: region})
 		return sealBackup(append(header, slices.Concat(lines...)...), backup.Summary{Queues: queues, Messages: messages})
 	}
+
 	attributes := wire.DefaultAttributes(wire.IsFIFO(r.queue)).With(wire.AttrMessageRetentionPeriod, "3600")
 	tags := wire.Pairs{{Name: "team", Value: "old"}}
 	deleted, filter := r.prefix+"deleted", wire.Pairs{}.With(wire.AttrFilterPolicy, `{"ip":["::1"]}`) // format 5 has changed its meaning
@@ -93,17 +98,21 @@ func (r *repeatedImport) writeFiles(now wire.Time) {
 	topic := slices.Concat(
 		backupLine("topic", queue.BackupTopic{Name: r.topic, Attributes: wire.Pairs{}.With(wire.AttrPolicy, importedPolicy), Tags: tags}),
 		backupLine("subscription", queue.BackupSubscription{Topic: r.topic, ID: r.subscription, Endpoint: arnOf(r.queue)}), orphan)
+
 	grant, _ := wire.GrantTopics("", arnOf(r.queue), []string{wire.TopicARN(region, account, r.topic)}) // the empty policy is valid
 	r.subscribers = file("subscribers", 2, 0,
 		backupLine("queue", queue.BackupQueue{Name: r.queue, Attributes: attributes.With(wire.AttrPolicy, grant)}),
 		backupLine("queue", queue.BackupQueue{Name: deleted}), topic)
+
 	r.file = file("old", 1, half,
 		backupLine("queue", queue.BackupQueue{Name: r.queue, Attributes: attributes.With(wire.AttrPolicy, importedPolicy), Tags: tags}),
 		topic, messages(first, now-30*day, 0))
+
 	changed := slices.Concat(
 		backupLine("queue", queue.BackupQueue{Name: r.queue, Attributes: wire.MergeAttributes(attributes, changedAttributes), Tags: changedTags}),
 		backupLine("topic", queue.BackupTopic{Name: r.topic, Tags: changedTags}), orphan)
 	added := messages(first+half, now-day, 0)
+
 	r.newer, r.began = file("newer", 1, half, changed, added), r.world.Now()
 	restarted := messages(first, now-wire.Time(dedup.Milliseconds()), now-30*day)
 	r.content, _ = readBackup(file("result", 1, 2*half, changed, restarted, added)) // the imports read the same kinds of lines
@@ -128,6 +137,7 @@ func (r *repeatedImport) runSteps(at *process, steps ...adminCommand) {
 		if r.running, r.submitted = false, w.Now(); err == nil {
 			steps, pause = steps[1:], r.step.Duration
 		}
+
 		if len(steps) == 0 {
 			w.probe(probeRepeatedImport)
 			r.successes = 1 // the first import
@@ -185,6 +195,7 @@ func (r *repeatedImport) planSubscribers(ctx context.Context, at *process) error
 	if err != nil {
 		return err
 	}
+
 	switch named, err := r.restore(ctx, at, r.subscribers, backup.Selection{DryRun: true, Topics: []string{r.topic}}); {
 	case err != nil:
 		return err
@@ -228,6 +239,7 @@ func (r *repeatedImport) repeat(ctx context.Context, at *process) error {
 		if err != nil {
 			return err
 		}
+
 		var listed []string
 		for _, d := range got.Differences {
 			listed = append(listed, d.Setting)

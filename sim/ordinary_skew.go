@@ -24,11 +24,13 @@ func (t *failoverTrial) skewAllClocks(leader *process) bool {
 	if !w.plan.trials || !r.Chance(15) {
 		return false
 	}
+
 	w.probe(probeOrdinarySkew)
 	w.faults.allSkewedAt = w.Now()
 	for _, p := range w.cluster() {
 		p.hardware.setSkew(r.Duration(-ordinarySkew, ordinarySkew))
 	}
+
 	survivors := slices.Clone(t.waiting)
 	t.faultAt = w.Now() + w.plan.failover()
 	t.awaitWrites(w.plan.failover())

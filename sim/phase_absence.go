@@ -69,9 +69,11 @@ func (t *failoverTrial) missWrites(leader *process, shard int) bool {
 		leader.status(shard).Format < node.NewestFormat {
 		return false
 	}
+
 	followers := slices.DeleteFunc(w.having(shard), func(p *process) bool { return p == leader })
 	a := &absenceTrial{failoverTrial: t, shard: shard, leader: leader, absent: oneOf(r, followers...), longestPause: slowCopy / 4}
 	w.absence = a
+
 	ref := refTo(t.queue)
 	send := &wire.SendMessageRequest{QueueRef: ref, NewMessage: wire.NewMessage{MessageBody: strings.Repeat("b", backlogBody)}}
 	if a.do(&wire.CreateQueueRequest{QueueName: t.queue}, 1) == 1 && a.do(send, backlogMessages) == backlogMessages {
@@ -82,6 +84,7 @@ func (t *failoverTrial) missWrites(leader *process, shard int) bool {
 				a.snapshots++
 			}
 		})
+
 		a.absent.crash("misses writes")
 		if r.Chance(50) {
 			a.short(r)
@@ -89,6 +92,7 @@ func (t *failoverTrial) missWrites(leader *process, shard int) bool {
 			a.long(r)
 		}
 	}
+
 	a.deleteQueue()
 	return true
 }
@@ -142,10 +146,12 @@ func (a *absenceTrial) short(r engine.Random) {
 	w := a.world
 	a.miss(backlogMessages / 3)
 	w.Until(w.Now()+time.Second, nil) // wait for checkpoints
+
 	if r.Chance(60) {
 		a.leader.crash("leaves the catch-up to another node")
 		defer a.leader.start()
 	}
+
 	a.absent.start()
 	if a.awaitCaughtUp("of its return", recoveryTime); a.snapshots > 0 {
 		engine.Violate(model.Live, "", "node %d was sent a snapshot of %v, although it had missed only a third of its size", a.absent.id,
@@ -165,11 +171,13 @@ func (a *absenceTrial) returnForSnapshot() bool {
 		a.absent.start()
 		return false
 	}
+
 	for _, p := range a.others() {
 		if !w.Until(w.Now()+recoveryTime, func() bool { return p.logStart(a.shard) > left }) {
 			engine.Violate(model.Live, "", "node %d retains a log of %v that is much larger than its state", p.id, model.Shard(a.shard))
 		}
 	}
+
 	a.throttled = true
 	if a.lowAtStart > 0 {
 		w.injectTrial(FaultEvent{Kind: faultLowSpace, Node: a.absent.id, Duration: a.lowAtStart})
@@ -185,11 +193,13 @@ func (a *absenceTrial) long(r engine.Random) {
 	if a.watchDisk(); !a.returnForSnapshot() {
 		return
 	}
+
 	term := a.leader.status(a.shard).Term
 	if a.disturb(r, a.others()); a.snapshots > 1 && a.leader.status(a.shard).Term == term {
 		engine.Violate(model.Live, "", "the snapshot of %v for node %d was started %d times", model.Shard(a.shard), a.absent.id, a.snapshots)
 	}
 	w.probe(probeLongAbsence)
+
 	if a.canLimitDisk() && a.leaveAgain() {
 		a.fillDiskDuringSnapshot()
 		if len(a.others()) == 2 && a.leaveAgain() {
@@ -227,6 +237,7 @@ func (a *absenceTrial) disturb(r engine.Random, others []*process) {
 			w.Until(w.Now()+2*w.plan.failover(), nil)
 		}
 	}
+
 	a.throttled = false
 	a.awaitCaughtUp(when, catchingUp)
 }

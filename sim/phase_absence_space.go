@@ -68,10 +68,12 @@ func (a *absenceTrial) outgrowDisk() {
 	if !a.canLimitDisk() {
 		return
 	}
+
 	old := w.seen.Members.Of[a.shard].ID(p.marker.Node)
 	a.limitDisk()
 	w.Until(w.Now()+time.Second, nil) // a heartbeat announces the size
 	a.throttled = false
+
 	if !w.Until(w.Now()+slowCopy/2, func() bool { return !w.seen.Members.Of[a.shard].Has(old) }) {
 		engine.Violate(model.Live, "", "node %d keeps its replica of %v, beside which the snapshot does not fit", p.id, model.Shard(a.shard))
 	}
@@ -88,12 +90,14 @@ func (a *absenceTrial) overflowDisk() {
 	if p.leads(a.shard) {
 		p = others[1]
 	}
+
 	a.limitDisk()
 	p.crash("leaves the quorum waiting for a snapshot")
 	if w.Until(w.Now()+recoveryTime, nil); a.fills != 1 {
 		engine.Violate(model.Live, "", "node %d tried %d times, not once, to store a snapshot of %v that the quorum needs but does not fit",
 			a.absent.id, a.fills, model.Shard(a.shard))
 	}
+
 	a.capacity, a.throttled = 0, false
 	a.awaitSnapshotResumed("the growth of its disk")
 	p.start()

@@ -24,11 +24,13 @@ func (t *clockTrial) bootWithDueTimers() {
 	for range 3 {
 		t.call(&wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "q"}, NewMessage: delayed})
 	}
+
 	t.now, t.cutOff = t.now+day, true
 	t.restartAll()
 	t.run(3 * time.Second)
 	t.cutOff = false
 	t.run(3 * time.Second)
+
 	t.nodes[0].checkExpired("q", defaultRetention-day)
 }
 
@@ -39,12 +41,14 @@ func (t *clockTrial) leapAhead() {
 	n := t.addShard(1, 5)[4]
 	t.now += time.Hour
 	t.run(3 * time.Second)
+
 	t.quorum, t.wrong = 5, 7*day
 	t.run(3 * time.Second)
 	rt := trialRuntime{node: n}
 	if behind := rt.Now().Sub(n.config.Time.Now(rt)); behind > agreement {
 		engine.Violate(model.MonotonicTime, "", "keys expire %v late: %s", behind, t.story)
 	}
+
 	t.now += 10 * time.Minute
 	t.run(3 * time.Second)
 	at := n.call(&wire.CreateQueueRequest{QueueName: "r"}).At
@@ -61,6 +65,7 @@ func (t *clockTrial) splitAfterWrongBoot() {
 	t.send()
 	t.wrong, t.cutOff = 0, false
 	t.run(3 * time.Second)
+
 	n := t.addShard(2, 1)[0]
 	own, moved := nameInAddedShard("own"), nameInAddedShard("moved")
 	n.storeBacklog(own)
@@ -70,6 +75,7 @@ func (t *clockTrial) splitAfterWrongBoot() {
 	t.nodes[0].storeBacklog(moved)
 	n.call(&queue.SplitCommand{Shards: 3})
 	t.call(&queue.SplitCommand{Shards: 3, Migrate: true})
+
 	if t.run(3 * time.Second); t.nodes[0].replica.QueuesToMove() > 0 {
 		engine.Violate(model.Live, "", "a queue stays frozen in its cutover: %s", t.story)
 	}

@@ -28,6 +28,7 @@ func importPausedDeadLetter(r engine.Random, sourceLead, targetLead time.Duratio
 		source.call(&wire.CreateQueueRequest{QueueName: name, Attributes: redrive})
 		redrive = wire.Pairs{}.With(wire.AttrRedrivePolicy, wire.RedrivePolicy{TargetARN: arnOf(name), MaxReceiveCount: 1}.String())
 	}
+
 	source.send()
 	for range 2 {
 		source.call(&wire.ReceiveMessageRequest{QueueRef: refTo("q"), VisibilityTimeout: wire.Int(0)})
@@ -39,6 +40,7 @@ func importPausedDeadLetter(r engine.Random, sourceLead, targetLead time.Duratio
 	if err := target.nodes[0].importFrom(source.nodes[0]); err != nil {
 		engine.Violate(model.Durable, "", "the import failed with %q: %s", err, target.story)
 	}
+
 	for _, after := range []time.Duration{59 * time.Minute, time.Hour} {
 		target.now = source.now + after
 		got := target.call(&wire.GetQueueAttributesRequest{QueueRef: middle}).Response.(*wire.GetQueueAttributesResponse)
@@ -46,6 +48,7 @@ func importPausedDeadLetter(r engine.Random, sourceLead, targetLead time.Duratio
 			engine.Violate(model.MonotonicTime, "", "after %v, a pause of one hour is %q: %s", after, until, target.story)
 		}
 	}
+
 	if got := target.call(&wire.ReceiveMessageRequest{QueueRef: middle}).Response.(*wire.ReceiveMessageResponse); len(got.Messages) == 0 {
 		engine.Violate(model.AtomicMoves, "", "an imported dead letter is not delivered from its queue: %s", target.story)
 	}
@@ -70,10 +73,12 @@ func (n *trialNode) importFrom(source *trialNode) error {
 		return err
 	}
 	defer view.Close()
+
 	m, err := view.Machine()
 	if err != nil {
 		return err
 	}
+
 	var file bytes.Buffer
 	header, parts := backup.Header{ID: "trial", Account: account, Region: region}, []backup.Part{backup.Local([]*queue.Machine{m}, nil)}
 	if _, err := backup.Write(&file, header, parts, backup.Options{Sends: true, Extended: true}); err != nil {

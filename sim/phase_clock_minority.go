@@ -22,8 +22,10 @@ func clockPhase(w *World) {
 	if !w.plan.trials {
 		return
 	}
+
 	t := newFiveNodeTrial(r)
 	oneOf(r, t.bootMinorityWrong, t.bootMinorityWrong, t.returnFromHoliday, t.deadLetterEarlyStamp, t.creepAhead)()
+
 	if r := w.stream("ends of clock guards"); r.Chance(30) {
 		t := newFiveNodeTrial(r)
 		oneOf(r, t.bootWithDueTimers, t.leapAhead, t.splitAfterWrongBoot)()
@@ -52,6 +54,7 @@ func (t *clockTrial) deadLetterEarlyStamp() {
 	t.story = "two clocks of five were behind"
 	other := t.addShard(1, 5)[4]
 	other.call(&wire.CreateQueueRequest{QueueName: target})
+
 	policy := wire.RedrivePolicy{TargetARN: wire.QueueARN(region, account, target), MaxReceiveCount: 1}
 	q := wire.QueueRef{Name: "q"}
 	t.call(&wire.SetQueueAttributesRequest{QueueRef: q, Attributes: wire.Pairs{{Name: wire.AttrRedrivePolicy, Value: policy.String()}}})
@@ -62,6 +65,7 @@ func (t *clockTrial) deadLetterEarlyStamp() {
 	t.send()
 	t.wrong, t.cutOff = 0, false
 	t.run(3 * time.Second)
+
 	for range 2 {
 		for _, m := range inspect.Received(t.call(&wire.ReceiveMessageRequest{QueueRef: q, VisibilityTimeout: wire.Int(0)}).Response) {
 			start, _ := m.RetentionStart()
@@ -119,6 +123,7 @@ func (t *clockTrial) returnFromHoliday() {
 	for _, n := range t.nodes {
 		n.config.HoldExpiry = hold
 	}
+
 	t.now += 7 * day
 	t.restartAll()
 	for _, n := range t.nodes {
@@ -126,9 +131,11 @@ func (t *clockTrial) returnFromHoliday() {
 	}
 	t.run(time.Second)
 	t.restartAll()
+
 	if t.now += hold - time.Minute; t.count() == 0 {
 		engine.Violate(model.Durable, "", "a message expired during the hold: %s", t.story)
 	}
+
 	t.now += time.Minute
 	t.count() // this read may precede the entry that ends the hold
 	if t.count() > 0 {

@@ -33,6 +33,7 @@ func holdOlderData(r engine.Random) {
 	if format < codec.FormatNamespace && r.Chance(50) { // its settings hold back the upgrade, instead of its release
 		late.config.Format, late.config.Region = node.NewestFormat, "eu-south-1"
 	}
+
 	t.now += oneOf(r, defaultRetention-hold/2, 7*day)
 	t.restartAll()
 	late.muted = r.Chance(50) // else it may allow an upgrade that is still too old
@@ -58,6 +59,7 @@ func upgradeWithHold(r engine.Random, order []int) {
 	t.call(&wire.CreateQueueRequest{QueueName: "q"})
 	t.send()
 	t.now += defaultRetention - hold/2
+
 	for _, i := range order {
 		n := t.nodes[i]
 		t.story = fmt.Sprintf("a rolling upgrade with --hold-expiry has reached node %d", n.config.Node)

@@ -31,6 +31,7 @@ func coldBacklogPhase(w *World) {
 	if !w.plan.trials || w.plan.disk.device.Latency == 0 || !r.Chance(40) {
 		return
 	}
+
 	trial := cold.Plan{
 		Seed: w.plan.environment(), Backlog: oneOf(r, cold.Backlogs...), Device: oneOf(r, cold.FastVolume, cold.SlowVolume, cold.SlowVolume),
 		Hangs: r.Chance(25),
@@ -38,6 +39,7 @@ func coldBacklogPhase(w *World) {
 	if !trial.Hangs && r.Chance(5) { // it takes as long as several runs
 		trial.ManyShards, trial.Backlog, trial.Device = true, oneOf(r, cold.HeavyBacklogs...), cold.SlowVolume
 	}
+
 	if trial.Run(w.Trace); trial.Hangs {
 		w.probe(probeReadsHang)
 	} else {

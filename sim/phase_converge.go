@@ -33,6 +33,7 @@ func convergePhase(w *World) {
 			}
 			engine.Violate(model.Live, "", "the replicas of %v did not converge within %v", model.Shard(g), catchingUp)
 		}
+
 		compareMembers(w, nodes, g)
 		checkForgotten(w, g)
 		compareStates(w, nodes, g)
@@ -81,6 +82,7 @@ func scheduleInspection(w *World, r engine.Random) {
 	if w.Now()+wait >= w.plan.Chaos {
 		return
 	}
+
 	w.After(wait, func() {
 		compareHealthy(w)
 		scheduleInspection(w, r)
@@ -90,6 +92,7 @@ func scheduleInspection(w *World, r engine.Random) {
 // startInspections starts the periodic inspections. It adds some between two steps of a bulk change, which is too brief for those.
 func startInspections(w *World) {
 	scheduleInspection(w, engine.NewRandom(w.plan.environment(), "inspections"))
+
 	left := inspections
 	w.on.Probed.Subscribe(func(e event.Probe) {
 		if e.Name == queue.ProbeStepEnded && left > 0 && w.plan.trials {
@@ -119,6 +122,7 @@ func compareStates(w *World, nodes []*process, shard int) {
 		if p.member(shard) == nil || w.faults.divergence.isAt(p, shard) {
 			continue
 		}
+
 		replica := p.member(shard).replica
 		if err := replica.Check(); err != nil {
 			w.findings.Differ(model.NoSilentCorruption, "", "the in-memory and on-disk state of node %d, %v, differ: %v",
@@ -131,6 +135,7 @@ func compareStates(w *World, nodes []*process, shard int) {
 		if err != nil {
 			engine.Violate(model.NoSilentCorruption, "", "node %d, %v: %v", p.id, model.Shard(shard), err)
 		}
+
 		index := replica.Status().Applied
 		first, known := states[index]
 		if !known {
@@ -156,6 +161,7 @@ func compareRecords(p, other *process, shard int) *model.Mismatch {
 			return true
 		})
 	}
+
 	name := fmt.Sprintf("the state of node %d", p.id)
 	return cmp.Or(model.Compare(name, records[0], records[1]), model.Compare(name, checksums[0], checksums[1]))
 }

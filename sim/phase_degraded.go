@@ -19,16 +19,19 @@ func (t *failoverTrial) degrade(leader *process, shard int) bool {
 	if !r.Chance(30) {
 		return w.plan.trials && r.Chance(20) && t.bootWithWrongClock(leader, r)
 	}
+
 	e := oneOf(r,
 		FaultEvent{Kind: faultAllLow, Full: true},
 		FaultEvent{Kind: faultLowSpace, Node: leader.id, Full: r.Chance(50)},
 		FaultEvent{Kind: faultBadClock, Node: leader.id, Skew: oneOf[time.Duration](r, -5, 5, 5) * w.plan.clock.maxSkew},
 	)
+
 	e.At, e.Duration = w.Now(), time.Minute
 	w.injectTrial(e)
 	if w.plan.trials && e.Full {
 		w.After(time.Microsecond, func() { t.send(leader) }) // before it can transfer its leadership
 	}
+
 	w.Until(w.Now()+w.noticeTime()+w.plan.failover(), nil)
 	t.send(t.waiting[0])
 	t.keepAsking()
@@ -48,9 +51,11 @@ func (t *failoverTrial) bootWithWrongClock(wrong *process, r engine.Random) bool
 	for _, p := range w.cluster() {
 		p.crash("power loss")
 	}
+
 	skew := oneOf[time.Duration](r, -1, 1) * r.Duration(time.Minute, maxWrongClock)
 	w.injectTrial(FaultEvent{Kind: faultBadClock, Node: wrong.id, Skew: skew, Duration: time.Minute})
 	w.Until(w.Now()+2*time.Second, nil)
+
 	late := oneOf(r, t.waiting...)
 	for _, p := range w.cluster() {
 		if p != late {
@@ -61,6 +66,7 @@ func (t *failoverTrial) bootWithWrongClock(wrong *process, r engine.Random) bool
 	t.write(wrong, nil)
 	w.Until(w.Now()+w.plan.electionRound(), nil)
 	late.start()
+
 	t.keepAsking()
 	if !w.Until(w.Now()+recoveryTime, func() bool { return len(t.waiting) == 0 }) {
 		engine.Violate(model.OneBadNode, "", "node %d serves no write, although only the clock of node %d is wrong", t.waiting[0].id, wrong.id)
@@ -98,6 +104,7 @@ func cutOneLink(w *World, voters []*process) bool {
 	if !w.plan.trials || !r.Chance(25) {
 		return false
 	}
+
 	w.probe(probeOneLinkCut)
 	order := r.Perm(len(voters))
 	isEnd := func(i int) bool { return w.processes[i] == voters[order[0]] || w.processes[i] == voters[order[1]] }

@@ -28,9 +28,11 @@ func drainPhase(w *World) {
 	if !w.Until(w.Now()+recoveryTime, w.led) {
 		engine.Violate(model.Live, "", "a shard has no leader %v after all faults ended", recoveryTime)
 	}
+
 	convergePhase(w) // while the queues still hold messages
 	checkGathered(w)
 	awaitRejoin := forceRejoin(w)
+
 	var drainers []*drainer
 	for i, name := range w.queuesToDrain() {
 		d := &drainer{client: newClient(w, len(w.clients.all)+i), queue: name}
@@ -38,6 +40,7 @@ func drainPhase(w *World) {
 		d.stopMoves()
 	}
 	awaitEmpty(w, drainers)
+
 	// Wait for messages that are in transit between queues.
 	w.Until(w.Now()+recoveryTime, nil)
 	awaitDeliveries(w)
@@ -46,6 +49,7 @@ func drainPhase(w *World) {
 		d.readCounters()
 	}
 	awaitEmpty(w, drainers)
+
 	drainedAt := w.Now()
 	w.on.reporting.Subscribe(func(r *Report) { r.History.DrainedAt = int64(drainedAt) })
 	awaitRejoin()
@@ -135,6 +139,7 @@ func (d *drainer) readCounters() {
 		if op.Err != nil {
 			engine.Violate(model.Linearizable, d.queue, "GetQueueAttributes failed during the drain: %v", op.Err)
 		}
+
 		d.empty, d.counters = true, ""
 		onlyDelayed := true
 		for _, p := range op.Response.(*wire.GetQueueAttributesResponse).Attributes {
@@ -144,6 +149,7 @@ func (d *drainer) readCounters() {
 				onlyDelayed = onlyDelayed && (p.Value == "0" || strings.HasSuffix(p.Name, "Delayed"))
 			}
 		}
+
 		if req := unblockRequest(d.ref(), op.Response.(*wire.GetQueueAttributesResponse).Attributes); req != nil {
 			d.empty = false
 			d.mustCall(req, func(*operation) { d.readCounters() })
@@ -166,6 +172,7 @@ func (d *drainer) receive() {
 			w.After(300*time.Millisecond, d.readCounters)
 			return
 		}
+
 		del := &wire.DeleteMessageBatchRequest{QueueRef: d.ref()}
 		for i, m := range op.Response.(*wire.ReceiveMessageResponse).Messages {
 			del.Entries = append(del.Entries, wire.DeleteMessageBatchEntry{ID: fmt.Sprintf("d%d", i), ReceiptHandle: m.ReceiptHandle})

@@ -51,12 +51,14 @@ func failoverPhase(w *World) {
 	if !w.plan.hasFailoverPhase() || !slices.ContainsFunc(voters, leads) {
 		return
 	}
+
 	if len(voters) < 3 {
 		if w.plan.trials && len(w.cluster()) == 1 {
 			degradeOnlyNode(voters[0], shard, r.Chance(30))
 		}
 		return
 	}
+
 	w.phase("failover")
 	leader := voters[slices.IndexFunc(voters, leads)]
 	t := &failoverTrial{
@@ -64,6 +66,7 @@ func failoverPhase(w *World) {
 		faultAt: w.Now() + r.Duration(2*w.plan.cluster.tick, 6*w.plan.cluster.tick),
 		waiting: slices.DeleteFunc(w.cluster(), func(p *process) bool { return p == leader }),
 	}
+
 	if t.missWrites(leader, shard) || degradeLinks(leader, shard) {
 		return
 	}
@@ -76,6 +79,7 @@ func failoverPhase(w *World) {
 		}
 		return
 	}
+
 	if idle = idle && leader.status(shard).Asleep; !idle {
 		t.keepAsking()
 	}
@@ -94,11 +98,13 @@ func failoverPhase(w *World) {
 				limit().Round(time.Millisecond), kind.name, leader.id)
 		}
 	}
+
 	if idle {
 		await("is idle and has no new leader", func() bool { return slices.ContainsFunc(t.waiting, leads) })
 		t.keepAsking()
 	}
 	await("does not serve writes through all other nodes", func() bool { return len(t.waiting) == 0 })
+
 	result := &Failover{Idle: idle, Took: w.Now() - t.faultAt, Limit: limit()}
 	w.on.reporting.Subscribe(func(r *Report) { r.Failover = result })
 	w.clients.awaitResponses()

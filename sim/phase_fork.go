@@ -35,6 +35,7 @@ func (t *failoverTrial) forkLog(p *process, shard int) bool {
 	if !w.plan.trials || (!returns && !rejoins) || w.faults.divergence != nil || !w.operator.isRedundant() {
 		return false
 	}
+
 	common := p.status(shard)
 	p.crash("keeps entries that the others forget")
 	replaced := func() bool {
@@ -44,6 +45,7 @@ func (t *failoverTrial) forkLog(p *process, shard int) bool {
 	if !w.Until(w.Now()+recoveryTime, replaced) {
 		engine.Violate(model.Live, "", "%v has no leader %v after the crash of node %d", model.Shard(shard), recoveryTime, p.id)
 	}
+
 	end := uint64(len(w.seen.Log.Terms[shard]) + r.Between(20, 50))
 	if truncates { // the replica will be offered a snapshot
 		end = uint64(len(w.seen.Log.Terms[shard]))
@@ -52,10 +54,12 @@ func (t *failoverTrial) forkLog(p *process, shard int) bool {
 			w.Until(w.Now()+recoveryTime, func() bool { return w.clients.open == 0 })
 		}
 	}
+
 	p.commitEmptyEntries(id, common, end)
 	if rejoins && p.rejoinForked(common, r.Chance(50)) {
 		return true
 	}
+
 	d := &divergence{at: p, shard: id, generation: p.generation(id), forked: true}
 	w.faults.divergence = d
 	w.on.RaftSent.Subscribe(func(m event.RaftMessage) {
@@ -64,6 +68,7 @@ func (t *failoverTrial) forkLog(p *process, shard int) bool {
 				m.Commit, model.Shard(shard))
 		}
 	})
+
 	p.start()
 	if !w.Until(w.Now()+catchingUp, d.isOver) || !d.saved {
 		engine.Violate(model.OneBadNode, "", "node %d has not saved and replaced its replica of %v, whose committed entries the leader lacks",
@@ -83,6 +88,7 @@ func (p *process) rejoinForked(common node.Status, commitLags bool) bool {
 	if commitLags {
 		p.forgetCommit(common)
 	}
+
 	corruption.Lasting, p.disk.State.Corruption, p.loss = true, corruption, &dataLoss{expected: disk.ErrCorrupt, abandoned: true}
 	p.start()
 	w.operator.awaitEnd(func() string {
@@ -95,6 +101,7 @@ func (p *process) rejoinForked(common node.Status, commitLags bool) bool {
 		}
 		return ""
 	})
+
 	awaitRejoined(w)
 	w.probe(probeForkKept)
 	return true
@@ -106,6 +113,7 @@ func (p *process) commitEmptyEntries(shard node.ShardID, s node.Status, end uint
 	if err != nil {
 		engine.Violate(model.Durable, "", "cannot read the log of node %d: %v", p.id, err)
 	}
+
 	var b disk.Batch
 	for index := s.Applied + 1; index <= end; index++ {
 		log.Append(&b, []*raftpb.Entry{{Index: &index, Term: &s.Term}})

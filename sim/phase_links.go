@@ -40,8 +40,10 @@ func cutAllLinksButOne(victim, bridge *process) {
 	victim.setDrained(true) // with the leaders on the other nodes, only the victim has a reason to be unready
 	bridge.setDrained(true)
 	w.Until(w.Now()+w.plan.failover(), nil)
+
 	w.injectTrial(FaultEvent{Kind: faultBridge, Node: bridge.id, Side: []node.NodeID{victim.id}, Duration: time.Minute})
 	w.Until(w.Now()+partitionNoticed+checkEvery, nil)
+
 	// A node must have noticed by then: a round of gossip, and the next health check.
 	const noticed = 1500*time.Millisecond + checkEvery
 	for _, p := range w.cluster() {
@@ -49,6 +51,7 @@ func cutAllLinksButOne(victim, bridge *process) {
 			engine.Violate(model.Live, "", "node %d is not ready, although it reaches the leaders of all shards", p.id)
 		}
 	}
+
 	bridge.stop(func() {})
 	w.Until(w.Now()+noticed, nil)
 	for _, p := range w.cluster() {
@@ -92,6 +95,7 @@ func hideRegistry(w *World) {
 			w.causes.noteFrame(from, to, shard, frame, w.Now())
 		}
 	}
+
 	ended := false
 	p.tasks.Go(func() {
 		if rewriteUsers(context.Background(), p) == nil {

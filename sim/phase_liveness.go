@@ -59,6 +59,7 @@ func corePhase(w *World) {
 	w.faults.heal(w.plan.inCore)
 	w.faults.keepOut(w.plan.inCore)
 	w.Until(max(w.faults.stallsEnd, w.Now()+w.noticeTime()), nil) // until then some may still count as low on disk
+
 	demandLeaders(w, w.Now()+recoveryTime)
 	for g := range w.plan.cluster.first() {
 		demandEntries(w, g)
@@ -92,6 +93,7 @@ func demandEntries(w *World, shard int) {
 	for _, id := range w.plan.core {
 		most = max(most, applied(id))
 	}
+
 	behind := func(id node.NodeID) bool { return applied(id) < most }
 	if !w.Until(w.Now()+catchingUp, func() bool { return !slices.ContainsFunc(w.plan.core, behind) }) {
 		engine.Violate(model.Live, "", "the replicas of %v in core %s did not reach entry %d within %v", model.Shard(shard),
@@ -109,6 +111,7 @@ func (f *faults) keepOut(inCore func(i int) bool) {
 		if p.staysFaulty = !inCore(i); inCore(i) {
 			continue
 		}
+
 		for j := range w.processes {
 			deaf[i] = deaf[i] || (inCore(j) && w.network.Links[j][i].Blocked)
 			mute[i] = mute[i] || (inCore(j) && w.network.Links[i][j].Blocked)
@@ -116,6 +119,7 @@ func (f *faults) keepOut(inCore func(i int) bool) {
 		if !p.alive || p.paused || deaf[i] || mute[i] {
 			continue
 		}
+
 		kind := oneOf(r, faultCrash, faultPause, faultDeaf, faultMute, faultIsolate, faultLowSpace, faultLowSpace, faultLowSpace, faultCrash,
 			faultCrash)
 		recordLastingFault(p, kind)
@@ -130,6 +134,7 @@ func (f *faults) keepOut(inCore func(i int) bool) {
 			deaf[i], mute[i] = kind != faultMute, kind != faultDeaf
 		}
 	}
+
 	w.network.partition(func(from, to int) bool {
 		return w.network.Links[from][to].Blocked || (inCore(from) && deaf[to]) || (mute[from] && inCore(to))
 	})
@@ -159,13 +164,16 @@ func outagePhase(w *World) {
 	if w.plan.outage == 0 {
 		return
 	}
+
 	w.Until(w.splits.settled[w.splits.wanted-1]+settling+time.Second, nil)
 	w.phase("outage")
+
 	r, nodes := engine.NewRandom(w.plan.environment(), "outage"), w.cluster()
 	r.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 	if w.plan.trials && w.plan.work.targeted && w.plan.outage > 1 && w.shards() > w.plan.cluster.first() {
 		aimAtParent(w, nodes)
 	}
+
 	failing := nodes[:min(w.plan.outage, len(nodes)-1)]
 	if 2*len(failing) == len(nodes) && len(nodes) > 4 {
 		crashHalf(w, nodes)
@@ -173,6 +181,7 @@ func outagePhase(w *World) {
 	if !crashBesideFullDisk(w, nodes) {
 		w.faults.keepOut(func(i int) bool { return !slices.Contains(failing, w.processes[i]) })
 	}
+
 	end := w.Now() + outageLasts
 	w.verdicts.surveyWithin(time.Millisecond)
 	w.After(outageLasts-2*time.Second, func() { w.verdicts.surveyWithin(time.Second) })
@@ -180,6 +189,7 @@ func outagePhase(w *World) {
 		c := newClient(w, len(w.clients.all)+len(w.plan.queues())+i)
 		c.probe(name, nodes[len(failing):], end)
 	}
+
 	if r.Chance(30) {
 		w.After(r.Duration(0, outageLasts/2), func() { w.backups.start(nodes[len(nodes)-1]) })
 	}
@@ -187,12 +197,15 @@ func outagePhase(w *World) {
 		w.backups.run(nodes[len(nodes)-1], partialBackup, func(error) {})
 		w.Until(end+time.Minute, func() bool { return w.backups.running == 0 }) // once the nodes return, a backup need not skip anything
 	}
+
 	w.Until(end, nil)
 	w.Until(end+recoveryTime, func() bool { return w.clients.open == 0 })
+
 	if p := w.plan.cluster.placement; p.replicas > 0 && p.replaceAfter < recoveryTime &&
 		((len(nodes) >= 5 && len(failing) <= 2) || registryHasQuorum(w, nodes[len(failing):])) {
 		checkControlPlane(w, r, nodes[len(failing):])
 	}
+
 	w.phase("heal")
 	w.faults.heal(func(int) bool { return true })
 	w.operator.finish()
@@ -228,6 +241,7 @@ func (c *client) probe(queue string, nodes []*process, until time.Duration) {
 		req = oneOf[wire.Request](c.random, &wire.TagQueueRequest{QueueRef: ref, Tags: wire.Pairs{{Name: "key-0", Value: "outage"}}},
 			&wire.SendMessageRequest{QueueRef: ref, NewMessage: m})
 	}
+
 	s := Step{Number: w.clients.numbers, Client: c.id, Node: oneOf(c.random, 0, oneOf(c.random, nodes...).id), Request: req}
 	w.clients.numbers++
 	c.perform(s, nil)
@@ -275,6 +289,7 @@ func crashBesideFullDisk(w *World, nodes []*process) bool {
 	if !w.plan.trials || c.replicas == 0 || c.replaceAfter >= recoveryTime || w.plan.outage != 2 || len(nodes) < 5 || !r.Chance(35) {
 		return false
 	}
+
 	shared := map[*process]int{}
 	for shard := range w.shards() {
 		if voters := w.having(shard); slices.Contains(voters, nodes[0]) {
@@ -284,6 +299,7 @@ func crashBesideFullDisk(w *World, nodes []*process) bool {
 		}
 	}
 	slices.SortStableFunc(nodes[1:], func(a, b *process) int { return shared[a] - shared[b] })
+
 	crashForOutage(nodes[0])
 	full := nodes[1]
 	recordLastingFault(full, faultLowSpace)
@@ -313,16 +329,20 @@ func checkControlPlane(w *World, r engine.Random, healthy []*process) {
 		}
 		return ""
 	})
+
 	if isLost(w.seen.Members.Of[0]) {
 		w.probe(probeRepairsInOutage)
 	}
+
 	spare := o.spare()
 	if spare == 0 || len(full) > 0 || len(healthy) < w.plan.cluster.placement.replicas || !r.Chance(60) {
 		return
 	}
+
 	p := w.machine(spare)
 	o.join(p)
 	o.awaitIdle()
+
 	err := errors.New("it has not finished")
 	var remove func()
 	remove = func() {
@@ -334,6 +354,7 @@ func checkControlPlane(w *World, r engine.Random, healthy []*process) {
 			}
 		})
 	}
+
 	done := o.job(spare)
 	remove()
 	o.awaitEnd(func() string {
@@ -342,6 +363,7 @@ func checkControlPlane(w *World, r engine.Random, healthy []*process) {
 		}
 		return fmt.Sprintf("node %d cannot be removed during the outage: %v", p.id, err)
 	})
+
 	w.on.NodeRemoved.Publish(p.marker.Node)
 	o.retire(p, done)
 	if anyLost {

@@ -27,6 +27,7 @@ func outliveMachines(w *World) bool {
 	if !w.plan.trials || !canReplace || !r.Chance(25) {
 		return false
 	}
+
 	w.faults.addressesFixed = true
 	r.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 	for _, dead := range nodes[survivors:] {
@@ -39,6 +40,7 @@ func outliveMachines(w *World) bool {
 			return ""
 		})
 	}
+
 	w.Until(w.Now()+placement.replaceAfter+replacementNoticed, nil)
 	w.probe(probeMachinesReplaced)
 
@@ -66,11 +68,13 @@ func coldStart(w *World, machines ...*process) {
 	for _, p := range machines {
 		p.crash("power loss")
 	}
+
 	w.Until(w.Now()+2*time.Second, nil)
 	for _, p := range machines {
 		p.staysFaulty = false
 		p.start()
 	}
+
 	for _, p := range machines {
 		isCertain := func() bool { return p.isCertainOfSettings() && !p.member(0).replica.Status().MinorityTime }
 		if !w.Until(w.Now()+recoveryTime, isCertain) {
@@ -85,12 +89,14 @@ func scaleInToOneNode(w *World) {
 	nodes := w.cluster()
 	w.settings.loweredReplicas = 1
 	coldStart(w, nodes...)
+
 	w.operator.awaitEnd(func() string {
 		if voters := w.seen.Members.Of[0].Voters; len(voters) > 1 {
 			return fmt.Sprintf("shard 0 has voters %v, although all running nodes have --replicas 1", voters)
 		}
 		return ""
 	})
+
 	for _, p := range nodes[1:] {
 		w.operator.remove(p.id, 0)
 		w.operator.awaitIdle()

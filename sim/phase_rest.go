@@ -17,9 +17,11 @@ func restPhase(w *World) {
 	checkCommandsSucceed(w)
 	checkPreferredLeaders(w)
 	checkLogsTrimmed(w)
+
 	waits := func(op *operation) bool { return !op.ended } // its response was lost
 	w.Until(w.Now()+time.Minute, func() bool { return !slices.ContainsFunc(w.clients.history, waits) })
 	checkCallsForgotten(w)
+
 	checkIdle(w)
 	checkContacts(w)
 	checkLegacyMarker(preferredLeader(w, 0))
@@ -68,6 +70,7 @@ func checkPreferredLeaders(w *World) {
 	if !w.plan.faultFree {
 		timeout = max(timeout, min(w.plan.Chaos, 5*time.Minute))
 	}
+
 	for _, g := range w.groups() {
 		settled := func() bool {
 			p := preferredLeader(w, g)
@@ -113,6 +116,7 @@ func checkIdle(w *World) {
 	w.Until(w.Now()+ticks*c.tick, nil)
 	before := w.Events()
 	w.Until(w.Now()+ticks*c.tick, nil)
+
 	nodes := len(w.cluster())
 	absent := len(w.processes) - nodes // each node keeps probing the addresses in its settings, whatever the number of shards
 	if n := int(w.Events() - before); n > ticks*nodes*(most*nodes*len(w.groups())+2*absent) {

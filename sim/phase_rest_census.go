@@ -75,6 +75,7 @@ func takeCensus(p *process) map[string]int {
 	c, limit := census{excess: map[string]int{}, visited: map[[2]any]bool{}}, 8*(len(p.world.processes)+len(p.world.groups()))+16
 	c.note("the number of its tasks", max(0, len(p.tasks.blocked)-restingTasks))
 	c.note("the number of open snapshots of its stores", p.disk.OpenSnapshots())
+
 	roots := []any{p.daemon, p.flow}
 	for _, m := range p.replicas {
 		roots, c.replicas = append(roots, m.replica), c.replicas+1
@@ -86,6 +87,7 @@ func takeCensus(p *process) map[string]int {
 			roots = append(roots, to.outbox)
 		}
 	}
+
 	for _, root := range roots {
 		c.walk(reflect.ValueOf(root), "", limit)
 	}

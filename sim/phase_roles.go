@@ -69,12 +69,14 @@ func rolePhase(w *World) {
 	if !w.plan.trials || !w.plan.hasFailoverPhase() || !r.Chance(15) || !w.operator.isRedundant() {
 		return
 	}
+
 	shard := r.IntN(w.shards())
 	voters := w.having(shard)
 	at := slices.IndexFunc(voters, func(p *process) bool { return p.leads(shard) })
 	if len(voters) < 3 || at < 0 {
 		return
 	}
+
 	w.phase("roles")
 	leader := voters[at]
 	s := &roleTrial{world: w, random: r, shard: shard, role: roles.Role{Name: "shop"}}
@@ -159,11 +161,13 @@ func (s *roleTrial) wantServed(session roles.Credentials) {
 func (s *roleTrial) wantDenied(session roles.Credentials, until time.Duration) {
 	w, isWatching := s.world, true
 	defer func() { isWatching = false }()
+
 	w.on.Committed.Subscribe(func(e event.Command) {
 		if isWatching && roles.IsKeyID(e.Request.By().Identity) {
 			engine.Violate(model.OneBadNode, "", "%v executed a command of a role's session after its revocation", model.Shard(e.Shard))
 		}
 	})
+
 	for ; w.Now() < until; w.Until(w.Now()+s.random.Spread(2*w.plan.cluster.tick), nil) {
 		for _, p := range w.cluster() {
 			if !p.open {

@@ -34,11 +34,13 @@ func (t *failoverTrial) rollOut(shard int) bool {
 	if !w.plan.trials || !r.Chance(20) || (placement.replicas > 0 && placement.replaceAfter < slowCopy) || !w.operator.isRedundant() {
 		return false
 	}
+
 	o := t.newRollout(shard, r.Chance(50))
 	if w.stream("new disks").Chance(25) {
 		o.replaceDisks()
 		return true
 	}
+
 	voters := w.having(shard)
 	o.keepWriting(func(p *process) { o.write(p, func() {}) })
 	o.restart(voters[0])
@@ -50,6 +52,7 @@ func (t *failoverTrial) rollOut(shard int) bool {
 		o.endWrites()
 		o.coldStart()
 	}
+
 	w.probe(probeRollout)
 	return true
 }
@@ -119,6 +122,7 @@ func (o *rolloutTrial) coldStart() {
 	for _, p := range w.cluster() {
 		p.crash("power loss")
 	}
+
 	o.systemd = true
 	w.cluster()[0].start()
 	o.awaitSignal(w.cluster()[0], signalDelay, "its start without peers")

@@ -30,20 +30,24 @@ func (o *rolloutTrial) replaceDisks() {
 		w.Until(w.Now()+recoveryTime, func() bool { return created })
 		queues = append(queues, d)
 	}
+
 	first := len(w.clients.history)
 	o.keepWriting(func(p *process) {
 		n := w.clients.numbers
 		message := wire.NewMessage{MessageBody: fmt.Sprint("rollout ", n)}
 		o.request(p, &wire.SendMessageRequest{QueueRef: queues[n%len(queues)].ref(), NewMessage: message}, func() {})
 	})
+
 	for _, p := range w.cluster() {
 		o.replaceDisk(p)
 	}
 	o.endWrites()
+
 	for _, d := range queues {
 		d.readCounters()
 	}
 	awaitEmpty(w, queues)
+
 	checkAllReceived(w.clients.history[first:])
 	w.verdicts.finish()
 	w.probe(probeDisksReplaced)
@@ -55,9 +59,11 @@ func (o *rolloutTrial) replaceDisk(p *process) {
 	o.stop(p)
 	p.rebuild()
 	p.learnAddresses()
+
 	missed := w.committed()
 	o.startThrottled(p, func() bool { return o.signals(p) })
 	o.awaitSignal(p, replaceTime, "its start with an empty disk")
+
 	for _, g := range w.groups() {
 		voters := w.seen.Members.Of[g].Voters
 		sound := slices.DeleteFunc(w.having(g), func(q *process) bool { return q.status(g).Applied < max(1, missed[g]) })

@@ -19,6 +19,7 @@ func secondUpgradePhase(w *World) {
 	if !w.plan.editsProfiles {
 		return
 	}
+
 	nodes := []node.NodeID{1, 2, 3, 4, 5}[:engine.NewRandom(w.plan.environment(), "second upgrade").Between(2, 5)]
 	log := memdisk.Open(func(func()) {}).Log
 	start := func(file fileVersion, peersAreOld bool) *nodesettings.View {
@@ -29,12 +30,14 @@ func secondUpgradePhase(w *World) {
 		if peersAreOld {
 			vote = nodesettings.Message{Vote: nodesettings.LegacyVote([]byte(`{"access":"enforce"}`))}
 		}
+
 		err := a.Open(nodesettings.Config{
 			Self: 1, Log: log, Wake: func() {}, Nodes: func() (all, reached []node.NodeID) { return nodes, nodes[1:] },
 			Ask: func(to node.NodeID, round uint64, _ nodesettings.Message) {
 				responses = append(responses, func() { a.Receive(to, round, vote) })
 			},
 		})
+
 		if err != nil {
 			panic(err)
 		}
@@ -43,6 +46,7 @@ func secondUpgradePhase(w *World) {
 		}
 		return a.View()
 	}
+
 	start(firstFile, false)
 	if !grantAllows(start(finalFile, true).Grants()[rotatedKey], "SendMessage") {
 		engine.Violate(model.Live, "", "after a rollback, the first upgraded node of %d rejects a secret that all nodes have", len(nodes))

@@ -43,11 +43,13 @@ func newSnapshotTrial(r engine.Random, nodes int, story string) *clockTrial {
 func interruptSnapshot(r engine.Random) {
 	t := newSnapshotTrial(r, 3, "partitions interrupted a snapshot")
 	t.nodes[0].storeBacklog("q")
+
 	t.cutOff = true
 	t.restartAll()
 	t.run(3 * time.Second)
 	t.call(&wire.CreateQueueRequest{QueueName: "q"}) // this grows the log
 	t.cutOff = false
+
 	receiver, term := t.nodes[2], t.nodes[0].replica.Status().Term
 	for range 2 {
 		t.run(r.Duration(2*time.Second, backlogMessages/3*time.Second))
@@ -57,6 +59,7 @@ func interruptSnapshot(r engine.Random) {
 		t.run(lasts)
 		t.cutOff, receiver.muted = false, false
 	}
+
 	if t.awaitSnapshots(t.nodes, 2*backlogMessages*time.Second); t.snapshots != 1 && receiver.replica.Status().Term == term {
 		engine.Violate(model.Live, "", "a leader began %d snapshots, want one: %s", t.snapshots, t.story)
 	}
@@ -71,9 +74,11 @@ func competeForDisk(r engine.Random, quorumWaits bool) {
 	t.run(3 * time.Second)
 	first[0].storeBacklog("q")
 	second[0].storeBacklog("r")
+
 	for i := range first {
 		shareDisk(first[i], second[i])
 	}
+
 	t.cutOff = true
 	t.restartAll()
 	t.run(3 * time.Second)
@@ -86,12 +91,14 @@ func competeForDisk(r engine.Random, quorumWaits bool) {
 	before := used()
 	second[3].muted, second[4].muted = false, false
 	t.run(2 * time.Second)
+
 	if second[3].replica.Status().MissingSpace == 0 {
 		engine.Violate(model.Live, "", "a snapshot counts on the space that another one needs: %s", t.story)
 	}
 	if used() >= before+backlogBody {
 		engine.Violate(model.Live, "", "a replica stored a chunk of a snapshot that does not fit: %s", t.story)
 	}
+
 	if quorumWaits {
 		second[slices.IndexFunc(second, func(n *trialNode) bool { return !n.replica.Status().Leading })].muted = true
 		t.awaitSnapshots(second, backlogMessages/2*time.Second)
@@ -118,6 +125,7 @@ func shareDisk(a, b *trialNode) {
 	used := func() uint64 {
 		return a.stateSize(nodestore.StateRange(a.config.Shard)) + b.stateSize(nodestore.StateRange(b.config.Shard))
 	}
+
 	capacity := used() * 7 / 4
 	for _, n := range []*trialNode{a, b} {
 		n.config.StateSize = n.stateSize

@@ -60,11 +60,13 @@ func soleVoterPhase(w *World) {
 	if !w.plan.trials {
 		return
 	}
+
 	nodes, format := oneOf(r, 1, 1, 3), node.NewestFormat
 	wrong, downtime := oneOf[time.Duration](r, -1, 1)*r.Duration(time.Hour, maxWrongClock), oneOf(r, 0, time.Second, day, 5*day)
 	if nodes == 1 && downtime > 0 && r.Chance(50) { // the start with the wrong clock is also an upgrade
 		format = codec.FormatReprieve - 1
 	}
+
 	t := newClockTrial(r, nodes, 1, format)
 	t.call(&wire.CreateQueueRequest{QueueName: "q"})
 	if format >= codec.FormatSavedSends {
@@ -76,6 +78,7 @@ func soleVoterPhase(w *World) {
 	t.wrong, t.cutOff = wrong, r.Chance(30)
 	t.story = fmt.Sprintf("a sole voter (nodes: %d, cut off: %t) had its clock off by %v, after a downtime of %v", len(t.nodes), t.cutOff,
 		wrong, downtime)
+
 	if t.now += downtime; downtime > 0 {
 		t.nodes[0].config.Format = node.NewestFormat
 		t.nodes[0].start()
@@ -88,12 +91,14 @@ func soleVoterPhase(w *World) {
 		t.nodes[0].start()
 	}
 	t.run(time.Second)
+
 	if r.Chance(50) {
 		t.nodes[0].start()
 	}
 	if t.cutOff = false; wrong > 0 && r.Chance(50) {
 		t.bootWrongAgain(wrong)
 	}
+
 	t.checkRetention(max(0, wrong))
 }
 
@@ -131,6 +136,7 @@ func newClockTrial(r engine.Random, nodes, voters int, format node.Format) *cloc
 		c.ExpectedNodes = c.KnownNodes
 		t.addNode(c)
 	}
+
 	t.awaitLeader()
 	t.run(2 * time.Second) // the format upgrade
 	return t

@@ -72,12 +72,14 @@ func transferToMixedTargets(r engine.Random) {
 	t.createPaths()
 	t.startTransfers()
 	t.checkArrivals(time.Second)
+
 	if r.Chance(50) {
 		t.story += ", then the source restarted"
 		for _, n := range t.replicas[t.shardIn(sourceShard)] {
 			n.start()
 		}
 	}
+
 	for _, state := range oneOf(r, []shardState{downShard, olderShard}, []shardState{olderShard, downShard}) {
 		t.heal(t.shardIn(state))
 		t.checkArrivals(2*t.nodes[0].config.CallTimeout + 3*time.Second) // a transfer's timeout, and an election
@@ -93,6 +95,7 @@ func newTargetsTrial(r engine.Random) *targetsTrial {
 	}
 	r.Shuffle(len(t.states), func(i, j int) { t.states[i], t.states[j] = t.states[j], t.states[i] })
 	t.story = fmt.Sprintf("the shards were %v, the older one in format %d", t.states, t.oldFormat)
+
 	for shard, state := range t.states {
 		c := node.DefaultConfig()
 		c.Shard, c.Shards, c.Peers, c.Account, c.Region = node.ShardID(shard), len(t.states), []node.NodeID{1, 2, 3}, account, region
@@ -104,6 +107,7 @@ func newTargetsTrial(r engine.Random) *targetsTrial {
 		}
 		t.replicas = append(t.replicas, t.nodes[shard*len(c.Peers):])
 	}
+
 	t.run(5 * time.Second) // elections and format upgrades
 	return t
 }
@@ -130,11 +134,13 @@ func (t *targetsTrial) do(req wire.Request) wire.Response {
 	n := t.replicas[t.shardOf(req.Resource())][0]
 	n.replica.Submit(&node.Call{Request: req, Done: func(r node.Result) { result = &r }})
 	t.settle()
+
 	for end := t.now + recoveryTime; result == nil; t.run(n.config.Tick) {
 		if t.now > end {
 			engine.Violate(model.Live, "", "%s gets no response: %s", req.Action(), t.story)
 		}
 	}
+
 	if result.Err != nil {
 		engine.Violate(model.Live, "", "%s is not served (%v): %s", req.Action(), result.Err, t.story)
 	}
@@ -163,6 +169,7 @@ func (t *targetsTrial) createPaths() {
 	source := t.shardIn(sourceShard)
 	t.topic = t.nameIn(source, wire.Resource{Kind: wire.TopicKind, Name: "topic"})
 	t.do(&wire.CreateTopicRequest{Name: t.topic, Attributes: t.typed(wire.AttrFIFOTopic, nil)})
+
 	for shard, state := range t.states {
 		if shard == source {
 			continue
@@ -185,6 +192,7 @@ func (t *targetsTrial) createPaths() {
 			t.paths = append(t.paths, p)
 		}
 	}
+
 	t.random.Shuffle(len(t.paths), func(i, j int) { t.paths[i], t.paths[j] = t.paths[j], t.paths[i] })
 }
 
@@ -209,8 +217,10 @@ func (t *targetsTrial) startTransfers() {
 			t.do(&wire.StartMessageMoveTaskRequest{SourceARN: arnOf(p.home), Source: p.home, DestinationARN: arnOf(p.to), Destination: p.to})
 		}
 	}
+
 	t.impairTargets()
 	t.run((hiddenSeconds + 1) * time.Second)
+
 	for _, body := range t.bodies {
 		t.do(&wire.PublishRequest{TopicRef: topicRef(t.topic), Entries: []wire.PublishEntry{{NewMessage: message(body)}}})
 	}
@@ -227,6 +237,7 @@ func (t *targetsTrial) impairTargets() {
 			t.do(&wire.DeleteQueueRequest{QueueRef: refTo(p.to)})
 		}
 	}
+
 	replicas := t.replicas[t.shardIn(downShard)]
 	survivor := oneOf(t.random, replicas...) // on any other node, the source does not even get an error
 	for _, n := range replicas {
@@ -272,6 +283,7 @@ func (t *targetsTrial) checkHolds(queue string, want []string) {
 	for _, m := range t.do(peek).(*wire.PeekResponse).Messages {
 		got = append(got, m.Message.Body)
 	}
+
 	if !wire.IsFIFO(queue) {
 		slices.Sort(got)
 	}

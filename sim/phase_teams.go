@@ -63,11 +63,13 @@ func (t *failoverTrial) shareCluster() bool {
 	if !w.plan.trials || !r.Chance(40) || !isUpgraded || !w.operator.isRedundant() {
 		return false
 	}
+
 	t.client.judgesLimits = true
 	s := &teamsTrial{
 		failoverTrial: t, random: r, large: max(100, w.plan.cluster.smallQueue),
 		deadLetters: fmt.Sprint(oneOf(r, "team-a-failed-", "failed-"), r.IntN(10)),
 	}
+
 	s.createQueues()
 	s.failMessages(2)
 	s.reachQuota()
@@ -75,6 +77,7 @@ func (t *failoverTrial) shareCluster() bool {
 	if w.plan.cluster.smallQueue > 0 {
 		s.runLowOnSpace()
 	}
+
 	for _, name := range []string{failingTopic, healthyTopic} {
 		s.do(&wire.DeleteTopicRequest{TopicRef: topicRef(name)})
 	}
@@ -89,6 +92,7 @@ func (s *teamsTrial) createQueues() {
 	for _, name := range []string{s.deadLetters, spareQueue, healthyQueue, backlogQueue, failingQueue} {
 		s.accept(s.creation(name))
 	}
+
 	s.accept(&wire.SetQueueAttributesRequest{
 		QueueRef: refTo(failingQueue), Attributes: wire.Pairs{{Name: wire.AttrRedrivePolicy, Value: redrive}},
 	})
@@ -116,6 +120,7 @@ func (s *teamsTrial) failMessages(n int) {
 			s.accept(&wire.ReceiveMessageRequest{QueueRef: refTo(failingQueue), VisibilityTimeout: wire.Int(0)})
 		}
 	}
+
 	s.pause()
 	op := s.accept(&wire.GetQueueAttributesRequest{QueueRef: refTo(s.deadLetters), AttributeNames: []string{"All"}})
 	if r, ok := op.Response.(*wire.GetQueueAttributesResponse); ok {
@@ -131,13 +136,16 @@ func (s *teamsTrial) reachQuota() {
 	if strings.HasPrefix(s.deadLetters, "team-a-") {
 		queues++
 	}
+
 	s.setQuotas(fmt.Sprintf(`[{"prefix":"team-","maxBytes":1000000},{"prefix":"team-a-","maxBytes":%d,"maxQueues":%d}]`, 3*s.large, queues))
 	s.accept(s.send(spareQueue, s.large))
 	s.reject(s.send(spareQueue, tinyMessage), saysQuota) // a queue's own size does not lag
 	s.accept(s.creation(lastQueue))
+
 	if s.pause(); s.random.Chance(50) {
 		s.crashNode()
 	}
+
 	for _, req := range []wire.Request{
 		s.send(failingQueue, tinyMessage), s.send(lastQueue, tinyMessage), s.publish(failingTopic),
 		s.creation("team-a-excess"), &wire.CreateTopicRequest{Name: "team-a-excess"},
@@ -146,9 +154,11 @@ func (s *teamsTrial) reachQuota() {
 	}
 	s.accept(s.creation(lastQueue))
 	s.useHealthyQueue()
+
 	s.consume(spareQueue)
 	s.pause()
 	s.accept(s.send(lastQueue, tinyMessage))
+
 	s.accept(&wire.DeleteQueueRequest{QueueRef: refTo(lastQueue)})
 	s.setQuotas("[]")
 	s.count(probeQuota)
@@ -158,10 +168,12 @@ func (s *teamsTrial) reachDeadLetterLimit() {
 	limitTo := func(bytes int) {
 		s.accept(&wire.TagQueueRequest{QueueRef: refTo(s.deadLetters), Tags: wire.Pairs{{Name: wire.SizeLimitTag, Value: strconv.Itoa(bytes)}}})
 	}
+
 	limitTo(2 * s.large)
 	s.startMeasuring()
 	s.reject(s.send(failingQueue, tinyMessage), saysDeadLetterLimit)
 	s.useHealthyQueue()
+
 	limitTo(3 * s.large)
 	s.pause()
 	s.accept(s.send(failingQueue, tinyMessage))
@@ -197,9 +209,11 @@ func (s *teamsTrial) replayDeadLetter() {
 func (s *teamsTrial) runLowOnSpace() {
 	w := s.world
 	s.accept(s.send(backlogQueue, s.large))
+
 	until := w.Now() + 2*time.Minute
 	w.injectTrial(FaultEvent{Kind: faultAllLow, Duration: until - w.Now()})
 	w.Until(w.Now()+w.noticeTime()+w.plan.failover(), nil)
+
 	s.startMeasuring()
 	s.reject(s.send(failingQueue, tinyMessage), saysLowSpace)
 	s.reject(s.publish(failingTopic), saysLowSpace)

@@ -219,6 +219,7 @@ func (p *Plan) config(machine node.NodeID) node.Config {
 	if page > 0 {
 		page += int(machine) - 1 // the state must not depend on it
 	}
+
 	return node.Config{
 		Limits: c.limits, Tick: c.tick, ElectionTicks: c.electionTicks, CallTimeout: c.callTimeout, MaxSkew: p.clock.maxSkew,
 		MaxEntryBytes: c.maxEntry, MaxPendingBytes: c.maxPending, CheckpointBytes: c.checkpoint, KeepEntries: c.keep, KeepBytes: 64 << 20,
@@ -271,6 +272,7 @@ func (p *Plan) clientTimeout(s *Step) time.Duration {
 func (p *Plan) String() string {
 	run := fmt.Sprintf("seed %d %s: %d nodes, %d shards, %d clients, queues %v, chaos %v", p.Seed, p.Profile, p.cluster.nodes,
 		p.cluster.shards, p.work.clients, p.work.queues, p.Chaos)
+
 	if p.cluster.spares > 0 {
 		run += fmt.Sprintf(", %d spare nodes", p.cluster.spares)
 	}
@@ -280,6 +282,7 @@ func (p *Plan) String() string {
 	if p.hasLoad() {
 		run += fmt.Sprintf(", load on %v with a budget of %d KiB", p.load.heavy, p.cluster.budget>>10)
 	}
+
 	if p.Script != nil {
 		return fmt.Sprintf("%s, %d operations and %d faults in the plan", run, len(p.Script.Steps), len(p.Script.Faults))
 	}

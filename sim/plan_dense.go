@@ -54,12 +54,14 @@ func (p *Plan) drawDenseWork(r engine.Random) {
 	if !p.dense {
 		return
 	}
+
 	w := &p.work
 	w.weights = drawWeights(r)
 	w.weights[actDelete], w.weights[actDeleteBatch], w.weights[actReceive] = 10, 3, 50 // messages are received until they move
 	w.weights[actSetAttributes], w.weights[actStartTask], w.weights[actPeek] = 10, 20, 12
 	w.weights[actCreate], w.weights[actDeleteQueue], w.weights[actPurge] = 8, oneOf(r, 0, 0, 0, 1), oneOf(r, 0, 1, 1)
 	w.weights[actPoll] = min(w.weights[actPoll], 15) // a client that waits does nothing else
+
 	p.backups, p.keys = cmp.Or(p.backups, 4*time.Second), cmp.Or(p.keys, 2*time.Second)
 	if w.weights[actSend] = max(w.weights[actSend], 60); !p.faultFree {
 		w.loss = max(w.loss, 10)
@@ -74,6 +76,7 @@ func (p *Plan) drawUnusual(r engine.Random) {
 	if !w.unusual {
 		return
 	}
+
 	w.weights[actPeek] = max(w.weights[actPeek], 2)
 	for i, topic := range w.topics.names {
 		if i < len(w.queues) && wire.IsFIFO(topic) == wire.IsFIFO(w.queues[i]) && r.Chance(50) {

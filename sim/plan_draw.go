@@ -29,28 +29,33 @@ func drawWithoutLoad(seed uint64, profile Profile, dense bool) Plan {
 	profile = profile.standard()
 	r := engine.NewRandom(seed, "plan")
 	p := Plan{Seed: seed, Profile: profile, dense: dense}
+
 	p.cluster = drawCluster(r, profile)
 	p.cluster.page = oneOf(engine.NewRandom(seed, "pages"), 0, 2, 3, 10)
 	p.link = drawLink(r)
 	if profile != Lite {
 		drawUneven(&p.link, engine.NewRandom(seed, "links"), &p.cluster)
 	}
+
 	p.disk = diskPlan{latency: oneOf(r, 100*time.Microsecond, time.Millisecond, 8*time.Millisecond), late: r.Chance(50)}
 	p.disk.busy = oneOf(engine.NewRandom(seed, "busy"), 0, 0, 10, 30)
 	p.clock = clockPlan{maxSkew: 500 * time.Millisecond, drift: oneOf(r, 0, 100, 10_000)}
 	p.clock.skew = oneOf(r, 0, 10*time.Millisecond, 200*time.Millisecond)
+
 	p.work = drawWork(r, profile)
 	p.drawDenseQueues(engine.NewRandom(seed, "dense queues"))
 	if profile != Lite {
 		p.work.drawReaders(engine.NewRandom(seed, "watchers"))
 	}
 	p.work.balanced = oneOf(engine.NewRandom(seed, "balanced"), 0, 30, 90)
+
 	p.batching = oneOf(r, 0, 20*time.Microsecond, 500*time.Microsecond)
 	p.drawLength(r)
 	p.core = drawCore(engine.NewRandom(seed, "core"), p.cluster.nodes)
 	p.faults = drawFaults(r, profile, p.cluster.nodes)
 	p.drawSparse(engine.NewRandom(seed, "sparse"))
 	p.faults.drawEcho(engine.NewRandom(seed, "echo"), profile, p.cluster.nodes)
+
 	switch profile {
 	case Lite:
 		p.Chaos, p.quiet, p.idle = r.Duration(5*time.Second, 10*time.Second), 0, idlePlan{}
@@ -59,6 +64,7 @@ func drawWithoutLoad(seed uint64, profile Profile, dense bool) Plan {
 	case Deep:
 		p.Chaos = p.Chaos*3 - 2*(p.idle.until-p.idle.from)
 	}
+
 	if profile != Lite {
 		p.drawRecreate(engine.NewRandom(seed, "swap"))
 		if p.drawSolo(engine.NewRandom(seed, "hush")); p.solo.until == 0 { // backups and key rotation advance the queue time
@@ -66,12 +72,14 @@ func drawWithoutLoad(seed uint64, profile Profile, dense bool) Plan {
 			p.keys = oneOf(engine.NewRandom(seed, "keys"), 0, 100*time.Millisecond, 2*time.Second)
 		}
 	}
+
 	p.clock.drift = min(p.clock.drift, int((p.clock.maxSkew-p.clock.skew)*1_000_000/p.Chaos)) // healthy clocks must stay within their bound
 	if profile == Recovery {
 		p.drawDisaster(engine.NewRandom(seed, "disaster"))
 	} else if r.Chance(20) && profile != Corruption && profile != Upgrade {
 		p.makeFaultFree(r)
 	}
+
 	p.drawDenseWork(engine.NewRandom(seed, "dense work"))
 	p.drawTopics(engine.NewRandom(seed, "topics"))
 	p.drawChanges(seed)
@@ -125,9 +133,11 @@ func (p *Plan) drawChanges(seed uint64) {
 		p.drawSizes(engine.NewRandom(seed, "sizes"))
 		return
 	}
+
 	if p.Profile == Placement {
 		p.drawPlacement(engine.NewRandom(seed, "placement"))
 	}
+
 	if p.Profile != Lite {
 		p.drawSplits(engine.NewRandom(seed, "splits"))
 		p.drawCrossing(engine.NewRandom(seed, "crossing"))
@@ -136,6 +146,7 @@ func (p *Plan) drawChanges(seed uint64) {
 		if p.cluster.spares > 0 || p.faults.has(func(k *faultKind) bool { return k.rare }) {
 			p.core = nil // the majority may change, or lose data
 		}
+
 		p.drawMoving(engine.NewRandom(seed, "moving"))
 		p.drawSizes(engine.NewRandom(seed, "sizes"))
 		p.drawOutage(engine.NewRandom(seed, "outage"))
@@ -152,8 +163,10 @@ func (p *Plan) drawSplits(r engine.Random) {
 		p.Profile != Placement && (p.Profile != Recovery || r.Chance(40))) {
 		return
 	}
+
 	p.cluster.later = r.Between(1, 3)
 	p.cluster.shards += p.cluster.later
+
 	for i, name := range p.work.queues {
 		if !r.Chance(75) {
 			continue
@@ -163,9 +176,11 @@ func (p *Plan) drawSplits(r engine.Random) {
 			p.recreate.queue = p.work.queues[i]
 		}
 	}
+
 	if p.Profile == Moves && !p.faultFree && r.Chance(75) {
 		p.cluster.slowTransfer = r.Duration(100*time.Millisecond, time.Second)
 	}
+
 	// Simulated queues are short. Small, slow chunks let requests and faults arrive while one is copied.
 	if r.Chance(60) {
 		p.cluster.slowSplit = r.Duration(20*time.Millisecond, 150*time.Millisecond)
@@ -215,8 +230,10 @@ func (p *Plan) drawExpiring(r engine.Random) {
 	if p.dense || p.Profile == Moves || p.idle.until-p.idle.from > dedup/2 || !r.Chance(40) {
 		return
 	}
+
 	p.idle.expiring, p.idle.until = true, p.idle.from+retention-beforeIdle
 	p.cluster.limits.MaxInFlight = queue.DefaultLimits().MaxInFlight
+
 	w := &p.work
 	w.redriven, w.grouped = 0, min(w.grouped, 20)
 	for _, a := range []action{actDeleteQueue, actPurge, actStartTask} {
@@ -270,18 +287,21 @@ func (p *Plan) makeFaultFree(r engine.Random) {
 	p.faultFree = true
 	p.core = nil
 	p.work.loss = 0
+
 	if r.Chance(60) {
 		// Many clients wait for few messages.
 		clear(p.work.weights)
 		p.work.weights[actPoll], p.work.weights[actSendBatch], p.work.weights[actDelete] = 60, 6, 3
 		p.work.weights[actSend], p.work.weights[actChange] = 10, oneOf(r, 0, 5)
 	}
+
 	clear(p.faults.weights)
 	healthy := simnet.Config{Latency: p.link.Latency, Jitter: p.link.Jitter, Ordered: p.link.Ordered}
 	if p.link.FarZones != "" { // distance is no fault
 		healthy.FarZones, healthy.FarLatency = p.link.FarZones, p.link.FarLatency
 	}
 	p.link = healthy
+
 	p.disk.busy = min(p.disk.busy, 10)
 	p.cluster.limits.DueBatch = queue.DefaultLimits().DueBatch
 	p.cluster.maxEntry, p.cluster.maxPending, p.cluster.chunk = 1<<16, 1<<20, max(p.cluster.chunk, 2000)
@@ -308,6 +328,7 @@ func drawCluster(r engine.Random, profile Profile) clusterPlan {
 			DueBatch:           oneOf(r, 4, 20, 100, 4096),
 		},
 	}
+
 	switch profile {
 	case Lite:
 		c.nodes = 3
@@ -334,6 +355,7 @@ func drawWork(r engine.Random, profile Profile) workPlan {
 		repeated:  oneOf(r, 0, 10, 40),
 		redriven:  oneOf(r, 0, 0, 0, 30, 70),
 	}
+
 	queues := r.Between(1, 4)
 	switch profile {
 	case Deep:
@@ -343,9 +365,11 @@ func drawWork(r engine.Random, profile Profile) workPlan {
 	case Placement:
 		queues, w.redriven = r.Between(2, 5), oneOf(r, 0, 40)
 	}
+
 	w.queues = drawQueues(r, queues)
 	w.setThinkTime()
 	w.beat, w.together = oneOf(r, 100*time.Millisecond, 500*time.Millisecond), oneOf(r, 0, 20, 70)
+
 	w.weights = drawWeights(r)
 	if profile == Moves || (profile == Recovery && r.Chance(70)) {
 		// Messages are received until they are dead-lettered, and dead-letter queues are deleted and recreated.
@@ -354,6 +378,7 @@ func drawWork(r engine.Random, profile Profile) workPlan {
 		w.weights[actStartTask], w.weights[actCancelTask] = oneOf(r, 3, 10), oneOf(r, 1, 5)
 		w.weights[actSetAttributes], w.weights[actPurge] = oneOf(r, 6, 12), oneOf(r, 0, 1, 4)
 	}
+
 	if w.redriven == 0 {
 		w.weights[actStartTask] = 0
 	} else {
@@ -398,9 +423,11 @@ func drawWeights(r engine.Random) []int {
 		actTag: 1, actUntag: 1, actTags: 1, actPermit: 1, actForbid: 1, actSources: 1, actStartTask: 3, actCancelTask: 1, actTasks: 2,
 		actPeek: 2,
 	}
+
 	for a := range weights {
 		weights[a] = usual[a] * oneOf(r, 0, 1, 2, 2, 2, 8)
 	}
+
 	for _, a := range []action{actSend, actReceive, actDelete} {
 		weights[a] = max(weights[a], usual[a])
 	}

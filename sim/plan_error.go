@@ -41,6 +41,7 @@ func explainJSON(err error) error {
 	if !ok || e.Err != json.ErrUnknownName || e.GoType.Kind() != reflect.Struct {
 		return err
 	}
+
 	var names []string
 	for _, f := range reflect.VisibleFields(e.GoType) {
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")

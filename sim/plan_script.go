@@ -207,6 +207,7 @@ func (c *clients) handle(text string) (string, bool) {
 	if !ok {
 		return text, true
 	}
+
 	_, what, _ := strings.Cut(text, "/")
 	switch answer := c.answers[step].(type) {
 	case *wire.ReceiveMessageResponse:
@@ -235,6 +236,7 @@ func (c *clients) resolve(s Step) (known Step, req wire.Request, ok bool) {
 	if !ok || c.isNeedlessRetry(s) {
 		return s, nil, false
 	}
+
 	if req, _ = mapHandles(s.Request, c.handle); req.Resource().Kind == wire.TopicKind {
 		req = validated(req)
 	}
@@ -242,6 +244,7 @@ func (c *clients) resolve(s Step) (known Step, req wire.Request, ok bool) {
 	case *wire.DeleteMessageBatchRequest, *wire.ChangeMessageVisibilityBatchRequest:
 		validateEntries(req)
 	}
+
 	if r, ok := req.(*wire.ReceiveMessageRequest); ok && r.ReceiveRequestAttemptID == "" && (s.Number%2 == 0 || !wire.IsFIFO(r.Name)) {
 		tagged := *r
 		tagged.ReceiveRequestAttemptID = attemptID(s.Number)

@@ -49,6 +49,7 @@ func entryText(id node.NodeID) string {
 func (s *Step) text() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "#%d client %d -> %s ", s.Number, s.Client, entryText(s.Node))
+
 	if s.Loses != 0 {
 		fmt.Fprintf(&b, "loses %s ", strings.Join(s.lost(), ","))
 	}
@@ -63,6 +64,7 @@ func (s *Step) text() string {
 	if s.Attempt != 0 {
 		fmt.Fprintf(&b, "attempt %d of #%d ", s.Attempt, s.Of)
 	}
+
 	b.WriteString(inspect.Request(s.Request))
 	return b.String()
 }
@@ -92,12 +94,14 @@ func parseStep(line string) (s Step, err error) {
 		word, line, _ = strings.Cut(strings.TrimLeft(line, " "), " ")
 		return word
 	}
+
 	first := word()
 	number, hash := strings.CutPrefix(first, "#")
 	s.Number, err = strconv.Atoi(number)
 	if !hash || err != nil || s.Number < 0 {
 		return s, fmt.Errorf("%q: want fault, admin, or a step number such as #17", first)
 	}
+
 	if got := word(); got != "client" {
 		return s, fmt.Errorf("step #%d: %q: want client and a client number after the step number", s.Number, got)
 	}
@@ -105,6 +109,7 @@ func parseStep(line string) (s Step, err error) {
 	if s.Client, err = strconv.Atoi(client); err != nil || s.Client < 0 {
 		return s, fmt.Errorf("step #%d: client %q: want a number", s.Number, client)
 	}
+
 	if got := word(); got != "->" {
 		return s, fmt.Errorf("step #%d: %q: want -> and a node after the client", s.Number, got)
 	}
@@ -112,6 +117,7 @@ func parseStep(line string) (s Step, err error) {
 	if s.Node, err = parseNode(called); err != nil && called != loadBalancer {
 		return s, fmt.Errorf("step #%d: %q: %w, or %s", s.Number, called, err, loadBalancer)
 	}
+
 	action := word()
 	if action == "loses" {
 		if s.Loses, err = parseLosses(word()); err != nil {
@@ -119,6 +125,7 @@ func parseStep(line string) (s Step, err error) {
 		}
 		action = word()
 	}
+
 	for _, o := range s.options() {
 		if keyword(action) != o.name {
 			continue
@@ -128,6 +135,7 @@ func parseStep(line string) (s Step, err error) {
 		}
 		action = word()
 	}
+
 	if s.Replay = action == "replays"; s.Replay {
 		action = word()
 	}
@@ -138,6 +146,7 @@ func parseStep(line string) (s Step, err error) {
 		}
 		action = word()
 	}
+
 	if s.Request, err = parseRequest(action, line); err != nil {
 		return s, fmt.Errorf("step #%d: %w", s.Number, err)
 	}
@@ -164,6 +173,7 @@ func (s *Script) text() string {
 		at   time.Duration
 		text string
 	}
+
 	var lines []line
 	for i := range s.Faults {
 		lines = append(lines, line{s.Faults[i].At, s.Faults[i].line()})
@@ -172,6 +182,7 @@ func (s *Script) text() string {
 		lines = append(lines, line{s.Steps[i].At, s.Steps[i].text()})
 	}
 	slices.SortStableFunc(lines, func(a, b line) int { return cmp.Compare(a.at, b.at) })
+
 	var b strings.Builder
 	for _, l := range lines {
 		fmt.Fprintf(&b, "%v %s\n", l.at, l.text)
@@ -186,6 +197,7 @@ func (s *Script) parseLine(line string) (key any, err error) {
 	if err := duration("time", &at, 0, longest).parse(instant); err != nil {
 		return nil, err
 	}
+
 	if words := strings.Fields(rest); len(words) > 0 && (words[0] == "fault" || words[0] == "admin") {
 		e, err := parseFault(words[1:])
 		if err != nil {
@@ -195,6 +207,7 @@ func (s *Script) parseLine(line string) (key any, err error) {
 		s.Faults = append(s.Faults, e)
 		return e.lineKey(), nil
 	}
+
 	step, err := parseStep(rest)
 	step.At = at
 	s.Steps = append(s.Steps, step)
@@ -252,6 +265,7 @@ func parseRequest(action, text string) (wire.Request, error) {
 		return nil, unknownWord("action or option", action,
 			slices.Concat([]string{"loses", "timeout", "slow", "size", "replays", "attempt"}, wire.Actions(), wire.TopicActions()), strings.Clone)
 	}
+
 	if err := json.Unmarshal([]byte(text), inspect.WithPositions(req), json.RejectUnknownMembers(true)); err != nil {
 		return nil, fmt.Errorf("%s %s: %w", action, text, explainJSON(err))
 	}
@@ -300,6 +314,7 @@ func validateRequest(req wire.Request) error {
 		page.After, page.Size = page.NextToken, wire.Int(page.Size.Or(wire.TopicPageSize))
 		return nil
 	}
+
 	switch r := req.(type) {
 	case *wire.DiscardRequest:
 		req, _ = mapHandles(r, func(id string) (string, bool) {
@@ -321,6 +336,7 @@ func validateRequest(req wire.Request) error {
 			return nil
 		}
 	}
+
 	if err := wire.Validate(req); err != nil {
 		return err
 	}

@@ -89,6 +89,7 @@ func (p *Plan) onlyUsedQueues() {
 	if p.work.queues = p.work.queues[:min(1, len(p.work.queues))]; len(used) > 0 {
 		p.work.queues = used
 	}
+
 	isLoad := func(s Step) bool { return s.Size > 0 || p.load.has(s.Request.Resource().Key()) }
 	if !slices.ContainsFunc(p.Script.Steps, isLoad) {
 		p.load, p.cluster.budget, p.link.Narrow = loadPlan{}, 0, 0
@@ -123,6 +124,7 @@ func (p *Plan) oneShard() {
 func (p *Plan) laterShards(n int) {
 	c := &p.cluster
 	c.shards, c.later = c.first()+min(n, c.later), min(n, c.later)
+
 	for i := range p.Script.Faults {
 		e := &p.Script.Faults[i]
 		if e.Count = min(e.Count, c.shards); e.Shard != node.ControlShard {
@@ -137,6 +139,7 @@ func (p *Plan) onlyNodes(stay ...node.NodeID) {
 	if c := &p.cluster; c.spares > 0 || c.nodes <= len(stay) || c.placement.replicas > len(stay) || int(slices.Max(stay)) > c.nodes {
 		return
 	}
+
 	number := func(old node.NodeID) node.NodeID { return node.NodeID(slices.Index(stay, old) + 1) }
 	for i := range p.Script.Steps {
 		s := &p.Script.Steps[i]
@@ -147,12 +150,14 @@ func (p *Plan) onlyNodes(stay ...node.NodeID) {
 			s.Node = node.NodeID(1 + i%len(stay))
 		}
 	}
+
 	var faults []FaultEvent
 	for _, e := range p.Script.Faults {
 		if e.onlyNodes(number, stay) {
 			faults = append(faults, e)
 		}
 	}
+
 	p.cluster.old, p.core = renumbered(p.cluster.old, number), renumbered(p.core, number)
 	p.Script.Faults, p.cluster.nodes = faults, len(stay)
 	if p.checkCore() != nil {
@@ -172,10 +177,12 @@ func (e *FaultEvent) onlyNodes(number func(node.NodeID) node.NodeID, stay []node
 		e.Times = times
 		return true
 	}
+
 	if e.Kind == faultAddShards || e.Kind == faultBackup { // any node can run them
 		e.Node = max(1, number(e.Node))
 		return true
 	}
+
 	if e.Node = number(e.Node); e.Node == 0 || (e.Kind.betweenNodes && len(stay) < 3) {
 		return false
 	}
@@ -184,6 +191,7 @@ func (e *FaultEvent) onlyNodes(number func(node.NodeID) node.NodeID, stay []node
 			return false
 		}
 	}
+
 	e.Side = renumbered(e.Side, number)
 	return true
 }
@@ -207,6 +215,7 @@ func (p *Plan) onlyClients() {
 			busy = append(busy, c)
 		}
 	}
+
 	for i := range p.Script.Steps {
 		p.Script.Steps[i].Client = slices.Index(busy, p.Script.Steps[i].Client)
 	}
@@ -234,6 +243,7 @@ func (p *Plan) noSpares() {
 	p.Script.Faults = slices.DeleteFunc(p.Script.Faults, func(e FaultEvent) bool {
 		return slices.Contains(memberFaults, e.Kind) || int(max(e.Node, e.Peer)) > nodes
 	})
+
 	for i := range p.Script.Faults {
 		e := &p.Script.Faults[i]
 		if e.Kind.everyone && len(e.Times) > nodes {
@@ -241,6 +251,7 @@ func (p *Plan) noSpares() {
 		}
 		e.Side = slices.DeleteFunc(slices.Clone(e.Side), func(id node.NodeID) bool { return int(id) > nodes })
 	}
+
 	for i := range p.Script.Steps {
 		if s := &p.Script.Steps[i]; int(s.Node) > nodes {
 			s.Node = node.NodeID(1 + i%nodes)
@@ -256,6 +267,7 @@ func (s *Step) Simpler() []Step {
 		simplify(&less)
 		list = append(list, less)
 	}
+
 	for _, l := range losses {
 		if s.Loses&l.way != 0 {
 			add(func(less *Step) { less.Loses &^= l.way })
@@ -270,6 +282,7 @@ func (s *Step) Simpler() []Step {
 	if s.Size != 0 {
 		add(func(less *Step) { less.Size = 0 })
 	}
+
 	for _, req := range simplerRequests(s.Request) {
 		add(func(less *Step) { less.Request = req })
 	}
@@ -286,12 +299,14 @@ func simplerRequests(req wire.Request) []wire.Request {
 	if json.Unmarshal([]byte(inspect.JSON(req)), &whole) != nil {
 		return nil
 	}
+
 	offer := func() {
 		simpler, err := parseRequest(req.Action(), inspect.JSON(whole))
 		if err == nil && inspect.JSON(simpler) != inspect.JSON(req) {
 			list = append(list, simpler)
 		}
 	}
+
 	var visit func(part any, put func(any))
 	visit = func(part any, put func(any)) {
 		switch part := part.(type) {
@@ -322,6 +337,7 @@ func simplerRequests(req wire.Request) []wire.Request {
 			}
 		}
 	}
+
 	visit(whole, func(any) {})
 	return list
 }

@@ -188,6 +188,7 @@ func parsePlan(text string, lines map[any]int) (Plan, error) {
 	if header = strings.TrimSpace(header); header != planHeader && header != firstPlanHeader && header != shortPlanHeader {
 		return p, fmt.Errorf("line 1 is %.40q, want %q or %q", header, planHeader, shortPlanHeader)
 	}
+
 	var words []string
 	number, inScript := 1, false
 	for line := range strings.Lines(rest) {
@@ -211,6 +212,7 @@ func parsePlan(text string, lines map[any]int) (Plan, error) {
 			words = append(words, keyword(pair[0]), pair[1])
 		}
 	}
+
 	settings := p.settings()
 	for i, s := range settings {
 		if text, ok := shortPlanDefaults[s.name]; ok && header == shortPlanHeader {
@@ -220,12 +222,14 @@ func parsePlan(text string, lines map[any]int) (Plan, error) {
 			settings[i] = omitEmpty(s)
 		}
 	}
+
 	if header == firstPlanHeader {
 		settings = append(settings, omitEmpty(duration("backups", &p.backups, 0, longest)))
 	}
 	if err := parseSettings(settings, words); err != nil {
 		return p, err
 	}
+
 	if header == firstPlanHeader && p.cluster.later < p.cluster.shards {
 		p.Script.Faults, p.backups = append(p.Script.Faults, p.adminSteps()...), 0
 	}

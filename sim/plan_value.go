@@ -159,6 +159,7 @@ func parseSettings(all []setting, words []string) error {
 			return lineError{err, settingAt(i)}
 		}
 	}
+
 	var missing []string
 	for _, s := range all {
 		if !given[s.name] && !s.omitEmpty {

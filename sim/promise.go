@@ -166,6 +166,7 @@ func checkMemberPromises(w *World) {
 	empty := newRegistryPromise[node.NodeID](w, "it was emptied")
 	active := newRegistryPromise[node.NodeID](w, "it was undrained")
 	leaving, undrained := newRegistryPromise[node.NodeID](w, "it has had no undrain, and began to leave"), map[node.NodeID]bool{}
+
 	w.on.memberCommand.Subscribe(func(c memberCommand) {
 		succeeded := c.ended && c.err == nil && !w.disaster.running
 		switch c.name {
@@ -183,6 +184,7 @@ func checkMemberPromises(w *World) {
 			active.follow(c.id, succeeded && !c.machine.retired)
 		}
 	})
+
 	empty.probeNewGroups(probeGroupWhileEmpty)
 	for _, pr := range []*promise[node.NodeID]{removed, empty} {
 		enforce(pr, &w.on.RegistryChanged, func(id node.NodeID, _ time.Duration, _ *controller.Registry) string { return w.unlessRemoved(id) })
@@ -194,7 +196,9 @@ func checkMemberPromises(w *World) {
 			return ""
 		})
 	}
+
 	enforce(active, &w.on.RegistryChanged, func(id node.NodeID, _ time.Duration, _ *controller.Registry) string { return w.unlessActive(id) })
+
 	// A command fails if its node becomes active too early, so this promise begins in the registry. A delayed undrain may arrive at any time.
 	enforce(leaving, &w.on.RegistryChanged, func(id node.NodeID, _ time.Duration, r *controller.Registry) string {
 		if r.Is(id, controller.Active) {
@@ -207,6 +211,7 @@ func checkMemberPromises(w *World) {
 			leaving.follow(n.ID, n.State == controller.Leaving && !undrained[n.ID] && !w.disaster.running)
 		}
 	})
+
 	enforce(removed, &w.on.readiness, func(id node.NodeID, since time.Duration, e readiness) string {
 		switch from := e.began - removalNoticed; {
 		case e.machine.marker.Node != id || from < since:
@@ -227,6 +232,7 @@ func checkFencing(w *World) {
 	type fence struct{ survivor, lost node.NodeID }
 	const origin = "sqsd recover had fenced it"
 	lost, fenced := newRegistryPromise[node.NodeID](w, origin), newPromise[fence](w, model.Durable, origin)
+
 	w.on.fenced.Subscribe(func(e fencing) {
 		for _, id := range e.lost {
 			lost.begin(id)
@@ -235,6 +241,7 @@ func checkFencing(w *World) {
 			}
 		}
 	})
+
 	enforce(lost, &w.on.MembersChanged, func(id node.NodeID, _ time.Duration, e event.Members) string {
 		if !e.Before.IsEmpty() && !e.Before.IsMember(id) && e.After.IsVoter(id) {
 			return fmt.Sprintf("node %d became a voter of %v", id, model.Shard(e.Shard))

@@ -40,9 +40,11 @@ func checkLeaderPromises(w *World, lowOnSpace, stopping *promise[*process]) {
 		drained:   newBootPromise(w, model.Live, "it was drained"),
 		undrained: newBootPromise(w, model.Live, "it was started or undrained"),
 	}
+
 	l.followCommands()
 	l.followGroups()
 	l.drained.probeNewGroups(probeGroupInDrain)
+
 	enforce(l.drained, &w.on.Advanced, func(p *process, _ time.Duration, e event.Progress) string {
 		if e.Machine == p.id && !e.Status.Drained {
 			return fmt.Sprintf("node %d does not avoid the leadership of %v", p.id, model.Shard(e.Shard))
@@ -55,6 +57,7 @@ func checkLeaderPromises(w *World, lowOnSpace, stopping *promise[*process]) {
 		}
 		return ""
 	})
+
 	enforce(stopping, &w.on.RaftSent, func(p *process, since time.Duration, m event.RaftMessage) string {
 		campaigns := m.Kind == raftpb.MsgPreVote || (m.Kind == raftpb.MsgVote && m.Transfer)
 		if campaigns && m.Machine == p.id && w.Now() > since+w.plan.cluster.tick && w.wasFaultless([]*process{p}, since) {
@@ -62,6 +65,7 @@ func checkLeaderPromises(w *World, lowOnSpace, stopping *promise[*process]) {
 		}
 		return ""
 	})
+
 	for _, pr := range []*promise[*process]{l.drained, lowOnSpace, stopping} {
 		enforce(pr, &w.on.Advanced, l.unlessYielded)
 		enforce(pr, &w.on.RaftSent, l.unlessSpared)
@@ -76,21 +80,25 @@ func (l *leaderPromises) followCommands() {
 			promises[drain].begin(p)
 		}
 	}
+
 	w.on.Opened.Subscribe(func(machine node.NodeID) { begin(w.machine(machine), false, w.machine(machine).startedAt) })
 	w.on.memberCommand.Subscribe(func(c memberCommand) {
 		if c.name == "remove" || c.name == "empty" {
 			return
 		}
+
 		p, q := c.machine, drainRequest{c.machine, c.name == "drain"}
 		if l.requests[q] == nil {
 			l.requests[q] = &requestRecord{}
 		}
 		r := l.requests[q]
+
 		if !c.ended {
 			r.running++
 			promises[!q.drain].end(p)
 			return
 		}
+
 		r.running, r.endedAt = r.running-1, w.Now()
 		if c.name == "end drain" && l.mayArrive(drainRequest{p, true}) { // the simulator's own reset does not fence requests
 			return
@@ -107,6 +115,7 @@ func (l *leaderPromises) mayArrive(q drainRequest) bool {
 	if r == nil {
 		return false
 	}
+
 	last := r.endedAt + w.plan.promptness()
 	if !w.plan.faultFree {
 		last += lateRequest
@@ -136,6 +145,7 @@ func (l *leaderPromises) checkTargetRuns(leader, to *process, group node.ShardID
 	if !w.faults.stopped || from < w.faults.healedAt+lateRequest || to == nil || to.isRunning() || to.silentSince > from {
 		return
 	}
+
 	if leader.healed && !leader.staysFaulty && l.wasWilling(leader, from) && !leader.daemon.Fitness.IsSlow(leader.marker.Node) &&
 		w.causes.votersSince(group) < from && w.plan.link.Bandwidth == 0 && leader.resumedAt < from { // a pause delays frames too
 		w.findings.Tolerable(model.Live, "",
@@ -156,14 +166,17 @@ func (l *leaderPromises) unlessYielded(p *process, since time.Duration, e event.
 	if e.Machine != p.id || !e.Status.Leading {
 		return ""
 	}
+
 	w, g := l.world, &l.groups[e.Shard]
 	from := w.Now() - w.plan.failover()
 	if c := &w.plan.cluster; g.transfers > 0 {
 		from -= 3 * time.Duration(c.electionTicks) * c.tick << min(g.transfers, 3)
 	}
+
 	if from < max(since, g.electedAt, g.changedAt) || len(e.Status.Members.Voters) == 1 || !w.wasConnected(e.Shard, from) {
 		return ""
 	}
+
 	voters := w.having(int(e.Shard))
 	if i := slices.IndexFunc(voters, func(q *process) bool { return l.wasWilling(q, from) }); i >= 0 {
 		return fmt.Sprintf("node %d has not handed %v over to node %d for %v", p.id, model.Shard(e.Shard), voters[i].id, w.Now()-from)

@@ -25,6 +25,7 @@ import (
 
 func checkProhibitions(w *World) {
 	on, removals := &w.on, followRemovals(w)
+
 	forbid(w, &on.RaftSent, model.Durable, unsyncedResponse)
 	forbid(w, &on.RaftSent, model.Durable, conflictingTail)
 	forbid(w, &on.RaftSent, model.Live, uselessCampaign)
@@ -63,6 +64,7 @@ func (w *World) syncedLog(shard node.ShardID, id node.MemberID) *store.Log {
 	if p == nil || p.marker.Node != id.Node() || (p.loss != nil && !p.loss.rejoined) {
 		return nil
 	}
+
 	l, found, err := store.OpenLog(shard, withoutEntries{p.disk.Log.Durable()}, 0, node.NextFormat)
 	if !found || err != nil || l.Meta().Member > id {
 		return nil
@@ -100,6 +102,7 @@ func unsyncedResponse(w *World, m event.RaftMessage) string {
 	if m.Reject || (!isVote && (m.Kind != raftpb.MsgAppResp || m.Index%8 != 0)) {
 		return ""
 	}
+
 	var what string
 	switch l := w.syncedLog(m.Shard, m.From); {
 	case l == nil, l.HardState().GetTerm() > m.Term:
@@ -113,6 +116,7 @@ func unsyncedResponse(w *World, m event.RaftMessage) string {
 	default:
 		return ""
 	}
+
 	return fmt.Sprintf("node %d responded in term %d of %v before %s was on stable storage", m.Machine, m.Term, model.Shard(m.Shard), what)
 }
 
@@ -145,6 +149,7 @@ func balancingDuringSnapshot(w *World, e event.Probe) string {
 	if e.Name != node.ProbeLeadershipToPreferred {
 		return ""
 	}
+
 	p := w.machine(e.Machine)
 	s := p.member(int(e.Shard)).replica.Status()
 	i := slices.IndexFunc(s.Lags, func(l node.Lag) bool { return l.CatchUp != nil && l.CatchUp.Snapshot })
@@ -165,6 +170,7 @@ func unthrottledSnapshot(w *World, e event.Snapshot) string {
 	if a == nil || !a.throttled || a.snapshots != 1 || a.absent.replica(a.shard) != e.Replica || w.plan.cluster.chunk > 2*backlogBody {
 		return ""
 	}
+
 	isDown := func(p *process) bool { return !p.open }
 	least := min(slowCopy/4, 4*a.longestPause) // the backlog has eight chunks
 	if took := w.Now() - a.absent.startedAt; took < least && !slices.ContainsFunc(w.having(a.shard), isDown) {
@@ -181,10 +187,12 @@ func removalBeforeCatchUp(w *World, e event.Change) string {
 	if e.Kind != node.RemoveMember || !s.Members.IsVoter(e.Member.Node()) || s.Applied <= farBehind {
 		return ""
 	}
+
 	current := slices.DeleteFunc(slices.Clone(s.Members.Voters), func(id node.NodeID) bool {
 		isBehind := w.lacksEntry(e.Shard, s.Members.ID(id), s.Applied-farBehind, anyTerm)
 		return id == e.Member.Node() || (isBehind && !w.causes.hadNoSpace(w.byNode(id)))
 	})
+
 	if len(current) >= check.Quorum(len(s.Members.Voters)-1) {
 		return ""
 	}
@@ -246,6 +254,7 @@ func followRemovals(w *World) *removals {
 	var all removals
 	var applied [groupIDs]uint64
 	w.on.GroupAdvanced.Subscribe(func(e event.Progress) { applied[e.Shard] = e.Status.Applied })
+
 	w.on.MembersChanged.Subscribe(func(e event.Members) {
 		if e.Before.IsEmpty() {
 			all[e.Shard] = map[node.MemberID]removal{}
@@ -265,6 +274,7 @@ func (all *removals) unlessSynced(w *World, by event.Replica, act string, id nod
 		l := w.syncedLog(by.Shard, r.left.ID(voter))
 		return l != nil && l.HardState().GetCommit() <= r.after && w.byNode(voter).startedAt < r.at // a start also reads it from the state
 	})
+
 	if !found || len(know) >= check.Quorum(len(r.left.Voters)) || w.disaster.running {
 		return ""
 	}

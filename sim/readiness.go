@@ -82,6 +82,7 @@ func (b *balancer) check(p *process) {
 			w.After(b.note(p, err), func() { b.check(p) })
 		}
 	}
+
 	switch {
 	case p.retired:
 		b.servers[p.id-1] = server{}
@@ -94,6 +95,7 @@ func (b *balancer) check(p *process) {
 			if err := p.daemon.Live(); err != nil && !p.paused && p.resumedAt < began && !p.hasFailedReplica() {
 				w.findings.Tolerable(model.Live, "", "node %d is running, but fails its liveness check: %v", p.id, err)
 			}
+
 			err := p.daemon.Ready("balancer")
 			w.on.readiness.Publish(readiness{p, began, err})
 			if err == nil && !p.wasReady {
@@ -102,6 +104,7 @@ func (b *balancer) check(p *process) {
 			}
 			end(err)
 		})
+
 		w.After(checkTimeout, func() {
 			if !ended && p.alive && p.boot == boot && p.silentSince < began && !p.paused && p.resumedAt < began {
 				w.findings.Tolerable(model.Live, "", "node %d is running, but does not respond to health checks", p.id)
@@ -133,6 +136,7 @@ func (b *balancer) note(p *process, err error) time.Duration {
 		s.failures = min(s.failures+1, checksToFall)
 		s.up = s.up && s.failures < checksToFall
 	}
+
 	if *s != before {
 		w.Trace.Hash(engine.KindHealth, uint64(p.id), uint64(s.failures))
 		text := "ready"
@@ -146,6 +150,7 @@ func (b *balancer) note(p *process, err error) time.Duration {
 		}
 		w.record(e)
 	}
+
 	if before.up && !s.up {
 		w.probe(probeMarkedDown)
 		w.After(0, func() { w.clients.disconnect(p, err) })
@@ -182,6 +187,7 @@ func checkReadiness(w *World) {
 		checkReplicatedFirst(w, w.machine(machine))
 		ready.begin(w.machine(machine))
 	})
+
 	enforce(ready, &w.on.readiness, unlessReady)
 	checkReasons(w)
 	w.on.readiness.Subscribe(checkKeepsConnections)
@@ -198,6 +204,7 @@ func unlessReady(p *process, _ time.Duration, e readiness) string {
 	if e.machine != p || e.err == nil || p.stopping {
 		return ""
 	}
+
 	w, from := p.world, e.began-calmTime
 	n := w.seen.Registry.Latest.Node(p.marker.Node)
 	isRecent := func(c *cause) bool {
@@ -206,6 +213,7 @@ func unlessReady(p *process, _ time.Duration, e readiness) string {
 	if n == nil || w.plan.cluster.moving > 0 || slices.ContainsFunc(w.causes.all, isRecent) {
 		return ""
 	}
+
 	for shard := range w.shards() {
 		ledThen := func(l leadership) bool { return l.from < from && from < l.to } // without a fault, only a transfer can have ended it
 		if w.seen.Members.Of[shard].IsVoter(n.ID) && slices.ContainsFunc(w.causes.shards[shard].leaders, ledThen) &&
@@ -232,12 +240,14 @@ func checkKeepsConnections(e readiness) {
 	if e.err == nil || !p.wasReady || strings.Contains(e.err.Error(), "this node") || !strings.Contains(e.err.Error(), "no leader") {
 		return
 	}
+
 	reached := 1
 	for _, c := range p.transport.outgoing {
 		if c.peer != nil {
 			reached++
 		}
 	}
+
 	hasNoReplica := func(m *member) bool { return m.status.Members.IsEmpty() }
 	known := len(p.transport.table.Candidates()) + 1 // the transport dials a new node only once its address is durable
 	if reached >= check.Quorum(known) && slices.ContainsFunc(p.members, hasNoReplica) &&
@@ -255,6 +265,7 @@ func isCutOff(p *process, since time.Duration) bool {
 			return false
 		}
 	}
+
 	isAlone := func(m *member) bool { return len(m.status.Members.Voters) < 2 }
 	isStalled := func(c *cause) bool { return c.at == p && c.peer == nil && c.kind() != lagging && c.to >= since }
 	return !slices.ContainsFunc(p.members, isAlone) && !slices.ContainsFunc(w.causes.all, isStalled)
@@ -266,6 +277,7 @@ func checkReplicatedFirst(w *World, p *process) {
 	if n == nil || w.leavers.asked[n.ID] || p.boot > 1 || !w.plan.faultFree || w.plan.cluster.placement.replicas > 0 {
 		return
 	}
+
 	for shard, m := range w.seen.Members.Of[:w.plan.cluster.first()] {
 		if !m.IsVoter(n.ID) {
 			w.findings.Unavailable("", "the new node %d is ready before it votes in %v", p.id, model.Shard(shard))
@@ -286,12 +298,14 @@ func checkShutdowns(w *World) *promise[*process] {
 		// One of two other voters may be about to leave.
 		stopping.follow(p, slices.ContainsFunc(p.members, func(m *member) bool { return len(m.status.Members.Voters) > 2 }))
 	})
+
 	failed := map[*process]int{} // consecutive failed checks
 	w.on.readiness.Subscribe(func(e readiness) {
 		if failed[e.machine]++; e.err == nil {
 			failed[e.machine] = 0
 		}
 	})
+
 	enforce(stopping, &w.on.readiness, func(p *process, since time.Duration, e readiness) string {
 		if e.machine == p && e.err == nil && e.began > since+w.plan.cluster.tick && w.wasFaultless([]*process{p}, since) {
 			return fmt.Sprintf("node %d is ready", p.id)
@@ -304,6 +318,7 @@ func checkShutdowns(w *World) *promise[*process] {
 		}
 		return ""
 	})
+
 	w.on.Leaving.Subscribe(func(machine node.NodeID) {
 		p := w.machine(machine)
 		p.after(w.plan.failover(), func() { checkPollsEnded(w, p) })
@@ -332,6 +347,7 @@ func checkFirstReady(w *World, p *process) {
 			!w.seen.Members.Of[shard].IsVoter(p.marker.Node) {
 			continue
 		}
+
 		if l := leaders[len(leaders)-1]; l.to == engine.Forever && l.from < p.startedAt && w.causes.latest[l.at.id-1] < p.startedAt-beatTimeout &&
 			w.Now() < p.startedAt+beatTimeout {
 			w.findings.Unavailable("", "node %d became ready before its replica of %v had found the leader", p.id, model.Shard(shard))

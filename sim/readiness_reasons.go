@@ -60,6 +60,7 @@ func checkReasons(w *World) {
 	w.on.Started.Subscribe(func(e event.Start) {
 		all[e.Machine-1] = &readyRecord{process: w.machine(e.Machine), all: all, startRecord: newStartRecord(w), unreadyAt: w.Now()}
 	})
+
 	noteMember := func(e event.Progress) { all[e.Machine-1].groups[e.Shard].isMember = isMember(e.Status) }
 	w.on.ReplicaOpened.Subscribe(noteMember)
 	w.on.Advanced.Subscribe(noteMember)
@@ -70,6 +71,7 @@ func checkReasons(w *World) {
 		}
 		r.followStart(s)
 	})
+
 	w.on.readiness.Subscribe(func(e readiness) { all[e.machine.id-1].judge(e) })
 }
 
@@ -86,11 +88,13 @@ func (r *readyRecord) judge(e readiness) {
 		}
 		return
 	}
+
 	for _, u := range unreadyReasons {
 		if u.must != nil && r.open && u.must(r) {
 			w.findings.Unavailable("", "node %d is ready, but must report: %s", r.id, u.prefix)
 		}
 	}
+
 	if r.firstReady == 0 {
 		r.firstReady = w.Now()
 		r.checkSignal(r.openedAt)
@@ -106,6 +110,7 @@ func (r *readyRecord) noteConnections() {
 			}
 		}
 	}
+
 	if reached == 0 {
 		r.aloneAt = now
 	} else {
@@ -203,6 +208,7 @@ func (r *readyRecord) knowsNoLeader() bool {
 		}
 		hadLeader = hadLeader || slices.ContainsFunc(w.causes.shards[shard].leaders, func(l leadership) bool { return l.to >= since })
 	}
+
 	isBetter := func(q *readyRecord) bool {
 		return q.hasServedSince(since) && r.reaches(q.process, since) && q.isWhole(since)
 	}
@@ -226,6 +232,7 @@ func (r *readyRecord) mayBePartitioned() bool {
 
 func (r *readyRecord) isPartitioned() bool {
 	w, since := r.world, r.began-partitionNoticed-3*time.Second // each round of gossip may wait for a silent peer
+
 	isCut := func(l leadership) bool {
 		link := w.network.link(l.at.id, r.id)
 		return l.from < since && l.to > w.Now() && link.Blocked && link.BlockedSince < since
@@ -233,6 +240,7 @@ func (r *readyRecord) isPartitioned() bool {
 	if !slices.ContainsFunc(w.causes.shards[:w.shards()], func(s shardRecord) bool { return slices.ContainsFunc(s.leaders, isCut) }) {
 		return false
 	}
+
 	return r.hasRunSince(since) && slices.ContainsFunc(r.all, func(q *readyRecord) bool {
 		return q.hasServedSince(since) && q.incompleteAt < since && q.isWhole(since) && r.reaches(q.process, since)
 	})

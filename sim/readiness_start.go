@@ -41,6 +41,7 @@ func (r *readyRecord) followStart(s *node.Status) {
 	if (s.Applied < w.causes.shards[s.Shard].committed || s.Diverged) && w.seen.Members.Of[s.Shard].IsMember(r.marker.Node) {
 		r.behindAt = w.Now()
 	}
+
 	if !r.signalled && r.open && r.daemon.Starting() == nil {
 		r.signalled = true
 		r.checkSignal(max(r.openedAt, w.Now()-stallTime-checkEvery))
@@ -57,11 +58,13 @@ func (r *readyRecord) checkSignal(since time.Duration) {
 		(w.Now() > r.startedAt+spaceTime/2 && !r.hadSpace(r.startedAt)) {
 		return
 	}
+
 	for _, g := range w.groups() {
 		m, has := w.seen.Members.Of[g], max(r.status(g).Last, r.status(g).Applied)
 		if !m.IsVoter(id) || has >= r.missed[g] || w.causes.votersSince(node.ShardID(g)) >= r.startedAt {
 			continue
 		}
+
 		peers := slices.DeleteFunc(w.having(g), func(q *process) bool { return q == r.process || !w.wasSteady(r.process, q, since) })
 		isServing := func(q *process) bool { return q.wasReady && r.all[q.id-1].firstReady < since }
 		hasMissed := func(q *process) bool { return q.status(g).Applied >= r.missed[g] }
@@ -92,6 +95,7 @@ func (r *readyRecord) hasNothingToAwait() bool {
 	if !r.hasRunSince(since) || max(r.behindAt, w.verdicts.history.changedAt) > since || r.mayBeRemoved() {
 		return false
 	}
+
 	serves := false
 	for _, g := range w.groups() {
 		m := w.seen.Members.Of[g]

@@ -59,6 +59,7 @@ func (s *readings) read(p *process, shard int) {
 	if status.Failed != nil {
 		return
 	}
+
 	sum, queues := replica.Total()
 	r := model.Reading{
 		Node: uint64(p.id),
@@ -66,6 +67,7 @@ func (s *readings) read(p *process, shard int) {
 		Sum:  figures(&sum.Status), Tasks: replica.MoveTasks(), FanOut: model.FanOutCounts(status.FanOut),
 		Subscriptions: inspect.ModelSubscriptions(replica.Topics("", math.MaxInt)),
 	}
+
 	for _, q := range replica.Queues("", math.MaxInt) {
 		r.Queues = append(r.Queues, model.QueueReading{
 			Name: q.Name, Status: figures(&q.Status), Next: q.Next, Oldest: replica.Oldest(q.Name), Retention: q.Retention,
@@ -73,6 +75,7 @@ func (s *readings) read(p *process, shard int) {
 			Rate: q.Rate, MaxInFlight: q.MaxInFlight, Throttled: q.Throttled,
 		})
 	}
+
 	if len(r.Queues) != queues {
 		engine.Violate(model.Linearizable, "", "node %d has %d queues in shard %d but lists %d", p.id, queues, shard, len(r.Queues))
 	}
@@ -110,9 +113,11 @@ func checkGathered(w *World) {
 	if !w.plan.work.unusual {
 		return
 	}
+
 	want, applied := leadersOverview(w)
 	most := oneOf(w.readings.random, 1, 2, 1000, 1000)
 	want.queues = want.queues[:min(most, len(want.queues))]
+
 	done := false
 	w.operator.try("queue list", commandTimeout, func(ctx context.Context, at *process) error {
 		since := w.Now()
@@ -142,6 +147,7 @@ func gatherOverview(ctx context.Context, at *process, most int) (o overview, err
 			queues[i].Oldest = oldest[i]
 		}
 	}
+
 	topics, topicsErr := g.Topics(ctx)
 	tasks, tasksErr := g.MoveTasks(ctx)
 	o.add(queues, topics, tasks)
@@ -156,11 +162,13 @@ func leadersOverview(w *World) (o overview, applied []uint64) {
 		if i < 0 {
 			return o, nil
 		}
+
 		leader := w.processes[i].members[shard].replica
 		isBehind := func(p *process) bool { return p.status(shard).Applied < leader.Status().Applied }
 		if slices.ContainsFunc(w.having(shard), isBehind) {
 			return o, nil
 		}
+
 		queues := leader.Queues("", math.MaxInt)
 		for i := range queues {
 			queues[i].Shard, queues[i].Oldest = node.ShardID(shard), leader.Oldest(queues[i].Name)
@@ -168,6 +176,7 @@ func leadersOverview(w *World) (o overview, applied []uint64) {
 		o.add(queues, leader.Topics("", math.MaxInt), leader.MoveTasks())
 		applied = append(applied, leader.Status().Applied)
 	}
+
 	slices.Sort(o.queues)
 	slices.Sort(o.topics)
 	return o, applied

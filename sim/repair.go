@@ -41,12 +41,14 @@ func repairPhase(w *World) {
 	if w.screen.isSet() {
 		return
 	}
+
 	r := engine.NewRandom(w.plan.environment(), "repairs")
 	for range offline.Repairs {
 		if sound := w.sound(); len(sound) > 0 && !membersChanged(w) { // a repair rejects a log in which members change
 			checkRepair(w, oneOf(r, sound...), r)
 		}
 	}
+
 	checkExport(w, r)
 	if w.backups.latest != nil {
 		checkCorruptBackup(w.backups.latest, r)
@@ -74,6 +76,7 @@ func checkRepair(w *World, p *process, r engine.Random) {
 	if len(p.members) < w.shards() || !store.HasShard(p.disk.Log.Durable(), node.ShardID(w.shards()-1)) {
 		return
 	}
+
 	config := p.repairConfig()
 	log, made := p.disk.Log.Durable().Clone(), offline.Store{Content: memdisk.New()}
 	old := &holed{Content: p.disk.State.Durable().Clone()}
@@ -81,12 +84,14 @@ func checkRepair(w *World, p *process, r engine.Random) {
 		first := r.Between(0, 999)
 		old.holes = append(old.holes, simdisk.NewCorruption(old.Content, first, min(1000, first+oneOf(r, 1, 10, 100))))
 	}
+
 	hit, aside, err := rebuildState(p, log, old, made)
 	p.printf("repairs its state: %d unreadable ranges, affected %+v, error %v", len(old.holes), hit, err)
 	if errors.Is(err, disk.ErrCorrupt) && old.gaps > 0 {
 		w.probe(probeRepairImpossible)
 		return
 	}
+
 	var all []*queue.Machine
 	for shard := 0; shard < len(p.members) && err == nil; shard++ {
 		var m *queue.Machine
@@ -99,12 +104,14 @@ func checkRepair(w *World, p *process, r engine.Random) {
 	if err != nil {
 		engine.Violate(model.NoSilentCorruption, "", "cannot repair the state of node %d: %v", p.id, err)
 	}
+
 	repair := model.Repair{SetAside: aside, Unreadable: old.bodies(), Checkpoints: old.checkpoints(log, len(all))}
 	if repair.Backup, err = readMachines(all); err != nil {
 		engine.Violate(model.AtomicMoves, "", "the repaired state of node %d has duplicate or missing messages: %v", p.id, err)
 	}
 	checkNothingDestroyed(config, log, old, &repair, len(all))
 	checkReportedLosses(p, old, log, hit)
+
 	for shard, m := range all {
 		at, isCurrent := p.positionOf(shard, m)
 		if !isCurrent {
@@ -112,9 +119,11 @@ func checkRepair(w *World, p *process, r engine.Random) {
 		}
 		repair.Barrier = append(repair.Barrier, at)
 	}
+
 	if len(hit) > 0 {
 		offline.CheckCorruptExport(config, log, old, offline.Repaired{Shards: all, Affected: hit, SetAside: aside}, w.seen.Log.Commands[:])
 	}
+
 	repair.Barrier = w.plan.withAllShards(repair.Barrier)
 	for _, d := range hit {
 		if d.Found || strings.HasPrefix(d.Queue, "#") {
@@ -122,6 +131,7 @@ func checkRepair(w *World, p *process, r engine.Random) {
 		}
 		repair.Affected = append(repair.Affected, model.AffectedQueue{Name: d.Queue, Ambiguous: d.IsAmbiguous()})
 	}
+
 	w.probe(probeRepaired)
 	if old.gaps > 0 {
 		w.on.reporting.Subscribe(func(r *Report) { r.History.Repairs = append(r.History.Repairs, repair) })
@@ -193,6 +203,7 @@ func (h *holed) checkpoints(log disk.Reader, shards int) map[uint32]model.Checkp
 		if err != nil || meta.Index <= meta.FirstApplied().Index {
 			continue
 		}
+
 		intact := store.NewReadOnlyState(h.Content, shard, meta.Generation)
 		corrupt := store.NewReadOnlyState(&holed{Content: h.Content, holes: h.holes}, shard, meta.Generation) // counts its own gaps
 		applied, err := intact.LoadApplied(node.NextFormat)
@@ -204,6 +215,7 @@ func (h *holed) checkpoints(log disk.Reader, shards int) map[uint32]model.Checkp
 			}
 			return true
 		}))
+
 		if err != nil {
 			engine.Violate(model.NoSilentCorruption, "", "cannot read the intact state of shard %d: %v", shard, err)
 		}
@@ -240,20 +252,24 @@ func checkNothingDestroyed(config node.Config, log disk.Reader, old *holed, repa
 	for _, m := range slices.Concat(repair.Messages, repair.SetAside) {
 		kept[m.Body] = true
 	}
+
 	for shard := range node.ShardID(shards) {
 		if _, ok := repair.Checkpoints[uint32(shard)]; !ok {
 			continue
 		}
+
 		config.Shard = shard
 		meta, _ := store.ReadLogMeta(log, shard, config.Format) // the repair has read it
 		s := store.NewReadOnlyState(old, shard, meta.Generation)
 		if affected, _ := queue.Repair(s, config.Machine(nil), func() {}); len(affected) == 0 {
 			continue
 		}
+
 		m, _ := queue.Open(s, config.Machine(nil)) // the repair has opened it
 		if m.Copying() != "" {                     // a backup lists a migrating queue only in its new shard
 			continue
 		}
+
 		for _, name := range m.Summary().Queues {
 			new(queue.Backup).Queue(m, name, func(saved *queue.BackupMessage) bool {
 				if !kept[saved.Body] {
@@ -271,6 +287,7 @@ func checkBusyRepairs(w *World) {
 	if w.screen.isSet() {
 		return
 	}
+
 	r, left, saved := engine.NewRandom(w.plan.environment(), "busy repairs"), 2*offline.Repairs, false
 	next := r.Duration(0, w.plan.Chaos)
 	w.on.StateSaved.Subscribe(func(event.StateWrite) { saved = true })
@@ -317,14 +334,17 @@ func checkBusyRepair(p *process, config node.Config, r engine.Random) {
 	if isMissing(err) {
 		return
 	}
+
 	open := func() *store.State { return store.NewReadOnlyState(old.Content, shard, meta.Generation) }
 	if applied, err := open().LoadApplied(config.Format); isMissing(err) || applied.Index < meta.Index {
 		return // it is installing a snapshot
 	}
+
 	offline.CheckCheckpoint(offlineRun(p.world, shard), config, open, r, eventStream(p.world, "interrupted moves"))
 	if meta.Index == meta.FirstApplied().Index {
 		return // a repair ignores the state if it has the whole log
 	}
+
 	prefix, n, i := store.GenerationPrefix(shard, meta.Generation), old.Tree.Len(), 0
 	old.Tree.Scan(func(record memdisk.Record) bool {
 		if key, ok := bytes.CutPrefix(record.Key, prefix); ok && store.IsMessageKey(key) && len(old.holes) < 3 && r.Chance(50) {
@@ -336,6 +356,7 @@ func checkBusyRepair(p *process, config node.Config, r engine.Random) {
 		i++
 		return true
 	})
+
 	m, affected, err := salvage.Read(config, p.disk.Log.Visible, old)
 	if err == nil {
 		err = m.Check()
@@ -343,6 +364,7 @@ func checkBusyRepair(p *process, config node.Config, r engine.Random) {
 	if err != nil {
 		engine.Violate(model.NoSilentCorruption, "", "unreadable messages keep node %d from salvaging %v: %v", p.id, model.Shard(shard), err)
 	}
+
 	for _, d := range affected {
 		if d.Queue == "" && d.Lost > 0 {
 			engine.Violate(model.Durable, "", "a repair of node %d drops %d readable messages in transfer", p.id, d.Lost)
@@ -367,6 +389,7 @@ func checkExport(w *World, r engine.Random) {
 		if len(voters) == 0 {
 			return
 		}
+
 		p := oneOf(r, voters...)
 		config, log, state := p.repairConfig(), p.disk.Log.Visible, p.disk.State.Visible
 		config.Shard = node.ShardID(shard)
@@ -374,12 +397,14 @@ func checkExport(w *World, r engine.Random) {
 		if !membersChanged(w) && !w.seen.Log.WasRecovered() { // an idle node has saved everything, so only a crash leaves entries to replay
 			checkpoint = p.disk.State.Durable()
 		}
+
 		m, affected, err := salvage.Read(config, log, checkpoint)
 		corrupt, stateErr := salvage.CheckState(config, log, state)
 		if err = errors.Join(err, stateErr, salvage.CheckLog(config, log)); err != nil || len(affected)+len(corrupt) > 0 {
 			engine.Violate(model.NoSilentCorruption, "", "the intact disk of node %d counts as corrupt in %v: queues %s, error %v", p.id,
 				model.Shard(shard), fmt.Sprint(affected, corrupt), err)
 		}
+
 		at, isCurrent := p.positionOf(shard, m)
 		if !isCurrent {
 			return
@@ -390,9 +415,11 @@ func checkExport(w *World, r engine.Random) {
 		offline.CheckLostStores(config, log, state)
 		all, barrier = append(all, m), append(barrier, at)
 	}
+
 	if slices.ContainsFunc(all, func(m *queue.Machine) bool { return int(m.Summary().Shards) > len(all) }) {
 		return // a split has just begun
 	}
+
 	export, err := readMachines(all)
 	if err != nil {
 		engine.Violate(model.AtomicMoves, "", "cannot export the intact disks: %v", err)

@@ -40,6 +40,7 @@ func checkReportedLosses(p *process, old *holed, log disk.Reader, report []queue
 			others -= len(classes) - strings.Count(classes, shardRecords) - strings.Count(classes, changeLog)
 		}
 	}
+
 	for _, d := range report {
 		for shard := initial; shard < len(unnamed); shard++ { // a queue that a split is copying gets its name at the cutover
 			if node.OwnerOf(d.Queue, initial, shard+1) == node.ShardID(shard) {
@@ -84,6 +85,7 @@ func (h *holed) lostClasses(log disk.Reader, shards int) (lost map[string]string
 		keyspaces, classes := map[string]uint64{}, map[uint64]string{}
 		_ = store.NewReadOnlyState(h.Content, shard, meta.Generation).Scan(nil, []byte{0xff}, func(key, value []byte) bool { // cannot fail
 			keyspace, class := binary.BigEndian.Uint64(key), string(key[8:9])
+
 			if keyspace == 0 && class == "q" { // format, name, nonce, keyspace
 				length, n := binary.Uvarint(value[1:])
 				keyspaces[string(value[1+n:][:length])], _ = binary.Uvarint(value[1+n:][length+8:])
@@ -96,6 +98,7 @@ func (h *holed) lostClasses(log disk.Reader, shards int) (lost map[string]string
 			}
 			return true
 		})
+
 		for name, keyspace := range keyspaces { // order: each name has its own entry
 			lost[name] += classes[keyspace] + strings.Repeat(shardRecords, len(classes[0]))
 			delete(classes, keyspace)

@@ -39,6 +39,7 @@ func (s *Step) withAttempt(req wire.Request) wire.Request {
 	if said.Via = uint32(s.Number) + 1; s.Replay {
 		said.Via = uint32(s.Of) + 1
 	}
+
 	if send, ok := req.(wire.SendRequest); ok {
 		req = send.MapMessages(s.pad) // the script keeps the original
 		req.By().Attempt = said
@@ -54,6 +55,7 @@ func (c *client) nextAttempt(op *operation) (next Step, ok bool) {
 	if op.step.Attempt == 0 {
 		next.Of = op.ID
 	}
+
 	switch {
 	case !sends || c.world.disturbsSolo(op.Request):
 		return next, false
@@ -78,6 +80,7 @@ func (c *client) sendAgain(next Step) {
 	if next.isRetry() && c.unusually(3) {
 		longest = retryWindow * 5 / 4
 	}
+
 	c.wait(c.random.Duration(0, longest), func() {
 		if c.world.clients.stopped {
 			return
@@ -109,10 +112,12 @@ func (op *operation) findFirst(at *model.Position) {
 		if c.Request.By().Attempt.Call != op.Request.By().Attempt.Call || !reflect.DeepEqual(c.Response, op.Response) {
 			continue
 		}
+
 		*at = c.At
 		if codec.Format(c.Format) < codec.FormatLongDelays {
 			adoptRejectedDelays(op.Request, c.Request)
 		}
+
 		first := slices.IndexFunc(w.clients.history, func(o *operation) bool { return o.ID == op.step.Of })
 		if first >= 0 && op.step.Attempt > 0 {
 			op.began = w.clients.history[first].Call
@@ -211,6 +216,7 @@ func (r *retryCheck) checkStoredOnce(e event.Command) {
 	if _, ok := r.labelledFrom[c.At.Shard]; !ok && node.Format(c.Format) >= codec.FormatSendAttempts {
 		r.labelledFrom[c.At.Shard] = w.Now()
 	}
+
 	if !wire.IsSend(c.Request) || c.Err != nil || wire.IsFIFO(c.Request.Resource().Key()) || !storesAny(c.Response) {
 		return
 	}
@@ -218,6 +224,7 @@ func (r *retryCheck) checkStoredOnce(e event.Command) {
 	if op == nil {
 		return
 	}
+
 	r.checkLabelled(c)
 	first, again := r.stored[op.call()]
 	now := storedSend{c.At, w.Now(), c.Request.By().Attempt, again}
@@ -225,6 +232,7 @@ func (r *retryCheck) checkStoredOnce(e event.Command) {
 	if !again || !r.isInWindow(op, first) {
 		return
 	}
+
 	deciders := w.processes // after a split, any replica of the old shard may have redirected it
 	if first.at.Shard == c.At.Shard {
 		deciders = []*process{w.byNode(node.NodeID(c.At.Proposer))}
@@ -281,6 +289,7 @@ func (r *retryCheck) checkRejectedRetry(e event.Response) {
 	if limit != model.SizeLimit && limit != model.PendingCopies {
 		return
 	}
+
 	op := w.task.op
 	switch first, stored := r.stored[op.call()]; {
 	case !stored, first.since >= e.Since(), !r.isInWindow(op, first):

@@ -180,6 +180,7 @@ func newWorld(plan Plan, options Options) *World {
 		Engine: w.Engine, Late: plan.disk.late, Device: plan.disk.device, Pebble: options.Pebble, Seed: plan.environment(),
 		Misused: func(err error) { w.findings.Differ(model.NoSilentCorruption, "", "%v", err) },
 	}
+
 	nodes := plan.cluster.nodes + plan.cluster.spares
 	// The order of construction is the order of subscription. The recorder comes first, so that it sees an event that a check rejects.
 	recordEvents(w)
@@ -188,6 +189,7 @@ func newWorld(plan Plan, options Options) *World {
 	w.findings.Found.Subscribe(func(v *model.Violation) { w.foundAt[v] = w.Now() })
 	w.seen = check.Start(plan.checkConfig(), clusterView{w}, &w.on.Bus, &w.findings)
 	w.causes, w.balancer, w.network = newCauses(w), newBalancer(w), newNetwork(w, plan.link, nodes)
+
 	w.runStage(func(l workload) stage { return l.setUp })
 	for i := range nodes {
 		w.processes = append(w.processes, newProcess(w, node.NodeID(i+1)))
@@ -259,6 +261,7 @@ func (w *World) healAndCheck() {
 	w.phase("heal")
 	w.faults.heal(func(int) bool { return true })
 	w.Until(w.Now()+w.plan.settle, nil)
+
 	w.runStage(func(l workload) stage { return l.healed })
 	w.clients.stopped = true
 	w.runStage(func(l workload) stage { return l.stopped })
@@ -302,13 +305,16 @@ func (w *World) report(violation *model.Violation) *Report {
 			LeaderTime: w.faults.leaderTime,
 		},
 	}
+
 	r.Skipped = w.skippedSteps()
 	r.Plan.Script = &Script{Steps: w.clients.script, Faults: w.faults.script}
 	r.Plan.work.clients = len(w.clients.all) // a script does not distinguish those of a burst
+
 	w.on.reporting.Publish(r)
 	slices.SortStableFunc(r.History.Backups, func(a, b model.Backup) int {
 		return slices.CompareFunc(a.Barrier, b.Barrier, func(a, b model.Position) int { return cmp.Compare(a.Entry(), b.Entry()) })
 	})
+
 	r.Operations = len(r.History.Operations)
 	r.check(w)
 	return r

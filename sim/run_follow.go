@@ -28,6 +28,7 @@ func startFollowing(w *World) {
 		return
 	}
 	w.follow.Start(w.Engine)
+
 	w.on.Arrived.Subscribe(func(e event.Request) {
 		w.follow.Add(follow.Step{Machine: e.Machine, Shard: follow.NoShard, Operation: e.Op.ID, Text: "arrives"})
 	})
@@ -39,6 +40,7 @@ func startFollowing(w *World) {
 		}
 		reasons[e.machine] = fmt.Sprint(e.err)
 	})
+
 	w.on.RegistryChanged.Subscribe(func(r *controller.Registry) {
 		w.follow.Add(follow.Step{Shard: follow.NoShard, Operation: follow.NoOperation, Text: describeRegistry(r)})
 	})
@@ -139,6 +141,7 @@ func (r repairFollower) Replayed(at node.Position, result queue.Result) {
 	if i < 0 {
 		return
 	}
+
 	c, name := &log[i], log[i].Request.Resource().Key()
 	want, got := inspect.Result(c.Response, c.Err), inspect.Result(inspect.ModelResponse(result.Response), result.Err)
 	// Most differences are only in random IDs, so the first one with another error is reported too.

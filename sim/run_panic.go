@@ -38,6 +38,7 @@ func (w *World) panicked(why any) *model.Violation {
 			applying = m.replica.Applying()
 		}
 	}
+
 	v := model.NewViolation(model.ByMonitor, model.NoSilentCorruption, "", "", "panic: %v: %v\napplying: %s\n%s",
 		place, why, applying, debug.Stack())
 	if at := w.advancing; at.Machine != 0 {
@@ -59,6 +60,7 @@ func panicSite() (line, culprit string) {
 		if panics = panics || inRuntime; !panics || inRuntime {
 			continue
 		}
+
 		line = cmp.Or(line, fmt.Sprintf("%s:%d", filepath.Base(frame.File), frame.Line))
 		if strings.HasPrefix(frame.Function, "sqsd/node") {
 			return line, strings.TrimPrefix(frame.Function, "sqsd/")

@@ -78,6 +78,7 @@ func recordEvents(w *World) {
 		w.record(Event{Kind: EventViolation, Violation: v})
 		w.Trace.Printf(0, "%v", v)
 	})
+
 	w.on.LeaderChanged.Subscribe(func(e event.Progress) {
 		kind := EventFollows
 		if e.Status.Leading {
@@ -106,6 +107,7 @@ func membersText(w *World, now node.Members) string {
 		}
 		return strings.Join(names, ", ")
 	}
+
 	text := "voters " + machines(now.Voters)
 	if len(now.Learners) > 0 {
 		text += "; learners " + machines(now.Learners)
@@ -143,6 +145,7 @@ func (n *network) recordLinks() {
 	if n.world.watch == nil {
 		return
 	}
+
 	var blocked []string
 	for from := range n.Links {
 		var to []string
@@ -155,5 +158,6 @@ func (n *network) recordLinks() {
 			blocked = append(blocked, fmt.Sprintf("n%d to %s", from+1, strings.Join(to, ", ")))
 		}
 	}
+
 	n.world.record(Event{Kind: EventLinks, Text: strings.Join(blocked, "; ")})
 }

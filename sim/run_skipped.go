@@ -18,11 +18,13 @@ func (w *World) skippedSteps() (skipped []SkippedStep) {
 	if w.plan.Script == nil {
 		return nil
 	}
+
 	ended := fmt.Sprintf("the run ended at %v", w.Now())
 	late := ended
 	if w.clients.stopped {
 		late = fmt.Sprintf("clients stop after chaos (%v) and settle (%v)", w.plan.Chaos, w.plan.settle)
 	}
+
 	ran := map[int]bool{}
 	for _, s := range w.clients.script {
 		ran[s.Number] = true
@@ -32,6 +34,7 @@ func (w *World) skippedSteps() (skipped []SkippedStep) {
 			skipped = append(skipped, SkippedStep{fmt.Sprintf("#%d", s.Number), cmp.Or(w.clients.skipped[s.Number], late)})
 		}
 	}
+
 	injected := map[any]bool{}
 	for _, e := range w.faults.script {
 		injected[e.lineKey()] = true

@@ -20,12 +20,14 @@ func (r *Report) check(w *World) {
 			}
 		}()
 	}
+
 	found := w.screen.checkHistory(&r.History)
 	r.Searches, r.Inconclusive, r.Offending = found.Partitions, found.Unknown, found.Offending
 	explained := found.Violations[:len(found.Violations)-len(found.Offending)]
 	if len(explained) == 0 {
 		explained = found.Violations // porcupine, last in the list, can only report that no linearization exists
 	}
+
 	all := append(slices.Clip(explained), w.findings.LostByDifference(&r.History))
 	if r.Violation == nil {
 		w.on.finished.Publish(func(v *model.Violation) { all = append(all, v) })
@@ -34,12 +36,14 @@ func (r *Report) check(w *World) {
 	}
 	all = slices.DeleteFunc(append(all, w.findings.Outage), func(v *model.Violation) bool { return v == nil })
 	all = append(all, w.findings.Later...)
+
 	times := map[*model.Violation]time.Duration{}
 	for _, v := range all {
 		times[v] = cmp.Or(w.foundAt[v], shownAt(v, &r.History, w.seen.Log.AppliedAt), r.Virtual)
 	}
 	times[r.Violation] = r.Virtual // it may name operations or commands that were still correct
 	orderViolations(all, times)
+
 	if d := w.findings.Difference; d != nil {
 		at := len(all)
 		if stop := r.Violation; stop != nil && stop.Guarantee == d.Guarantee && len(stop.Operations) == 0 {
@@ -47,6 +51,7 @@ func (r *Report) check(w *World) {
 		}
 		all = slices.Insert(all, at, d)
 	}
+
 	if r.Violation, all = nil, w.screen.filter(all); len(all) > 0 {
 		r.Violation, r.Also, r.FailedAt = all[0], all[1:], cmp.Or(times[all[0]], w.foundAt[all[0]])
 	}
@@ -57,15 +62,18 @@ func shownAt(v *model.Violation, h *model.History, appliedAt []time.Duration) (a
 	if v.Check == model.ByInvariants && v.Guarantee == model.Durable {
 		return 0 // the send of a lost message says nothing about when it was lost
 	}
+
 	for i := range h.Commits {
 		c, l := h.Commits[i].At.Location(), v.Location
 		if l != nil && (c == *l || (l.Read && len(v.Operations) == 0 && c.Shard == l.Shard && c.Index <= l.Index)) {
 			at = appliedAt[i]
 		}
 	}
+
 	if at > 0 {
 		return at
 	}
+
 	for i := range h.Operations {
 		switch o := &h.Operations[i]; {
 		case !slices.Contains(v.Operations, o.ID):
@@ -90,7 +98,9 @@ func orderViolations(all []*model.Violation, times map[*model.Violation]time.Dur
 		}
 		return 2
 	}
+
 	slices.SortStableFunc(all, func(a, b *model.Violation) int { return cmp.Or(rank(a)-rank(b), cmp.Compare(times[a], times[b])) })
+
 	specific := slices.IndexFunc(all, func(v *model.Violation) bool {
 		return v.Guarantee != model.Linearizable && v.Queue == all[0].Queue && v.Message != "" && rank(v) == 0
 	})

@@ -75,6 +75,7 @@ func misconfiguration(name, what string, fixed mistakes) *faultKind {
 	if fixed == 0 {
 		fields = append(fields, "count")
 	}
+
 	return &faultKind{
 		name: name, about: "the node restarts with " + what,
 		fields: fields, betweenNodes: true, disconnects: true,
@@ -100,12 +101,14 @@ func misconfiguration(name, what string, fixed mistakes) *faultKind {
 			if cmp.Or(f.world.settings.misconfigured, p) != p || p.hasMistake(allMistakes) || !p.inCluster() || !p.canBeOutvoted() {
 				return
 			}
+
 			f.happens(e)
 			f.world.settings.misconfigured = p
 			p.settings.mistakes = fixed | mistakes(e.Count)
 			if !f.world.settings.firstVote.isOver && !p.hasMistake(unsafeMistakes) {
 				p.settings.mistakes |= wrongSizeLimit // otherwise each node may run with its own values, and the model has only one set
 			}
+
 			p.crash("restarts with " + what)
 			f.restart(p, 0)
 			f.at(f.world.Now()+e.Duration, func() { f.correctSettings(p) })
@@ -184,6 +187,7 @@ func (p *process) ownSettings() nodesettings.Settings {
 	s := p.world.plan.rightSettings()
 	p.settings.files.addTo(&s)
 	s.LeaderZones = p.world.settings.zones.flagOf(p)
+
 	if p.hasMistake(wrongRegion) {
 		s.Region = otherRegion
 	}
@@ -254,13 +258,16 @@ func (p *process) admit(ctx context.Context, req wire.Request) *wire.Error {
 	if err := p.world.settings.edit.authorize(ctx, p); err != nil {
 		return err
 	}
+
 	if err := p.daemon.Settings.Admit(ctx, req); err != nil || p.world.settings.misconfigured == nil {
 		return err
 	}
+
 	got, want, name := p.daemon.Settings.View(), p.world.plan.rightSettings(), req.Resource().Key()
 	want.LeaderZones = p.world.settings.zones.agreed
 	registry := p.daemon.Members.Registry()
 	_, receives := req.(*wire.ReceiveMessageRequest)
+
 	switch {
 	case !reflect.DeepEqual(withoutEditedProfiles(got.Settings), want):
 		engine.Violate(model.OneBadNode, name, "node %d serves with the settings %s, want %s", p.id, fmt.Sprint(got.Settings), fmt.Sprint(want))
@@ -291,6 +298,7 @@ func (v *firstVote) update(w *World) {
 	if v.isOver {
 		return
 	}
+
 	all := w.cluster()
 	right := slices.DeleteFunc(slices.Clone(all), func(p *process) bool {
 		return !p.open || !p.admitted || p.paused || p.control.until() > w.Now() || p.hasMistake(unsafeMistakes)
@@ -299,6 +307,7 @@ func (v *firstVote) update(w *World) {
 		isCut := func(q *process) bool { return q != p && !w.network.connects(p, q) }
 		return len(slices.DeleteFunc(slices.Clone(right), isCut)) > len(all)/2
 	}
+
 	if !slices.ContainsFunc(right, reachesMajority) {
 		v.hinderedAt = w.Now()
 	}
@@ -342,6 +351,7 @@ func staleFilesPhase(w *World) {
 	if !w.plan.trials || w.plan.hasFailoverPhase() || len(nodes) < 3 {
 		return
 	}
+
 	engine.NewRandom(w.plan.environment(), "stale files").Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 	stale, minority := nodes[0], nodes[:(len(nodes)-1)/2]
 	stale.editFiles(oldFiles)
@@ -360,6 +370,7 @@ func staleFilesPhase(w *World) {
 	} else {
 		stale.start()
 	}
+
 	deadline, serves := w.Now()+recoveryTime, func() bool { return stale.open && stale.daemon.Settings.View().Confirmed }
 	if w.Until(deadline, serves) && stale.daemon.Settings.View().EntryAccess() < newFiles.access {
 		engine.Violate(model.OneBadNode, "", "node %d serves with --access %v, which the cluster has replaced", stale.id, oldFiles.access)
@@ -367,9 +378,11 @@ func staleFilesPhase(w *World) {
 	if len(minority) == 1 && serves() { // any peer that has confirmed its record has the edit
 		stale.checkIgnoresQueueFile()
 	}
+
 	if !w.Until(deadline, stale.trustsItsProfiles) {
 		engine.Violate(model.Live, "", "node %d does not serve %v after its start with stale files", stale.id, recoveryTime)
 	}
+
 	stale.checkIgnores(oldFiles)
 	w.Until(w.Now()+time.Second, nil) // its own vote has been counted by then
 	stale.checkIgnores(oldFiles)

@@ -92,6 +92,7 @@ func (p *Plan) drawStutter(r engine.Random) {
 	if p.faultFree || c.nodes < 3 || p.Profile == Lite || p.Profile == Recovery || p.idle.until != 0 || p.solo.until != 0 {
 		return
 	}
+
 	stalled := r.Duration(minStall, oneOf(r, 2*minStall, 20*c.tick))
 	e := FaultEvent{
 		At: r.Duration(3*time.Second, 5*time.Second), Kind: faultStutter, Node: p.nodes()[r.IntN(min(c.first(), c.nodes))],
@@ -100,6 +101,7 @@ func (p *Plan) drawStutter(r engine.Random) {
 	if r.Chance(40) {
 		e.Kind, e.Node = faultAllStutter, 0
 	}
+
 	switch {
 	case p.Profile == Default && p.isSteady() && r.Chance(35):
 		p.Chaos = max(p.Chaos, drawLongChaos(r)) // the node has yieldTicks to give up leadership
@@ -165,6 +167,7 @@ func checkYielded(w *World, p *process) {
 func (c *causes) mustHaveYielded(p *process, from, to time.Duration) bool {
 	s, plan := stutterOf(p), &c.world.plan
 	due := s.from + yieldTicks*plan.cluster.tick + yieldStalls*s.period()
+
 	if s.shared || s.running < minStall || s.running > min(s.stalled, runningTicks*plan.cluster.tick) ||
 		due > min(from, s.to) || to > s.to-s.period()+probationTicks*plan.cluster.tick {
 		return false
@@ -210,5 +213,6 @@ func isRemote(w *World, p *process) bool {
 			near++
 		}
 	}
+
 	return w.plan.hasFarLinks() && 2*near < peers
 }

@@ -61,14 +61,17 @@ func newSplits(w *World) *splits {
 	s.added = slices.Concat(make([]time.Duration, c.first()), slices.Repeat([]time.Duration{engine.Forever}, c.later))
 	s.settled = slices.Clone(s.added)
 	s.cutovers = cutovers{world: w, copying: make([]string, c.shards), done: make([]uint64, c.shards), copied: map[copiedKey]bool{}}
+
 	s.promised = newRegistryPromise[int](w, "sqsd shards succeeded")
 	enforce(s.promised, &w.on.RegistryChanged, func(count int, _ time.Duration, _ *controller.Registry) string { return s.unlessAimed(count) })
+
 	w.on.RegistryChanged.Subscribe(s.noteRegistry)
 	w.on.Committed.Subscribe(s.cutovers.note)
 	w.on.RolledBack.Subscribe(s.cutovers.rollBack)
 	repeatCutovers(w)
 	w.on.Applied.Subscribe(s.noteCommand)
 	w.on.Advanced.Subscribe(s.checkFrozen)
+
 	if r := engine.NewRandom(w.plan.environment(), "detours"); c.later > 0 && w.plan.trials && !w.plan.faultFree && !w.plan.hasLoad() {
 		s.slowDetour = r.Duration(c.callTimeout/20, c.callTimeout/3)
 		w.on.Advanced.Subscribe(func(e event.Progress) {
@@ -77,6 +80,7 @@ func newSplits(w *World) *splits {
 			}
 		})
 	}
+
 	w.on.Probed.Subscribe(func(e event.Probe) {
 		switch e.Name {
 		case node.ProbeSplitChunkSent:
@@ -172,6 +176,7 @@ func (p *Plan) splitSteps() (steps []FaultEvent) {
 		at, count = min(at+r.Spread(p.Chaos/8), p.Chaos*9/10), r.Between(count+1, p.cluster.shards)
 		steps = append(steps, FaultEvent{At: at, Kind: faultAddShards, Node: oneOf(r, p.nodes()...), Count: count})
 	}
+
 	if p.Profile == Recovery && len(steps) > 0 && (len(steps) > 1 || r.Chance(25)) {
 		return steps[:len(steps)-1] // the last one follows the recovery
 	}
@@ -280,6 +285,7 @@ func repeatCutovers(w *World) {
 	if !w.plan.trials || w.plan.Profile == Recovery || !engine.NewRandom(w.plan.environment(), "repeated cutovers").Chance(15) {
 		return
 	}
+
 	latest := map[node.ShardID]queue.CutoverCommand{}
 	w.on.Committed.Subscribe(func(e event.Command) {
 		switch cmd := e.Request.(type) {
@@ -309,6 +315,7 @@ func (s *splits) noteRegistry(r *controller.Registry) {
 		engine.Violate(model.NoSilentCorruption, "", "the node registry has %d shards and %d complete splits, but %d shards were requested", has,
 			r.Settled, s.wanted)
 	}
+
 	for shard := range has {
 		if s.added[shard] == engine.Forever {
 			w.probe(probeShardAdded)
@@ -316,6 +323,7 @@ func (s *splits) noteRegistry(r *controller.Registry) {
 			s.added[shard] = w.Now()
 			w.record(Event{Kind: EventSplit, Shard: node.ShardID(shard), Text: "split in progress"})
 		}
+
 		if shard < r.Settled && s.settled[shard] == engine.Forever {
 			if parent := w.plan.sharding().Parent(uint32(shard)); s.gives[parent] <= shard {
 				engine.Violate(model.AtomicMoves, "", "the split that adds %v is recorded as complete before %v has begun to move its queues",
@@ -333,6 +341,7 @@ func (s *splits) awaitUnderTraffic() {
 	if s.world.plan.cluster.slowTransfer > 0 { // the run exists for this moment
 		longestWait *= 2
 	}
+
 	w, next := s.world, slices.Index(s.settled[:s.wanted], engine.Forever)
 	isComplete := func() bool { return s.settled[next] != engine.Forever }
 	if s.slowDetour > 0 && s.transferred && next >= 0 && w.Until(w.Now()+longestWait, isComplete) {
@@ -352,6 +361,7 @@ func (s *splits) finish() {
 				model.Shard(slices.Index(s.settled, engine.Forever)), w.Now()-start, s.cutovers.copyTime-before)
 		}
 	}
+
 	if s.wanted > w.plan.cluster.first() { // the command is idempotent, and every node must accept it
 		for _, p := range w.cluster() {
 			s.request(p)
@@ -408,6 +418,7 @@ func (c *routeCheck) follow(e event.Command) {
 		}
 		return
 	}
+
 	next, since := max(len(*logged), w.plan.cluster.first()), w.Now()-settling-w.plan.failover()
 	if e.Shard == node.ControlShard || next == len(w.splits.settled) {
 		return
@@ -425,6 +436,7 @@ func (c *routeCheck) mayAwaitOldShard(source node.ShardID, target uint32, q inqu
 	if int(target) < w.plan.cluster.first() || len(logged) == 0 {
 		return false
 	}
+
 	isDisturbed := func(q inquiry) bool {
 		for shard := target; int(shard) >= w.plan.cluster.first(); {
 			if shard = w.plan.sharding().Parent(shard); w.causes.find(int(shard), q) != "" {
@@ -433,6 +445,7 @@ func (c *routeCheck) mayAwaitOldShard(source node.ShardID, target uint32, q inqu
 		}
 		return w.causes.find(int(source), q) != ""
 	}
+
 	for switched := logged[min(int(target), len(logged)-1)]; q.to >= switched+w.plan.failover(); {
 		if !isDisturbed(q) {
 			return false

@@ -121,6 +121,7 @@ func (c *cutovers) rollBack(e event.Rollback) {
 	if e.Shard == node.ControlShard {
 		return
 	}
+
 	c.copying[e.Shard] = ""
 	for _, all := range []*[]cutover{&c.copies, &c.frozen} {
 		for i := range *all {
@@ -128,10 +129,12 @@ func (c *cutovers) rollBack(e event.Rollback) {
 			if f.shard != e.Shard {
 				continue
 			}
+
 			continues := f.first <= e.Kept && (f.to == engine.Forever || f.last > e.Kept)
 			if f.to = min(f.to, c.world.Now()); f.last > e.Kept {
 				f.last = 0 // the entry is gone
 			}
+
 			if continues {
 				c.copying[e.Shard] = f.queue
 				*all = append(*all, c.newCutover(e.Shard, f.first))

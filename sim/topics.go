@@ -52,12 +52,13 @@ const (
 // mostSubscribers bounds the subscriptions of a topic: one for each queue of a run, and a few for queues that never exist.
 const mostSubscribers = 10
 
-// drawTopics gives some runs topics. Deliveries advance the queue time, so they would disturb the solo period and the end of an idle
+// drawTopics gives some runs topics. Copies advance the queue time, so they would disturb the solo period and the end of an idle
 // period.
 func (p *Plan) drawTopics(r engine.Random) {
 	if p.Profile == Lite || p.solo.until != 0 || p.idle.expiring || !r.Chance(p.byDensity(30, 90)) {
 		return
 	}
+
 	t := topicPlan{share: oneOf(r, 15, 30, 60)}
 	hasFIFO := slices.ContainsFunc(p.work.queues, wire.IsFIFO)
 	for i := range r.Between(1, 3) {
@@ -67,11 +68,13 @@ func (p *Plan) drawTopics(r engine.Random) {
 		}
 		t.names = append(t.names, name)
 	}
+
 	t.weights = []int{
 		actPublish: 120, actPublishBatch: oneOf(r, 0, 10, 30), actSubscribe: 20, actChangeSubscription: oneOf(r, 0, 5, 20),
 		actUnsubscribe: oneOf(r, 0, 2, 6), actSetTopic: oneOf(r, 0, 5), actDeleteTopic: oneOf(r, 0, 0, 1), actInspectTopic: 10,
 		actRestrict: 0, actRedrive: 0,
 	}
+
 	if p.dense {
 		t.share, t.weights[actChangeSubscription] = 35, 20
 		if !slices.ContainsFunc(t.names, wire.IsFIFO) && hasFIFO { // only such a topic reaches a FIFO queue
@@ -149,6 +152,7 @@ func (c *client) changeTopic(ref wire.TopicRef) wire.Request {
 		attributes = attributes.With(wire.AttrContentBasedDedup, oneOf(c.random, "true", "true", "false")).
 			With(wire.AttrFIFOThroughputScope, oneOf(c.random, "Topic", "MessageGroup"))
 	}
+
 	set, key := &wire.SetTopicAttributesRequest{TopicRef: ref, Attribute: oneOf(c.random, attributes...)}, oneOf(c.random, "a", "b")
 	return oneOf[wire.Request](c.random, set, set, set,
 		&wire.TagTopicRequest{TopicRef: ref, Tags: wire.Pairs{{Name: key, Value: fmt.Sprint(c.sent)}}},
@@ -184,6 +188,7 @@ func (c *client) publishedMessage(fifo bool) wire.NewMessage {
 			m.MessageAttributes = append(m.MessageAttributes, wire.MessageAttribute{Name: fmt.Sprint("x", i), DataType: "Number", StringValue: "1"})
 		}
 	}
+
 	if fifo || c.random.Chance(work.grouped) {
 		m.MessageGroupID = fmt.Sprintf("g%d", c.random.IntN(work.groups))
 	}
@@ -192,6 +197,7 @@ func (c *client) publishedMessage(fifo bool) wire.NewMessage {
 	} else if fifo && c.random.Chance(90) {
 		m.MessageDeduplicationID = fmt.Sprintf("d-%d-%d", c.id, c.sent)
 	}
+
 	return c.sized(c.withSubject(c.withSharedIDs(m)))
 }
 
@@ -210,6 +216,7 @@ func (c *client) subscribe(ref wire.TopicRef) wire.Request {
 		a := c.subscriptionAttribute(ref.Name)
 		r.Attributes = r.Attributes.With(a.Name, a.Value)
 	}
+
 	if c.world.plan.work.topics.refuses && c.random.Chance(60) {
 		r.Attributes = r.Attributes.With(wire.AttrRedrivePolicy, subscriptionRedrive(c.deadLetterQueueFor(ref.Name, queue)))
 	}
@@ -252,6 +259,7 @@ func (c *client) withSubscription(a topicAction) wire.Request {
 	if len(known) == 0 {
 		return nil
 	}
+
 	ref := oneOf(c.random, known...)
 	switch {
 	case a == actUnsubscribe:
@@ -259,6 +267,7 @@ func (c *client) withSubscription(a topicAction) wire.Request {
 	case c.random.Chance(15):
 		return &wire.GetSubscriptionAttributesRequest{SubscriptionRef: ref}
 	}
+
 	change := wire.SubscriptionChange{Attributes: wire.Pairs{c.subscriptionAttribute(ref.Name)}}
 	if c.unusually(15) { // only a filter on the body may be nested
 		change.Attributes = wire.Pairs{{Name: wire.AttrFilterPolicy, Value: `{"item":{"count":[{"numeric":[">=",10]}]}}`}}
@@ -280,17 +289,20 @@ func (p *Plan) drawRefusals(r engine.Random) {
 	if len(t.names) == 0 || (c.maxQueue == 0 && r.Chance(p.byDensity(20, 0))) {
 		return
 	}
+
 	t.refuses, c.enforces = true, r.Chance(p.byDensity(60, 75))
 	t.weights[actRestrict], t.weights[actRedrive] = oneOf(r, 5, 30, oftenRestricts), oneOf(r, 0, 20, 20)
 	if len(c.old) > 0 && r.Chance(70) { // an older format has no copies until the upgrade
 		c.oldFormat = max(c.oldFormat, codec.FormatTopics)
 	}
+
 	if p.hasLoad() {
 		if p.dense {
 			c.maxQueue, t.weights[actRestrict] = 1<<30, oftenRestricts // only tags limit queues, and those of the burst have none
 		}
 		return
 	}
+
 	if c.maxQueue == 0 && !p.faultFree && r.Chance(45) {
 		c.maxQueue = oneOf(r, 600, 3000)
 		if p.dense { // other features need messages
@@ -305,11 +317,13 @@ func (c *client) restrict() wire.Request {
 	name, cluster := c.queueName(), &c.world.plan.cluster
 	ref := refTo(name)
 	c.flapPolicy(ref)
+
 	if (cluster.maxQueue > 0 && c.random.Chance(30)) || (cluster.maxQueue == onlyTagLimits && c.random.Chance(50)) {
 		limit := wire.Pair{Name: wire.SizeLimitTag, Value: oneOf(c.random, "0", "400", "2kB", "4KiB", "invalid")}
 		tag := &wire.TagQueueRequest{QueueRef: ref, Tags: wire.Pairs{limit}}
 		return oneOf[wire.Request](c.random, tag, tag, &wire.UntagQueueRequest{QueueRef: ref, TagKeys: wire.Names{limit.Name}})
 	}
+
 	change := wire.Pair{Name: wire.AttrMaximumMessageSize, Value: oneOf(c.random, "1024", "1024", "4096")}
 	if c.random.Chance(70) { // it must have no effect unless policies are enforced
 		change = wire.Pair{Name: wire.AttrPolicy, Value: c.queuePolicy(name)}
@@ -325,6 +339,7 @@ func (c *client) flapPolicy(ref wire.QueueRef) {
 		w.Now() < w.plan.Chaos*2/3 || !c.random.Chance(20) {
 		return
 	}
+
 	for _, policy := range slices.Repeat([]string{"", policyOf(allowTopics)}, 6) {
 		change := &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: wire.Pairs{{Name: wire.AttrPolicy, Value: policy}}}
 		w.clients.urgent = append(w.clients.urgent, urgentRequest{activity: fanOut},
@@ -381,6 +396,7 @@ func (c *client) returnDeadLetters(queue string, seen *wire.PeekResponse) wire.R
 			r.Positions = append(r.Positions, m.Position)
 		}
 	}
+
 	if r.Positions == nil {
 		return nil
 	}

@@ -12,10 +12,10 @@ import (
 	"sqsd/sim/internal/engine"
 )
 
-// Clients draw queue policies from the grammar in docs/policies.md. Few elements of a statement exclude a delivery, so that each often
+// Clients draw queue policies from the grammar in docs/policies.md. Few elements of a statement exclude a topic's copy, so that each often
 // decides alone. Some are unsupported, as in a policy that was set with --access off.
 //
-// Blind spots: these policies decide only deliveries (access.go has those for clients), and dates are decades away. Either all nodes
+// Blind spots: these policies decide only copies (access.go has those for clients), and dates are decades away. Either all nodes
 // enforce policies or none does, always with the right account and region.
 
 const allowTopics = `{"Effect":"Allow","Principal":{"Service":"sns.amazonaws.com"},"Action":"sqs:SendMessage"}`
@@ -39,10 +39,12 @@ func (c *client) statement(effect, queue string) string {
 			[]string{`{"Service":"s3.amazonaws.com"}`, `{"AWS":"arn:aws:iam::` + account + `:` + oneOf(c.random, "root", "user/shop") + `"}`}),
 		c.element("Action", []string{`"sqs:SendMessage"`, `"sqs:*"`, `["sqs:PurgeQueue","SQS:sendmessage"]`}, []string{`"sqs:ReceiveMessage"`}),
 	}
+
 	if c.random.Chance(70) {
 		elements = append(elements, c.element("Resource", []string{`"*"`, `"arn:aws:sqs:*"`, `"` + arnOf(queue) + `"`, c.patterns(arnOf(queue))},
 			[]string{`"` + arnOf(queue+"0") + `"`, `"` + topicRef(queue).TopicARN + `"`, c.patterns(arnOf(c.queueName()))}))
 	}
+
 	if operator, test := c.condition(); c.random.Chance(75) {
 		conditions := fmt.Sprintf("%q:{%s}", operator, test)
 		if second, test := c.condition(); second != operator && c.random.Chance(20) {
@@ -50,10 +52,11 @@ func (c *client) statement(effect, queue string) string {
 		}
 		elements = append(elements, `"Condition":{`+conditions+`}`)
 	}
+
 	return "{" + strings.Join(elements, ",") + "}"
 }
 
-// element draws an element or its negation. The covering values usually match a delivery, and the others usually do not.
+// element draws an element or its negation. The covering values usually match a topic's copy, and the others usually do not.
 func (c *client) element(name string, covering, others []string) string {
 	if c.random.Chance(20) {
 		name, covering, others = "Not"+name, others, covering
@@ -69,12 +72,13 @@ func (c *client) condition() (operator, test string) {
 	key, values := "aws:SourceArn", c.patterns(topicRef(oneOf(r, c.world.plan.work.topics.names...)).TopicARN)
 	not := oneOf(r, "", "", "Not")
 	operator = "String" + not + oneOf(r, "Equals", "EqualsIgnoreCase", "Like")
+
 	switch r.IntN(13) {
 	case 0, 1, 2:
 		operator = "Arn" + not + oneOf(r, "Equals", "Like")
 	case 3:
 		key, values = oneOf(r, "aws:SourceAccount", "AWS:sourceowner"), c.patterns(oneOf(r, account, account, otherAccount))
-	case 4, 5: // a delivery lacks these
+	case 4, 5: // a topic's copy lacks these
 		key, values = oneOf(r, "aws:username", "aws:PrincipalArn", "aws:PrincipalAccount", "sns:Protocol", "sns:Endpoint"), `["*","sqs"]`
 	case 6:
 		operator, key, values = not+"IpAddress", "aws:SourceIp", oneOf(r, `"0.0.0.0/0"`, `"10.0.0.1"`)
@@ -89,6 +93,7 @@ func (c *client) condition() (operator, test string) {
 		operator, key = oneOf(r, operator, operator, "NumericEquals"), oneOf(r, key, key, "aws:SourceVpc")
 		values = oneOf(r, values, `"${aws:username}"`)
 	}
+
 	if c.world.plan.firstFormat() >= codec.FormatPolicyExtensions { // these need format 5
 		operator = oneOf(r, "", "", "", "ForAnyValue:", "ForAllValues:") + operator
 	}
@@ -111,21 +116,24 @@ func (c *client) patterns(text string) string {
 	return oneOf(c.random, pattern(), "["+pattern()+","+pattern()+"]")
 }
 
-// checkPolicies compares the nodes' evaluator with the specification's on more policies than a run's deliveries can meet.
+// checkPolicies compares the nodes' evaluator with the specification's on more policies than a run's copies can meet.
 func checkPolicies(w *World) {
 	if !w.plan.cluster.enforces {
 		return
 	}
+
 	plan := w.plan
 	plan.work.topics.names = []string{"t0", "t1.fifo"} // a plan file does not list the run's topics
 	c, config := &client{world: &World{plan: plan}, random: engine.NewRandom(plan.environment(), "policies")}, plan.modelConfig()
 	policies := iam.NewCache(iam.Account{ID: account, Region: region})
+
 	for range 100 {
 		queue, topic := c.queueName(), oneOf(c.random, plan.work.topics.names...)
 		policy := c.queuePolicy(queue)
 		if c.random.Chance(25) {
 			policy = c.malformedPolicy(oneOf(c.random, allowTopics, c.statement("Deny", queue)))
 		}
+
 		got := policies.AllowsDelivery(topic, queue, policy, time.UnixMilli(int64(Epoch)))
 		if got != spec.AllowsTopic(&config, policy, queue, topic) {
 			engine.Violate(model.FanOut, queue, "whether topic %s may deliver is %t, want %t, under the policy %s", topic, got, !got, policy)

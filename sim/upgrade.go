@@ -103,9 +103,11 @@ func (p *Plan) drawUpgrade(r engine.Random) {
 	if p.faultFree || p.Profile == Corruption || !isWanted {
 		return
 	}
+
 	if r.Chance(30) {
 		p.cluster.limits = queue.DefaultLimits() // log entries of newer formats omit the default limits
 	}
+
 	some := p.Profile != Upgrade && r.Chance(30)
 	p.cluster.oldFormat = oneOf(r, oldest, node.NewestFormat-1, node.Format(r.Between(1, int(node.NewestFormat)-1)))
 	for i := range p.cluster.nodes {
@@ -113,10 +115,12 @@ func (p *Plan) drawUpgrade(r engine.Random) {
 			p.cluster.old = append(p.cluster.old, node.NodeID(i+1))
 		}
 	}
+
 	p.faults.dropRare() // drawUpgradeLoss schedules data loss instead
 	others := p.faults.totalWeight()
 	p.faults.weights[faultUpgrade.number()] = 2 + others
 	p.faults.weights[faultDowngrade.number()] = oneOf(r, 0, 1, 1+others/4)
+
 	if r.Chance(50) { // most users upgrade from the last two releases, and each release opens a format
 		p.cluster.oldFormat = max(p.cluster.oldFormat, node.NewestFormat-2)
 	}
@@ -132,6 +136,7 @@ func (p *process) upgradeAfter(err error) {
 	} else {
 		p.world.probe(probeOldBinaryStops)
 	}
+
 	p.crash(err.Error())
 	p.settings.format = node.NewestFormat
 	p.world.faults.restart(p, 10*time.Millisecond)

@@ -33,6 +33,7 @@ func (p *Plan) drawUpgradeLoss(r engine.Random) {
 	if !isPossible || !isWanted {
 		return
 	}
+
 	p.core, c.moving = nil, 0
 	p.faults.weights[faultUpgrade.number()] = 0
 	p.faults.weights[faultLogDamage.number()] = 0 // it would use up the minority that may lose data
@@ -51,12 +52,14 @@ func (p *Plan) drawUpgradeLoss(r engine.Random) {
 		}
 		p.extraSteps = append(p.extraSteps, e)
 	}
+
 	if r.Chance(25) { // it comes first, because it waits until the peers can detect it
 		step(faultRollback, from-time.Second, oneOf(r, p.nodes()...))
 	}
 	for range 2 { // a loss is skipped before all nodes have met, and beyond a minority
 		step(oneOf(r, faultCorrupt, faultDiskLoss), r.Duration(from, until), oneOf(r, p.nodes()...))
 	}
+
 	last := oneOf(r, c.old...)
 	for _, id := range c.old {
 		if id != last {
