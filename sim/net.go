@@ -52,9 +52,11 @@ func (n *network) link(from, to node.NodeID) *simnet.Link { return &n.Links[from
 
 // send sends a frame from one machine to another.
 func (n *network) send(from, to node.NodeID, shard node.ShardID, frame []byte) {
+	const lateCopyPercent = 5
 	w := n.world
 	w.Trace.Hash(engine.KindSend, uint64(from), xxhash.Sum64(frame)^uint64(to)<<32^uint64(shard))
-	boot, target := w.machine(from).boot, w.machine(to)
+	boot := w.machine(from).boot
+	target := w.machine(to)
 	r := w.Jitter("frames", int(from), int(to), int(shard))
 	if to == from {
 		w.After(r.Duration(time.Microsecond, 20*time.Microsecond)+w.splits.takeDelay(), func() {
@@ -64,7 +66,8 @@ func (n *network) send(from, to node.NodeID, shard node.ShardID, frame []byte) {
 	}
 
 	w.follow.Left(frame)
-	id, sentAt := target.marker.Node, w.Now()
+	id := target.marker.Node
+	sentAt := w.Now()
 	deliver := func() {
 		if w.Now()-sentAt > lateFrame {
 			w.causes.noteLateFrame(w.machine(from), boot, target, frame)
@@ -82,7 +85,7 @@ func (n *network) send(from, to node.NodeID, shard node.ShardID, frame []byte) {
 		w.causes.noteFrame(from, to, shard, frame, until)
 	}
 
-	if shard == membership.FrameShard && !link.Healed && !w.plan.faultFree && r.Chance(5) {
+	if shard == membership.FrameShard && !link.Healed && !w.plan.faultFree && r.Chance(lateCopyPercent) {
 		w.probe(probeLateRequest)
 		n.Arrive(link, w.Now()+r.Duration(0, lateRequest), deliver)
 	}
@@ -161,8 +164,10 @@ func (t *transport) setPeer(c *connection, peer *process) {
 	if peer == c.peer { // a redundant handshake
 		return
 	}
-	c.peer, c.lanes = peer, &lanes{}
-	if c.outbox.SetConnected(peer != nil, t.process.world.Now()); peer != nil {
+	c.peer = peer
+	c.lanes = &lanes{}
+	c.outbox.SetConnected(peer != nil, t.process.world.Now())
+	if peer != nil {
 		for lane := range link.Lanes {
 			t.write(c, lane)
 		}
@@ -186,10 +191,12 @@ func (t *transport) put(c *connection, f link.Frame) {
 
 // write releases a lane's previous batch, and sends the following ones.
 func (t *transport) write(c *connection, lane link.Lane) {
-	w, batch := t.process.world, &c.lanes.batches[lane]
+	w := t.process.world
+	batch := &c.lanes.batches[lane]
 	for {
 		c.outbox.Written(lane, w.Now())
-		switch *batch = c.outbox.Take(lane, (*batch)[:0]); {
+		*batch = c.outbox.Take(lane, (*batch)[:0])
+		switch {
 		case len(*batch) == 0:
 			t.checkOwed(c)
 			return
@@ -209,7 +216,9 @@ func (t *transport) transmit(c *connection, lane link.Lane, rest []link.Frame) {
 		t.write(c, lane)
 		return
 	}
-	p, n, opened := t.process, t.process.world.network, c.lanes
+	p := t.process
+	n := t.process.world.network
+	opened := c.lanes
 	n.Transmit(n.link(p.id, c.peer.id), len(rest[0].Body), p.inThisBoot(func() {
 		if c.lanes == opened {
 			t.emit(c, rest[0])
@@ -259,22 +268,29 @@ func (t *transport) checkOwed(c *connection) {
 // a proxy had restarted.
 
 func (w *World) reportEnd(ended *process) {
+	const (
+		unreportedPercent = 10
+		lateReportPercent = 20
+		wrongNodePercent  = 10
+	)
+
 	for _, p := range w.processes {
 		if !p.open {
 			continue
 		}
 
 		r := w.Jitter("refusals", int(p.id), int(ended.id))
-		gone, machine := p.transport.broken(ended), ended
-		if gone == 0 || r.Chance(10) {
+		gone := p.transport.broken(ended)
+		machine := ended
+		if gone == 0 || r.Chance(unreportedPercent) {
 			continue
 		}
 
 		late := r.Duration(25*time.Millisecond, 75*time.Millisecond)
-		if !w.plan.faultFree && r.Chance(20) {
+		if !w.plan.faultFree && r.Chance(lateReportPercent) {
 			late = r.Spread(time.Second)
 		}
-		if !w.plan.faultFree && r.Chance(10) {
+		if !w.plan.faultFree && r.Chance(wrongNodePercent) {
 			machine = oneOf(r, w.cluster()...)
 			gone = machine.marker.Node
 		}

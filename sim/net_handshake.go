@@ -32,6 +32,9 @@ const (
 	beatTimeout = 4 * time.Second
 )
 
+// The trace tells by these values where a frame was dropped.
+const droppedByReceiver, droppedBySender = 2, 3
+
 // transport is a node's connections in one boot. It implements daemon.Network and node.Network. Package peers makes its decisions.
 type transport struct {
 	process  *process
@@ -73,7 +76,8 @@ func (t *transport) start() {
 
 // follow keeps a connection for each peer with an address.
 func (t *transport) follow() {
-	w, known := t.process.world, t.table.Candidates()
+	w := t.process.world
+	known := t.table.Candidates()
 	for _, id := range slices.Sorted(maps.Keys(known)) {
 		if t.to(id) == nil {
 			t.outgoing = append(t.outgoing, &connection{to: id, heard: w.Now(), outbox: link.NewOutbox(w.plan.cluster.budget)})
@@ -120,7 +124,8 @@ func (t *transport) Failure(node.NodeID) error { return nil }
 
 // Send sends a frame, or holds it until there is a connection.
 func (t *transport) Send(to node.NodeID, shard node.ShardID, frame []byte) {
-	p, w := t.process, t.process.world
+	p := t.process
+	w := t.process.world
 	followSend(p, to, shard, frame)
 	if to == p.marker.Node {
 		w.network.send(p.id, p.id, shard, frame)
@@ -140,13 +145,14 @@ func (t *transport) Send(to node.NodeID, shard node.ShardID, frame []byte) {
 	if c := t.to(to); c != nil && t.table.Admitted() {
 		t.put(c, link.Frame{Shard: shard, Body: frame})
 	} else {
-		w.Trace.Hash(engine.KindDrop, uint64(to), 3)
+		w.Trace.Hash(engine.KindDrop, uint64(to), droppedBySender)
 	}
 }
 
 // beat closes the connections on which no heartbeat has arrived for long.
 func (t *transport) beat() {
-	p, w := t.process, t.process.world
+	p := t.process
+	w := t.process.world
 	for _, c := range t.outgoing {
 		switch {
 		case c.peer == nil:
@@ -181,7 +187,8 @@ func (t *transport) connect(c *connection) {
 	c.dialing = true
 	var dial func(tries int)
 	dial = func(tries int) {
-		if c.dialing = c.peer == nil && c.addresses != nil; !c.dialing {
+		c.dialing = c.peer == nil && c.addresses != nil
+		if !c.dialing {
 			return
 		}
 		t.dial(c, tries)
@@ -202,11 +209,13 @@ func (t *transport) dial(c *connection, tries int) {
 
 // shake attempts a handshake with whatever runs on a machine.
 func (t *transport) shake(c *connection, peer *process) {
-	p, hello := t.process, t.table.Hello(c.to)
+	p := t.process
+	hello := t.table.Hello(c.to)
 	dialer := bootOf{p.id, p.boot}
 	t.tell(peer, nil, func(other *transport) {
 		respond, rejected := other.table.CheckHello(hello)
-		if peer.checkRejection(p, hello, rejected); !respond {
+		peer.checkRejection(p, hello, rejected)
+		if !respond {
 			return
 		}
 
@@ -242,9 +251,11 @@ func (t *transport) tell(to *process, expected *transport, take func(*transport)
 
 // accept lets the node verify and record a peer. then is called unless it rejects the peer.
 func (t *transport) accept(peer *process, h peers.Hello, then func()) {
-	p, address := t.process, peer.address()
+	p := t.process
+	address := peer.address()
 	t.table.Accept(h, func(err error) {
-		if p.checkRejection(peer, h, err); err != nil {
+		p.checkRejection(peer, h, err)
+		if err != nil {
 			return
 		}
 		if peer.isStill(h) {
@@ -257,7 +268,8 @@ func (t *transport) accept(peer *process, h peers.Hello, then func()) {
 
 // opened sends the frames that were waiting.
 func (t *transport) opened(c *connection, other *transport) {
-	p, peer := t.process, other.process
+	p := t.process
+	peer := other.process
 	if peer.transport != other {
 		return
 	}
@@ -278,8 +290,12 @@ func (p *process) checkRejection(peer *process, h peers.Hello, err error) {
 	}
 
 	p.printf("rejects node %d: %v", peer.id, err)
-	if p.failure == nil && peer.loss == nil && p.loss == nil && peer.isStill(h) && !p.world.disaster.isDeclared(h.From) &&
-		!p.world.disaster.isDeclared(h.To) {
+	switch {
+	case p.failure != nil: // the node is about to stop
+	case peer.loss != nil || p.loss != nil: // one of the two has lost data
+	case !peer.isStill(h): // the hello is from an earlier incarnation
+	case p.world.disaster.isDeclared(h.From) || p.world.disaster.isDeclared(h.To): // a recovery has declared one of them lost
+	default:
 		engine.Violate(model.Live, "", "node %d was rejected although its disk is intact: %v", peer.id, err)
 	}
 }
@@ -301,7 +317,7 @@ func (p *process) accepts(from node.NodeID, boot uint64) node.NodeID {
 func (p *process) deliver(machine node.NodeID, boot uint64, shard node.ShardID, frame []byte) {
 	from := p.accepts(machine, boot)
 	if from == 0 || (shard != membership.FrameShard && p.member(int(shard)) == nil) {
-		p.world.Trace.Hash(engine.KindDrop, uint64(p.id), 2)
+		p.world.Trace.Hash(engine.KindDrop, uint64(p.id), droppedByReceiver)
 		return
 	}
 

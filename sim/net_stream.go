@@ -73,7 +73,8 @@ func (s *pipe) send(next segment) {
 		return
 	}
 	s.ended = next.err != nil
-	if s.sent = append(s.sent, next); len(s.sent) == 1 {
+	s.sent = append(s.sent, next)
+	if len(s.sent) == 1 {
 		s.from.world.After(s.from.world.network.streamDelay(s.from, s.to), s.arrive)
 	}
 }
@@ -86,7 +87,8 @@ func (s *pipe) arrive() {
 	case !w.network.connects(s.from, s.to) || s.to.paused || s.isStalled():
 		w.After(retransmitEvery, s.arrive)
 	default:
-		if s.drawReset(); s.arrived == nil {
+		s.drawReset()
+		if s.arrived == nil {
 			s.opened()
 		}
 		for _, next := range s.sent {
@@ -135,7 +137,8 @@ func (s stream) Close() error {
 func (p *process) dial(ctx context.Context, address string, body []byte, serve func(context.Context, *process, *pipe, *pipe) error) (
 	io.ReadCloser, io.WriteCloser, error,
 ) {
-	w, peer := p.world, p.world.byAddress(address)
+	w := p.world
+	peer := w.byAddress(address)
 	failure, fails := w.hooks.failureOfCall(p)
 	defer failure.end(ctx)
 	if peer == nil || (fails && !failure.executes) {
@@ -148,13 +151,15 @@ func (p *process) dial(ctx context.Context, address string, body []byte, serve f
 	stopServing := func(error) {}
 
 	up.opened = func() {
-		if up.opened = func() {}; !peer.open || ctx.Err() != nil {
+		up.opened = func() {}
+		if !peer.open || ctx.Err() != nil {
 			up.ended = true
 			down.send(segment{err: errRefused})
 			return
 		}
 		up.ctx, stopServing = peer.tasks.WithCancel(context.Background())
-		up.boot, up.arrived = peer.boot, task.NewMailbox[segment](&peer.tasks)
+		up.boot = peer.boot
+		up.arrived = task.NewMailbox[segment](&peer.tasks)
 		peer.tasks.begin(func() {
 			err := errReset // the result if the process exits
 			defer func() { down.send(segment{err: cmp.Or(err, io.EOF)}) }()
@@ -162,7 +167,8 @@ func (p *process) dial(ctx context.Context, address string, body []byte, serve f
 		})
 	}
 
-	if _, _ = up.Write(body); body != nil {
+	_, _ = up.Write(body)
+	if body != nil {
 		up.Close()
 	}
 
@@ -226,7 +232,8 @@ const probeTimeout = 5 * time.Second
 
 // sendProbe implements peers.Probe.
 func (p *process) sendProbe(ctx context.Context, address string, h peers.Hello) (peers.Hello, error) {
-	w, peer := p.world, p.world.byAddress(address)
+	w := p.world
+	peer := w.byAddress(address)
 	if peer == nil {
 		return peers.Hello{}, errRefused
 	}

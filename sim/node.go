@@ -190,7 +190,8 @@ func (p *process) start() {
 
 	cfg := p.daemonConfig()
 	cfg.ImportWindow = p.importWindow()
-	p.daemon, p.opening = daemon.New(cfg), true
+	p.daemon = daemon.New(cfg)
+	p.opening = true
 	p.tasks.Go(func() {
 		if err := p.openDaemon(); err != nil {
 			p.fail(fmt.Errorf("%w: %w", errStart, err))
@@ -202,7 +203,11 @@ func (p *process) start() {
 func (p *process) exec() {
 	w := p.world
 	p.boot++
-	p.alive, p.paused, p.losesFrom, p.backlog, p.startedAt = true, false, 0, nil, w.Now()
+	p.alive = true
+	p.paused = false
+	p.losesFrom = 0
+	p.backlog = nil
+	p.startedAt = w.Now()
 	p.tasks.started = p.hardware.read() - p.drawUptime()
 	p.tasks.Reader = engine.NewByteStream(w.plan.environment(), fmt.Sprintf("node %d boot %d", p.id, p.boot))
 	p.trace(engine.KindStart, p.boot)
@@ -219,12 +224,16 @@ func (p *process) crash(why string) {
 		p.silentSince = w.Now()
 	}
 
-	p.crashedAt, p.closedAt = w.Now(), nil
+	p.crashedAt = w.Now()
+	p.closedAt = nil
 	p.trace(engine.KindCrash, p.boot)
 	p.printf("crashes: %s", why)
 	w.record(Event{Kind: EventCrash, Node: p.id, Text: why})
 
-	p.alive, p.open, p.paused, p.backlog = false, false, false, nil
+	p.alive = false
+	p.open = false
+	p.paused = false
+	p.backlog = nil
 	p.tasks.kill()
 	p.instance = instance{}
 	p.disk.Crash()
@@ -256,13 +265,15 @@ func (p *process) stop(exited func()) {
 		p.flow.EndWaits()
 		p.drained = true
 
-		early, end := slices.Clone(w.clients.inFlight[p.id-1]), w.Now()+w.plan.cluster.callTimeout
+		early := slices.Clone(w.clients.inFlight[p.id-1])
+		end := w.Now() + w.plan.cluster.callTimeout
 		isEarly := func(op *operation) bool { return slices.Contains(early, op) }
 		for drain > 0 && w.Now() < end && slices.ContainsFunc(w.clients.inFlight[p.id-1], isEarly) { // as api.Endpoint.Shutdown does
 			_ = task.Sleep(context.Background(), &p.tasks, 10*time.Millisecond)
 		}
 
-		for p.closed = true; len(w.clients.inFlight[p.id-1]) > 0; {
+		p.closed = true
+		for len(w.clients.inFlight[p.id-1]) > 0 {
 			_ = task.Sleep(context.Background(), &p.tasks, 20*time.Millisecond)
 		}
 
@@ -285,7 +296,8 @@ func (p *process) exit() {
 		p.disk.State.Flush()
 	}
 
-	if p.crash("stopped"); clean {
+	p.crash("stopped")
+	if clean {
 		p.crashedAt, p.closedAt = crashedAt, closedAt
 	}
 }
@@ -302,7 +314,8 @@ func newProcess(w *World, id node.NodeID) *process {
 	}
 	p.tasks.process = p
 
-	clocks, disks := w.stream("clock %d", id), w.stream("disk %d", id)
+	clocks := w.stream("clock %d", id)
+	disks := w.stream("disk %d", id)
 	p.hardware = hardwareClock{now: w.Now}
 	p.hardware.setDrift(int64(clocks.Between(-plan.clock.drift, plan.clock.drift)))
 	p.hardware.setSkew(clocks.Duration(-plan.clock.skew, plan.clock.skew))

@@ -42,7 +42,8 @@ func (p *process) drawAddress() {
 		return
 	}
 
-	if p.moves++; !w.allCanFind(w.operator.staying()) {
+	p.moves++
+	if !w.allCanFind(w.operator.staying()) {
 		p.moves--
 		return
 	}
@@ -95,7 +96,8 @@ func (p *process) hasAnnouncedAddress() bool {
 // learnAddresses gives a new node the addresses that it is started with: those of the bootstrap members, or of all current nodes.
 func (p *process) learnAddresses() {
 	w := p.world
-	p.toldAddresses, p.metAddresses = make([]string, len(w.processes)), make([]string, len(w.processes))
+	p.toldAddresses = make([]string, len(w.processes))
+	p.metAddresses = make([]string, len(w.processes))
 	for _, q := range w.cluster() {
 		if q != p || !w.plan.joins(p.id) {
 			p.toldAddresses[q.id-1] = q.address()

@@ -51,7 +51,10 @@ func (c *hardwareClock) setSkew(skew time.Duration) {
 }
 
 // freeze stops the wall clock.
-func (c *hardwareClock) freeze() { c.frozen, c.frozenAt = true, c.wall() }
+func (c *hardwareClock) freeze() {
+	c.frozenAt = c.wall()
+	c.frozen = true
+}
 
 // thaw resumes the wall clock as if it had never stopped.
 func (c *hardwareClock) thaw() { c.frozen = false }
@@ -89,7 +92,8 @@ func (c *nodeClock) Now() wire.Time { return c.hardware.wall() }
 func (c *nodeClock) Elapsed() time.Duration { return c.hardware.read() - c.boot }
 
 func (c *nodeClock) WakeAt(t time.Duration) {
-	c.wanted, c.wakeAt = true, t
+	c.wanted = true
+	c.wakeAt = t
 	if !c.armed || t < c.armedAt {
 		c.arm()
 	}
@@ -99,7 +103,8 @@ func (c *nodeClock) WakeAt(t time.Duration) {
 func (c *nodeClock) arm() {
 	c.request++
 	request := c.request
-	c.armed, c.armedAt = true, c.wakeAt
+	c.armed = true
+	c.armedAt = c.wakeAt
 
 	p := c.process
 	wait := c.hardware.wait(c.wakeAt-c.Elapsed()) + p.world.Jitter("timers", int(p.id), c.shard).Duration(0, 200*time.Microsecond)

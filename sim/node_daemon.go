@@ -32,7 +32,8 @@ var errStart = errors.New("cannot start")
 
 func (p *process) daemonConfig() daemon.Config {
 	w := p.world
-	c, own := &w.plan.cluster, p.ownSettings()
+	c := &w.plan.cluster
+	own := p.ownSettings()
 	cfg := daemon.Config{
 		Account: own.Account, Region: own.Region, Zone: w.plan.Zone(p.id), ReplicationFactor: p.ownReplicas(),
 		ReplaceAfter: own.ReplaceAfter, MoveRate: moveRate, DiskSpace: p.diskSpace,
@@ -47,13 +48,16 @@ func (p *process) daemonConfig() daemon.Config {
 		return cfg // a single-node server
 	}
 
-	cfg.Address, cfg.Search = p.address(), p.search()
+	cfg.Address = p.address()
+	cfg.Search = p.search()
 	cfg.Join = slices.DeleteFunc(slices.Clone(p.toldAddresses), func(a string) bool { return a == "" })
 	if w.plan.joins(p.id) {
 		return cfg
 	}
 
-	cfg.Node, cfg.Shards, cfg.Peers = p.id, c.first(), cluster.Peers{}
+	cfg.Node = p.id
+	cfg.Shards = c.first()
+	cfg.Peers = cluster.Peers{}
 	for _, id := range w.plan.nodes() {
 		cfg.Peers[id] = p.toldAddresses[id-1]
 	}
@@ -65,7 +69,9 @@ const moveRate = 4 << 20
 
 // openDaemon runs the daemon's startup sequence.
 func (p *process) openDaemon() error {
-	w, d, ctx := p.world, p.daemon, context.Background()
+	w := p.world
+	d := p.daemon
+	ctx := context.Background()
 	dir := directory{p}
 	if err := errors.Join(dir.CommitMarker(), d.Claim(ctx, dir)); err != nil {
 		return err
@@ -88,13 +94,16 @@ func (p *process) openDaemon() error {
 	}
 	p.flow = flow.New(control)
 
-	replica.Format, replica.Authorize, replica.Flow = p.settings.format, p.authorize, p.flow
+	replica.Format = p.settings.format
+	replica.Authorize = p.authorize
+	replica.Flow = p.flow
 	p.configure(d, &replica)
 	if err := d.Open(replica, stuckLoops{&loops{p, node.ClockTable{}}}, p.transport, p.users); err != nil {
 		return err
 	}
 
-	p.open, p.opening = true, false
+	p.open = true
+	p.opening = false
 	d.Members.Hooks = w.hooks.of(p.replica(0))
 	p.api = retry.New(&fanout.Backend{Next: backend{p}, Format: d.Host.FormatFor, Elapsed: p.tasks.Elapsed, Hooks: w.hooks.of(p.replica(0))})
 	p.openedAt = w.Now()
@@ -116,7 +125,8 @@ func (p *process) fail(err error) {
 
 // stopAfterFailure stops a node that has failed. Without a fault of its disk that is a bug.
 func (p *process) stopAfterFailure() {
-	w, err := p.world, p.failure
+	w := p.world
+	err := p.failure
 	if errors.Is(err, identity.ErrDeclaredLost) {
 		w.disaster.condemn(p)
 	}
@@ -140,7 +150,10 @@ func (p *process) stopAfterFailure() {
 
 // rejoin ends the replicas and connections of a node with unusable data. The process stays to obtain a new ID, and then restarts.
 func (p *process) rejoin(reason error) {
-	w, d := p.world, p.daemon
+	const killedInTrialPercent = 40
+	const killedPercent = 20
+	w := p.world
+	d := p.daemon
 	if !daemon.IsUnusableData(reason) || !d.HasPeers() {
 		engine.Violate(model.Live, "", "node %d does not try to rejoin after: %v", p.id, reason)
 	}
@@ -150,8 +163,8 @@ func (p *process) rejoin(reason error) {
 
 	// The node may be killed first, and must then notice again after its next start. It has recorded every reason but corruption.
 	rereads := w.plan.trials && !errors.Is(reason, disk.ErrCorrupt) && !errors.Is(reason, errStart) &&
-		engine.NewNumberedRandom(w.plan.environment(), "rejoins", int(p.boot)).Chance(40)
-	if (p.jitter("failures").Chance(20) && !w.faults.stopped) || rereads {
+		engine.NewNumberedRandom(w.plan.environment(), "rejoins", int(p.boot)).Chance(killedInTrialPercent)
+	if (p.jitter("failures").Chance(killedPercent) && !w.faults.stopped) || rereads {
 		w.faults.restart(p, 10*time.Millisecond)
 		return
 	}
@@ -202,7 +215,8 @@ func (d directory) UpdateMarker(m daemon.Marker) error {
 		d.world.bootstraps.noteID(d.process, m.Cluster)
 	}
 	changed := !bytes.Equal(m.Encode(), d.marker.Encode()) && slices.Equal(m.Contacts, d.marker.Contacts) // all nodes write those at once
-	if d.setMarker(m); changed {
+	d.setMarker(m)
+	if changed {
 		d.world.faults.seeMarkerWrite(d.process)
 	}
 	return nil
@@ -217,7 +231,8 @@ func (d directory) StageMarker(m daemon.Marker) error {
 
 	d.printf("is assigned the ID %d", m.Node)
 	w.record(Event{Kind: EventAssigned, Node: d.id, Number: uint64(m.Node)})
-	d.staged, d.ids = &m, append(d.ids, m.Node)
+	d.staged = &m
+	d.ids = append(d.ids, m.Node)
 	w.faults.seeMarkerWrite(d.process)
 	return nil
 }
@@ -226,7 +241,8 @@ func (d directory) StageMarker(m daemon.Marker) error {
 func (d directory) checkEncoding(m daemon.Marker) {
 	text := func(m daemon.Marker) string { // the same for nil and empty lists
 		existing := m.Existing
-		m.Existing, m.Format = nil, 0
+		m.Existing = nil
+		m.Format = 0
 		return fmt.Sprintf("%+v %+v", m, existing)
 	}
 	if got, err := daemon.DecodeMarker(m.Encode()); err != nil || text(got) != text(m) {
@@ -241,17 +257,21 @@ func (d directory) CommitMarker() error {
 	}
 	if d.marker.Node != 0 {
 		d.world.probe(probeRejoined)
-		history, old := d.files.history, d.readableData()
+		history := d.files.history
+		old := d.readableData()
 		d.restore(emptyDisk())
 		d.files.history = history
-		if d.quarantine, d.disk.LowUntil = old, 0; d.world.outgrown == d.process {
+		d.quarantine = old
+		d.disk.LowUntil = 0
+		if d.world.outgrown == d.process {
 			d.world.outgrown = nil
 		}
 		d.world.on.Quarantined.Publish(d.id)
 		d.wiped()
 	}
 
-	d.staged, d.files.staged = nil, staged.Encode()
+	d.staged = nil
+	d.files.staged = staged.Encode()
 	d.setMarker(*staged)
 	return nil
 }

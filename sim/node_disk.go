@@ -73,7 +73,8 @@ func (s *stateStore) Get(key []byte) ([]byte, error) {
 }
 
 func (s *stateStore) Apply(b *disk.Batch) error {
-	saves, sets := false, false
+	saves := false
+	sets := false
 	b.Each(func(kind disk.OpKind, key, _ []byte) {
 		sets = sets || kind == disk.OpSet
 		saves = saves || (kind == disk.OpSet && bytes.HasPrefix(key, s.generation))
@@ -127,7 +128,9 @@ func (d nodeDisk) Usage() daemon.DiskUsage {
 		u.Free = math.MaxInt64
 	}
 	if d.world.outgrown == d.process {
-		u.State, u.Reserve, u.Free = sizeFactor, sizeFactor/8, sizeFactor/16
+		u.State = sizeFactor
+		u.Reserve = sizeFactor / 8
+		u.Free = sizeFactor / 16
 	} else if d.world.plan.cluster.spares > 0 {
 		u.State = sizeFactor
 	}

@@ -19,7 +19,9 @@ type loops struct {
 }
 
 func (l *loops) Open(cfg node.Config) (err error) {
-	p, w, shard := l.process, l.world, int(cfg.Shard)
+	p := l.process
+	w := l.world
+	shard := int(cfg.Shard)
 	hasControlGroup := w.seen.Registry.HasControlGroup() || (w.seen.Registry.Moved && p.isFenced()) // its disk predates the recovery
 	if shard >= w.plan.cluster.shards && (shard != controlGroup || !hasControlGroup) {
 		engine.Violate(model.NoSilentCorruption, "", "node %d opened %v, which nobody asked for", p.id, model.Shard(shard))
@@ -45,7 +47,8 @@ func (l *loops) Open(cfg node.Config) (err error) {
 		},
 	}
 
-	if p.work(m, func() { m.replica, err = node.Open(cfg, env) }); err != nil {
+	p.work(m, func() { m.replica, err = node.Open(cfg, env) })
+	if err != nil {
 		p.members, p.controlMember = shards, control
 		p.fail(fmt.Errorf("%w: %w", errStart, err))
 		return err
@@ -194,7 +197,8 @@ func (p *process) advanceSoon(shard int) {
 
 	m.scheduled = true
 	if m.advance == nil {
-		m.advance, m.batching = p.inThisBoot(func() { p.advance(shard, m) }), p.world.Jitter("batching", int(p.id), shard)
+		m.advance = p.inThisBoot(func() { p.advance(shard, m) })
+		m.batching = p.world.Jitter("batching", int(p.id), shard)
 	}
 
 	d := max(m.batching.Duration(0, p.world.plan.batching), m.busyUntil-p.world.Now())
@@ -238,7 +242,8 @@ func (p *process) pause(d time.Duration) {
 		return
 	}
 
-	p.paused, p.silentSince = true, p.world.Now()
+	p.paused = true
+	p.silentSince = p.world.Now()
 	p.trace(engine.KindPause, 0)
 	p.world.causes.update()
 	p.printf("pauses for %v", d)
@@ -265,7 +270,9 @@ func (p *process) resume() {
 		return
 	}
 
-	p.paused, p.losesFrom, p.resumedAt = false, 0, p.world.Now()
+	p.paused = false
+	p.losesFrom = 0
+	p.resumedAt = p.world.Now()
 	p.trace(engine.KindResume, uint64(len(p.backlog)))
 	p.printf("resumes with %d pending events", len(p.backlog))
 	p.world.record(Event{Kind: EventResume, Node: p.id})

@@ -82,11 +82,13 @@ func (o replicaObserver) Viewed(at node.Position, barrier uint64) {
 }
 
 func (o replicaObserver) Requested(shard node.ShardID, change node.MemberChange, done func(error)) func(error) {
-	m, e := o.member(int(shard)), &event.Change{Replica: o.replica(int(shard)), MemberChange: change}
+	m := o.member(int(shard))
+	e := &event.Change{Replica: o.replica(int(shard)), MemberChange: change}
 	o.world.on.ChangeRequested.Publish(*e)
 	m.requested = append(m.requested, e)
 	return func(err error) {
-		m.requested, e.Err = slices.DeleteFunc(m.requested, func(other *event.Change) bool { return other == e }), err
+		m.requested = slices.DeleteFunc(m.requested, func(other *event.Change) bool { return other == e })
+		e.Err = err
 		o.world.on.ChangeFinished.Publish(*e)
 		done(err)
 	}
@@ -99,8 +101,11 @@ func (o replicaObserver) Recovering(shard node.ShardID) {
 
 // publishProgress publishes the state of a replica after a round of work.
 func (p *process) publishProgress(shard int, m *member) {
-	on, wasLeading, accepted := &p.world.on, m.status.Leading, m.requested
-	m.status, m.requested = m.replica.BasicStatus(), nil
+	on := &p.world.on
+	wasLeading := m.status.Leading
+	accepted := m.requested
+	m.status = m.replica.BasicStatus()
+	m.requested = nil
 	e := event.Progress{Replica: p.replica(shard), Status: &m.status, State: m.replica}
 	m.hadLeader = m.hadLeader || m.status.Leader != 0
 	if m.status.Leading {

@@ -93,7 +93,9 @@ func (rt *taskRuntime) begin(f func()) {
 		c = &coroutine{}
 		c.resume, c.stop = iter.Pull(func(yield func(struct{}) bool) { rt.serve(c, yield) })
 	}
-	c.run, c.op, c.checksHealth = f, nil, false
+	c.run = f
+	c.op = nil
+	c.checksHealth = false
 	rt.enter(c)
 }
 
@@ -109,9 +111,11 @@ func (rt *taskRuntime) serve(c *coroutine, yield func(struct{}) bool) {
 		}
 	}()
 
-	for c.yield = yield; ; {
+	c.yield = yield
+	for {
 		c.run()
-		if rt.idle = append(rt.idle, c); !yield(struct{}{}) {
+		rt.idle = append(rt.idle, c)
+		if !yield(struct{}{}) {
 			return
 		}
 	}
@@ -119,7 +123,8 @@ func (rt *taskRuntime) serve(c *coroutine, yield func(struct{}) bool) {
 
 func (rt *taskRuntime) enter(c *coroutine) {
 	w := rt.process.world
-	w.task, c.machine = c, rt.process.id
+	w.task = c
+	c.machine = rt.process.id
 	outer := w.calls.Switch(c.calls)
 	c.resume()
 	c.calls = w.calls.Switch(outer)
@@ -154,7 +159,9 @@ func (rt *taskRuntime) kill() {
 		c.stop()
 		rt.process.world.calls.Switch(outer)
 	}
-	rt.blocked, rt.idle, rt.killing = nil, nil, false
+	rt.blocked = nil
+	rt.idle = nil
+	rt.killing = false
 }
 
 // signal implements task.Signal.
@@ -165,7 +172,8 @@ type signal struct {
 }
 
 func (s *signal) Notify() {
-	if s.notified = true; s.waiting != nil {
+	s.notified = true
+	if s.waiting != nil {
 		s.rt.wake(s.waiting)
 	}
 }
@@ -188,8 +196,11 @@ func (s *signal) wait(ctx, other context.Context) bool {
 	}
 
 	c := rt.process.world.task
-	if c.until = [2]context.Context{ctx, other}; !s.notified && !c.isOver() {
-		s.waiting, c.woken, rt.blocked = c, false, append(rt.blocked, c)
+	c.until = [2]context.Context{ctx, other}
+	if !s.notified && !c.isOver() {
+		s.waiting = c
+		c.woken = false
+		rt.blocked = append(rt.blocked, c)
 		c.op.noteBlock()
 		if !c.yield(struct{}{}) {
 			s.waiting = nil

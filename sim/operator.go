@@ -105,7 +105,8 @@ func (o *operator) next() {
 		if o.running > 0 && !overlaps {
 			return
 		}
-		if o.waiting = o.waiting[1:]; o.isPossible(t) {
+		o.waiting = o.waiting[1:]
+		if o.isPossible(t) {
 			o.begin(t)
 		} else {
 			o.world.probe(probeChangeImpossible)
@@ -115,7 +116,8 @@ func (o *operator) next() {
 
 // isPossible reports whether enough nodes stay, and whether the shards tolerate the loss of a node.
 func (o *operator) isPossible(t memberTask) bool {
-	w, c := o.world, &o.world.plan.cluster
+	w := o.world
+	c := &w.plan.cluster
 	if t.add != 0 && w.machine(t.add).joined {
 		return false
 	}
@@ -162,7 +164,8 @@ func (o *operator) isRedundant() bool {
 // job counts as running until the returned function is called.
 func (o *operator) job(leaves node.NodeID) (done func()) {
 	var p *process
-	if o.running++; leaves != 0 {
+	o.running++
+	if leaves != 0 {
 		p = o.world.machine(leaves)
 		o.leaving = append(o.leaving, p)
 	}
@@ -222,7 +225,10 @@ func (o *operator) join(p *process) {
 // wipe starts a node on an empty disk. The operator removes its old ID only after the cluster has replaced its replicas, unless it has
 // moved to another address since, or too shortly before.
 func (o *operator) wipe(p *process) {
-	w, done, old, address := o.world, o.job(p.id), p.marker.Node, p.address()
+	w := o.world
+	done := o.job(p.id)
+	old := p.marker.Node
+	address := p.address()
 	announced := p.hasAnnouncedAddress()
 	p.crash("disk lost")
 	p.restore(emptyDisk())
@@ -243,7 +249,9 @@ func (o *operator) wipe(p *process) {
 
 // remove removes a node after a delay. A node that still runs is stopped a little later.
 func (o *operator) remove(machine node.NodeID, delay time.Duration) {
-	w, p, done := o.world, o.world.machine(machine), o.job(machine)
+	w := o.world
+	p := w.machine(machine)
+	done := o.job(machine)
 	var id node.NodeID
 	var remove func()
 
@@ -327,7 +335,8 @@ func (o *operator) drain(p *process, lasts time.Duration) {
 func (p *process) setDrained(drained bool) {
 	c := memberCommand{name: "drain", machine: p, id: p.marker.Node}
 	if !drained {
-		c.name, p.world.operator.undrainedAt[p] = "end drain", p.world.Now()
+		c.name = "end drain"
+		p.world.operator.undrainedAt[p] = p.world.Now()
 	}
 	_ = c.observe(func() error {
 		p.daemon.Host.Drain(drained)
@@ -355,7 +364,8 @@ func (o *operator) resumeUndrain(p *process) {
 
 // restart is one step of a rolling upgrade. It begins when all nodes are ready, and ends when the node is ready again.
 func (o *operator) restart(p *process) {
-	w, done := o.world, o.job(p.id)
+	w := o.world
+	done := o.job(p.id)
 	o.await(w.balancer.allReady, func() {
 		boot := p.boot
 		p.stop(func() {
@@ -413,7 +423,8 @@ func (o *operator) try(name string, timeout time.Duration, run adminCommand, the
 // insist retries a command until it succeeds.
 func (o *operator) insist(name string, run adminCommand, then func()) {
 	o.try(name, commandTimeout, run, func(err error) {
-		if o.retrying = ""; err == nil {
+		o.retrying = ""
+		if err == nil {
 			then()
 			return
 		}

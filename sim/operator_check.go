@@ -34,7 +34,8 @@ func (c memberCommand) observe(run func() error) error {
 	w.on.memberCommand.Publish(c)
 	c.ended, c.err = true, errReset
 	defer func() { w.on.memberCommand.Publish(c) }()
-	if c.err = run(); c.err == nil {
+	c.err = run()
+	if c.err == nil {
 		w.record(Event{Kind: EventManaged, Node: c.machine.id, Text: c.name})
 	}
 	return c.err
@@ -42,11 +43,16 @@ func (c memberCommand) observe(run func() error) error {
 
 // change runs one of the "sqsd members" commands on a node ID.
 func (o *operator) change(ctx context.Context, at *process, name string, id node.NodeID) error {
-	w, p, since := o.world, o.world.byNode(id), o.world.Now()
+	w := o.world
+	p := w.byNode(id)
+	since := w.Now()
 	run := func(ctx context.Context, at *process) error {
 		if name == "undrain" {
 			o.undrains[p]++
-			defer func() { o.undrains[p], o.undrainedAt[p] = o.undrains[p]-1, w.Now() }()
+			defer func() {
+				o.undrains[p]--
+				o.undrainedAt[p] = w.Now()
+			}()
 		}
 		c := memberCommand{name: name, machine: p, id: id}
 		return c.observe(func() error { return at.daemon.Members.Change(ctx, name, id, func(string) {}) })
@@ -106,7 +112,8 @@ func (p *process) unlessDrained() string {
 
 // unlessJoined is the postcondition of a new node's first readiness.
 func unlessJoined(p *process) string {
-	w, id := p.world, p.marker.Node
+	w := p.world
+	id := p.marker.Node
 	if w.seen.Registry.Latest.Node(id) == nil && !slices.Contains(w.seen.Members.Of[0].Known(), id) && !w.disaster.running {
 		return fmt.Sprintf("neither the node registry nor shard 0 knows its ID %d", id)
 	}
@@ -117,13 +124,15 @@ func unlessJoined(p *process) string {
 // converged cluster they must succeed.
 
 func checkCommandsSucceed(w *World) {
+	const failedQueryPercent = 50
 	r := engine.NewRandom(w.plan.environment(), "commands at rest")
 	if !w.plan.trials {
 		return
 	}
 
-	at, other := oneOf(r, w.cluster()...), oneOf(r, w.cluster()...)
-	if r.Chance(50) {
+	at := oneOf(r, w.cluster()...)
+	other := oneOf(r, w.cluster()...)
+	if r.Chance(failedQueryPercent) {
 		w.verdicts.surveyWithFailedQuery(at)
 		return
 	}
@@ -179,7 +188,8 @@ func mustSucceed(at *process, name string, run adminCommand) {
 	for end := w.Now() + catchingUp; ; w.Until(w.Now()+w.plan.failover(), nil) {
 		failure, ended := errors.New("no response"), false
 		w.operator.runAt(at, name, commandTimeout, run, func(err error) { failure, ended = err, true })
-		if w.Until(w.Now()+2*commandTimeout, func() bool { return ended }); failure == nil {
+		w.Until(w.Now()+2*commandTimeout, func() bool { return ended })
+		if failure == nil {
 			return
 		}
 		if w.Now() > end {

@@ -77,7 +77,8 @@ func (o *operator) drawCondition(r engine.Random, id node.NodeID) FaultEvent {
 
 // linger calls then, in some drills only after a while.
 func (o *operator) linger(then func()) {
-	if w := o.world; w.plan.drills && !w.faults.stopped && o.drills.Chance(50) {
+	const lingerPercent = 50
+	if w := o.world; w.plan.drills && !w.faults.stopped && o.drills.Chance(lingerPercent) {
 		w.After(drillLasts, then)
 		return
 	}
@@ -97,7 +98,8 @@ func (o *operator) tryInvalid() {
 		if w.faults.stopped {
 			return
 		}
-		c, strikes := oneOf(o.drills, o.invalidCommands()...), w.disaster.strikes
+		c := oneOf(o.drills, o.invalidCommands()...)
+		strikes := w.disaster.strikes
 		o.runAt(oneOf(o.drills, w.cluster()...), c.name, 2*time.Second, func(ctx context.Context, at *process) error {
 			err := c.run(ctx, at)
 			if err == nil && strikes == w.disaster.strikes {
@@ -114,7 +116,8 @@ func (o *operator) tryInvalid() {
 // invalidCommands returns commands that are invalid now, and stay so unless a recovery intervenes.
 func (o *operator) invalidCommands() []invalidCommand {
 	const unknown = 1000
-	w, registry := o.world, o.world.seen.Registry.Latest
+	w := o.world
+	registry := w.seen.Registry.Latest
 	members := func(name string, id node.NodeID, why string) invalidCommand {
 		return invalidCommand{fmt.Sprintf("members %s %d (%s)", name, id, why), func(ctx context.Context, at *process) error {
 			return at.daemon.Members.Change(ctx, name, id, func(string) {})
@@ -147,8 +150,10 @@ func (o *operator) invalidCommands() []invalidCommand {
 
 // tryLosingSurvivor confirms a plan with a running node among the lost ones, which must fail before any node is fenced.
 func (d *disaster) tryLosingSurvivor(ctx context.Context, at *process, plan *recovery.Plan) {
-	w, id := d.world, at.marker.Node
-	if !w.plan.drills || at.isAbandoned() || d.isDeclared(id) || !w.operator.drills.Chance(30) {
+	const tryPercent = 30
+	w := d.world
+	id := at.marker.Node
+	if !w.plan.drills || at.isAbandoned() || d.isDeclared(id) || !w.operator.drills.Chance(tryPercent) {
 		return
 	}
 
@@ -162,12 +167,14 @@ func (d *disaster) tryLosingSurvivor(ctx context.Context, at *process, plan *rec
 // tryReading asks the shards that wait for an import for a queue, which they must not report as missing or half restored. Clients seldom
 // do so: most are still waiting for the requests that the disaster has interrupted.
 func (d *disaster) tryReading(ctx context.Context, at *process) {
-	w, r := d.world, d.world.imports.restores
+	w := d.world
+	r := w.imports.restores
 	if !w.plan.drills {
 		return
 	}
 	for _, shard := range r.waiting() {
-		wait, name := r.waits[shard], oneOf(w.operator.drills, w.plan.work.queues...)
+		wait := r.waits[shard]
+		name := oneOf(w.operator.drills, w.plan.work.queues...)
 		_, err := at.daemon.Host.DoIn(ctx, shard, &wire.GetQueueAttributesRequest{QueueRef: refTo(name)})
 		if (err == nil || err.Code == wire.QueueDoesNotExist) && wait != nil && r.waits[shard] == wait && !at.isAbandoned() {
 			engine.Violate(model.Durable, name, "%v served GetQueueAttributes while it waited for an import", model.Shard(shard))

@@ -17,20 +17,25 @@ const (
 
 // disturbCommands causes each of the two faults only a few times, because they suspend the promises that need a time without faults.
 func (o *operator) disturbCommands() {
+	const failingQueryPercent = 25
 	w := o.world
 	r := engine.NewRandom(w.plan.environment(), "command faults")
-	untilStop, queries := r.IntN(20), oneOf(r, 0, 4)
+	untilStop := r.IntN(20)
+	queries := oneOf(r, 0, 4)
 	o.began.Subscribe(func(at *process) {
 		if w.plan.faultFree || w.faults.stopped || w.isFaultFree() || w.isCalm() {
 			return
 		}
 
-		p, lasts := oneOf(r, at, oneOf(r, w.cluster()...)), r.Duration(0, drillLasts/2)
-		if untilStop--; untilStop == 0 && w.plan.Script == nil && w.Now() >= w.faults.exclusiveUntil {
+		p := oneOf(r, at, oneOf(r, w.cluster()...))
+		lasts := r.Duration(0, drillLasts/2)
+		untilStop--
+		if untilStop == 0 && w.plan.Script == nil && w.Now() >= w.faults.exclusiveUntil {
 			w.faults.begin(FaultEvent{Kind: faultStop, Node: p.id, Delay: lasts, Duration: 100 * time.Millisecond})
 		}
-		if queries > 0 && r.Chance(25) {
-			queries, o.failingQuery[p] = queries-1, r.Between(1, oneOf(r, 3, 12))
+		if queries > 0 && r.Chance(failingQueryPercent) {
+			queries--
+			o.failingQuery[p] = r.Between(1, oneOf(r, 3, 12))
 		}
 	})
 	w.on.Healed.Subscribe(func(node.NodeID) { clear(o.failingQuery) })
@@ -43,10 +48,12 @@ const stuckLoop = 2100 * time.Millisecond
 type stuckLoops struct{ *loops }
 
 func (l stuckLoops) Inspect(shards []node.ShardID, f func(int, *node.Replica), done func()) {
-	p, w := l.process, l.world
+	p := l.process
+	w := l.world
 	// Requests and health checks are spared, and so is the start, in which the loops are still idle.
 	if left := w.operator.failingQuery; left[p] > 0 && w.task.op == nil && !w.task.checksHealth && p.openedAt < w.Now() {
-		if left[p]--; left[p] == 0 {
+		left[p]--
+		if left[p] == 0 {
 			w.probe(probeQueryFailed)
 			p.printf("a query at %s times out", w.hooks.currentSite(callSiteDepth).lines)
 			w.causes.add(cause{what: controlCause, at: p, from: w.Now(), to: w.Now() + stuckLoop})

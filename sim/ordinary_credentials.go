@@ -99,7 +99,8 @@ func (e *credentialsEdit) start(w *World) {
 		return
 	}
 
-	e.files, e.checked = map[*process]fileVersion{}, map[*process]*nodesettings.View{}
+	e.files = map[*process]fileVersion{}
+	e.checked = map[*process]*nodesettings.View{}
 	r := engine.NewRandom(w.plan.environment(), "credentials edit")
 	for _, p := range w.processes {
 		for _, version := range []fileVersion{draftFile, finalFile} {
@@ -114,7 +115,8 @@ func (e *credentialsEdit) start(w *World) {
 }
 
 func (e *credentialsEdit) write(p *process, version fileVersion) {
-	if e.files[p] = version; p.alive && p.daemon != nil {
+	e.files[p] = version
+	if p.alive && p.daemon != nil {
 		p.daemon.Settings.Configure(p.loadSettings)
 	}
 }

@@ -25,15 +25,18 @@ const (
 )
 
 func (p *process) fillDiskBriefly(r engine.Random) {
-	w, lasts := p.world, r.Duration(time.Second, 3*time.Second)
+	w := p.world
+	lasts := r.Duration(time.Second, 3*time.Second)
 	w.injectTrial(FaultEvent{Kind: faultLowSpace, Node: p.id, Full: true, Duration: lasts})
 	w.Until(w.Now()+lasts, nil)
 }
 
 // fillDisksInTurn fills the disk of each voter in some runs, and reports whether it has. The quorum then needs the previous one.
 func (t *failoverTrial) fillDisksInTurn(leader *process, shard int) bool {
-	w, r := t.world, t.world.stream("briefly full disks")
-	if !w.plan.trials || !r.Chance(15) || !w.operator.isRedundant() {
+	const trialPercent = 15
+	w := t.world
+	r := w.stream("briefly full disks")
+	if !w.plan.trials || !r.Chance(trialPercent) || !w.operator.isRedundant() {
 		return false
 	}
 
@@ -59,7 +62,8 @@ func (t *failoverTrial) fillDisksInTurn(leader *process, shard int) bool {
 
 // keepSending sends messages through some nodes, for the availability oracle to judge.
 func (t *failoverTrial) keepSending(r engine.Random, nodes []*process) (stop func()) {
-	w, stopped := t.world, false
+	w := t.world
+	stopped := false
 	var send func()
 	send = func() {
 		if !stopped {
@@ -77,7 +81,9 @@ func (t *failoverTrial) keepSending(r engine.Random, nodes []*process) (stop fun
 
 // fillDiskDuringSnapshot fills the follower's disk gradually: for a moment, its snapshot fits only in place of its replica.
 func (a *absenceTrial) fillDiskDuringSnapshot() {
-	w, p, r := a.world, a.absent, a.world.stream("briefly full disk in a snapshot")
+	w := a.world
+	p := a.absent
+	r := w.stream("briefly full disk in a snapshot")
 
 	member := w.seen.Members.Of[a.shard].ID(p.marker.Node)
 	stop := a.keepSending(r, a.others())
@@ -89,7 +95,8 @@ func (a *absenceTrial) fillDiskDuringSnapshot() {
 	}
 
 	p.fillDiskBriefly(r)
-	a.capacity, a.throttled = 0, false
+	a.capacity = 0
+	a.throttled = false
 	a.awaitSnapshotResumed("a briefly full disk")
 	stop()
 
@@ -101,7 +108,8 @@ func (a *absenceTrial) fillDiskDuringSnapshot() {
 
 // fillDiskDuringFork leaves a node briefly without the space to save a forked replica, in some runs. The fork's trial has the deadline.
 func fillDiskDuringFork(w *World) {
-	if w.stream("briefly full disk in a fork").Chance(50) {
+	const skipPercent = 50
+	if w.stream("briefly full disk in a fork").Chance(skipPercent) {
 		return
 	}
 	w.on.Opened.Subscribe(func(machine node.NodeID) {

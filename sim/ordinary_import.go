@@ -71,14 +71,17 @@ func repeatImport(i *importJob, at *process) {
 
 func (r *repeatedImport) writeFiles(now wire.Time) {
 	const day = wire.Time(24 * time.Hour / time.Millisecond)
-	first, half := slices.Index(r.world.imports.jobs, r.importJob)*mostImported, (r.step.Count+1)/2
+	first := slices.Index(r.world.imports.jobs, r.importJob) * mostImported
+	half := (r.step.Count + 1) / 2
 	r.subscription = importedID(first)
 
 	messages := func(from int, sent, firstSent wire.Time) (lines []byte) {
 		for n := from; n < from+half; n++ {
 			m := queue.BackupMessage{Queue: r.queue, ID: importedID(n), Sent: sent, FirstSent: firstSent}
-			if m.Body = fmt.Sprintf("m-%d-%d", importClient, n); wire.IsFIFO(r.queue) {
-				m.Group, m.DeduplicationID = "g", m.ID
+			m.Body = fmt.Sprintf("m-%d-%d", importClient, n)
+			if wire.IsFIFO(r.queue) {
+				m.Group = "g"
+				m.DeduplicationID = m.ID
 			}
 			lines = append(lines, backupLine("message", m)...)
 		}
@@ -92,7 +95,8 @@ func (r *repeatedImport) writeFiles(now wire.Time) {
 
 	attributes := wire.DefaultAttributes(wire.IsFIFO(r.queue)).With(wire.AttrMessageRetentionPeriod, "3600")
 	tags := wire.Pairs{{Name: "team", Value: "old"}}
-	deleted, filter := r.prefix+"deleted", wire.Pairs{}.With(wire.AttrFilterPolicy, `{"ip":["::1"]}`) // format 5 has changed its meaning
+	deleted := r.prefix + "deleted"
+	filter := wire.Pairs{}.With(wire.AttrFilterPolicy, `{"ip":["::1"]}`) // format 5 has changed its meaning
 	orphan := backupLine("subscription",
 		queue.BackupSubscription{Topic: r.topic, ID: importedID(first + 1), Endpoint: arnOf(deleted), Attributes: filter})
 	topic := slices.Concat(
@@ -113,7 +117,8 @@ func (r *repeatedImport) writeFiles(now wire.Time) {
 		backupLine("topic", queue.BackupTopic{Name: r.topic, Tags: changedTags}), orphan)
 	added := messages(first+half, now-day, 0)
 
-	r.newer, r.began = file("newer", 1, half, changed, added), r.world.Now()
+	r.newer = file("newer", 1, half, changed, added)
+	r.began = r.world.Now()
 	restarted := messages(first, now-wire.Time(dedup.Milliseconds()), now-30*day)
 	r.content, _ = readBackup(file("result", 1, 2*half, changed, restarted, added)) // the imports read the same kinds of lines
 }
@@ -122,7 +127,8 @@ func (r *repeatedImport) writeFiles(now wire.Time) {
 // specification compares pointers, so a forwarded transfer must yield the same one.
 func (i *importJob) restartedMessage(m model.BackupMessage, t *queue.Transfer) *model.BackupMessage {
 	key := fmt.Sprint(m.ID, t.Sent())
-	if m.Sent = t.Sent(); i.restarted[key] == nil {
+	m.Sent = t.Sent()
+	if i.restarted[key] == nil {
 		i.restarted[key] = &m
 	}
 	return i.restarted[key]
@@ -134,8 +140,11 @@ func (r *repeatedImport) runSteps(at *process, steps ...adminCommand) {
 	r.running = true
 	w.operator.runAt(at, "import", time.Minute, steps[0], func(err error) {
 		pause := importRetryPause
-		if r.running, r.submitted = false, w.Now(); err == nil {
-			steps, pause = steps[1:], r.step.Duration
+		r.running = false
+		r.submitted = w.Now()
+		if err == nil {
+			steps = steps[1:]
+			pause = r.step.Duration
 		}
 
 		if len(steps) == 0 {
@@ -244,7 +253,8 @@ func (r *repeatedImport) repeat(ctx context.Context, at *process) error {
 		for _, d := range got.Differences {
 			listed = append(listed, d.Setting)
 		}
-		if slices.Sort(listed); !slices.Equal(listed, want) {
+		slices.Sort(listed)
+		if !slices.Equal(listed, want) {
 			engine.Violate(model.Durable, r.queue, "an import with %s lists the settings %q, want %q", inspect.JSON(s), listed, want)
 		}
 	}

@@ -19,9 +19,10 @@ const (
 
 // skewAllClocks runs that trial in some runs, and reports whether it has.
 func (t *failoverTrial) skewAllClocks(leader *process) bool {
+	const trialPercent = 15
 	w := t.world
 	r := engine.NewRandom(w.plan.environment(), "ordinary skew")
-	if !w.plan.trials || !r.Chance(15) {
+	if !w.plan.trials || !r.Chance(trialPercent) {
 		return false
 	}
 
@@ -44,7 +45,8 @@ func (t *failoverTrial) skewAllClocks(leader *process) bool {
 	for _, p := range survivors {
 		p.start()
 	}
-	t.faultAt, t.waiting = w.Now(), survivors
+	t.faultAt = w.Now()
+	t.waiting = survivors
 	t.awaitWrites(recoveryTime)
 	return true
 }

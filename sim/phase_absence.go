@@ -53,22 +53,25 @@ type absenceTrial struct {
 
 // drawRetention gives half of the runs a low limit, which makes snapshots common. Some others truncate their logs early, for this trial.
 func (p *Plan) drawRetention(r engine.Random) {
+	const earlyTruncationPercent = 25
 	c := &p.cluster
-	if c.retain = oneOf[uint64](r, 0, 20, 1_000_000, 1_000_000); c.retain > 20 && !p.hasLoad() && r.Chance(25) {
-		c.keep, c.checkpoint, c.chunk = 0, min(c.checkpoint, 4000), min(c.chunk, 2*backlogBody)
+	c.retain = oneOf[uint64](r, 0, 20, 1_000_000, 1_000_000)
+	if c.retain > 20 && !p.hasLoad() && r.Chance(earlyTruncationPercent) {
+		c.keep = 0
+		c.checkpoint = min(c.checkpoint, 4000)
+		c.chunk = min(c.chunk, 2*backlogBody)
 	}
 }
 
 // missWrites runs that trial in some runs, and reports whether it has.
 func (t *failoverTrial) missWrites(leader *process, shard int) bool {
-	w, c := t.world, &t.world.plan.cluster
-	r := engine.NewRandom(w.plan.environment(), "absence")
-	// Where shards count as large, the backlog itself makes the controller move replicas.
-	mayBeReplaced := c.placement.replicas > 0 && (c.placement.replaceAfter < 10*slowCopy || c.placement.large)
-	if !w.plan.trials || c.retain < 1000 || c.checkpoint > 4000 || c.keep > 0 || mayBeReplaced || !w.operator.isRedundant() ||
-		leader.status(shard).Format < node.NewestFormat {
+	const shortAbsencePercent = 50
+	if !t.canMissWrites(leader, shard) {
 		return false
 	}
+
+	w := t.world
+	r := engine.NewRandom(w.plan.environment(), "absence")
 
 	followers := slices.DeleteFunc(w.having(shard), func(p *process) bool { return p == leader })
 	a := &absenceTrial{failoverTrial: t, shard: shard, leader: leader, absent: oneOf(r, followers...), longestPause: slowCopy / 4}
@@ -78,7 +81,7 @@ func (t *failoverTrial) missWrites(leader *process, shard int) bool {
 	send := &wire.SendMessageRequest{QueueRef: ref, NewMessage: wire.NewMessage{MessageBody: strings.Repeat("b", backlogBody)}}
 	if a.do(&wire.CreateQueueRequest{QueueName: t.queue}, 1) == 1 && a.do(send, backlogMessages) == backlogMessages {
 		a.awaitCaughtUp("before its absence", recoveryTime)
-		w.Until(w.Now()+10*c.tick, nil) // heartbeats spread its position
+		w.Until(w.Now()+10*w.plan.cluster.tick, nil) // heartbeats spread its position
 		w.on.SnapshotStarted.Subscribe(func(e event.SnapshotStart) {
 			if int(e.Shard) == shard && e.To.Node() == a.absent.marker.Node {
 				a.snapshots++
@@ -86,7 +89,7 @@ func (t *failoverTrial) missWrites(leader *process, shard int) bool {
 		})
 
 		a.absent.crash("misses writes")
-		if r.Chance(50) {
+		if r.Chance(shortAbsencePercent) {
 			a.short(r)
 		} else {
 			a.long(r)
@@ -97,8 +100,24 @@ func (t *failoverTrial) missWrites(leader *process, shard int) bool {
 	return true
 }
 
+func (t *failoverTrial) canMissWrites(leader *process, shard int) bool {
+	w := t.world
+	switch c := &w.plan.cluster; {
+	case !w.plan.trials:
+		return false
+	case c.retain < 1000 || c.checkpoint > 4000 || c.keep > 0: // logs must be truncated early, but retained for an absent node
+		return false
+	case c.placement.replicas > 0 && c.placement.replaceAfter < 10*slowCopy: // the controller could replace the absent replica
+		return false
+	case c.placement.replicas > 0 && c.placement.large: // the backlog itself would make the controller move replicas
+		return false
+	}
+	return w.operator.isRedundant() && leader.status(shard).Format >= node.NewestFormat
+}
+
 func (a *absenceTrial) deleteQueue() {
-	w, ref := a.world, refTo(a.queue)
+	w := a.world
+	ref := refTo(a.queue)
 	for deadline := w.Now() + recoveryTime; w.Now() < deadline && !a.call(&wire.DeleteQueueRequest{QueueRef: ref}).isCommitted(); {
 		w.Until(w.Now()+w.plan.cluster.tick, nil)
 	}
@@ -135,7 +154,8 @@ func (a *absenceTrial) awaitCaughtUp(when string, limit time.Duration) {
 }
 
 func (a *absenceTrial) awaitCaughtUpUnless(isExempt func() bool, when string, limit time.Duration) {
-	w, want := a.world, uint64(len(a.world.seen.Log.Terms[a.shard])-1)
+	w := a.world
+	want := uint64(len(w.seen.Log.Terms[a.shard]) - 1)
 	hasCaughtUp := func() bool { return a.absent.open && a.absent.status(a.shard).Applied >= want }
 	if !w.Until(w.Now()+limit, func() bool { return hasCaughtUp() || isExempt() }) {
 		w.timeOutTrial("node %d has not caught up with %v within %v %s", a.absent.id, model.Shard(a.shard), limit, when)
@@ -143,17 +163,19 @@ func (a *absenceTrial) awaitCaughtUpUnless(isExempt func() bool, when string, li
 }
 
 func (a *absenceTrial) short(r engine.Random) {
+	const leaderCrashPercent = 60
 	w := a.world
 	a.miss(backlogMessages / 3)
 	w.Until(w.Now()+time.Second, nil) // wait for checkpoints
 
-	if r.Chance(60) {
+	if r.Chance(leaderCrashPercent) {
 		a.leader.crash("leaves the catch-up to another node")
 		defer a.leader.start()
 	}
 
 	a.absent.start()
-	if a.awaitCaughtUp("of its return", recoveryTime); a.snapshots > 0 {
+	a.awaitCaughtUp("of its return", recoveryTime)
+	if a.snapshots > 0 {
 		engine.Violate(model.Live, "", "node %d was sent a snapshot of %v, although it had missed only a third of its size", a.absent.id,
 			model.Shard(a.shard))
 	}
@@ -166,7 +188,8 @@ func (a *absenceTrial) others() []*process {
 
 // returnForSnapshot starts the follower after many writes, and reports whether it needs a snapshot, which is then throttled.
 func (a *absenceTrial) returnForSnapshot() bool {
-	w, left := a.world, uint64(len(a.world.seen.Log.Terms[a.shard]))
+	w := a.world
+	left := uint64(len(w.seen.Log.Terms[a.shard]))
 	if total, _ := a.leader.member(a.shard).replica.Total(); !a.miss(3*backlogMessages) || total.Bytes > 3*backlogMessages*backlogBody/2 {
 		a.absent.start()
 		return false
@@ -190,12 +213,14 @@ func (a *absenceTrial) returnForSnapshot() bool {
 
 func (a *absenceTrial) long(r engine.Random) {
 	w := a.world
-	if a.watchDisk(); !a.returnForSnapshot() {
+	a.watchDisk()
+	if !a.returnForSnapshot() {
 		return
 	}
 
 	term := a.leader.status(a.shard).Term
-	if a.disturb(r, a.others()); a.snapshots > 1 && a.leader.status(a.shard).Term == term {
+	a.disturb(r, a.others())
+	if a.snapshots > 1 && a.leader.status(a.shard).Term == term {
 		engine.Violate(model.Live, "", "the snapshot of %v for node %d was started %d times", model.Shard(a.shard), a.absent.id, a.snapshots)
 	}
 	w.probe(probeLongAbsence)
@@ -211,7 +236,8 @@ func (a *absenceTrial) long(r engine.Random) {
 
 // disturb causes one disturbance during the throttled snapshot, and waits for the snapshot to end.
 func (a *absenceTrial) disturb(r engine.Random, others []*process) {
-	w, when := a.world, "of a burst of writes"
+	w := a.world
+	when := "of a burst of writes"
 	switch r.IntN(5) {
 	case 0:
 		a.miss(3 * backlogMessages)

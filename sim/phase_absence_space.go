@@ -34,7 +34,10 @@ func (a *absenceTrial) usedBytes() uint64 {
 }
 
 // limitDisk leaves the follower too little space for a second copy of the backlog.
-func (a *absenceTrial) limitDisk() { a.capacity, a.limited = a.usedBytes()+smallReserve, true }
+func (a *absenceTrial) limitDisk() {
+	a.capacity = a.usedBytes() + smallReserve
+	a.limited = true
+}
 
 // hasLimited reports whether the trial has ever limited a machine's disk. a may be nil.
 func (a *absenceTrial) hasLimited(p *process) bool { return a != nil && a.limited && a.absent == p }
@@ -47,7 +50,8 @@ func (a *absenceTrial) canLimitDisk() bool {
 
 // watchDisk counts the chunks that the follower stores, and reports a full disk for a second when they have filled it.
 func (a *absenceTrial) watchDisk() {
-	w, p := a.world, a.absent
+	w := a.world
+	p := a.absent
 	w.on.SnapshotChunk.Subscribe(func(e event.Replica) {
 		if e.Machine != p.id || int(e.Shard) != a.shard {
 			return
@@ -64,7 +68,8 @@ func (a *absenceTrial) watchDisk() {
 
 // outgrowDisk checks that the follower replaces its replica, without filling its disk first.
 func (a *absenceTrial) outgrowDisk() {
-	w, p := a.world, a.absent
+	w := a.world
+	p := a.absent
 	if !a.canLimitDisk() {
 		return
 	}
@@ -85,20 +90,24 @@ func (a *absenceTrial) outgrowDisk() {
 
 // overflowDisk makes the quorum wait for a snapshot that does not fit. The follower must try it once, and again when its disk has grown.
 func (a *absenceTrial) overflowDisk() {
-	w, others := a.world, a.others()
-	p, member := others[0], w.seen.Members.Of[a.shard].ID(a.absent.marker.Node)
+	w := a.world
+	others := a.others()
+	p := others[0]
+	member := w.seen.Members.Of[a.shard].ID(a.absent.marker.Node)
 	if p.leads(a.shard) {
 		p = others[1]
 	}
 
 	a.limitDisk()
 	p.crash("leaves the quorum waiting for a snapshot")
-	if w.Until(w.Now()+recoveryTime, nil); a.fills != 1 {
+	w.Until(w.Now()+recoveryTime, nil)
+	if a.fills != 1 {
 		engine.Violate(model.Live, "", "node %d tried %d times, not once, to store a snapshot of %v that the quorum needs but does not fit",
 			a.absent.id, a.fills, model.Shard(a.shard))
 	}
 
-	a.capacity, a.throttled = 0, false
+	a.capacity = 0
+	a.throttled = false
 	a.awaitSnapshotResumed("the growth of its disk")
 	p.start()
 	if w.Until(w.Now()+settling, func() bool { return !w.seen.Members.Of[a.shard].Has(member) }) {
@@ -118,7 +127,8 @@ func (a *absenceTrial) returnWithLowDisk() {
 
 // awaitSnapshotResumed allows the follower the longest retransmission timeout and a failover to store chunks again.
 func (a *absenceTrial) awaitSnapshotResumed(after string) {
-	w, before := a.world, a.chunks
+	w := a.world
+	before := a.chunks
 	if limit := 30*w.plan.cluster.tick + w.plan.failover(); !w.Until(w.Now()+limit, func() bool { return a.chunks > before }) {
 		w.timeOutTrial("node %d receives no snapshot of %v, %v after %s", a.absent.id, model.Shard(a.shard), limit, after)
 	}
@@ -132,6 +142,8 @@ func (a *absenceTrial) leaveAgain() bool {
 	awaitRejoined(w)
 	a.absent.crash("misses writes")
 	w.Until(w.Now()+w.plan.failover(), nil)
-	a.snapshots, a.chunks, a.longestPause = 0, 0, time.Second/2
+	a.snapshots = 0
+	a.chunks = 0
+	a.longestPause = time.Second / 2
 	return a.returnForSnapshot() && w.Until(w.Now()+recoveryTime, func() bool { return a.chunks > 0 })
 }

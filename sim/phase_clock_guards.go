@@ -25,7 +25,8 @@ func (t *clockTrial) bootWithDueTimers() {
 		t.call(&wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "q"}, NewMessage: delayed})
 	}
 
-	t.now, t.cutOff = t.now+day, true
+	t.now += day
+	t.cutOff = true
 	t.restartAll()
 	t.run(3 * time.Second)
 	t.cutOff = false
@@ -42,7 +43,8 @@ func (t *clockTrial) leapAhead() {
 	t.now += time.Hour
 	t.run(3 * time.Second)
 
-	t.quorum, t.wrong = 5, 7*day
+	t.quorum = 5
+	t.wrong = 7 * day
 	t.run(3 * time.Second)
 	rt := trialRuntime{node: n}
 	if behind := rt.Now().Sub(n.config.Time.Now(rt)); behind > agreement {
@@ -60,10 +62,12 @@ func (t *clockTrial) leapAhead() {
 // splitAfterWrongBoot splits a shard whose queue time is ahead. The time of the new shard was never in doubt.
 func (t *clockTrial) splitAfterWrongBoot() {
 	t.story = "a shard was added after two clocks of five had been ahead"
-	t.wrong, t.cutOff = maxWrongClock, true
+	t.wrong = maxWrongClock
+	t.cutOff = true
 	t.restartWithSharedTime()
 	t.send()
-	t.wrong, t.cutOff = 0, false
+	t.wrong = 0
+	t.cutOff = false
 	t.run(3 * time.Second)
 
 	n := t.addShard(2, 1)[0]
@@ -76,7 +80,8 @@ func (t *clockTrial) splitAfterWrongBoot() {
 	n.call(&queue.SplitCommand{Shards: 3})
 	t.call(&queue.SplitCommand{Shards: 3, Migrate: true})
 
-	if t.run(3 * time.Second); t.nodes[0].replica.QueuesToMove() > 0 {
+	t.run(3 * time.Second)
+	if t.nodes[0].replica.QueuesToMove() > 0 {
 		engine.Violate(model.Live, "", "a queue stays frozen in its cutover: %s", t.story)
 	}
 	if n.count(own) != backlogMessages || n.count(moved) != backlogMessages {
@@ -94,7 +99,8 @@ func nameInAddedShard(name string) string {
 // checkExpired lets the rest of a queue's retention period pass.
 func (n *trialNode) checkExpired(name string, rest time.Duration) {
 	n.trial.now += rest
-	if n.trial.run(3 * time.Second); n.count(name) > 0 {
+	n.trial.run(3 * time.Second)
+	if n.count(name) > 0 {
 		engine.Violate(model.MonotonicTime, "", "a message outlasts its retention period: %s", n.trial.story)
 	}
 }

@@ -22,7 +22,9 @@ import (
 // importPausedDeadLetter imports a paused queue in the middle of a chain of dead-letter queues. The pause must end by the clock, and the
 // queue must then deliver its dead letter, although that has no receives left.
 func importPausedDeadLetter(r engine.Random, sourceLead, targetLead time.Duration) {
-	source, target, middle := newServerWithLead(r, sourceLead), newServerWithLead(r, targetLead), refTo("middle")
+	source := newServerWithLead(r, sourceLead)
+	target := newServerWithLead(r, targetLead)
+	middle := refTo("middle")
 	var redrive wire.Pairs
 	for _, name := range []string{"last", middle.Name, "q"} {
 		source.call(&wire.CreateQueueRequest{QueueName: name, Attributes: redrive})
@@ -58,7 +60,11 @@ func importPausedDeadLetter(r engine.Random, sourceLead, targetLead time.Duratio
 func newServerWithLead(r engine.Random, lead time.Duration) *clockTrial {
 	t := &clockTrial{random: r, now: time.Second, quorum: 1, wrong: lead, story: fmt.Sprintf("a server's clock was %v ahead", lead)}
 	c := node.DefaultConfig()
-	c.Node, c.Shards, c.Peers, c.Account, c.Region, c.Format = 1, 1, []node.NodeID{1}, account, region, node.NewestFormat
+	c.Node = 1
+	c.Shards = 1
+	c.Peers = []node.NodeID{1}
+	c.Account, c.Region = account, region
+	c.Format = node.NewestFormat
 	t.addNode(c)
 	t.awaitLeader()
 	t.call(&wire.CreateQueueRequest{QueueName: "early"})
@@ -80,7 +86,8 @@ func (n *trialNode) importFrom(source *trialNode) error {
 	}
 
 	var file bytes.Buffer
-	header, parts := backup.Header{ID: "trial", Account: account, Region: region}, []backup.Part{backup.Local([]*queue.Machine{m}, nil)}
+	header := backup.Header{ID: "trial", Account: account, Region: region}
+	parts := []backup.Part{backup.Local([]*queue.Machine{m}, nil)}
 	if _, err := backup.Write(&file, header, parts, backup.Options{Sends: true, Extended: true}); err != nil {
 		return err
 	}

@@ -17,6 +17,13 @@ import (
 var clockWorkload = workload{end: clockPhase, probes: rarities{probeOrdinarySkew: {Default: 60}}}
 
 func clockPhase(w *World) {
+	const (
+		guardsPercent      = 30
+		staggeredPercent   = 30
+		rollingHoldPercent = 10
+		importPercent      = 10
+	)
+
 	soleVoterPhase(w)
 	r := engine.NewRandom(w.plan.environment(), "minority of clocks")
 	if !w.plan.trials {
@@ -26,17 +33,17 @@ func clockPhase(w *World) {
 	t := newFiveNodeTrial(r)
 	oneOf(r, t.bootMinorityWrong, t.bootMinorityWrong, t.returnFromHoliday, t.deadLetterEarlyStamp, t.creepAhead)()
 
-	if r := w.stream("ends of clock guards"); r.Chance(30) {
+	if r := w.stream("ends of clock guards"); r.Chance(guardsPercent) {
 		t := newFiveNodeTrial(r)
 		oneOf(r, t.bootWithDueTimers, t.leapAhead, t.splitAfterWrongBoot)()
 	}
-	if r := w.stream("staggered starts"); r.Chance(30) {
+	if r := w.stream("staggered starts"); r.Chance(staggeredPercent) {
 		oneOf(r, holdOlderData, bootSecondsOff)(r)
 	}
-	if r := w.stream("rolling holds"); r.Chance(10) {
+	if r := w.stream("rolling holds"); r.Chance(rollingHoldPercent) {
 		upgradeWithHold(r, oneOf(r, upgradeOrders...))
 	}
-	if r := w.stream("imports between servers"); r.Chance(10) {
+	if r := w.stream("imports between servers"); r.Chance(importPercent) {
 		importPausedDeadLetter(r, oneOf(r, 0, day), oneOf(r, 0, day))
 	}
 }
@@ -60,10 +67,13 @@ func (t *clockTrial) deadLetterEarlyStamp() {
 	t.call(&wire.SetQueueAttributesRequest{QueueRef: q, Attributes: wire.Pairs{{Name: wire.AttrRedrivePolicy, Value: policy.String()}}})
 	t.call(&wire.PurgeQueueRequest{QueueRef: q})
 
-	t.now, t.wrong, t.cutOff = t.now+5*day, -5*day, true
+	t.now += 5 * day
+	t.wrong = -5 * day
+	t.cutOff = true
 	t.restartAll()
 	t.send()
-	t.wrong, t.cutOff = 0, false
+	t.wrong = 0
+	t.cutOff = false
 	t.run(3 * time.Second)
 
 	for range 2 {
@@ -80,18 +90,21 @@ func (t *clockTrial) deadLetterEarlyStamp() {
 }
 
 func (t *clockTrial) bootMinorityWrong() {
+	const restartPercent = 50
 	r := t.random
 	t.story = "two clocks of five were wrong"
 	for range 3 {
 		t.now += oneOf(r, time.Second, time.Hour, day)
-		t.wrong, t.cutOff = oneOf[time.Duration](r, -1, 1)*r.Duration(time.Hour, maxWrongClock), r.Chance(70)
+		t.wrong = oneOf[time.Duration](r, -1, 1) * r.Duration(time.Hour, maxWrongClock)
+		t.cutOff = r.Chance(70)
 		t.story += fmt.Sprintf(", by %v (cut off: %t)", t.wrong, t.cutOff)
 		t.restartAll()
 		t.send()
 		t.now += r.Duration(0, time.Hour)
 		t.checkKept()
 
-		if t.cutOff = false; r.Chance(50) { // no node sees the correction
+		t.cutOff = false
+		if r.Chance(restartPercent) { // no node sees the correction
 			t.wrong = 0
 			t.restartAll()
 		}
@@ -132,7 +145,8 @@ func (t *clockTrial) returnFromHoliday() {
 	t.run(time.Second)
 	t.restartAll()
 
-	if t.now += hold - time.Minute; t.count() == 0 {
+	t.now += hold - time.Minute
+	if t.count() == 0 {
 		engine.Violate(model.Durable, "", "a message expired during the hold: %s", t.story)
 	}
 

@@ -16,6 +16,7 @@ import (
 // holdOlderData starts a cluster with --hold-expiry on overdue messages, in a format that cannot record the hold. The shard may wait for
 // the late node, but must then serve the messages for the whole hold.
 func holdOlderData(r engine.Random) {
+	const otherRegionPercent = 50
 	const hold = time.Hour
 	format := node.Format(r.Between(int(codec.OldestFormat), int(codec.FormatReprieve-1)))
 	t := newClockTrial(r, oneOf(r, 3, 4), 3, format)
@@ -25,13 +26,17 @@ func holdOlderData(r engine.Random) {
 
 	newRegion := oneOf(r, region, "eu-north-1") // a change takes a log entry
 	for _, n := range t.nodes {
-		n.config.Format, n.config.HoldExpiry, n.config.Region = node.NewestFormat, hold, newRegion
+		n.config.Format = node.NewestFormat
+		n.config.HoldExpiry = hold
+		n.config.Region = newRegion
 		n.config.ClusterFormat = func() node.Format { return format } // this shard stores the node registry
 	}
 	late := t.nodes[2]
-	late.muted, late.config.Format = true, codec.FormatReprieve-1
-	if format < codec.FormatNamespace && r.Chance(50) { // its settings hold back the upgrade, instead of its release
-		late.config.Format, late.config.Region = node.NewestFormat, "eu-south-1"
+	late.muted = true
+	late.config.Format = codec.FormatReprieve - 1
+	if format < codec.FormatNamespace && r.Chance(otherRegionPercent) { // its settings hold back the upgrade, instead of its release
+		late.config.Format = node.NewestFormat
+		late.config.Region = "eu-south-1"
 	}
 
 	t.now += oneOf(r, defaultRetention-hold/2, 7*day)
@@ -41,7 +46,9 @@ func holdOlderData(r engine.Random) {
 	t.now += oneOf(r, 0, 2*hold)
 	t.run(time.Second)
 
-	late.muted, late.config.Format, late.config.Region = false, node.NewestFormat, newRegion
+	late.muted = false
+	late.config.Format = node.NewestFormat
+	late.config.Region = newRegion
 	late.start()
 	t.awaitLeader()
 	t.now += hold - 2*time.Minute
@@ -65,12 +72,14 @@ func upgradeWithHold(r engine.Random, order []int) {
 		t.story = fmt.Sprintf("a rolling upgrade with --hold-expiry has reached node %d", n.config.Node)
 		n.replica.PrepareStop(func() {})
 		t.run(2 * time.Second)
-		n.config.Format, n.config.HoldExpiry = node.NewestFormat, hold
+		n.config.Format = node.NewestFormat
+		n.config.HoldExpiry = hold
 		n.start()
 		t.run(10 * time.Second)
 		t.checkKept()
 	}
-	if t.now += hold - 5*time.Minute; t.count() == 0 {
+	t.now += hold - 5*time.Minute
+	if t.count() == 0 {
 		engine.Violate(model.Durable, "", "a message expired during the hold: %s", t.story)
 	}
 }
@@ -83,7 +92,8 @@ func bootSecondsOff(r engine.Random) {
 	t.nodes[2].muted = true
 	t.run(12 * time.Second) // queue time must not bound the error
 
-	t.quorum, t.wrong = 1, oneOf[time.Duration](r, -1, -1, 1)*r.Duration(6*time.Second, 9*time.Second)
+	t.quorum = 1
+	t.wrong = oneOf[time.Duration](r, -1, -1, 1) * r.Duration(6*time.Second, 9*time.Second)
 	t.story = fmt.Sprintf("a node started with its clock off by %v, while another was down", t.wrong)
 	t.nodes[0].start()
 	t.run(8 * time.Second)

@@ -21,14 +21,17 @@ const (
 )
 
 func (p *Plan) drawColdReads(r engine.Random) {
-	if r.Chance(40) {
+	const coldPercent = 40
+	if r.Chance(coldPercent) {
 		p.disk.device = cold.FastVolume
 	}
 }
 
 func coldBacklogPhase(w *World) {
+	const trialPercent = 40
+	const manyShardsPercent = 5
 	r := w.stream("cold backlog")
-	if !w.plan.trials || w.plan.disk.device.Latency == 0 || !r.Chance(40) {
+	if !w.plan.trials || w.plan.disk.device.Latency == 0 || !r.Chance(trialPercent) {
 		return
 	}
 
@@ -36,11 +39,14 @@ func coldBacklogPhase(w *World) {
 		Seed: w.plan.environment(), Backlog: oneOf(r, cold.Backlogs...), Device: oneOf(r, cold.FastVolume, cold.SlowVolume, cold.SlowVolume),
 		Hangs: r.Chance(25),
 	}
-	if !trial.Hangs && r.Chance(5) { // it takes as long as several runs
-		trial.ManyShards, trial.Backlog, trial.Device = true, oneOf(r, cold.HeavyBacklogs...), cold.SlowVolume
+	if !trial.Hangs && r.Chance(manyShardsPercent) { // it takes as long as several runs
+		trial.ManyShards = true
+		trial.Backlog = oneOf(r, cold.HeavyBacklogs...)
+		trial.Device = cold.SlowVolume
 	}
 
-	if trial.Run(w.Trace); trial.Hangs {
+	trial.Run(w.Trace)
+	if trial.Hangs {
 		w.probe(probeReadsHang)
 	} else {
 		w.probe(probeColdBacklog)

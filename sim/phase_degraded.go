@@ -14,10 +14,12 @@ import (
 
 // degrade runs that trial in some runs, and reports whether it has.
 func (t *failoverTrial) degrade(leader *process, shard int) bool {
+	const degradePercent = 30
+	const wrongClockPercent = 20
 	w := t.world
 	r := engine.NewRandom(w.plan.environment(), "degraded")
-	if !r.Chance(30) {
-		return w.plan.trials && r.Chance(20) && t.bootWithWrongClock(leader, r)
+	if !r.Chance(degradePercent) {
+		return w.plan.trials && r.Chance(wrongClockPercent) && t.bootWithWrongClock(leader, r)
 	}
 
 	e := oneOf(r,
@@ -100,8 +102,9 @@ const probeOneLinkCut node.Probe = "trial: one link between voters is cut"
 
 // cutOneLink blocks the link between two voters until both have noticed, in some runs, and reports whether it has.
 func cutOneLink(w *World, voters []*process) bool {
+	const trialPercent = 25
 	r := engine.NewRandom(w.plan.environment(), "one link")
-	if !w.plan.trials || !r.Chance(25) {
+	if !w.plan.trials || !r.Chance(trialPercent) {
 		return false
 	}
 

@@ -140,7 +140,8 @@ func (d *drainer) readCounters() {
 			engine.Violate(model.Linearizable, d.queue, "GetQueueAttributes failed during the drain: %v", op.Err)
 		}
 
-		d.empty, d.counters = true, ""
+		d.empty = true
+		d.counters = ""
 		onlyDelayed := true
 		for _, p := range op.Response.(*wire.GetQueueAttributesResponse).Attributes {
 			if strings.HasPrefix(p.Name, "ApproximateNumberOf") {

@@ -46,15 +46,18 @@ func (p *Plan) hasFailoverPhase() bool { return p.timesFailover && !p.faultFree 
 
 func failoverPhase(w *World) {
 	r := engine.NewRandom(w.plan.environment(), "failover")
-	shard, idle := r.IntN(w.shards()), r.Chance(50)
-	voters, leads := w.having(shard), func(p *process) bool { return p.leads(shard) }
+	shard := r.IntN(w.shards())
+	idle := r.Chance(50)
+	voters := w.having(shard)
+	leads := func(p *process) bool { return p.leads(shard) }
 	if !w.plan.hasFailoverPhase() || !slices.ContainsFunc(voters, leads) {
 		return
 	}
 
 	if len(voters) < 3 {
 		if w.plan.trials && len(w.cluster()) == 1 {
-			degradeOnlyNode(voters[0], shard, r.Chance(30))
+			const fullPercent = 30
+			degradeOnlyNode(voters[0], shard, r.Chance(fullPercent))
 		}
 		return
 	}
@@ -80,7 +83,8 @@ func failoverPhase(w *World) {
 		return
 	}
 
-	if idle = idle && leader.status(shard).Asleep; !idle {
+	idle = idle && leader.status(shard).Asleep
+	if !idle {
 		t.keepAsking()
 	}
 	w.Until(t.faultAt, nil)
@@ -140,7 +144,8 @@ func (p *Plan) failoverLimit(kind *faultKind, idle bool, splitVotes int) time.Du
 		limit -= idleTicks * p.cluster.tick
 	}
 	if kind == faultDeaf { // it sends heartbeats until raft's quorum check fails, and an idle one must first wake up
-		if limit += p.electionRound(); idle {
+		limit += p.electionRound()
+		if idle {
 			limit += p.electionRound() / 2
 		}
 	}

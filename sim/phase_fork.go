@@ -27,11 +27,13 @@ const (
 
 // forkLog runs that trial on the leader of a shard in some runs, and reports whether it has.
 func (t *failoverTrial) forkLog(p *process, shard int) bool {
-	w, id := p.world, node.ShardID(shard)
+	w := p.world
+	id := node.ShardID(shard)
 	r := engine.NewRandom(w.plan.environment(), "fork")
-	truncates := w.plan.cluster.checkpoint <= 1000 && w.plan.cluster.keep <= 3 && r.Chance(40)
-	returns := truncates || r.Chance(10)
-	rejoins := !returns && r.Chance(12) && w.plan.cluster.moving == 0 && p.loss == nil && w.disaster.strikes == 0
+	const truncatePercent, returnPercent, rejoinPercent = 40, 10, 12
+	truncates := w.plan.cluster.checkpoint <= 1000 && w.plan.cluster.keep <= 3 && r.Chance(truncatePercent)
+	returns := truncates || r.Chance(returnPercent)
+	rejoins := !returns && r.Chance(rejoinPercent) && w.plan.cluster.moving == 0 && p.loss == nil && w.disaster.strikes == 0
 	if !w.plan.trials || (!returns && !rejoins) || w.faults.divergence != nil || !w.operator.isRedundant() {
 		return false
 	}
@@ -81,7 +83,8 @@ func (t *failoverTrial) forkLog(p *process, shard int) bool {
 // rejoinForked starts a machine with a corrupt state, so that it rejoins before any leader can reveal the fork. It returns false if there
 // is no state to corrupt.
 func (p *process) rejoinForked(common node.Status, commitLags bool) bool {
-	w, corruption := p.world, simdisk.NewCorruption(p.disk.State.Visible, 0, 1000)
+	w := p.world
+	corruption := simdisk.NewCorruption(p.disk.State.Visible, 0, 1000)
 	if corruption == nil {
 		return false
 	}
@@ -89,7 +92,9 @@ func (p *process) rejoinForked(common node.Status, commitLags bool) bool {
 		p.forgetCommit(common)
 	}
 
-	corruption.Lasting, p.disk.State.Corruption, p.loss = true, corruption, &dataLoss{expected: disk.ErrCorrupt, abandoned: true}
+	corruption.Lasting = true
+	p.disk.State.Corruption = corruption
+	p.loss = &dataLoss{expected: disk.ErrCorrupt, abandoned: true}
 	p.start()
 	w.operator.awaitEnd(func() string {
 		if p.loss.rejoined && p.quarantine == nil {

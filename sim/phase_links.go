@@ -16,17 +16,23 @@ import (
 
 // degradeLinks runs one of these trials in some runs, and reports whether it has.
 func degradeLinks(leader *process, shard int) bool {
+	const (
+		hideRegistryPercent = 30
+		slowLinksPercent    = 60
+		cutLinksPercent     = 15
+	)
+
 	w := leader.world
 	r := engine.NewRandom(w.plan.environment(), "degraded links")
 	followers := slices.DeleteFunc(w.having(shard), func(p *process) bool { return p == leader })
 	switch {
 	case !w.plan.trials || w.plan.hasFarLinks() || w.plan.link.Bandwidth > 0:
 		return false
-	case w.seen.Registry.HasControlGroup() && r.Chance(30):
+	case w.seen.Registry.HasControlGroup() && r.Chance(hideRegistryPercent):
 		hideRegistry(w)
-	case len(followers) > 2 && r.Chance(60):
+	case len(followers) > 2 && r.Chance(slowLinksPercent):
 		slowAllLinksButOne(leader, oneOf(r, followers...), shard)
-	case r.Chance(15):
+	case r.Chance(cutLinksPercent):
 		cutAllLinksButOne(leader, oneOf(r, followers...))
 	default:
 		return false

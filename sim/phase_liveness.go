@@ -30,7 +30,8 @@ var outageWorkload = workload{
 
 // drawCore draws a majority in some of the runs with several nodes.
 func drawCore(r engine.Random, nodes int) []node.NodeID {
-	if nodes < 3 || !r.Chance(35) {
+	const corePercent = 35
+	if nodes < 3 || !r.Chance(corePercent) {
 		return nil
 	}
 	var core []node.NodeID
@@ -43,9 +44,14 @@ func drawCore(r engine.Random, nodes int) []node.NodeID {
 
 func (p *Plan) checkCore() error {
 	n := len(p.core)
+	if n == 0 {
+		return nil
+	}
+
 	distinct := slices.Compact(slices.Sorted(slices.Values(p.core)))
 	most := p.cluster.nodes
-	if n > 0 && (p.faultFree || p.cluster.spares > 0 || n < check.Quorum(most) || len(distinct) != n || int(distinct[n-1]) > most) {
+	isQuorum := n >= check.Quorum(most) && len(distinct) == n && int(distinct[n-1]) <= most
+	if p.faultFree || p.cluster.spares > 0 || !isQuorum {
 		return fmt.Errorf("core is %s, want a quorum of %d nodes, in a plan that has faults and no spares",
 			listText(p.core, nodeText), most)
 	}
@@ -104,11 +110,13 @@ func demandEntries(w *World, shard int) {
 // keepOut disables every node outside the core that is not already down, paused or partitioned. A full disk counts as disabled: the core
 // must still accept messages.
 func (f *faults) keepOut(inCore func(i int) bool) {
-	w, r := f.world, engine.NewRandom(f.world.plan.environment(), "core")
+	w := f.world
+	r := engine.NewRandom(w.plan.environment(), "core")
 	n := len(w.processes)
 	deaf, mute := make([]bool, n), make([]bool, n)
 	for i, p := range w.processes {
-		if p.staysFaulty = !inCore(i); inCore(i) {
+		p.staysFaulty = !inCore(i)
+		if inCore(i) {
 			continue
 		}
 
@@ -147,11 +155,12 @@ func recordLastingFault(p *process, kind *faultKind) {
 
 // drawOutage decides whether the run has an outage, and how many nodes fail in it.
 func (p *Plan) drawOutage(r engine.Random) {
+	const outagePercent = 25
 	switch {
 	case p.faultFree || p.cluster.nodes < 3 || p.Profile == Corruption:
 	case p.Profile == Placement:
 		p.outage = oneOf(r, 1, 2, 2, 2, 3, 3)
-	case len(p.core) == 0 && r.Chance(25):
+	case len(p.core) == 0 && r.Chance(outagePercent):
 		p.outage = r.Between(1, 2)
 	}
 }
@@ -161,6 +170,8 @@ const outageLasts = partitionNoticed + balancerNotices + 2*time.Second
 
 // outagePhase fails some nodes of an idle cluster, and keeps sending requests for every queue to all other nodes.
 func outagePhase(w *World) {
+	const backupPercent = 30
+	const partialBackupPercent = 50
 	if w.plan.outage == 0 {
 		return
 	}
@@ -168,7 +179,8 @@ func outagePhase(w *World) {
 	w.Until(w.splits.settled[w.splits.wanted-1]+settling+time.Second, nil)
 	w.phase("outage")
 
-	r, nodes := engine.NewRandom(w.plan.environment(), "outage"), w.cluster()
+	r := engine.NewRandom(w.plan.environment(), "outage")
+	nodes := w.cluster()
 	r.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 	if w.plan.trials && w.plan.work.targeted && w.plan.outage > 1 && w.shards() > w.plan.cluster.first() {
 		aimAtParent(w, nodes)
@@ -190,10 +202,11 @@ func outagePhase(w *World) {
 		c.probe(name, nodes[len(failing):], end)
 	}
 
-	if r.Chance(30) {
+	if r.Chance(backupPercent) {
 		w.After(r.Duration(0, outageLasts/2), func() { w.backups.start(nodes[len(nodes)-1]) })
 	}
-	if w.Until(end-time.Second, nil); r.Chance(50) && w.backups.running == 0 {
+	w.Until(end-time.Second, nil)
+	if r.Chance(partialBackupPercent) && w.backups.running == 0 {
 		w.backups.run(nodes[len(nodes)-1], partialBackup, func(error) {})
 		w.Until(end+time.Minute, func() bool { return w.backups.running == 0 }) // once the nodes return, a backup need not skip anything
 	}
@@ -218,7 +231,8 @@ func outagePhase(w *World) {
 func aimAtParent(w *World, nodes []*process) {
 	w.Until(w.splits.settled[w.shards()-1]+settling+retryWindow+time.Second, nil)
 	for _, name := range w.plan.work.queues {
-		s, rank := w.plan.sharding(), map[*process]int{}
+		s := w.plan.sharding()
+		rank := map[*process]int{}
 		for _, p := range w.having(int(s.First(name))) {
 			rank[p]--
 		}
@@ -231,9 +245,11 @@ func aimAtParent(w *World, nodes []*process) {
 
 // probe sends requests for a queue until an instant, without waiting for responses: to some nodes, and through the load balancer.
 func (c *client) probe(queue string, nodes []*process, until time.Duration) {
-	w, ref := c.world, refTo(queue)
+	const writePercent = 30
+	w := c.world
+	ref := refTo(queue)
 	var req wire.Request = &wire.ListQueueTagsRequest{QueueRef: ref}
-	if c.random.Chance(30) {
+	if c.random.Chance(writePercent) {
 		m := c.plainMessage() // newMessage depends on settings that a plan file does not have
 		if wire.IsFIFO(queue) {
 			m.MessageGroupID, m.MessageDeduplicationID = "outage", fmt.Sprintf("d-%d-%d", c.id, c.sent)
@@ -276,7 +292,8 @@ func crashHalf(w *World, nodes []*process) {
 }
 
 func crashForOutage(p *process) {
-	if p.staysFaulty = true; p.alive {
+	p.staysFaulty = true
+	if p.alive {
 		recordLastingFault(p, faultCrash)
 		p.crash("it stays down")
 	}
@@ -285,8 +302,12 @@ func crashForOutage(p *process) {
 // crashBesideFullDisk begins some outages of two nodes, and reports whether it has. It crashes the first node, and fills the disk of the
 // one that could take most of its replicas, which it puts second. The repairs must then choose other nodes.
 func crashBesideFullDisk(w *World, nodes []*process) bool {
-	c, r := &w.plan.cluster.placement, engine.NewRandom(w.plan.environment(), "full disk in outage")
-	if !w.plan.trials || c.replicas == 0 || c.replaceAfter >= recoveryTime || w.plan.outage != 2 || len(nodes) < 5 || !r.Chance(35) {
+	const fullDiskPercent = 35
+	r := engine.NewRandom(w.plan.environment(), "full disk in outage")
+	if c := &w.plan.cluster.placement; c.replicas == 0 || c.replaceAfter >= recoveryTime { // no repair would begin during the outage
+		return false
+	}
+	if !w.plan.trials || w.plan.outage != 2 || len(nodes) < 5 || !r.Chance(fullDiskPercent) {
 		return false
 	}
 
@@ -316,14 +337,18 @@ func countVoters(m node.Members, among []*process) int {
 // checkControlPlane runs at the end of an outage that leaves the node registry a quorum, as the loss of two nodes of five or more must. The
 // healthy nodes must repair every group that has a quorum, whichever have lost theirs. In some runs a node then joins and leaves.
 func checkControlPlane(w *World, r engine.Random, healthy []*process) {
-	o, anyLost := w.operator, false
+	const joinPercent = 60
+	o := w.operator
+	anyLost := false
 	isLost := func(m node.Members) bool { return countVoters(m, healthy) < check.Quorum(len(m.Voters)) }
 	full := slices.DeleteFunc(w.cluster(), func(p *process) bool { return p.disk.Space() == node.SpaceOK }) // they keep their replicas
 	o.awaitEnd(func() string {
 		for _, shard := range w.groups() {
-			m, want := w.seen.Members.Of[shard], w.plan.votersOf(shard, len(healthy))
+			m := w.seen.Members.Of[shard]
+			want := w.plan.votersOf(shard, len(healthy))
 			up := countVoters(m, healthy)
-			if anyLost = anyLost || isLost(m); !isLost(m) && up+countVoters(m, full) < want {
+			anyLost = anyLost || isLost(m)
+			if !isLost(m) && up+countVoters(m, full) < want {
 				return fmt.Sprintf("%v has a quorum during the outage, but only %d healthy voters of %v", model.Shard(shard), up, m.Voters)
 			}
 		}
@@ -335,7 +360,7 @@ func checkControlPlane(w *World, r engine.Random, healthy []*process) {
 	}
 
 	spare := o.spare()
-	if spare == 0 || len(full) > 0 || len(healthy) < w.plan.cluster.placement.replicas || !r.Chance(60) {
+	if spare == 0 || len(full) > 0 || len(healthy) < w.plan.cluster.placement.replicas || !r.Chance(joinPercent) {
 		return
 	}
 

@@ -19,11 +19,14 @@ const (
 
 // forceRejoin gives a machine a reason to rejoin, in some runs. The returned function waits for the rejoin.
 func forceRejoin(w *World) (await func()) {
+	const trialPercent = 25
+	const fullDiskPercent = 60
 	r := engine.NewRandom(w.plan.environment(), "full disk")
 	switch p := oneOf(r, w.cluster()...); {
-	case !w.plan.trials || !r.Chance(25) || w.plan.cluster.moving > 0 || !w.operator.isRedundant() || p.quarantine != nil:
-	case r.Chance(60) && p.messages() > 0:
-		w.outgrown, w.deletion.of = p, p
+	case !w.plan.trials || !r.Chance(trialPercent) || w.plan.cluster.moving > 0 || !w.operator.isRedundant() || p.quarantine != nil:
+	case r.Chance(fullDiskPercent) && p.messages() > 0:
+		w.outgrown = p
+		w.deletion.of = p
 		w.injectTrial(FaultEvent{Kind: faultLowSpace, Node: p.id, Full: true, Duration: longest})
 		return func() { awaitSpace(w, p) }
 	case p.loss == nil && w.disaster.strikes == 0 && p.corruptState():
@@ -48,7 +51,9 @@ func awaitSpace(w *World, p *process) {
 		case w.outgrown == nil:
 			w.probe(probeRejoinedForSpace)
 		case p.open && !p.marker.Leaving && (p.messages() == 0 || slices.ContainsFunc(w.cluster(), holdsMessages)):
-			w.outgrown, w.deletion.of, p.disk.LowUntil = nil, nil, w.Now()
+			w.outgrown = nil
+			w.deletion.of = nil
+			p.disk.LowUntil = w.Now()
 			p.reportSpace()
 		default:
 			return fmt.Sprintf("node %d has a full disk and has not rejoined, although the cluster holds no messages", p.id)
@@ -75,7 +80,10 @@ func awaitQuarantinesReviewed(w *World) {
 	w.operator.awaitEnd(func() string {
 		for _, p := range w.cluster() {
 			mayKeep := w.disaster.strikes > 0 || w.bootstraps.rebuilt[p] || (p.loss != nil && p.loss.expected == identity.ErrDataLost)
-			if p.quarantine != nil && !(p.marker.KeepQuarantine && (mayKeep || p.quarantine.lostCommit || p.quarantinesLostCommand())) {
+			switch {
+			case p.quarantine == nil: // it is deleted
+			case p.marker.KeepQuarantine && (mayKeep || p.quarantine.lostCommit || p.quarantinesLostCommand()): // it is kept for a reason
+			default:
 				return fmt.Sprintf("node %d has not deleted its quarantined data", p.id)
 			}
 		}

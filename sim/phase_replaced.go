@@ -21,10 +21,13 @@ const replacementNoticed = 15 * time.Second
 
 // outliveMachines runs that trial in some runs, and reports whether it has.
 func outliveMachines(w *World) bool {
+	const trialPercent = 25
 	const survivors = 3
-	r, nodes, placement := w.stream("replaced machines"), w.cluster(), w.plan.cluster.placement
+	r := w.stream("replaced machines")
+	nodes := w.cluster()
+	placement := w.plan.cluster.placement
 	canReplace := placement.replicas == survivors && placement.replaceAfter <= 10*time.Second && len(nodes) > survivors
-	if !w.plan.trials || !canReplace || !r.Chance(25) {
+	if !w.plan.trials || !canReplace || !r.Chance(trialPercent) {
 		return false
 	}
 

@@ -72,13 +72,15 @@ type census struct {
 
 // takeCensus returns how far each wrong field is from its value at rest, by names such as node.callTable.parked.
 func takeCensus(p *process) map[string]int {
-	c, limit := census{excess: map[string]int{}, visited: map[[2]any]bool{}}, 8*(len(p.world.processes)+len(p.world.groups()))+16
+	c := census{excess: map[string]int{}, visited: map[[2]any]bool{}}
+	limit := 8*(len(p.world.processes)+len(p.world.groups())) + 16 // a few elements for each node and group
 	c.note("the number of its tasks", max(0, len(p.tasks.blocked)-restingTasks))
 	c.note("the number of open snapshots of its stores", p.disk.OpenSnapshots())
 
 	roots := []any{p.daemon, p.flow}
 	for _, m := range p.replicas {
-		roots, c.replicas = append(roots, m.replica), c.replicas+1
+		roots = append(roots, m.replica)
+		c.replicas++
 		c.countLog(fieldOf(reflect.ValueOf(m.replica), "log"), p.world.plan.cluster.logCache)
 		c.countTransfers(fieldOf(reflect.ValueOf(m.replica), "machine", "outboxes", "boxes"))
 	}
@@ -110,11 +112,13 @@ func (c *census) note(name string, excess int) {
 
 // countLog measures the cached entries. A single one may exceed the limit.
 func (c *census) countLog(log reflect.Value, limit int) {
-	cache, bytes := fieldOf(log, "cache"), 0
+	cache := fieldOf(log, "cache")
+	bytes := 0
 	for _, entry := range cache.Seq2() {
 		bytes += fieldOf(entry, "Data").Len()
 	}
-	if c.note("store.Log.bytes", int(fieldOf(log, "bytes").Int())-bytes); cache.Len() > 1 {
+	c.note("store.Log.bytes", int(fieldOf(log, "bytes").Int())-bytes)
+	if cache.Len() > 1 {
 		c.note("the size of store.Log.cache", max(0, bytes-limit))
 	}
 }

@@ -65,8 +65,9 @@ type roleTrial struct {
 }
 
 func rolePhase(w *World) {
+	const trialPercent = 15
 	r := w.stream("roles")
-	if !w.plan.trials || !w.plan.hasFailoverPhase() || !r.Chance(15) || !w.operator.isRedundant() {
+	if !w.plan.trials || !w.plan.hasFailoverPhase() || !r.Chance(trialPercent) || !w.operator.isRedundant() {
 		return
 	}
 
@@ -159,7 +160,9 @@ func (s *roleTrial) wantServed(session roles.Credentials) {
 
 // wantDenied keeps calling all nodes with the dropped subject's session, and with any new one that they issue.
 func (s *roleTrial) wantDenied(session roles.Credentials, until time.Duration) {
-	w, isWatching := s.world, true
+	const freshSessionPercent = 50
+	w := s.world
+	isWatching := true
 	defer func() { isWatching = false }()
 
 	w.on.Committed.Subscribe(func(e event.Command) {
@@ -174,7 +177,7 @@ func (s *roleTrial) wantDenied(session roles.Credentials, until time.Duration) {
 				continue
 			}
 			used := session
-			if fresh, isTrusted := s.exchange(p, droppedSubject); isTrusted && s.random.Chance(50) {
+			if fresh, isTrusted := s.exchange(p, droppedSubject); isTrusted && s.random.Chance(freshSessionPercent) {
 				used = fresh
 			}
 			isAccepted := s.call(p, used, func(r node.Result) {

@@ -29,14 +29,23 @@ type rolloutTrial struct {
 
 // rollOut runs that trial in some runs, and reports whether it has.
 func (t *failoverTrial) rollOut(shard int) bool {
-	w, placement := t.world, t.world.plan.cluster.placement
+	const (
+		trialPercent    = 20
+		systemdPercent  = 50
+		newDisksPercent = 25
+		fullDiskPercent = 50
+	)
+
+	w := t.world
+	placement := w.plan.cluster.placement
+	mayBeReplaced := placement.replicas > 0 && placement.replaceAfter < slowCopy
 	r := engine.NewRandom(w.plan.environment(), "rollout")
-	if !w.plan.trials || !r.Chance(20) || (placement.replicas > 0 && placement.replaceAfter < slowCopy) || !w.operator.isRedundant() {
+	if !w.plan.trials || !r.Chance(trialPercent) || mayBeReplaced || !w.operator.isRedundant() {
 		return false
 	}
 
-	o := t.newRollout(shard, r.Chance(50))
-	if w.stream("new disks").Chance(25) {
+	o := t.newRollout(shard, r.Chance(systemdPercent))
+	if w.stream("new disks").Chance(newDisksPercent) {
 		o.replaceDisks()
 		return true
 	}
@@ -45,7 +54,7 @@ func (t *failoverTrial) rollOut(shard int) bool {
 	o.keepWriting(func(p *process) { o.write(p, func() {}) })
 	o.restart(voters[0])
 	o.restart(voters[1])
-	if r.Chance(50) {
+	if r.Chance(fullDiskPercent) {
 		o.restartWithFullDisk(voters[2])
 		o.endWrites()
 	} else {
@@ -60,7 +69,8 @@ func (t *failoverTrial) rollOut(shard int) bool {
 // newRollout begins a rollout that throttles the catch-ups of one shard.
 func (t *failoverTrial) newRollout(shard int, systemd bool) *rolloutTrial {
 	w := t.world
-	w.absence, w.faults.addressesFixed = &absenceTrial{failoverTrial: t, shard: shard, longestPause: checkEvery}, true
+	w.absence = &absenceTrial{failoverTrial: t, shard: shard, longestPause: checkEvery}
+	w.faults.addressesFixed = true
 	return &rolloutTrial{absenceTrial: w.absence, systemd: systemd, writing: true}
 }
 
@@ -172,7 +182,8 @@ func (p *process) checkCaughtUp(missed map[int]uint64) {
 
 // checkNextReady applies checkCaughtUp to a machine that is about to start.
 func (p *process) checkNextReady() {
-	boot, missed := p.boot+1, p.world.committed()
+	boot := p.boot + 1
+	missed := p.world.committed()
 	p.world.on.Ready.Subscribe(func(machine node.NodeID) {
 		if machine == p.id && p.boot == boot {
 			p.checkCaughtUp(missed)

@@ -25,7 +25,8 @@ func (o *rolloutTrial) replaceDisks() {
 	w := o.world
 	var queues []*drainer
 	for shard := range w.shards() {
-		d, created := &drainer{client: newClient(w, o.client.id+1+shard), queue: unusedName(w, shard)}, false
+		d := &drainer{client: newClient(w, o.client.id+1+shard), queue: unusedName(w, shard)}
+		created := false
 		d.mustCall(&wire.CreateQueueRequest{QueueName: d.queue}, func(*operation) { created = true })
 		w.Until(w.Now()+recoveryTime, func() bool { return created })
 		queues = append(queues, d)

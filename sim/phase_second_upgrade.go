@@ -41,7 +41,8 @@ func secondUpgradePhase(w *World) {
 		if err != nil {
 			panic(err)
 		}
-		for a.Poll(false); len(responses) > 0; responses = responses[1:] {
+		a.Poll(false)
+		for ; len(responses) > 0; responses = responses[1:] {
 			responses[0]()
 		}
 		return a.View()

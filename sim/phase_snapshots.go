@@ -18,10 +18,16 @@ import (
 const longestPartition = 5*time.Minute - 5*time.Second
 
 func slowSnapshotsPhase(w *World) {
-	if r := w.stream("competing snapshots"); w.plan.trials && r.Chance(10) {
-		competeForDisk(r, r.Chance(50))
+	const (
+		competingPercent   = 10
+		quorumWaitsPercent = 50
+		interruptedPercent = 10
+	)
+
+	if r := w.stream("competing snapshots"); w.plan.trials && r.Chance(competingPercent) {
+		competeForDisk(r, r.Chance(quorumWaitsPercent))
 	}
-	if r := w.stream("interrupted snapshot"); w.plan.trials && r.Chance(10) {
+	if r := w.stream("interrupted snapshot"); w.plan.trials && r.Chance(interruptedPercent) {
 		interruptSnapshot(r)
 	}
 }
@@ -32,7 +38,10 @@ func newSnapshotTrial(r engine.Random, nodes int, story string) *clockTrial {
 	t.story = story
 	for _, n := range t.nodes {
 		c := &n.config
-		c.CheckpointBytes, c.KeepEntries, c.RetainEntries, c.SnapshotChunkBytes = 1, 0, 0, backlogBody
+		c.CheckpointBytes = 1
+		c.KeepEntries = 0
+		c.RetainEntries = 0
+		c.SnapshotChunkBytes = backlogBody
 		c.Budget = &node.Budget{PendingBytes: c.MaxPendingBytes}
 		c.Throttle = func(int) time.Duration { return time.Second }
 	}
@@ -50,17 +59,21 @@ func interruptSnapshot(r engine.Random) {
 	t.call(&wire.CreateQueueRequest{QueueName: "q"}) // this grows the log
 	t.cutOff = false
 
-	receiver, term := t.nodes[2], t.nodes[0].replica.Status().Term
+	receiver := t.nodes[2]
+	term := t.nodes[0].replica.Status().Term
 	for range 2 {
 		t.run(r.Duration(2*time.Second, backlogMessages/3*time.Second))
 		lasts := oneOf(r, r.Duration(0, 30*time.Second), r.Duration(0, longestPartition), longestPartition)
 		t.story += ", for " + lasts.Round(time.Second).String()
-		t.cutOff, receiver.muted = r.Chance(50), true
+		t.cutOff = r.Chance(50)
+		receiver.muted = true
 		t.run(lasts)
-		t.cutOff, receiver.muted = false, false
+		t.cutOff = false
+		receiver.muted = false
 	}
 
-	if t.awaitSnapshots(t.nodes, 2*backlogMessages*time.Second); t.snapshots != 1 && receiver.replica.Status().Term == term {
+	t.awaitSnapshots(t.nodes, 2*backlogMessages*time.Second)
+	if t.snapshots != 1 && receiver.replica.Status().Term == term {
 		engine.Violate(model.Live, "", "a leader began %d snapshots, want one: %s", t.snapshots, t.story)
 	}
 }
@@ -85,7 +98,8 @@ func competeForDisk(r engine.Random, quorumWaits bool) {
 	first[0].call(&wire.CreateQueueRequest{QueueName: "q"}) // these grow the logs, but not the states
 	second[0].call(&wire.CreateQueueRequest{QueueName: "r"})
 
-	t.cutOff, second[3].muted, second[4].muted = false, true, true // so that shard 0 reserves the space
+	t.cutOff = false
+	second[3].muted, second[4].muted = true, true // so that shard 0 reserves the space
 	t.run(2 * time.Second)
 	used := func() uint64 { return second[3].stateSize(nodestore.StateRange(1)) }
 	before := used()

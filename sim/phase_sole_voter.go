@@ -56,14 +56,23 @@ type trialNode struct {
 }
 
 func soleVoterPhase(w *World) {
+	const (
+		upgradePercent             = 50
+		restartAtCorrectionPercent = 30
+		restartLaterPercent        = 50
+		wrongAgainPercent          = 50
+	)
+
 	r := engine.NewRandom(w.plan.environment(), "sole voter")
 	if !w.plan.trials {
 		return
 	}
 
-	nodes, format := oneOf(r, 1, 1, 3), node.NewestFormat
-	wrong, downtime := oneOf[time.Duration](r, -1, 1)*r.Duration(time.Hour, maxWrongClock), oneOf(r, 0, time.Second, day, 5*day)
-	if nodes == 1 && downtime > 0 && r.Chance(50) { // the start with the wrong clock is also an upgrade
+	nodes := oneOf(r, 1, 1, 3)
+	format := node.NewestFormat
+	wrong := oneOf[time.Duration](r, -1, 1) * r.Duration(time.Hour, maxWrongClock)
+	downtime := oneOf(r, 0, time.Second, day, 5*day)
+	if nodes == 1 && downtime > 0 && r.Chance(upgradePercent) { // the start with the wrong clock is also an upgrade
 		format = codec.FormatReprieve - 1
 	}
 
@@ -75,11 +84,13 @@ func soleVoterPhase(w *World) {
 	t.now += oneOf(r, 0, day, 5*day)
 	t.send()
 
-	t.wrong, t.cutOff = wrong, r.Chance(30)
+	t.wrong = wrong
+	t.cutOff = r.Chance(30)
 	t.story = fmt.Sprintf("a sole voter (nodes: %d, cut off: %t) had its clock off by %v, after a downtime of %v", len(t.nodes), t.cutOff,
 		wrong, downtime)
 
-	if t.now += downtime; downtime > 0 {
+	t.now += downtime
+	if downtime > 0 {
 		t.nodes[0].config.Format = node.NewestFormat
 		t.nodes[0].start()
 	}
@@ -87,15 +98,17 @@ func soleVoterPhase(w *World) {
 	t.now += r.Duration(0, ntpDelay)
 	t.send()
 
-	if t.wrong = 0; wrong > 0 && r.Chance(30) { // with a clock that was behind, this would look like a downtime
+	t.wrong = 0
+	if wrong > 0 && r.Chance(restartAtCorrectionPercent) { // with a clock that was behind, this would look like a downtime
 		t.nodes[0].start()
 	}
 	t.run(time.Second)
 
-	if r.Chance(50) {
+	if r.Chance(restartLaterPercent) {
 		t.nodes[0].start()
 	}
-	if t.cutOff = false; wrong > 0 && r.Chance(50) {
+	t.cutOff = false
+	if wrong > 0 && r.Chance(wrongAgainPercent) {
 		t.bootWrongAgain(wrong)
 	}
 
@@ -120,7 +133,8 @@ func (t *clockTrial) checkRetention(late time.Duration) {
 		t.checkKept()
 		t.now += t.random.Duration(0, day)
 	}
-	if t.now += defaultRetention + late; t.count() > 0 {
+	t.now += defaultRetention + late
+	if t.count() > 0 {
 		engine.Violate(model.MonotonicTime, "", "messages never expire: %s", t.story)
 	}
 }
@@ -130,7 +144,11 @@ func newClockTrial(r engine.Random, nodes, voters int, format node.Format) *cloc
 	ids := []node.NodeID{1, 2, 3, 4, 5}[:nodes]
 	for _, id := range ids {
 		c := node.DefaultConfig()
-		c.Node, c.Shards, c.Peers, c.Join, c.Account, c.Region = id, 2, ids[:voters], int(id) > voters, account, region
+		c.Node = id
+		c.Shards = 2
+		c.Peers = ids[:voters]
+		c.Join = int(id) > voters
+		c.Account, c.Region = account, region
 		c.Format = format
 		c.KnownNodes = func() []node.NodeID { return ids }
 		c.ExpectedNodes = c.KnownNodes
@@ -152,7 +170,9 @@ func (t *clockTrial) addNode(c node.Config) {
 func (t *clockTrial) addShard(shard node.ShardID, voters ...node.NodeID) []*trialNode {
 	for _, n := range t.nodes {
 		c := n.config
-		c.Shard, c.Peers, c.Join = shard, voters, !slices.Contains(voters, c.Node)
+		c.Shard = shard
+		c.Peers = voters
+		c.Join = !slices.Contains(voters, c.Node)
 		t.addNode(c)
 	}
 	return t.nodes[len(t.nodes)/2:]
@@ -190,7 +210,8 @@ func (t *clockTrial) call(req wire.Request) node.Result { return t.nodes[0].call
 func (n *trialNode) call(req wire.Request) (result node.Result) {
 	t := n.trial
 	n.replica.Submit(&node.Call{Request: req, Done: func(r node.Result) { result = r }})
-	if t.run(2 * time.Second); result.Response == nil {
+	t.run(2 * time.Second)
+	if result.Response == nil {
 		engine.Violate(model.Live, "", "%s is not served (%v): %s", req.Action(), result.Err, t.story)
 	}
 	return result
@@ -242,7 +263,8 @@ func (t *clockTrial) checkKept() {
 }
 
 func (n *trialNode) start() {
-	if n.replica != nil && n.trial.random.Chance(50) {
+	const cleanStopPercent = 50
+	if n.replica != nil && n.trial.random.Chance(cleanStopPercent) {
 		n.replica.Close()
 	}
 	n.config.Incarnation++

@@ -61,19 +61,21 @@ type targetsTrial struct {
 }
 
 func mixedTargetsPhase(w *World) {
-	if r := w.stream("mixed targets"); w.plan.trials && r.Chance(15) {
+	const trialPercent = 15
+	if r := w.stream("mixed targets"); w.plan.trials && r.Chance(trialPercent) {
 		transferToMixedTargets(r)
 		w.probe(probeMixedTargets)
 	}
 }
 
 func transferToMixedTargets(r engine.Random) {
+	const restartPercent = 50
 	t := newTargetsTrial(r)
 	t.createPaths()
 	t.startTransfers()
 	t.checkArrivals(time.Second)
 
-	if r.Chance(50) {
+	if r.Chance(restartPercent) {
 		t.story += ", then the source restarted"
 		for _, n := range t.replicas[t.shardIn(sourceShard)] {
 			n.start()
@@ -98,7 +100,10 @@ func newTargetsTrial(r engine.Random) *targetsTrial {
 
 	for shard, state := range t.states {
 		c := node.DefaultConfig()
-		c.Shard, c.Shards, c.Peers, c.Account, c.Region = node.ShardID(shard), len(t.states), []node.NodeID{1, 2, 3}, account, region
+		c.Shard = node.ShardID(shard)
+		c.Shards = len(t.states)
+		c.Peers = []node.NodeID{1, 2, 3}
+		c.Account, c.Region = account, region
 		if state == olderShard {
 			c.Format = t.oldFormat
 		}
@@ -120,7 +125,8 @@ func (t *targetsTrial) shardOf(resource wire.Resource) int {
 
 // nameIn returns a variant of a resource's name that belongs to a shard.
 func (t *targetsTrial) nameIn(shard int, like wire.Resource) string {
-	for i, variant := 0, like; ; i++ {
+	variant := like
+	for i := 0; ; i++ {
 		variant.Name = fmt.Sprint(like.Name, "-", i, t.suffix)
 		if t.shardOf(variant) == shard {
 			return variant.Name

@@ -58,9 +58,11 @@ type teamsTrial struct {
 
 // shareCluster runs that trial in some runs, and reports whether it has.
 func (t *failoverTrial) shareCluster() bool {
-	w, r := t.world, t.world.stream("teams")
+	const trialPercent = 40
+	w := t.world
+	r := w.stream("teams")
 	isUpgraded := slices.Max(w.seen.Formats.UpgradedAt[:w.shards()]) < w.Now()
-	if !w.plan.trials || !r.Chance(40) || !isUpgraded || !w.operator.isRedundant() {
+	if !w.plan.trials || !r.Chance(trialPercent) || !isUpgraded || !w.operator.isRedundant() {
 		return false
 	}
 
@@ -131,6 +133,7 @@ func (s *teamsTrial) failMessages(n int) {
 
 // reachQuota gives team A room for one more message and one more queue. It has two dead letters, two queues and a topic.
 func (s *teamsTrial) reachQuota() {
+	const crashPercent = 50
 	const lastQueue = "team-a-last"
 	queues := 4
 	if strings.HasPrefix(s.deadLetters, "team-a-") {
@@ -142,7 +145,8 @@ func (s *teamsTrial) reachQuota() {
 	s.reject(s.send(spareQueue, tinyMessage), saysQuota) // a queue's own size does not lag
 	s.accept(s.creation(lastQueue))
 
-	if s.pause(); s.random.Chance(50) {
+	s.pause()
+	if s.random.Chance(crashPercent) {
 		s.crashNode()
 	}
 

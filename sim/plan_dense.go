@@ -36,7 +36,9 @@ func (p *Plan) drawDenseQueues(r engine.Random) {
 		return
 	}
 	p.work.queues = strings.Fields(oneOf(r, "q0 q00", "q0.fifo q00.fifo", "q0 q0.fifo q00 q00.fifo", "q0.fifo q0 q00.fifo q00"))
-	p.work.redriven, p.work.grouped, p.work.repeated = 60, oneOf(r, 20, 60), 10
+	p.work.redriven = 60
+	p.work.grouped = oneOf(r, 20, 60)
+	p.work.repeated = 10
 }
 
 // partnerOf returns another queue of the same type, if there is one.
@@ -57,13 +59,21 @@ func (p *Plan) drawDenseWork(r engine.Random) {
 
 	w := &p.work
 	w.weights = drawWeights(r)
-	w.weights[actDelete], w.weights[actDeleteBatch], w.weights[actReceive] = 10, 3, 50 // messages are received until they move
-	w.weights[actSetAttributes], w.weights[actStartTask], w.weights[actPeek] = 10, 20, 12
-	w.weights[actCreate], w.weights[actDeleteQueue], w.weights[actPurge] = 8, oneOf(r, 0, 0, 0, 1), oneOf(r, 0, 1, 1)
+	w.weights[actDelete] = 10 // far fewer than receives, so that messages are received until they move
+	w.weights[actDeleteBatch] = 3
+	w.weights[actReceive] = 50
+	w.weights[actSetAttributes] = 10
+	w.weights[actStartTask] = 20
+	w.weights[actPeek] = 12
+	w.weights[actCreate] = 8
+	w.weights[actDeleteQueue] = oneOf(r, 0, 0, 0, 1)
+	w.weights[actPurge] = oneOf(r, 0, 1, 1)
 	w.weights[actPoll] = min(w.weights[actPoll], 15) // a client that waits does nothing else
 
-	p.backups, p.keys = cmp.Or(p.backups, 4*time.Second), cmp.Or(p.keys, 2*time.Second)
-	if w.weights[actSend] = max(w.weights[actSend], 60); !p.faultFree {
+	p.backups = cmp.Or(p.backups, 4*time.Second)
+	p.keys = cmp.Or(p.keys, 2*time.Second)
+	w.weights[actSend] = max(w.weights[actSend], 60)
+	if !p.faultFree {
 		w.loss = max(w.loss, 10)
 	}
 }
@@ -71,6 +81,7 @@ func (p *Plan) drawDenseWork(r engine.Random) {
 // drawUnusual decides whether clients send unusual requests (client_unusual.go), which could disturb solo and expiring periods. The topics
 // of such a run may have the names of its queues.
 func (p *Plan) drawUnusual(r engine.Random) {
+	const sharedNamePercent = 50
 	w := &p.work
 	w.unusual = p.Profile != Lite && p.solo.until == 0 && !p.idle.expiring && r.Chance(p.byDensity(35, 90))
 	if !w.unusual {
@@ -79,7 +90,7 @@ func (p *Plan) drawUnusual(r engine.Random) {
 
 	w.weights[actPeek] = max(w.weights[actPeek], 2)
 	for i, topic := range w.topics.names {
-		if i < len(w.queues) && wire.IsFIFO(topic) == wire.IsFIFO(w.queues[i]) && r.Chance(50) {
+		if i < len(w.queues) && wire.IsFIFO(topic) == wire.IsFIFO(w.queues[i]) && r.Chance(sharedNamePercent) {
 			w.topics.names[i] = w.queues[i]
 		}
 	}

@@ -21,11 +21,13 @@ func NewPlan(seed uint64, profile Profile) Plan {
 			l.draw(&p, engine.NewRandom(seed, l.stream))
 		}
 	}
-	p.timesFailover, p.trials = !p.faultFree, !p.faultFree && p.Profile.hasTrials()
+	p.timesFailover = !p.faultFree
+	p.trials = !p.faultFree && p.Profile.hasTrials()
 	return p
 }
 
 func drawWithoutLoad(seed uint64, profile Profile, dense bool) Plan {
+	const faultFreePercent = 20
 	profile = profile.standard()
 	r := engine.NewRandom(seed, "plan")
 	p := Plan{Seed: seed, Profile: profile, dense: dense}
@@ -58,16 +60,21 @@ func drawWithoutLoad(seed uint64, profile Profile, dense bool) Plan {
 
 	switch profile {
 	case Lite:
-		p.Chaos, p.quiet, p.idle = r.Duration(5*time.Second, 10*time.Second), 0, idlePlan{}
+		p.Chaos = r.Duration(5*time.Second, 10*time.Second)
+		p.quiet = 0
+		p.idle = idlePlan{}
 	case Upgrade:
-		p.Chaos, p.quiet, p.idle = r.Duration(12*time.Second, 15*time.Second), 0, idlePlan{}
+		p.Chaos = r.Duration(12*time.Second, 15*time.Second)
+		p.quiet = 0
+		p.idle = idlePlan{}
 	case Deep:
 		p.Chaos = p.Chaos*3 - 2*(p.idle.until-p.idle.from)
 	}
 
 	if profile != Lite {
 		p.drawRecreate(engine.NewRandom(seed, "swap"))
-		if p.drawSolo(engine.NewRandom(seed, "hush")); p.solo.until == 0 { // backups and key rotation advance the queue time
+		p.drawSolo(engine.NewRandom(seed, "hush"))
+		if p.solo.until == 0 { // backups and key rotation advance the queue time
 			p.backups = oneOf(engine.NewRandom(seed, "backups"), 0, time.Second, 5*time.Second)
 			p.keys = oneOf(engine.NewRandom(seed, "keys"), 0, 100*time.Millisecond, 2*time.Second)
 		}
@@ -76,7 +83,7 @@ func drawWithoutLoad(seed uint64, profile Profile, dense bool) Plan {
 	p.clock.drift = min(p.clock.drift, int((p.clock.maxSkew-p.clock.skew)*1_000_000/p.Chaos)) // healthy clocks must stay within their bound
 	if profile == Recovery {
 		p.drawDisaster(engine.NewRandom(seed, "disaster"))
-	} else if r.Chance(20) && profile != Corruption && profile != Upgrade {
+	} else if r.Chance(faultFreePercent) && profile != Corruption && profile != Upgrade {
 		p.makeFaultFree(r)
 	}
 
@@ -99,6 +106,8 @@ const (
 
 // drawLength draws how long the faults last, and the periods in which the cluster is idle.
 func (p *Plan) drawLength(r engine.Random) {
+	const idlePercent = 15
+	const extraMovesIdlePercent = 15
 	p.Chaos = r.Duration(5*time.Second, 9*time.Second)
 	if r.Chance(longRunPercent) || p.Profile == Deep {
 		p.Chaos = drawLongChaos(r)
@@ -111,7 +120,7 @@ func (p *Plan) drawLength(r engine.Random) {
 	if r.Chance(p.byDensity(15, 60)) {
 		p.quiet = retention + 2*time.Second
 	}
-	if r.Chance(15) || (p.Profile == Moves && r.Chance(15)) {
+	if r.Chance(idlePercent) || (p.Profile == Moves && r.Chance(extraMovesIdlePercent)) {
 		p.idle.from = r.Duration(p.Chaos/3, p.Chaos*2/3)
 		p.idle.until = p.idle.from + p.drawIdleTime(r)
 		p.drawExpiry(p.Seed)
@@ -159,8 +168,13 @@ func (p *Plan) drawChanges(seed uint64) {
 
 // drawSplits adds shards during some runs, and during all runs of the Placement profile.
 func (p *Plan) drawSplits(r engine.Random) {
-	if p.Profile == Corruption || p.solo.until != 0 || (!r.Chance(p.byDensity(25, 55)) &&
-		p.Profile != Placement && (p.Profile != Recovery || r.Chance(40))) {
+	const (
+		movedQueuePercent   = 75
+		slowTransferPercent = 75
+		slowSplitPercent    = 60
+	)
+
+	if !p.drawsSplits(r) {
 		return
 	}
 
@@ -168,7 +182,7 @@ func (p *Plan) drawSplits(r engine.Random) {
 	p.cluster.shards += p.cluster.later
 
 	for i, name := range p.work.queues {
-		if !r.Chance(75) {
+		if !r.Chance(movedQueuePercent) {
 			continue
 		}
 		p.work.queues[i] = p.cluster.nameToLeave(name)
@@ -177,17 +191,31 @@ func (p *Plan) drawSplits(r engine.Random) {
 		}
 	}
 
-	if p.Profile == Moves && !p.faultFree && r.Chance(75) {
+	if p.Profile == Moves && !p.faultFree && r.Chance(slowTransferPercent) {
 		p.cluster.slowTransfer = r.Duration(100*time.Millisecond, time.Second)
 	}
 
 	// Simulated queues are short. Small, slow chunks let requests and faults arrive while one is copied.
-	if r.Chance(60) {
+	if r.Chance(slowSplitPercent) {
 		p.cluster.slowSplit = r.Duration(20*time.Millisecond, 150*time.Millisecond)
 		if !p.hasFarLinks() {
 			p.cluster.chunk = min(p.cluster.chunk, 500)
 		}
 	}
+}
+
+// drawsSplits decides whether a run adds shards.
+func (p *Plan) drawsSplits(r engine.Random) bool {
+	const unsplitRecoveryPercent = 40
+	switch {
+	case p.Profile == Corruption || p.solo.until != 0:
+		return false
+	case r.Chance(p.byDensity(25, 55)):
+		return true
+	case p.Profile == Recovery: // these runs get a second chance
+		return !r.Chance(unsplitRecoveryPercent)
+	}
+	return p.Profile == Placement
 }
 
 // nameToLeave returns a variant of a queue name that a split moves to another shard.
@@ -227,15 +255,18 @@ func (p *Plan) drawExpiry(seed uint64) {
 
 // drawExpiring ends some idle periods while messages expire in sequence. It ensures that there are many, and that all can be received.
 func (p *Plan) drawExpiring(r engine.Random) {
-	if p.dense || p.Profile == Moves || p.idle.until-p.idle.from > dedup/2 || !r.Chance(40) {
+	const expiringPercent = 40
+	if p.dense || p.Profile == Moves || p.idle.until-p.idle.from > dedup/2 || !r.Chance(expiringPercent) {
 		return
 	}
 
-	p.idle.expiring, p.idle.until = true, p.idle.from+retention-beforeIdle
+	p.idle.expiring = true
+	p.idle.until = p.idle.from + retention - beforeIdle
 	p.cluster.limits.MaxInFlight = queue.DefaultLimits().MaxInFlight
 
 	w := &p.work
-	w.redriven, w.grouped = 0, min(w.grouped, 20)
+	w.redriven = 0
+	w.grouped = min(w.grouped, 20)
 	for _, a := range []action{actDeleteQueue, actPurge, actStartTask} {
 		w.weights[a] = 0
 	}
@@ -245,10 +276,12 @@ func (p *Plan) drawExpiring(r engine.Random) {
 
 // drawPiling builds a backlog before some idle periods. Clients then shorten the retention period, which takes many steps to apply.
 func (p *Plan) drawPiling(r engine.Random) {
-	if p.idle.expiring || !r.Chance(30) {
+	const pilingPercent = 30
+	if p.idle.expiring || !r.Chance(pilingPercent) {
 		return
 	}
-	p.idle.piling, p.idle.until = true, max(p.idle.until, p.idle.from+retention+beforeIdle)
+	p.idle.piling = true
+	p.idle.until = max(p.idle.until, p.idle.from+retention+beforeIdle)
 	p.work.batch = wire.MaxBatchEntries
 	p.cluster.limits.DueBatch = min(p.cluster.limits.DueBatch, 20)
 }
@@ -265,17 +298,22 @@ func drawLink(r engine.Random) simnet.Config {
 
 // drawUneven makes some links and frames slower than others.
 func drawUneven(l *simnet.Config, r engine.Random, c *clusterPlan) {
-	l.Far, l.Tail, l.Bandwidth = oneOf(r, 0, 0, 20, 60), oneOf(r, 0, 0, 2, 20), oneOf(r, 0, 0, 0, 200_000, 1_000_000)
+	const farZonesPercent = 25
+	l.Far = oneOf(r, 0, 0, 20, 60)
+	l.Tail = oneOf(r, 0, 0, 2, 20)
+	l.Bandwidth = oneOf(r, 0, 0, 0, 200_000, 1_000_000)
 	far := 20 * l.Latency
-	if l.Far < 60 && r.Chance(25) { // three equal sites, or two near ones and a far one
-		l.Far, l.FarZones = 0, oneOf(r, "abc", "abc", "a", "b")
+	if l.Far < 60 && r.Chance(farZonesPercent) { // three equal sites, or two near ones and a far one
+		l.Far = 0
+		l.FarZones = oneOf(r, "abc", "abc", "a", "b")
 		far = r.Duration(10*time.Millisecond, 40*time.Millisecond)
 	} else if l.Far == 0 {
 		return
 	}
 
 	// Each snapshot chunk and each entry takes a round trip, so with tiny ones a snapshot would take a minute.
-	c.chunk, c.maxEntry = max(c.chunk, 2000), 1<<16
+	c.chunk = max(c.chunk, 2000)
+	c.maxEntry = 1 << 16
 	// A call that first queries another shard takes up to 16 one-way trips.
 	c.callTimeout = 3 * time.Second
 	// Limit a round trip to a fifth of the shortest election timeout. No leader would last on a slower network.
@@ -284,15 +322,19 @@ func drawUneven(l *simnet.Config, r engine.Random, c *clusterPlan) {
 
 // makeFaultFree removes everything that could delay a response.
 func (p *Plan) makeFaultFree(r engine.Random) {
+	const longPollsPercent = 60
 	p.faultFree = true
 	p.core = nil
 	p.work.loss = 0
 
-	if r.Chance(60) {
+	if r.Chance(longPollsPercent) {
 		// Many clients wait for few messages.
 		clear(p.work.weights)
-		p.work.weights[actPoll], p.work.weights[actSendBatch], p.work.weights[actDelete] = 60, 6, 3
-		p.work.weights[actSend], p.work.weights[actChange] = 10, oneOf(r, 0, 5)
+		p.work.weights[actPoll] = 60
+		p.work.weights[actSendBatch] = 6
+		p.work.weights[actDelete] = 3
+		p.work.weights[actSend] = 10
+		p.work.weights[actChange] = oneOf(r, 0, 5)
 	}
 
 	clear(p.faults.weights)
@@ -304,7 +346,9 @@ func (p *Plan) makeFaultFree(r engine.Random) {
 
 	p.disk.busy = min(p.disk.busy, 10)
 	p.cluster.limits.DueBatch = queue.DefaultLimits().DueBatch
-	p.cluster.maxEntry, p.cluster.maxPending, p.cluster.chunk = 1<<16, 1<<20, max(p.cluster.chunk, 2000)
+	p.cluster.maxEntry = 1 << 16
+	p.cluster.maxPending = 1 << 20
+	p.cluster.chunk = max(p.cluster.chunk, 2000)
 }
 
 func drawCluster(r engine.Random, profile Profile) clusterPlan {
@@ -337,12 +381,14 @@ func drawCluster(r engine.Random, profile Profile) clusterPlan {
 	case Moves, Recovery:
 		c.shards = oneOf(r, 1, 2, 3, 3)
 	case Placement:
-		c.nodes, c.shards = r.Between(3, 5), r.Between(2, 4)
+		c.nodes = r.Between(3, 5)
+		c.shards = r.Between(2, 4)
 	}
 	return c
 }
 
 func drawWork(r engine.Random, profile Profile) workPlan {
+	const redrivePercent = 70
 	w := workPlan{
 		clients:   oneOf(r, 4, 6, 8, 10, 14, 30),
 		batch:     oneOf(r, 3, 10),
@@ -361,22 +407,30 @@ func drawWork(r engine.Random, profile Profile) workPlan {
 	case Deep:
 		w.clients *= 2
 	case Moves, Recovery:
-		queues, w.redriven, w.grouped = r.Between(2, 4), oneOf(r, 30, 60), oneOf(r, 0, 50, 100)
+		queues = r.Between(2, 4)
+		w.redriven = oneOf(r, 30, 60)
+		w.grouped = oneOf(r, 0, 50, 100)
 	case Placement:
-		queues, w.redriven = r.Between(2, 5), oneOf(r, 0, 40)
+		queues = r.Between(2, 5)
+		w.redriven = oneOf(r, 0, 40)
 	}
 
 	w.queues = drawQueues(r, queues)
 	w.setThinkTime()
-	w.beat, w.together = oneOf(r, 100*time.Millisecond, 500*time.Millisecond), oneOf(r, 0, 20, 70)
+	w.beat = oneOf(r, 100*time.Millisecond, 500*time.Millisecond)
+	w.together = oneOf(r, 0, 20, 70)
 
 	w.weights = drawWeights(r)
-	if profile == Moves || (profile == Recovery && r.Chance(70)) {
+	if profile == Moves || (profile == Recovery && r.Chance(redrivePercent)) {
 		// Messages are received until they are dead-lettered, and dead-letter queues are deleted and recreated.
-		w.weights[actDelete], w.weights[actDeleteBatch] = oneOf(r, 0, 5, 25), 0
-		w.weights[actDeleteQueue], w.weights[actCreate] = oneOf(r, 0, 1, 4), 12
-		w.weights[actStartTask], w.weights[actCancelTask] = oneOf(r, 3, 10), oneOf(r, 1, 5)
-		w.weights[actSetAttributes], w.weights[actPurge] = oneOf(r, 6, 12), oneOf(r, 0, 1, 4)
+		w.weights[actDelete] = oneOf(r, 0, 5, 25)
+		w.weights[actDeleteBatch] = 0
+		w.weights[actDeleteQueue] = oneOf(r, 0, 1, 4)
+		w.weights[actCreate] = 12
+		w.weights[actStartTask] = oneOf(r, 3, 10)
+		w.weights[actCancelTask] = oneOf(r, 1, 5)
+		w.weights[actSetAttributes] = oneOf(r, 6, 12)
+		w.weights[actPurge] = oneOf(r, 0, 1, 4)
 	}
 
 	if w.redriven == 0 {
@@ -394,7 +448,8 @@ const countersEvery = 300 * time.Millisecond
 
 // drawReaders adds clients that keep running while all others wait for a slow node.
 func (w *workPlan) drawReaders(r engine.Random) {
-	if w.readers = oneOf(r, 0, 0, 12); w.readers > 0 {
+	w.readers = oneOf(r, 0, 0, 12)
+	if w.readers > 0 {
 		w.clients += w.readers
 		w.think = w.think * 5 / 4 // readers send a fifth of all requests
 	}
@@ -440,10 +495,12 @@ func oneOf[T any](r engine.Random, values ...T) T { return engine.OneOf(r, value
 
 // drawSizes draws the size limit of queues, and the size below which they accept sends on low disks.
 func (p *Plan) drawSizes(r engine.Random) {
+	const limitPercent = 8
+	const extraTopicLimitPercent = 20
 	if p.faultFree || p.solo.until != 0 {
 		return
 	}
-	if r.Chance(8) || (len(p.work.topics.names) > 0 && r.Chance(20)) {
+	if r.Chance(limitPercent) || (len(p.work.topics.names) > 0 && r.Chance(extraTopicLimitPercent)) {
 		p.cluster.maxQueue = oneOf(r, 300, 3000)
 	}
 	if p.faults.has(func(k *faultKind) bool { return k == faultLowSpace || k == faultAllLow }) {

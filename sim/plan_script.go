@@ -186,7 +186,8 @@ func mapHandles(req wire.Request, of func(text string) (handle string, ok bool))
 func entriesWith[E any](entries []E, of func(string) (string, bool), handleOf func(*E) *string) (mapped []E) {
 	for _, e := range entries {
 		handle, ok := of(*handleOf(&e))
-		if *handleOf(&e) = handle; ok {
+		*handleOf(&e) = handle
+		if ok {
 			mapped = append(mapped, e)
 		}
 	}
@@ -237,7 +238,8 @@ func (c *clients) resolve(s Step) (known Step, req wire.Request, ok bool) {
 		return s, nil, false
 	}
 
-	if req, _ = mapHandles(s.Request, c.handle); req.Resource().Kind == wire.TopicKind {
+	req, _ = mapHandles(s.Request, c.handle)
+	if req.Resource().Kind == wire.TopicKind {
 		req = validated(req)
 	}
 	switch req.(type) {

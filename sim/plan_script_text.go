@@ -136,7 +136,8 @@ func parseStep(line string) (s Step, err error) {
 		action = word()
 	}
 
-	if s.Replay = action == "replays"; s.Replay {
+	s.Replay = action == "replays"
+	if s.Replay {
 		action = word()
 	}
 	if action == "attempt" {
@@ -311,7 +312,8 @@ func validateRequest(req wire.Request) error {
 		return err
 	}
 	if page := inspect.Page(req); page != nil {
-		page.After, page.Size = page.NextToken, wire.Int(page.Size.Or(wire.TopicPageSize))
+		page.After = page.NextToken
+		page.Size = wire.Int(page.Size.Or(wire.TopicPageSize))
 		return nil
 	}
 
@@ -362,7 +364,8 @@ func completeRequest(req wire.Request) error {
 	}
 	switch r := req.(type) {
 	case wire.TopicRequest:
-		ref, ok := r.Ref(), false
+		ref := r.Ref()
+		ok := false
 		if _, _, ref.Name, ok = wire.ParseTopicARN(ref.TopicARN); !ok {
 			return fmt.Errorf("TopicArn is %q, want the ARN of a topic", ref.TopicARN)
 		}

@@ -86,13 +86,16 @@ func (p *Plan) onlyUsedQueues() {
 		return slices.ContainsFunc(p.Script.Steps, func(s Step) bool { return s.Request.Resource().Key() == name })
 	}
 	used := slices.DeleteFunc(slices.Clone(p.work.queues), func(name string) bool { return !isUsed(name) })
-	if p.work.queues = p.work.queues[:min(1, len(p.work.queues))]; len(used) > 0 {
+	p.work.queues = p.work.queues[:min(1, len(p.work.queues))]
+	if len(used) > 0 {
 		p.work.queues = used
 	}
 
 	isLoad := func(s Step) bool { return s.Size > 0 || p.load.has(s.Request.Resource().Key()) }
 	if !slices.ContainsFunc(p.Script.Steps, isLoad) {
-		p.load, p.cluster.budget, p.link.Narrow = loadPlan{}, 0, 0
+		p.load = loadPlan{}
+		p.cluster.budget = 0
+		p.link.Narrow = 0
 	}
 }
 
@@ -127,7 +130,8 @@ func (p *Plan) laterShards(n int) {
 
 	for i := range p.Script.Faults {
 		e := &p.Script.Faults[i]
-		if e.Count = min(e.Count, c.shards); e.Shard != node.ControlShard {
+		e.Count = min(e.Count, c.shards)
+		if e.Shard != node.ControlShard {
 			e.Shard = min(e.Shard, node.ShardID(c.shards-1))
 		}
 	}
@@ -146,7 +150,8 @@ func (p *Plan) onlyNodes(stay ...node.NodeID) {
 		if s.Node == 0 {
 			continue
 		}
-		if s.Node = number(s.Node); s.Node == 0 {
+		s.Node = number(s.Node)
+		if s.Node == 0 {
 			s.Node = node.NodeID(1 + i%len(stay))
 		}
 	}
@@ -158,8 +163,10 @@ func (p *Plan) onlyNodes(stay ...node.NodeID) {
 		}
 	}
 
-	p.cluster.old, p.core = renumbered(p.cluster.old, number), renumbered(p.core, number)
-	p.Script.Faults, p.cluster.nodes = faults, len(stay)
+	p.cluster.old = renumbered(p.cluster.old, number)
+	p.core = renumbered(p.core, number)
+	p.Script.Faults = faults
+	p.cluster.nodes = len(stay)
 	if p.checkCore() != nil {
 		p.core = nil
 	}
@@ -183,11 +190,13 @@ func (e *FaultEvent) onlyNodes(number func(node.NodeID) node.NodeID, stay []node
 		return true
 	}
 
-	if e.Node = number(e.Node); e.Node == 0 || (e.Kind.betweenNodes && len(stay) < 3) {
+	e.Node = number(e.Node)
+	if e.Node == 0 || (e.Kind.betweenNodes && len(stay) < 3) {
 		return false
 	}
 	if e.Peer != 0 {
-		if e.Peer = number(e.Peer); e.Peer == 0 {
+		e.Peer = number(e.Peer)
+		if e.Peer == 0 {
 			return false
 		}
 	}

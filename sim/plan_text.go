@@ -40,7 +40,8 @@ func keyword(word string) string { return cmp.Or(olderKeywords[word], word) }
 func (p *Plan) settings() []setting { return append(p.clusterSettings(), p.environmentSettings()...) }
 
 func (p *Plan) clusterSettings() []setting {
-	c, l := &p.cluster, &p.cluster.limits
+	c := &p.cluster
+	l := &p.cluster.limits
 	return []setting{
 		seed("seed", &p.Seed),
 		value("profile", &p.Profile, func(p Profile) string { return string(p) }, ParseProfile),
@@ -185,12 +186,14 @@ func ParsePlan(text string) (Plan, error) {
 func parsePlan(text string, lines map[any]int) (Plan, error) {
 	p := Plan{Script: &Script{}}
 	header, rest, _ := strings.Cut(text, "\n")
-	if header = strings.TrimSpace(header); header != planHeader && header != firstPlanHeader && header != shortPlanHeader {
+	header = strings.TrimSpace(header)
+	if header != planHeader && header != firstPlanHeader && header != shortPlanHeader {
 		return p, fmt.Errorf("line 1 is %.40q, want %q or %q", header, planHeader, shortPlanHeader)
 	}
 
 	var words []string
-	number, inScript := 1, false
+	number := 1
+	inScript := false
 	for line := range strings.Lines(rest) {
 		number++
 		line = strings.TrimSpace(line)
@@ -200,7 +203,8 @@ func parsePlan(text string, lines map[any]int) (Plan, error) {
 			inScript = header != shortPlanHeader && len(words) > 0
 		case inScript, header == shortPlanHeader && line[0] >= '0' && line[0] <= '9':
 			key, err := p.Script.parseLine(line)
-			if lines[key] = number; err != nil {
+			lines[key] = number
+			if err != nil {
 				return p, lineError{err, key}
 			}
 		default:
@@ -231,7 +235,8 @@ func parsePlan(text string, lines map[any]int) (Plan, error) {
 	}
 
 	if header == firstPlanHeader && p.cluster.later < p.cluster.shards {
-		p.Script.Faults, p.backups = append(p.Script.Faults, p.adminSteps()...), 0
+		p.Script.Faults = append(p.Script.Faults, p.adminSteps()...)
+		p.backups = 0
 	}
 	if len(p.cluster.old) > 0 {
 		p.cluster.oldFormat = max(p.cluster.oldFormat, oldest)

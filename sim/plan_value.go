@@ -155,7 +155,8 @@ func parseSettings(all []setting, words []string) error {
 		default:
 			err = all[at].parse(words[i+1])
 		}
-		if given[words[i]] = true; err != nil {
+		given[words[i]] = true
+		if err != nil {
 			return lineError{err, settingAt(i)}
 		}
 	}

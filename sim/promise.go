@@ -165,13 +165,15 @@ func checkMemberPromises(w *World) {
 	removed := newRegistryPromise[node.NodeID](w, "it was removed")
 	empty := newRegistryPromise[node.NodeID](w, "it was emptied")
 	active := newRegistryPromise[node.NodeID](w, "it was undrained")
-	leaving, undrained := newRegistryPromise[node.NodeID](w, "it has had no undrain, and began to leave"), map[node.NodeID]bool{}
+	leaving := newRegistryPromise[node.NodeID](w, "it has had no undrain, and began to leave")
+	undrained := map[node.NodeID]bool{}
 
 	w.on.memberCommand.Subscribe(func(c memberCommand) {
 		succeeded := c.ended && c.err == nil && !w.disaster.running
 		switch c.name {
 		case "remove":
-			if active.end(c.id); succeeded {
+			active.end(c.id)
+			if succeeded {
 				removed.begin(c.id)
 			}
 		case "empty":
@@ -190,7 +192,8 @@ func checkMemberPromises(w *World) {
 		enforce(pr, &w.on.RegistryChanged, func(id node.NodeID, _ time.Duration, _ *controller.Registry) string { return w.unlessRemoved(id) })
 		enforce(pr, &w.on.MembersChanged, func(id node.NodeID, since time.Duration, e event.Members) string {
 			// A delayed request may still add a learner, which the controller removes again.
-			if e.After.IsVoter(id) || (w.plan.faultFree && e.After.IsLearner(id) && !e.Before.IsLearner(id) && w.Now() > since+w.plan.failover()) {
+			mustHaveArrived := w.plan.faultFree && w.Now() > since+w.plan.failover()
+			if e.After.IsVoter(id) || (mustHaveArrived && e.After.IsLearner(id) && !e.Before.IsLearner(id)) {
 				return fmt.Sprintf("node %d has a replica of %v", id, model.Shard(e.Shard))
 			}
 			return ""
@@ -231,7 +234,8 @@ const removalNoticed = 4 * time.Second
 func checkFencing(w *World) {
 	type fence struct{ survivor, lost node.NodeID }
 	const origin = "sqsd recover had fenced it"
-	lost, fenced := newRegistryPromise[node.NodeID](w, origin), newPromise[fence](w, model.Durable, origin)
+	lost := newRegistryPromise[node.NodeID](w, origin)
+	fenced := newPromise[fence](w, model.Durable, origin)
 
 	w.on.fenced.Subscribe(func(e fencing) {
 		for _, id := range e.lost {

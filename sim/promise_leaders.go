@@ -87,7 +87,8 @@ func (l *leaderPromises) followCommands() {
 			return
 		}
 
-		p, q := c.machine, drainRequest{c.machine, c.name == "drain"}
+		p := c.machine
+		q := drainRequest{c.machine, c.name == "drain"}
 		if l.requests[q] == nil {
 			l.requests[q] = &requestRecord{}
 		}
@@ -99,7 +100,8 @@ func (l *leaderPromises) followCommands() {
 			return
 		}
 
-		r.running, r.endedAt = r.running-1, w.Now()
+		r.running--
+		r.endedAt = w.Now()
 		if c.name == "end drain" && l.mayArrive(drainRequest{p, true}) { // the simulator's own reset does not fence requests
 			return
 		}
@@ -111,7 +113,8 @@ func (l *leaderPromises) followCommands() {
 
 // mayArrive reports whether a copy of an earlier request could still arrive.
 func (l *leaderPromises) mayArrive(q drainRequest) bool {
-	w, r := l.world, l.requests[q]
+	w := l.world
+	r := l.requests[q]
 	if r == nil {
 		return false
 	}
@@ -127,7 +130,8 @@ func (l *leaderPromises) followGroups() {
 	w := l.world
 	w.on.LeaderChanged.Subscribe(func(e event.Progress) {
 		if g := &l.groups[e.Shard]; e.Status.Leading {
-			g.electedAt, g.transfers = w.Now(), 0
+			g.electedAt = w.Now()
+			g.transfers = 0
 		}
 	})
 	w.on.ChangeRequested.Subscribe(func(e event.Change) { l.groups[e.Shard].changedAt = w.Now() })
@@ -146,8 +150,12 @@ func (l *leaderPromises) checkTargetRuns(leader, to *process, group node.ShardID
 		return
 	}
 
-	if leader.healed && !leader.staysFaulty && l.wasWilling(leader, from) && !leader.daemon.Fitness.IsSlow(leader.marker.Node) &&
-		w.causes.votersSince(group) < from && w.plan.link.Bandwidth == 0 && leader.resumedAt < from { // a pause delays frames too
+	switch {
+	case !leader.healed || leader.staysFaulty: // the leader has faults of its own
+	case !l.wasWilling(leader, from) || leader.daemon.Fitness.IsSlow(leader.marker.Node): // it is unfit to lead
+	case w.causes.votersSince(group) >= from: // the voters have just changed
+	case w.plan.link.Bandwidth != 0 || leader.resumedAt >= from: // a slow link or a pause may have delayed the target's frames
+	default:
 		w.findings.Tolerable(model.Live, "",
 			"node %d stalls %v for a transfer to node %d, which has been silent since %v", leader.id, model.Shard(group),
 			to.id, model.TrueTime(to.silentSince))
@@ -167,7 +175,8 @@ func (l *leaderPromises) unlessYielded(p *process, since time.Duration, e event.
 		return ""
 	}
 
-	w, g := l.world, &l.groups[e.Shard]
+	w := l.world
+	g := &l.groups[e.Shard]
 	from := w.Now() - w.plan.failover()
 	if c := &w.plan.cluster; g.transfers > 0 {
 		from -= 3 * time.Duration(c.electionTicks) * c.tick << min(g.transfers, 3)

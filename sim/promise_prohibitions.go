@@ -24,7 +24,8 @@ import (
 // is checked on the event in which X would happen. A prohibition that holds only for a time is a promise.
 
 func checkProhibitions(w *World) {
-	on, removals := &w.on, followRemovals(w)
+	on := &w.on
+	removals := followRemovals(w)
 
 	forbid(w, &on.RaftSent, model.Durable, unsyncedResponse)
 	forbid(w, &on.RaftSent, model.Durable, conflictingTail)
@@ -98,8 +99,9 @@ func (w *World) lacksEntry(shard node.ShardID, id node.MemberID, index, term uin
 // unsyncedResponse: a replica never acknowledges a term, a vote or an entry that is not on stable storage. A write of a later term may
 // already have replaced them. Reading the disk is slow, so only some of the entries are checked.
 func unsyncedResponse(w *World, m event.RaftMessage) string {
+	const sampleEvery = 8 // entries
 	isVote := m.Kind == raftpb.MsgVoteResp
-	if m.Reject || (!isVote && (m.Kind != raftpb.MsgAppResp || m.Index%8 != 0)) {
+	if m.Reject || (!isVote && (m.Kind != raftpb.MsgAppResp || m.Index%sampleEvery != 0)) {
 		return ""
 	}
 
@@ -202,9 +204,13 @@ func removalBeforeCatchUp(w *World, e event.Change) string {
 
 // deadLearner: a leader never adds a replica on a node that it must know to be down.
 func deadLearner(w *World, e event.Change) string {
-	p, from := w.byNode(e.Member.Node()), w.Now()-cutNoticed
-	if e.Kind != node.AddMember || e.By != "" || p == nil || p.alive || p.silentSince > from ||
-		!w.wasFaultless([]*process{w.machine(e.Machine)}, p.silentSince) {
+	p := w.byNode(e.Member.Node())
+	switch {
+	case e.Kind != node.AddMember || e.By != "":
+		return ""
+	case p == nil || p.alive || p.silentSince > w.Now()-cutNoticed: // the node has not been down for long enough
+		return ""
+	case !w.wasFaultless([]*process{w.machine(e.Machine)}, p.silentSince): // a fault may have kept the leader from noticing
 		return ""
 	}
 	return fmt.Sprintf("node %d adds a replica of %v on node %d, which has been down for %v", e.Machine, model.Shard(e.Shard), p.id,
@@ -231,12 +237,16 @@ func forbidUnrecordedUndrains(w *World) {
 	var writtenAt time.Duration
 	w.on.RegistryChanged.Subscribe(func(*controller.Registry) { writtenAt = w.Now() })
 	forbid(w, &w.on.memberCommand, model.Live, func(_ *World, c memberCommand) string {
-		if c.name != "undrain" || !c.ended || c.err != nil || writtenAt >= c.since || !w.seen.Registry.Latest.Is(c.id, controller.Active) ||
-			w.seen.Formats.Format4At[0] >= c.since || slices.ContainsFunc(w.processes, (*process).isOld) ||
-			w.disaster.strikes > 0 || w.faults.nodesWithLoss() > 0 {
-			return ""
+		switch {
+		case c.name != "undrain" || !c.ended || c.err != nil: // not a successful undrain
+		case writtenAt >= c.since: // the registry was written
+		case !w.seen.Registry.Latest.Is(c.id, controller.Active): // the node is not active, so there is nothing to protect
+		case w.seen.Formats.Format4At[0] >= c.since || slices.ContainsFunc(w.processes, (*process).isOld): // a node may not use the registry
+		case w.disaster.strikes > 0 || w.faults.nodesWithLoss() > 0: // the registry may have been rolled back
+		default:
+			return fmt.Sprintf("the undrain of node %d succeeded without writing the node registry, so a delayed request can still empty it", c.id)
 		}
-		return fmt.Sprintf("the undrain of node %d succeeded without writing the node registry, so a delayed request can still empty it", c.id)
+		return ""
 	})
 }
 

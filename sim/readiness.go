@@ -75,7 +75,10 @@ func (b *balancer) choose(operation int) *process {
 
 // check checks a node, and schedules the next check.
 func (b *balancer) check(p *process) {
-	w, boot, began, ended := b.world, p.boot, b.world.Now(), false
+	w := b.world
+	boot := p.boot
+	began := w.Now()
+	ended := false
 	end := func(err error) {
 		if !ended {
 			ended = true
@@ -106,7 +109,8 @@ func (b *balancer) check(p *process) {
 		})
 
 		w.After(checkTimeout, func() {
-			if !ended && p.alive && p.boot == boot && p.silentSince < began && !p.paused && p.resumedAt < began {
+			hasRunThroughout := p.isRunning() && p.boot == boot && p.silentSince < began && p.resumedAt < began
+			if !ended && hasRunThroughout {
 				w.findings.Tolerable(model.Live, "", "node %d is running, but does not respond to health checks", p.id)
 			}
 			end(context.DeadlineExceeded)
@@ -125,7 +129,8 @@ func (p *process) hasFailedReplica() bool {
 
 // note records the result of a check, and returns the delay until the next one.
 func (b *balancer) note(p *process, err error) time.Duration {
-	w, s := b.world, &b.servers[p.id-1]
+	w := b.world
+	s := &b.servers[p.id-1]
 	before := *s
 	switch {
 	case err == nil:
@@ -205,7 +210,8 @@ func unlessReady(p *process, _ time.Duration, e readiness) string {
 		return ""
 	}
 
-	w, from := p.world, e.began-calmTime
+	w := p.world
+	from := e.began - calmTime
 	n := w.seen.Registry.Latest.Node(p.marker.Node)
 	isRecent := func(c *cause) bool {
 		return c.to >= from && (c.what != downtime || c.from >= from || c.to != engine.Forever)
@@ -229,14 +235,16 @@ func unlessReady(p *process, _ time.Duration, e readiness) string {
 
 // isJoiningOrLeaving includes a node that became ready before a new or recovered registry listed it as joining.
 func (e readiness) isJoiningOrLeaving() bool {
-	w, id := e.machine.world, e.machine.marker.Node
+	w := e.machine.world
+	id := e.machine.marker.Node
 	return w.leavers.mayLeave(id) || (!w.seen.Registry.Latest.Node(id).Replicated && w.plan.joins(id) && w.causes.follows(catchingUp))
 }
 
 // checkKeepsConnections checks the reason of an unready node that can still forward requests to shards in which it has no replica. Unless
 // that has the words "this node", the load balancer closes its connections, and fails requests for healthy shards.
 func checkKeepsConnections(e readiness) {
-	p, w := e.machine, e.machine.world
+	p := e.machine
+	w := e.machine.world
 	if e.err == nil || !p.wasReady || strings.Contains(e.err.Error(), "this node") || !strings.Contains(e.err.Error(), "no leader") {
 		return
 	}
@@ -301,7 +309,8 @@ func checkShutdowns(w *World) *promise[*process] {
 
 	failed := map[*process]int{} // consecutive failed checks
 	w.on.readiness.Subscribe(func(e readiness) {
-		if failed[e.machine]++; e.err == nil {
+		failed[e.machine]++
+		if e.err == nil {
 			failed[e.machine] = 0
 		}
 	})
@@ -342,14 +351,20 @@ func checkLingers(w *World, p *process) {
 // checkFirstReady checks that a rolling restart could continue: the node has found the leader of each of its shards that has had one.
 func checkFirstReady(w *World, p *process) {
 	for shard := range p.replicas {
-		s, leaders := p.status(shard), w.causes.shards[shard].leaders
-		if s.Leader != 0 || p.member(shard).hadLeader || s.Removed || !s.Members.Has(s.Member) || len(leaders) == 0 ||
-			!w.seen.Members.Of[shard].IsVoter(p.marker.Node) {
+		s := p.status(shard)
+		leaders := w.causes.shards[shard].leaders
+		switch {
+		case s.Leader != 0 || p.member(shard).hadLeader: // it has found a leader
+			continue
+		case !isMember(&s) || !w.seen.Members.Of[shard].IsVoter(p.marker.Node): // it need not wait for this shard
+			continue
+		case len(leaders) == 0: // there was none to find
 			continue
 		}
 
-		if l := leaders[len(leaders)-1]; l.to == engine.Forever && l.from < p.startedAt && w.causes.latest[l.at.id-1] < p.startedAt-beatTimeout &&
-			w.Now() < p.startedAt+beatTimeout {
+		l := leaders[len(leaders)-1]
+		ledThroughout := l.to == engine.Forever && l.from < p.startedAt
+		if ledThroughout && w.causes.latest[l.at.id-1] < p.startedAt-beatTimeout && w.Now() < p.startedAt+beatTimeout {
 			w.findings.Unavailable("", "node %d became ready before its replica of %v had found the leader", p.id, model.Shard(shard))
 		}
 	}

@@ -65,9 +65,12 @@ func checkReasons(w *World) {
 	w.on.ReplicaOpened.Subscribe(noteMember)
 	w.on.Advanced.Subscribe(noteMember)
 	w.on.Advanced.Subscribe(func(e event.Progress) {
-		r, s := all[e.Machine-1], e.Status
-		if g, led := &r.groups[e.Shard], s.Leader != 0 && isMember(s); led != g.led {
-			g.led, g.since = led, w.Now()
+		r := all[e.Machine-1]
+		s := e.Status
+		g := &r.groups[e.Shard]
+		if led := s.Leader != 0 && isMember(s); led != g.led {
+			g.led = led
+			g.since = w.Now()
 		}
 		r.followStart(s)
 	})
@@ -80,7 +83,8 @@ func isMember(s *node.Status) bool { return !s.Removed && s.Members.Has(s.Member
 func (r *readyRecord) judge(e readiness) {
 	w := r.world
 	r.began = e.began
-	if r.noteConnections(); e.err != nil {
+	r.noteConnections()
+	if e.err != nil {
 		r.unreadyAt = w.Now()
 		i := slices.IndexFunc(unreadyReasons, func(u unreadyReason) bool { return strings.HasPrefix(e.err.Error(), u.prefix) })
 		if (i >= 0 && !unreadyReasons[i].may(r)) || (i < 0 && w.wasSteady(r.process, r.process, e.began) && !r.hasFailedReplica()) {
@@ -102,10 +106,13 @@ func (r *readyRecord) judge(e readiness) {
 }
 
 func (r *readyRecord) noteConnections() {
-	now, reached, known := r.world.Now(), 0, 0
+	now := r.world.Now()
+	reached := 0
+	known := 0
 	if r.open {
 		for _, c := range r.transport.outgoing {
-			if known++; c.peer != nil {
+			known++
+			if c.peer != nil {
 				reached++
 			}
 		}
@@ -131,8 +138,10 @@ func (r *readyRecord) hasRunSince(since time.Duration) bool {
 
 // hasServedSince reports whether a node has passed all checks since an instant, and not only as a last resort. r may be nil.
 func (r *readyRecord) hasServedSince(since time.Duration) bool {
-	return r != nil && r.open && !r.stopping && r.firstReady != 0 && max(r.firstReady, r.unreadyAt+fastCheckEvery) < since &&
-		r.hasKnownLeader(since)
+	if r == nil || !r.open || r.stopping {
+		return false
+	}
+	return r.firstReady != 0 && max(r.firstReady, r.unreadyAt+fastCheckEvery) < since && r.hasKnownLeader(since)
 }
 
 func (r *readyRecord) hasKnownLeader(since time.Duration) bool {
@@ -158,12 +167,14 @@ func (r *readyRecord) hasReplica() bool {
 func (r *readyRecord) mayBeOpening() bool { return !r.open || r.openedAt >= r.began }
 
 func (r *readyRecord) mayBeRemoved() bool {
-	w, id := r.world, r.marker.Node
+	w := r.world
+	id := r.marker.Node
 	return w.leavers.asked[id] || w.leavers.mayLeave(id) || w.disaster.strikes > 0 || r.marker.Leaving
 }
 
 func (r *readyRecord) mayBeNew() bool {
-	w, since := r.world, r.began-calmTime
+	w := r.world
+	since := r.began - calmTime
 	isShort := func(g int) bool { return len(w.having(g)) < w.plan.votersOf(g, len(w.cluster())) }
 	if n := w.seen.Registry.Latest.Node(r.marker.Node); n != nil && n.Replicated {
 		return !r.hasNothingToAwait()
@@ -174,11 +185,14 @@ func (r *readyRecord) mayBeNew() bool {
 
 // isNew covers a node that has joined a cluster with a node registry, and votes nowhere although a shard has too few replicas.
 func (r *readyRecord) isNew() bool {
-	w, id := r.world, r.marker.Node
+	w := r.world
+	id := r.marker.Node
 	votes := func(g int) bool { return w.seen.Members.Of[g].IsVoter(id) }
 	n := w.seen.Registry.Latest.Node(id)
-	return n != nil && n.State == controller.Active && !n.Replicated && w.plan.joins(id) && !r.mayBeRemoved() && r.firstReady == 0 &&
-		!slices.ContainsFunc(w.groups(), votes)
+	if n == nil || n.State != controller.Active || n.Replicated { // the registry does not list it as joining
+		return false
+	}
+	return w.plan.joins(id) && !r.mayBeRemoved() && r.firstReady == 0 && !slices.ContainsFunc(w.groups(), votes)
 }
 
 func (r *readyRecord) mayBeStarting() bool {
@@ -200,7 +214,8 @@ func (r *readyRecord) mayKnowNoLeader() bool {
 
 // knowsNoLeader allows for a leadership transfer, and for a last resort.
 func (r *readyRecord) knowsNoLeader() bool {
-	w, since := r.world, r.began-r.world.plan.failover()
+	w := r.world
+	since := r.began - w.plan.failover()
 	hadLeader := false
 	for shard, m := range r.members {
 		if g := r.groups[shard]; g.led || g.since > since || (m.status.AwaitsSuccessor && r.termAt > since) {
@@ -222,7 +237,8 @@ func (r *readyRecord) isWhole(since time.Duration) bool {
 
 // mayBePartitioned requires a missing connection, and a shard whose leader may be out of reach.
 func (r *readyRecord) mayBePartitioned() bool {
-	w, since := r.world, r.began-readyTime-r.world.plan.promptness()
+	w := r.world
+	since := r.began - readyTime - w.plan.promptness()
 	if !r.hasRunSince(since) {
 		return true
 	}
@@ -231,7 +247,8 @@ func (r *readyRecord) mayBePartitioned() bool {
 }
 
 func (r *readyRecord) isPartitioned() bool {
-	w, since := r.world, r.began-partitionNoticed-3*time.Second // each round of gossip may wait for a silent peer
+	w := r.world
+	since := r.began - partitionNoticed - 3*time.Second // each round of gossip may wait for a silent peer
 
 	isCut := func(l leadership) bool {
 		link := w.network.link(l.at.id, r.id)

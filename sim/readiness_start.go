@@ -36,7 +36,8 @@ func newStartRecord(w *World) startRecord { return startRecord{missed: w.seen.Me
 func (r *readyRecord) followStart(s *node.Status) {
 	w := r.world
 	if r.terms[s.Shard] != s.Term {
-		r.terms[s.Shard], r.termAt = s.Term, w.Now()
+		r.terms[s.Shard] = s.Term
+		r.termAt = w.Now()
 	}
 	if (s.Applied < w.causes.shards[s.Shard].committed || s.Diverged) && w.seen.Members.Of[s.Shard].IsMember(r.marker.Node) {
 		r.behindAt = w.Now()
@@ -50,17 +51,23 @@ func (r *readyRecord) followStart(s *node.Status) {
 
 // checkSignal checks that a node has caught up in each group that it could tell to be working since an instant.
 func (r *readyRecord) checkSignal(since time.Duration) {
-	w, id := r.world, r.marker.Node
+	w := r.world
+	id := r.marker.Node
 	wasFull := func(c *cause) bool {
 		return c.at == r.process && c.what == fullDiskCause && c.overlaps(r.startedAt, r.openedAt+checkEvery)
 	}
-	if w.plan.cluster.moving > 0 || w.disaster.strikes > 0 || slices.ContainsFunc(w.causes.all, wasFull) ||
-		(w.Now() > r.startedAt+spaceTime/2 && !r.hadSpace(r.startedAt)) {
+	switch {
+	case w.plan.cluster.moving > 0 || w.disaster.strikes > 0: // it may not find its peers, or entries may have been rolled back
+		return
+	case slices.ContainsFunc(w.causes.all, wasFull): // a node that starts with a full disk does not hold a rollout
+		return
+	case w.Now() > r.startedAt+spaceTime/2 && !r.hadSpace(r.startedAt): // it may have stopped waiting for space
 		return
 	}
 
 	for _, g := range w.groups() {
-		m, has := w.seen.Members.Of[g], max(r.status(g).Last, r.status(g).Applied)
+		m := w.seen.Members.Of[g]
+		has := max(r.status(g).Last, r.status(g).Applied)
 		if !m.IsVoter(id) || has >= r.missed[g] || w.causes.votersSince(node.ShardID(g)) >= r.startedAt {
 			continue
 		}
@@ -90,7 +97,8 @@ func (r *readyRecord) steadyLeader(group int, since time.Duration) *process {
 // hasNothingToAwait reports whether, for readyTime, the node has been up to date in an unchanged cluster, and each group has had a leader
 // in its reach or no quorum. One of the node's own shards must have had a leader, or any shard if it has none.
 func (r *readyRecord) hasNothingToAwait() bool {
-	w, id := r.world, r.marker.Node
+	w := r.world
+	id := r.marker.Node
 	since := r.began - readyTime - w.plan.promptness()
 	if !r.hasRunSince(since) || max(r.behindAt, w.verdicts.history.changedAt) > since || r.mayBeRemoved() {
 		return false

@@ -134,7 +134,8 @@ func checkGathered(w *World) {
 }
 
 func gatherOverview(ctx context.Context, at *process, most int) (o overview, err error) {
-	g, aged := at.daemon.Gather, at.id%2 == 0
+	g := at.daemon.Gather
+	aged := at.id%2 == 0
 	queues, queuesErr := g.Queues(ctx, most, aged)
 	if !aged {
 		var names []string
@@ -171,7 +172,8 @@ func leadersOverview(w *World) (o overview, applied []uint64) {
 
 		queues := leader.Queues("", math.MaxInt)
 		for i := range queues {
-			queues[i].Shard, queues[i].Oldest = node.ShardID(shard), leader.Oldest(queues[i].Name)
+			queues[i].Shard = node.ShardID(shard)
+			queues[i].Oldest = leader.Oldest(queues[i].Name)
 		}
 		o.add(queues, leader.Topics("", math.MaxInt), leader.MoveTasks())
 		applied = append(applied, leader.Status().Applied)

@@ -57,7 +57,8 @@ func repairPhase(w *World) {
 
 // positionOf returns the position of a state that was read from the node's disk, if that is the end of the committed log.
 func (p *process) positionOf(shard int, m *queue.Machine) (at model.Position, isCurrent bool) {
-	s, log := p.members[shard].replica.Status(), p.world.seen.Log.Commands[shard]
+	s := p.members[shard].replica.Status()
+	log := p.world.seen.Log.Commands[shard]
 	at = p.world.seen.Log.Position(node.Position{Shard: node.ShardID(shard), Index: s.Applied, Read: true, Time: s.Time})
 	// The times differ if the node has not yet learned that one more entry is on its disk.
 	return at, s.Last == s.Applied && at.Index >= lastPosition(log).Index && m.Now() == s.Time
@@ -66,7 +67,9 @@ func (p *process) positionOf(shard int, m *queue.Machine) (at model.Position, is
 func (p *process) repairConfig() node.Config {
 	w := p.world
 	config := w.plan.config(p.id)
-	config.Node, config.Shards, config.Format = p.marker.Node, w.plan.cluster.first(), node.NextFormat
+	config.Node = p.marker.Node
+	config.Shards = w.plan.cluster.first()
+	config.Format = node.NextFormat
 	config.Account, config.Region = account, region
 	return config
 }
@@ -78,7 +81,8 @@ func checkRepair(w *World, p *process, r engine.Random) {
 	}
 
 	config := p.repairConfig()
-	log, made := p.disk.Log.Durable().Clone(), offline.Store{Content: memdisk.New()}
+	log := p.disk.Log.Durable().Clone()
+	made := offline.Store{Content: memdisk.New()}
 	old := &holed{Content: p.disk.State.Durable().Clone()}
 	for range r.Between(0, 2) {
 		first := r.Between(0, 999)
@@ -209,7 +213,8 @@ func (h *holed) checkpoints(log disk.Reader, shards int) map[uint32]model.Checkp
 		applied, err := intact.LoadApplied(node.NextFormat)
 		c := model.Checkpoint{Index: applied.Index}
 		err = errors.Join(err, intact.Scan([]byte(outboxes), []byte(end), func(key, _ []byte) bool {
-			route, number := queue.Route(binary.BigEndian.Uint32(key[len(outboxes):])), binary.BigEndian.Uint64(key[len(key)-8:])
+			route := queue.Route(binary.BigEndian.Uint32(key[len(outboxes):]))
+			number := binary.BigEndian.Uint64(key[len(key)-8:])
 			if _, err := corrupt.Get(key); err != nil && route.IsDelivery() {
 				c.UnreadableCopies = append(c.UnreadableCopies, model.OutboxEntry{To: route.Shard(), Number: number})
 			}
@@ -288,14 +293,29 @@ func checkBusyRepairs(w *World) {
 		return
 	}
 
-	r, left, saved := engine.NewRandom(w.plan.environment(), "busy repairs"), 2*offline.Repairs, false
+	r := engine.NewRandom(w.plan.environment(), "busy repairs")
+	left := 2 * offline.Repairs
+	saved := false
 	next := r.Duration(0, w.plan.Chaos)
 	w.on.StateSaved.Subscribe(func(event.StateWrite) { saved = true })
+
+	isDue := func(e event.Progress) bool {
+		const inTransferPercent = 10
+		switch {
+		case !saved || left <= 0:
+			return false
+		case e.Status.Failed != nil || e.Shard == node.ControlShard: // there are no queues to repair
+			return false
+		case e.State.Transfers() > 1 && r.Chance(inTransferPercent):
+			return true
+		}
+		return w.Now() > next && next < w.plan.Chaos
+	}
+
 	w.on.Advanced.Subscribe(func(e event.Progress) {
-		p := w.machine(e.Machine)
-		if saved && left > 0 && e.Status.Failed == nil && e.Shard != node.ControlShard &&
-			((e.State.Transfers() > 1 && r.Chance(10)) || (w.Now() > next && next < w.plan.Chaos)) && slices.Contains(w.sound(), p) {
-			left, next = left-1, w.Now()+r.Duration(0, w.plan.Chaos)
+		if p := w.machine(e.Machine); isDue(e) && slices.Contains(w.sound(), p) {
+			left--
+			next = w.Now() + r.Duration(0, w.plan.Chaos)
 			config := p.repairConfig()
 			config.Shard = e.Shard
 			checkBusyRepair(p, config, r)
@@ -323,7 +343,9 @@ func offlineRun(w *World, shard node.ShardID) offline.Run {
 
 // checkBusyRepair checks that unreadable messages in a shard's queues cost no message in transfer, and that the log still applies.
 func checkBusyRepair(p *process, config node.Config, r engine.Random) {
-	shard, old := config.Shard, &holed{Content: p.disk.State.Visible.Clone()}
+	const holePercent = 50
+	shard := config.Shard
+	old := &holed{Content: p.disk.State.Visible.Clone()}
 	meta, err := store.ReadLogMeta(p.disk.Log.Visible, shard, node.NextFormat)
 	isMissing := func(err error) bool {
 		if err != nil && !errors.Is(err, disk.ErrNotFound) {
@@ -345,9 +367,11 @@ func checkBusyRepair(p *process, config node.Config, r engine.Random) {
 		return // a repair ignores the state if it has the whole log
 	}
 
-	prefix, n, i := store.GenerationPrefix(shard, meta.Generation), old.Tree.Len(), 0
+	prefix := store.GenerationPrefix(shard, meta.Generation)
+	n := old.Tree.Len()
+	i := 0
 	old.Tree.Scan(func(record memdisk.Record) bool {
-		if key, ok := bytes.CutPrefix(record.Key, prefix); ok && store.IsMessageKey(key) && len(old.holes) < 3 && r.Chance(50) {
+		if key, ok := bytes.CutPrefix(record.Key, prefix); ok && store.IsMessageKey(key) && len(old.holes) < 3 && r.Chance(holePercent) {
 			at := min(999, (i*1000+n-1)/n)
 			if hole := simdisk.NewCorruption(old.Content, at, at); hole.Contains(record.Key) {
 				old.holes = append(old.holes, hole)
@@ -391,7 +415,9 @@ func checkExport(w *World, r engine.Random) {
 		}
 
 		p := oneOf(r, voters...)
-		config, log, state := p.repairConfig(), p.disk.Log.Visible, p.disk.State.Visible
+		config := p.repairConfig()
+		log := p.disk.Log.Visible
+		state := p.disk.State.Visible
 		config.Shard = node.ShardID(shard)
 		checkpoint := state
 		if !membersChanged(w) && !w.seen.Log.WasRecovered() { // an idle node has saved everything, so only a crash leaves entries to replay
@@ -413,7 +439,8 @@ func checkExport(w *World, r engine.Random) {
 			engine.Violate(model.Durable, "", "an export of node %d takes its replica of %v for absent or stale", p.id, model.Shard(shard))
 		}
 		offline.CheckLostStores(config, log, state)
-		all, barrier = append(all, m), append(barrier, at)
+		all = append(all, m)
+		barrier = append(barrier, at)
 	}
 
 	if slices.ContainsFunc(all, func(m *queue.Machine) bool { return int(m.Summary().Shards) > len(all) }) {
@@ -424,6 +451,7 @@ func checkExport(w *World, r engine.Random) {
 	if err != nil {
 		engine.Violate(model.AtomicMoves, "", "cannot export the intact disks: %v", err)
 	}
-	export.Name, export.Barrier = "the export", w.plan.withAllShards(barrier)
+	export.Name = "the export"
+	export.Barrier = w.plan.withAllShards(barrier)
 	w.backups.submit(export)
 }

@@ -28,7 +28,8 @@ type reportedLoss struct {
 
 func checkReportedLosses(p *process, old *holed, log disk.Reader, report []queue.Corruption) {
 	lost, unnamed := old.lostClasses(log, len(p.members))
-	others, initial := 0, p.world.plan.cluster.first()
+	others := 0
+	initial := p.world.plan.cluster.first()
 	old.Tree.Scan(func(r memdisk.Record) bool {
 		if old.isLost(r.Key) {
 			others++
@@ -82,9 +83,11 @@ func (h *holed) lostClasses(log disk.Reader, shards int) (lost map[string]string
 	for shard := range node.ShardID(shards) {
 		meta, _ := store.ReadLogMeta(log, shard, node.NextFormat) // the repair has read it
 		corrupt := store.NewReadOnlyState(&holed{Content: h.Content, holes: h.holes}, shard, meta.Generation)
-		keyspaces, classes := map[string]uint64{}, map[uint64]string{}
+		keyspaces := map[string]uint64{}
+		classes := map[uint64]string{}
 		_ = store.NewReadOnlyState(h.Content, shard, meta.Generation).Scan(nil, []byte{0xff}, func(key, value []byte) bool { // cannot fail
-			keyspace, class := binary.BigEndian.Uint64(key), string(key[8:9])
+			keyspace := binary.BigEndian.Uint64(key)
+			class := string(key[8:9])
 
 			if keyspace == 0 && class == "q" { // format, name, nonce, keyspace
 				length, n := binary.Uvarint(value[1:])

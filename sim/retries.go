@@ -36,7 +36,8 @@ func (s *Step) withAttempt(req wire.Request) wire.Request {
 	if s.Attempt > 0 {
 		said = wire.Attempt{Call: uint64(s.Of) + 1, Number: uint8(s.Attempt)}
 	}
-	if said.Via = uint32(s.Number) + 1; s.Replay {
+	said.Via = uint32(s.Number) + 1
+	if s.Replay {
 		said.Via = uint32(s.Of) + 1
 	}
 
@@ -50,6 +51,12 @@ func (s *Step) withAttempt(req wire.Request) wire.Request {
 // nextAttempt returns the retry that follows a send, or false if there is none. Usually a client or its proxy retries a send that got no
 // response. Rarely it resends a recorded request: that is a separate call, but its attempts are indistinguishable from the first call's.
 func (c *client) nextAttempt(op *operation) (next Step, ok bool) {
+	const (
+		resendAgainPercent = 50
+		retryPercent       = 80
+		resendPercent      = 2
+	)
+
 	sends := op.Request.By().Attempt != wire.Attempt{}
 	next = Step{Request: op.step.Request, Size: op.step.Size, Attempt: max(1, op.step.Attempt), Of: op.step.Of}
 	if op.step.Attempt == 0 {
@@ -60,24 +67,30 @@ func (c *client) nextAttempt(op *operation) (next Step, ok bool) {
 	case !sends || c.world.disturbsSolo(op.Request):
 		return next, false
 	case op.step.Attempt == 1 && !op.step.Replay:
-		return next, c.unusually(50)
-	case op.Unknown && op.step.Attempt == 0 && op.step.Node == 0 && (c.unusually(50) || (c.isTargeting() && c.random.Chance(50))):
+		return next, c.unusually(resendAgainPercent)
+	case op.Unknown && op.step.Attempt == 0 && op.step.Node == 0 && c.drawsReplay():
 		next.Replay = true
 		return next, true
 	case op.Unknown:
 		next.Attempt++
-		return next, next.Attempt <= mostAttempts && c.random.Chance(80)
+		return next, next.Attempt <= mostAttempts && c.random.Chance(retryPercent)
 	}
-	return next, op.Err == nil && op.step.Attempt == 0 && !wire.IsFIFO(op.Request.Resource().Key()) && c.random.Chance(2)
+	return next, op.Err == nil && op.step.Attempt == 0 && !wire.IsFIFO(op.Request.Resource().Key()) && c.random.Chance(resendPercent)
+}
+
+// drawsReplay decides whether the load balancer repeats a request that got no response.
+func (c *client) drawsReplay() bool {
+	return c.unusually(50) || (c.isTargeting() && c.random.Chance(50))
 }
 
 // sendAgain makes the next attempt after a backoff. While its queue is copied the backoff is long, so that the retry follows the split.
 func (c *client) sendAgain(next Step) {
+	const lateRetryPercent = 3
 	longest := oneOf(c.random, time.Millisecond, time.Second)
 	if slices.Contains(c.world.splits.cutovers.copying, next.Request.Resource().Key()) || c.straddlesSplit(next.Request) {
 		longest = retryWindow / 2
 	}
-	if next.isRetry() && c.unusually(3) {
+	if next.isRetry() && c.unusually(lateRetryPercent) {
 		longest = retryWindow * 5 / 4
 	}
 
@@ -95,11 +108,15 @@ func (p *Plan) drawReceiveRetries(r engine.Random) { p.work.retriesReceives = p.
 
 // retryReceive may repeat a FIFO receive after a backoff, as if its messages had not arrived. It reports whether it will.
 func (c *client) retryReceive(op *operation) bool {
+	const giveUpPercent = 40
 	r, ok := op.Request.(*wire.ReceiveMessageRequest)
-	if !ok || !c.world.plan.work.retriesReceives || !wire.IsFIFO(r.Name) || r.ReceiveRequestAttemptID == "" || !op.hasMessages() ||
-		c.random.Chance(40) {
+	if !ok || !wire.IsFIFO(r.Name) || r.ReceiveRequestAttemptID == "" { // no node would recognize the retry
 		return false
 	}
+	if !c.world.plan.work.retriesReceives || !op.hasMessages() || c.random.Chance(giveUpPercent) {
+		return false
+	}
+
 	c.sendAgain(Step{Request: new(*r)})
 	return true
 }
@@ -212,7 +229,8 @@ func checkRetries(w *World) {
 
 // checkStoredOnce checks that a retry of a send is not stored again.
 func (r *retryCheck) checkStoredOnce(e event.Command) {
-	w, c := r.world, e.Commit
+	w := r.world
+	c := e.Commit
 	if _, ok := r.labelledFrom[c.At.Shard]; !ok && node.Format(c.Format) >= codec.FormatSendAttempts {
 		r.labelledFrom[c.At.Shard] = w.Now()
 	}
@@ -285,7 +303,8 @@ func (m missedRetry) followsSnapshot() bool {
 
 // checkRejectedRetry checks that a full queue or outbox does not reject a retry which every leader had to recognize.
 func (r *retryCheck) checkRejectedRetry(e event.Response) {
-	w, limit := r.world, limitOf(e.Result.Err)
+	w := r.world
+	limit := limitOf(e.Result.Err)
 	if limit != model.SizeLimit && limit != model.PendingCopies {
 		return
 	}
@@ -305,7 +324,8 @@ func (r *retryCheck) checkRejectedRetry(e event.Response) {
 // checkLeaderLoss checks the error that a node returns. After the loss of a leader it must have retried for an SDK with attempts left, and
 // must not claim that the request had no effect.
 func (r *retryCheck) checkLeaderLoss(e failedRequest) {
-	op, key := e.op, e.op.Request.Resource().Key()
+	op := e.op
+	key := e.op.Request.Resource().Key()
 	_, isReceive := op.Request.(*wire.ReceiveMessageRequest)
 	isSafe := isReceive || inspect.DeletedHandles(op.Request) != nil || op.Request.By().Attempt.Number != 0
 	switch {
@@ -348,7 +368,9 @@ func storesAny(resp wire.Response) bool {
 
 // checkNodeRetry checks that a node retries only for an SDK that has attempts left, and that a long poll does not start its wait again.
 func (r *retryCheck) checkNodeRetry(e nodeRetry) {
-	w, op, retry := r.world, e.op, e.request
+	w := r.world
+	op := e.op
+	retry := e.request
 	waited := w.Now() - time.Duration(op.Call)
 	switch {
 	case !op.client.isSDK() || op.step.Attempt >= mostAttempts:

@@ -175,7 +175,8 @@ func newWorld(plan Plan, options Options) *World {
 		Engine: engine.New(options.Trace), plan: plan, watch: options.Watch, follow: options.Follow, calls: options.Calls,
 		probes: map[node.Probe]int{},
 	}
-	w.JitterSeed, w.screen = plan.environment()^engine.Vary(0, plan.Timing<<16), options.Screen
+	w.JitterSeed = plan.environment() ^ engine.Vary(0, plan.Timing<<16)
+	w.screen = options.Screen
 	w.disks = &simdisk.Env{
 		Engine: w.Engine, Late: plan.disk.late, Device: plan.disk.device, Pebble: options.Pebble, Seed: plan.environment(),
 		Misused: func(err error) { w.findings.Differ(model.NoSilentCorruption, "", "%v", err) },
@@ -188,7 +189,9 @@ func newWorld(plan Plan, options Options) *World {
 	w.foundAt = map[*model.Violation]time.Duration{}
 	w.findings.Found.Subscribe(func(v *model.Violation) { w.foundAt[v] = w.Now() })
 	w.seen = check.Start(plan.checkConfig(), clusterView{w}, &w.on.Bus, &w.findings)
-	w.causes, w.balancer, w.network = newCauses(w), newBalancer(w), newNetwork(w, plan.link, nodes)
+	w.causes = newCauses(w)
+	w.balancer = newBalancer(w)
+	w.network = newNetwork(w, plan.link, nodes)
 
 	w.runStage(func(l workload) stage { return l.setUp })
 	for i := range nodes {
@@ -231,7 +234,8 @@ func (w *World) guard(part func()) (violation *model.Violation) {
 func (w *World) runTrial(trial stage) {
 	defer func() {
 		if w.timedOut {
-			w.timedOut, _ = false, recover()
+			w.timedOut = false
+			_ = recover()
 		}
 	}()
 	trial(w)

@@ -62,7 +62,8 @@ func (w *World) placeOfCall() (time.Duration, uint64, calls.Place) {
 func describeRegistry(r *controller.Registry) string {
 	text := fmt.Sprintf("node registry version %d: %d shards added, %d settled", r.Version, len(r.AddedShards), r.Settled)
 	for _, n := range r.Nodes {
-		if text += fmt.Sprintf("; node %d %s", n.ID, n.State); !n.Replicated && n.State == controller.Active {
+		text += fmt.Sprintf("; node %d %s", n.ID, n.State)
+		if !n.Replicated && n.State == controller.Active {
 			text += " but is still joining"
 		}
 	}
@@ -142,7 +143,8 @@ func (r repairFollower) Replayed(at node.Position, result queue.Result) {
 		return
 	}
 
-	c, name := &log[i], log[i].Request.Resource().Key()
+	c := &log[i]
+	name := log[i].Request.Resource().Key()
 	want, got := inspect.Result(c.Response, c.Err), inspect.Result(inspect.ModelResponse(result.Response), result.Err)
 	// Most differences are only in random IDs, so the first one with another error is reported too.
 	if key := fmt.Sprint(name, errorCode(c.Err) == errorCode(result.Err)); got != want && !r.differs[key] {

@@ -31,7 +31,8 @@ func phraseOf(text string) (p model.Phrase) {
 // panicked converts a panic into a violation. It must be called while the panic unwinds the stack.
 func (w *World) panicked(why any) *model.Violation {
 	line, culprit := panicSite()
-	place, applying := model.NewPhrase("%s", culprit), ""
+	place := model.NewPhrase("%s", culprit)
+	applying := ""
 	if at := w.advancing; at.Machine != 0 {
 		place = model.NewPhrase("node %d, %v", at.Machine, model.Shard(at.Shard))
 		if m := w.machine(at.Machine).member(int(at.Shard)); m != nil {
@@ -53,11 +54,13 @@ func (w *World) panicked(why any) *model.Violation {
 func panicSite() (line, culprit string) {
 	callers := make([]uintptr, 64)
 	frames := runtime.CallersFrames(callers[:runtime.Callers(1, callers)])
-	for panics, more := false, true; more; {
+	panics := false
+	for more := true; more; {
 		var frame runtime.Frame
 		frame, more = frames.Next()
 		inRuntime := strings.HasPrefix(frame.Function, "runtime.")
-		if panics = panics || inRuntime; !panics || inRuntime {
+		panics = panics || inRuntime
+		if !panics || inRuntime {
 			continue
 		}
 

@@ -22,7 +22,9 @@ func (r *Report) check(w *World) {
 	}
 
 	found := w.screen.checkHistory(&r.History)
-	r.Searches, r.Inconclusive, r.Offending = found.Partitions, found.Unknown, found.Offending
+	r.Searches = found.Partitions
+	r.Inconclusive = found.Unknown
+	r.Offending = found.Offending
 	explained := found.Violations[:len(found.Violations)-len(found.Offending)]
 	if len(explained) == 0 {
 		explained = found.Violations // porcupine, last in the list, can only report that no linearization exists
@@ -52,8 +54,12 @@ func (r *Report) check(w *World) {
 		all = slices.Insert(all, at, d)
 	}
 
-	if r.Violation, all = nil, w.screen.filter(all); len(all) > 0 {
-		r.Violation, r.Also, r.FailedAt = all[0], all[1:], cmp.Or(times[all[0]], w.foundAt[all[0]])
+	r.Violation = nil
+	all = w.screen.filter(all)
+	if len(all) > 0 {
+		r.Violation = all[0]
+		r.Also = all[1:]
+		r.FailedAt = cmp.Or(times[all[0]], w.foundAt[all[0]])
 	}
 }
 
@@ -64,8 +70,11 @@ func shownAt(v *model.Violation, h *model.History, appliedAt []time.Duration) (a
 	}
 
 	for i := range h.Commits {
-		c, l := h.Commits[i].At.Location(), v.Location
-		if l != nil && (c == *l || (l.Read && len(v.Operations) == 0 && c.Shard == l.Shard && c.Index <= l.Index)) {
+		switch c, l := h.Commits[i].At.Location(), v.Location; {
+		case l == nil:
+		case c == *l:
+			at = appliedAt[i]
+		case l.Read && len(v.Operations) == 0 && c.Shard == l.Shard && c.Index <= l.Index: // a read is exposed by the last command before it
 			at = appliedAt[i]
 		}
 	}

@@ -80,14 +80,16 @@ func misconfiguration(name, what string, fixed mistakes) *faultKind {
 		name: name, about: "the node restarts with " + what,
 		fields: fields, betweenNodes: true, disconnects: true,
 		draw: func(f *faults, e *FaultEvent) {
-			if e.Duration *= 3; f.world.settings.misconfigured != nil {
+			e.Duration *= 3
+			if f.world.settings.misconfigured != nil {
 				e.Node = f.world.settings.misconfigured.id
 			}
 			if fixed == 0 {
 				e.Count = f.random.Between(1, allMistakes)
 				e.Count = oneOf(f.random, e.Count, int(allMistakes&^noKeys))
 			}
-			if f.random.Chance(75) { // most mistakes matter only once the node leads again
+			const lastingPercent = 75
+			if f.random.Chance(lastingPercent) { // most mistakes matter only once the node leads again
 				e.Duration = f.world.plan.Chaos
 			}
 		},
@@ -139,7 +141,8 @@ func (f *faults) correctSettings(p *process) {
 	if p.settings.mistakes == 0 {
 		return
 	}
-	if p.settings.mistakes = 0; p.alive {
+	p.settings.mistakes = 0
+	if p.alive {
 		p.crash("restarts with the right settings")
 		f.restart(p, 0)
 	}
@@ -198,7 +201,8 @@ func (p *process) ownSettings() nodesettings.Settings {
 		s.Access = nodesettings.Unsigned + nodesettings.Enforced - s.Access
 	}
 	if p.hasMistake(wrongWindows) {
-		s.DeletedQueueWindow, s.PurgeWindow = s.DeletedQueueWindow+time.Hour, s.PurgeWindow+time.Hour
+		s.DeletedQueueWindow += time.Hour
+		s.PurgeWindow += time.Hour
 	}
 	if p.hasMistake(wrongSizeLimit) {
 		s.MaxQueueBytes = 1
@@ -208,13 +212,18 @@ func (p *process) ownSettings() nodesettings.Settings {
 		s.LeaderZones = []string{"c"}
 	}
 	if p.hasMistake(wrongFrontEnd) {
-		s.Profiles, s.TrustForwarded, s.AutoCreateQueues = []string{"revoked", "shop"}, true, true
+		s.Profiles = []string{"revoked", "shop"}
+		s.TrustForwarded = true
+		s.AutoCreateQueues = true
 	}
 	if p.hasMistake(extraKeys) {
-		s.Keys, s.ActiveKey = []string{"a", "b", "c", "d"}, "c"
+		s.Keys = []string{"a", "b", "c", "d"}
+		s.ActiveKey = "c"
 	}
 	if p.hasMistake(noKeys) {
-		s.Keys, s.ActiveKey, s.DedupKey = nil, nodesettings.NoKey, ""
+		s.Keys = nil
+		s.ActiveKey = nodesettings.NoKey
+		s.DedupKey = ""
 	}
 	return s
 }
@@ -245,8 +254,10 @@ func (p *process) loadSettings(own *nodesettings.Local) {
 func (p *process) configure(d *daemon.Daemon, replica *node.Config) {
 	s := p.ownSettings()
 	d.Settings.Configure(p.loadSettings)
-	replica.MaxQueueBytes, replica.AuthorizeDelivery = s.MaxQueueBytes, d.Settings.AllowsDelivery
-	replica.Limits.DeletedQueueWindow, replica.Limits.PurgeWindow = s.DeletedQueueWindow.Milliseconds(), s.PurgeWindow.Milliseconds()
+	replica.MaxQueueBytes = s.MaxQueueBytes
+	replica.AuthorizeDelivery = d.Settings.AllowsDelivery
+	replica.Limits.DeletedQueueWindow = s.DeletedQueueWindow.Milliseconds()
+	replica.Limits.PurgeWindow = s.PurgeWindow.Milliseconds()
 }
 
 // admit lets a node admit a request, and checks the settings with which its front end would authorize and encrypt it.
@@ -263,7 +274,9 @@ func (p *process) admit(ctx context.Context, req wire.Request) *wire.Error {
 		return err
 	}
 
-	got, want, name := p.daemon.Settings.View(), p.world.plan.rightSettings(), req.Resource().Key()
+	got := p.daemon.Settings.View()
+	want := p.world.plan.rightSettings()
+	name := req.Resource().Key()
 	want.LeaderZones = p.world.settings.zones.agreed
 	registry := p.daemon.Members.Registry()
 	_, receives := req.(*wire.ReceiveMessageRequest)
@@ -342,7 +355,8 @@ var (
 )
 
 func (f editedFiles) addTo(s *nodesettings.Settings) {
-	s.Profiles, s.QueueFile = slices.Sorted(slices.Values(slices.Concat(s.Profiles, f.profiles))), f.queueFile
+	s.Profiles = slices.Sorted(slices.Values(slices.Concat(s.Profiles, f.profiles)))
+	s.QueueFile = f.queueFile
 	s.Access = cmp.Or(f.access, s.Access)
 }
 
@@ -371,7 +385,8 @@ func staleFilesPhase(w *World) {
 		stale.start()
 	}
 
-	deadline, serves := w.Now()+recoveryTime, func() bool { return stale.open && stale.daemon.Settings.View().Confirmed }
+	deadline := w.Now() + recoveryTime
+	serves := func() bool { return stale.open && stale.daemon.Settings.View().Confirmed }
 	if w.Until(deadline, serves) && stale.daemon.Settings.View().EntryAccess() < newFiles.access {
 		engine.Violate(model.OneBadNode, "", "node %d serves with --access %v, which the cluster has replaced", stale.id, oldFiles.access)
 	}

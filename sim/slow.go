@@ -66,7 +66,8 @@ type stutter struct {
 func (s *stutter) period() time.Duration { return s.stalled + s.running }
 
 func (f *faults) stutter(e FaultEvent, victims ...*process) {
-	w, happens := f.world, f.happensOnce(e)
+	w := f.world
+	happens := f.happensOnce(e)
 	for _, p := range victims {
 		if !p.isRunning() || stutterOf(p).to > w.Now() {
 			continue
@@ -88,8 +89,17 @@ func (f *faults) stallAgain(p *process, boot uint64, until time.Duration) {
 // drawStutter adds repeated stalls to some runs. Where nothing else moves leaders, they become the only fault, because only then does
 // checkSlowNodes know who must lead.
 func (p *Plan) drawStutter(r engine.Random) {
+	const (
+		allNodesPercent   = 40
+		onlyFaultPercent  = 35
+		extraFaultPercent = 8
+	)
+
 	c := &p.cluster
-	if p.faultFree || c.nodes < 3 || p.Profile == Lite || p.Profile == Recovery || p.idle.until != 0 || p.solo.until != 0 {
+	if p.faultFree || c.nodes < 3 || p.Profile == Lite || p.Profile == Recovery {
+		return
+	}
+	if p.idle.until != 0 || p.solo.until != 0 { // stalls would disturb these periods
 		return
 	}
 
@@ -98,19 +108,25 @@ func (p *Plan) drawStutter(r engine.Random) {
 		At: r.Duration(3*time.Second, 5*time.Second), Kind: faultStutter, Node: p.nodes()[r.IntN(min(c.first(), c.nodes))],
 		Times: []time.Duration{stalled, r.Duration(minStall, stalled)}, Duration: p.Chaos,
 	}
-	if r.Chance(40) {
+	if r.Chance(allNodesPercent) {
 		e.Kind, e.Node = faultAllStutter, 0
 	}
 
 	switch {
-	case p.Profile == Default && p.isSteady() && r.Chance(35):
+	case p.Profile == Default && p.isSteady() && r.Chance(onlyFaultPercent):
 		p.Chaos = max(p.Chaos, drawLongChaos(r)) // the node has yieldTicks to give up leadership
 		e.Duration = p.Chaos
 		clear(p.faults.weights)
-		p.link.Loss, p.link.Tail, p.link.Bandwidth, p.link.Far, p.link.FarLatency = 0, 0, 0, 0, 0
+		p.link.Loss = 0
+		p.link.Tail = 0
+		p.link.Bandwidth = 0
+		p.link.Far = 0
+		p.link.FarLatency = 0
 		p.link.FarZones = ""
-		p.core, p.coinciding, p.extraSteps = nil, 0, []FaultEvent{e}
-	case r.Chance(8):
+		p.core = nil
+		p.coinciding = 0
+		p.extraSteps = []FaultEvent{e}
+	case r.Chance(extraFaultPercent):
 		e.Duration /= 2
 		p.extraSteps = append(p.extraSteps, e)
 	}
@@ -165,18 +181,30 @@ func checkYielded(w *World, p *process) {
 
 // mustHaveYielded reports whether a machine must not lead throughout an interval, because it alone stalls in a healthy cluster.
 func (c *causes) mustHaveYielded(p *process, from, to time.Duration) bool {
-	s, plan := stutterOf(p), &c.world.plan
+	s := stutterOf(p)
+	plan := &c.world.plan
 	due := s.from + yieldTicks*plan.cluster.tick + yieldStalls*s.period()
 
-	if s.shared || s.running < minStall || s.running > min(s.stalled, runningTicks*plan.cluster.tick) ||
-		due > min(from, s.to) || to > s.to-s.period()+probationTicks*plan.cluster.tick {
+	switch {
+	case s.shared: // no other node would do better
+		return false
+	case s.running < minStall: // it has no time to transfer leadership
+		return false
+	case s.running > min(s.stalled, runningTicks*plan.cluster.tick): // the stalls are too rare to count as repeated
+		return false
+	case due > min(from, s.to): // it has not stalled for long enough
+		return false
+	case to > s.to-s.period()+probationTicks*plan.cluster.tick: // its probation may be over
+		return false
+	case plan.cluster.nodes < 3 || !plan.isSteady() || c.world.stalls.otherFaults: // it may have no successor, or leaders may move anyway
+		return false
+	case plan.link.Loss != 0 || plan.hasUnevenLinks(): // other nodes may look slow too
 		return false
 	}
-	return plan.cluster.nodes >= 3 && plan.isSteady() && plan.link.Loss == 0 && !plan.hasUnevenLinks() &&
-		!c.world.stalls.otherFaults &&
-		!slices.ContainsFunc(c.all, func(f *cause) bool {
-			return f.overlaps(s.from, to) && f.kind() != lagging && (f.at != p || !f.isStall())
-		})
+
+	return !slices.ContainsFunc(c.all, func(f *cause) bool {
+		return f.overlaps(s.from, to) && f.kind() != lagging && (f.at != p || !f.isStall())
+	})
 }
 
 // isStall reports whether a fault belongs to its machine's repeated stalls.
@@ -209,7 +237,8 @@ func isRemote(w *World, p *process) bool {
 		if q == p || !slices.ContainsFunc(w.groups(), hasBoth) {
 			continue
 		}
-		if peers++; w.network.link(p.id, q.id).Latency+w.network.link(q.id, p.id).Latency+2*w.plan.link.Jitter < margin {
+		peers++
+		if w.network.link(p.id, q.id).Latency+w.network.link(q.id, p.id).Latency+2*w.plan.link.Jitter < margin {
 			near++
 		}
 	}

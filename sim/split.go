@@ -136,7 +136,8 @@ var faultAddShards = &faultKind{
 
 // request asks a node for the wanted shards, and then other nodes until one has accepted.
 func (s *splits) request(p *process) {
-	w, since := s.world, s.world.Now()
+	w := s.world
+	since := w.Now()
 	w.operator.runAt(p, "shards", commandTimeout, func(ctx context.Context, at *process) error {
 		wanted := s.wanted
 		err := s.grow(wanted)(ctx, at)
@@ -170,14 +171,16 @@ func (s *splits) unlessAimed(wanted int) string {
 
 // splitSteps draws the steps that ask for the later shards, at once or one after another.
 func (p *Plan) splitSteps() (steps []FaultEvent) {
+	const afterRecoveryPercent = 25
 	r := engine.NewRandom(p.environment(), "splits")
 	var at time.Duration
 	for count := p.cluster.first(); count < p.cluster.shards; {
-		at, count = min(at+r.Spread(p.Chaos/8), p.Chaos*9/10), r.Between(count+1, p.cluster.shards)
+		at = min(at+r.Spread(p.Chaos/8), p.Chaos*9/10)
+		count = r.Between(count+1, p.cluster.shards)
 		steps = append(steps, FaultEvent{At: at, Kind: faultAddShards, Node: oneOf(r, p.nodes()...), Count: count})
 	}
 
-	if p.Profile == Recovery && len(steps) > 0 && (len(steps) > 1 || r.Chance(25)) {
+	if p.Profile == Recovery && len(steps) > 0 && (len(steps) > 1 || r.Chance(afterRecoveryPercent)) {
 		return steps[:len(steps)-1] // the last one follows the recovery
 	}
 	return steps
@@ -238,12 +241,16 @@ func (s *splits) isNext(shard node.ShardID) bool {
 func (s *splits) takeDelay() (d time.Duration) {
 	c := &s.world.plan.cluster
 	if s.slow > 0 {
-		s.slow, d = 0, s.slowDown(s.slow)
+		d = s.slowDown(s.slow)
+		s.slow = 0
 	}
+
 	if s.slowChunk {
-		s.slowChunk, d = false, d+c.slowSplit
+		s.slowChunk = false
+		d += c.slowSplit
 		if s.contested && c.slowSplit > 0 { // the deposed leader's cutover may still arrive
-			s.contested, d = false, d+s.slowDown(c.callTimeout/2)
+			s.contested = false
+			d += s.slowDown(c.callTimeout / 2)
 		}
 	}
 	return d
@@ -258,7 +265,10 @@ func (s *splits) slowDown(d time.Duration) time.Duration {
 // seeFreeze is called when a queue is frozen. Some runs then change the parent's leader, so that two leaders drive the same cutover.
 // Fault-free runs always do, because only in them does nothing else excuse the requests that wait for it.
 func (s *splits) seeFreeze(shard node.ShardID) {
-	if w, r := s.world, s.world.faults.triggers.random; s.mayDisturb() && (w.plan.faultFree || r.Chance(30)) {
+	const disturbPercent = 30
+	w := s.world
+	r := w.faults.triggers.random
+	if s.mayDisturb() && (w.plan.faultFree || r.Chance(disturbPercent)) {
 		kind := faultDrain
 		if !w.plan.faultFree {
 			kind = oneOf(r, faultDrain, faultMute)
@@ -270,11 +280,12 @@ func (s *splits) seeFreeze(shard node.ShardID) {
 // seeCutover is called when a leader submits a cutover. Some runs then isolate it until it is deposed, but for less than the call's
 // timeout, so that it forwards the cutover to a leader that has moved on.
 func (s *splits) seeCutover(leader node.NodeID) {
+	const isolatePercent = 80
 	s.submitted++
 	if f := s.world.faults; f.fires(onCutover) {
 		f.aimDisaster(int(s.world.advancing.Shard), false)
 	}
-	if f := s.world.faults; s.submitted == 1 && s.mayDisturb() && f.triggers.random.Chance(80) {
+	if f := s.world.faults; s.submitted == 1 && s.mayDisturb() && f.triggers.random.Chance(isolatePercent) {
 		f.begin(FaultEvent{Kind: faultIsolate, Node: leader, Duration: min(f.drawTimeouts(2, 3), s.world.plan.cluster.callTimeout*4/5)})
 	}
 }
@@ -282,7 +293,8 @@ func (s *splits) seeCutover(leader node.NodeID) {
 // repeatCutovers submits a shard's latest cutover again once it copies the next queue, in some runs. A deposed leader's call can arrive
 // that late, but the isolation of seeCutover rarely ends at the right moment.
 func repeatCutovers(w *World) {
-	if !w.plan.trials || w.plan.Profile == Recovery || !engine.NewRandom(w.plan.environment(), "repeated cutovers").Chance(15) {
+	const repeatPercent = 15
+	if !w.plan.trials || w.plan.Profile == Recovery || !engine.NewRandom(w.plan.environment(), "repeated cutovers").Chance(repeatPercent) {
 		return
 	}
 
@@ -301,7 +313,10 @@ func repeatCutovers(w *World) {
 }
 
 // noteCutover is called when a cutover takes effect.
-func (s *splits) noteCutover() { s.contested, s.submitted = s.submitted > 1, 0 }
+func (s *splits) noteCutover() {
+	s.contested = s.submitted > 1
+	s.submitted = 0
+}
 
 func (s *splits) mayDisturb() bool {
 	return s.world.plan.Script == nil && !s.world.faults.stopped && s.world.plan.cluster.slowSplit > 0
@@ -342,7 +357,8 @@ func (s *splits) awaitUnderTraffic() {
 		longestWait *= 2
 	}
 
-	w, next := s.world, slices.Index(s.settled[:s.wanted], engine.Forever)
+	w := s.world
+	next := slices.Index(s.settled[:s.wanted], engine.Forever)
 	isComplete := func() bool { return s.settled[next] != engine.Forever }
 	if s.slowDetour > 0 && s.transferred && next >= 0 && w.Until(w.Now()+longestWait, isComplete) {
 		w.Until(w.Now()+2*s.slowDetour, nil)
@@ -353,7 +369,8 @@ func (s *splits) awaitUnderTraffic() {
 // queues.
 func (s *splits) finish() {
 	w := s.world
-	start, before := w.Now(), s.cutovers.copyTime
+	start := w.Now()
+	before := s.cutovers.copyTime
 	deadline := func() time.Duration { return start + w.plan.Chaos + 4*recoveryTime + s.cutovers.copyTime - before }
 	for !w.Until(deadline(), func() bool { return s.settled[s.wanted-1] != engine.Forever }) {
 		if w.Now() >= deadline() {
@@ -407,7 +424,8 @@ func checkRoutes(w *World) *routeCheck {
 }
 
 func (c *routeCheck) follow(e event.Command) {
-	w, logged := c.world, &c.logged[e.Shard]
+	w := c.world
+	logged := &c.logged[e.Shard]
 	if split, ok := e.Commit.Request.(*model.Split); ok && split.Settled {
 		if last := int(split.Shards) - 1; last >= len(w.splits.settled) || w.splits.settled[last] == engine.Forever {
 			engine.Violate(model.AtomicMoves, "", "%v routes its transfers straight to %v, whose split is not complete", model.Shard(e.Shard),
@@ -419,7 +437,8 @@ func (c *routeCheck) follow(e event.Command) {
 		return
 	}
 
-	next, since := max(len(*logged), w.plan.cluster.first()), w.Now()-settling-w.plan.failover()
+	next := max(len(*logged), w.plan.cluster.first())
+	since := w.Now() - settling - w.plan.failover()
 	if e.Shard == node.ControlShard || next == len(w.splits.settled) {
 		return
 	}
@@ -432,14 +451,16 @@ func (c *routeCheck) follow(e event.Command) {
 // mayAwaitOldShard reports whether transfers may be waiting behind earlier ones that pass an old shard of their target. That needs faults
 // which have left the old route no calm period between the source's switch and the inquiry.
 func (c *routeCheck) mayAwaitOldShard(source node.ShardID, target uint32, q inquiry) bool {
-	w, logged := c.world, c.logged[source]
+	w := c.world
+	logged := c.logged[source]
 	if int(target) < w.plan.cluster.first() || len(logged) == 0 {
 		return false
 	}
 
 	isDisturbed := func(q inquiry) bool {
 		for shard := target; int(shard) >= w.plan.cluster.first(); {
-			if shard = w.plan.sharding().Parent(shard); w.causes.find(int(shard), q) != "" {
+			shard = w.plan.sharding().Parent(shard)
+			if w.causes.find(int(shard), q) != "" {
 				return true
 			}
 		}

@@ -60,10 +60,12 @@ func (c *cutovers) isDisturbed() bool {
 
 // notePart counts a part and one retry of it, so that a copy which repeats itself does not prolong its excuse.
 func (c *cutovers) notePart(f *cutover, part *queue.IngestCommand) {
-	if f.cursors[part.After]++; f.cursors[part.After] > 2 && !c.isDisturbed() {
+	f.cursors[part.After]++
+	if f.cursors[part.After] > 2 && !c.isDisturbed() {
 		return
 	}
-	if f.parts++; len(part.Changed) > 0 || part.Last || f.wasDisturbed || c.isDisturbed() {
+	f.parts++
+	if len(part.Changed) > 0 || part.Last || f.wasDisturbed || c.isDisturbed() {
 		f.backlog++
 	}
 }
@@ -105,10 +107,12 @@ func (c *cutovers) note(e event.Command) {
 		}
 	case *queue.CutoverCommand:
 		if cmd.Number > c.done[shard] {
-			c.copying[shard], c.done[shard] = "", cmd.Number
+			c.copying[shard] = ""
+			c.done[shard] = cmd.Number
 			c.world.splits.noteCutover()
 			for _, f := range c.inProgress(shard) {
-				f.to, f.last = c.world.Now(), e.At.Index
+				f.to = c.world.Now()
+				f.last = e.At.Index
 			}
 		} else if c.copying[shard] != "" {
 			c.world.probe(probeStaleCutover)
@@ -131,7 +135,8 @@ func (c *cutovers) rollBack(e event.Rollback) {
 			}
 
 			continues := f.first <= e.Kept && (f.to == engine.Forever || f.last > e.Kept)
-			if f.to = min(f.to, c.world.Now()); f.last > e.Kept {
+			f.to = min(f.to, c.world.Now())
+			if f.last > e.Kept {
 				f.last = 0 // the entry is gone
 			}
 
@@ -148,7 +153,8 @@ func (c *cutovers) rollBack(e event.Rollback) {
 func (c *cutovers) noteKey(k copiedKey) {
 	if now := c.world.Now(); !c.copied[k] {
 		c.copyTime += min(now-c.copiedAt, c.world.plan.promptness())
-		c.copied[k], c.copiedAt = true, now
+		c.copied[k] = true
+		c.copiedAt = now
 	}
 }
 
@@ -156,13 +162,17 @@ func (c *cutovers) noteKey(k copiedKey) {
 // outpaced the copy.
 func (c *cutovers) wasFrozen(queue string, q inquiry) bool {
 	return slices.ContainsFunc(c.frozen, func(f cutover) bool {
-		return (f.queue == queue || queue == "") && f.from <= q.to && q.from <= c.excusesUntil(f) && (q.delay || f.backlog > manyParts)
+		if f.queue != queue && queue != "" {
+			return false
+		}
+		return f.from <= q.to && q.from <= c.excusesUntil(f) && (q.delay || f.backlog > manyParts)
 	})
 }
 
 // meetsCutover reports whether the request's queue was frozen, or another one that it names and must read.
 func (a *availability) meetsCutover(op *operation, q inquiry) bool {
-	c, other := &a.world.splits.cutovers, redriveTargetOf(op.Request)
+	c := &a.world.splits.cutovers
+	other := redriveTargetOf(op.Request)
 	if move, ok := op.Request.(*wire.StartMessageMoveTaskRequest); ok {
 		other = move.Destination
 	}

@@ -10,7 +10,8 @@ import (
 var tenantWorkload = workload{end: tenantPhase, probes: rarities{timed.ProbeSlowTenant: {Default: 10}}}
 
 func tenantPhase(w *World) {
-	if !w.plan.trials || !w.stream("tenants").Chance(40) {
+	const trialPercent = 40
+	if !w.plan.trials || !w.stream("tenants").Chance(trialPercent) {
 		return
 	}
 	trial := timed.Trial{Seed: w.plan.environment(), Trace: w.Trace, Probe: w.probe}

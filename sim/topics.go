@@ -55,6 +55,8 @@ const mostSubscribers = 10
 // drawTopics gives some runs topics. Copies advance the queue time, so they would disturb the solo period and the end of an idle
 // period.
 func (p *Plan) drawTopics(r engine.Random) {
+	const fifoPercent = 20
+	const extraFIFOPercent = 70
 	if p.Profile == Lite || p.solo.until != 0 || p.idle.expiring || !r.Chance(p.byDensity(30, 90)) {
 		return
 	}
@@ -63,7 +65,7 @@ func (p *Plan) drawTopics(r engine.Random) {
 	hasFIFO := slices.ContainsFunc(p.work.queues, wire.IsFIFO)
 	for i := range r.Between(1, 3) {
 		name := fmt.Sprintf("t%d", i)
-		if r.Chance(20) || (hasFIFO && r.Chance(70)) {
+		if r.Chance(fifoPercent) || (hasFIFO && r.Chance(extraFIFOPercent)) {
 			name += ".fifo"
 		}
 		t.names = append(t.names, name)
@@ -76,12 +78,14 @@ func (p *Plan) drawTopics(r engine.Random) {
 	}
 
 	if p.dense {
-		t.share, t.weights[actChangeSubscription] = 35, 20
+		t.share = 35
+		t.weights[actChangeSubscription] = 20
 		if !slices.ContainsFunc(t.names, wire.IsFIFO) && hasFIFO { // only such a topic reaches a FIFO queue
 			t.names[0] += ".fifo"
 		}
 	}
-	p.work.topics, p.cluster.maxDeliveries = t, oneOf(r, 0, 3, 20, 200)
+	p.work.topics = t
+	p.cluster.maxDeliveries = oneOf(r, 0, 3, 20, 200)
 }
 
 func topicRef(name string) wire.TopicRef {
@@ -90,6 +94,7 @@ func topicRef(name string) wire.TopicRef {
 
 // topicRequest draws a request for a topic or a subscriber. It returns nil if that needs a subscription, and the client knows none.
 func (c *client) topicRequest() wire.Request {
+	const smallPagePercent = 70
 	plan := &c.world.plan.work.topics
 	ref := topicRef(oneOf(c.random, plan.names...))
 	switch a := topicAction(c.random.Pick(plan.weights)); a {
@@ -109,7 +114,7 @@ func (c *client) topicRequest() wire.Request {
 		return &wire.DeleteTopicRequest{TopicRef: ref}
 	case actInspectTopic:
 		var page wire.PageRequest
-		if c.unusually(70) { // no run fills a page of the real size
+		if c.unusually(smallPagePercent) { // no run fills a page of the real size
 			page.Size = wire.Int(int32(c.random.Between(1, 2)))
 		}
 		return oneOf[wire.Request](c.random, &wire.ListTopicsRequest{PageRequest: page}, &wire.ListSubscriptionsRequest{PageRequest: page},
@@ -134,10 +139,11 @@ func (c *client) afterTopicRequest(op *operation) wire.Request {
 }
 
 func (c *client) createTopic(name string) wire.Request {
+	const contentDedupPercent = 70
 	r := &wire.CreateTopicRequest{Name: name}
 	if wire.IsFIFO(name) {
 		r.Attributes = wire.Pairs{{Name: wire.AttrFIFOTopic, Value: "true"}}
-		if c.random.Chance(70) {
+		if c.random.Chance(contentDedupPercent) {
 			r.Attributes = r.Attributes.With(wire.AttrContentBasedDedup, "true")
 		}
 	}
@@ -153,7 +159,8 @@ func (c *client) changeTopic(ref wire.TopicRef) wire.Request {
 			With(wire.AttrFIFOThroughputScope, oneOf(c.random, "Topic", "MessageGroup"))
 	}
 
-	set, key := &wire.SetTopicAttributesRequest{TopicRef: ref, Attribute: oneOf(c.random, attributes...)}, oneOf(c.random, "a", "b")
+	set := &wire.SetTopicAttributesRequest{TopicRef: ref, Attribute: oneOf(c.random, attributes...)}
+	key := oneOf(c.random, "a", "b")
 	return oneOf[wire.Request](c.random, set, set, set,
 		&wire.TagTopicRequest{TopicRef: ref, Tags: wire.Pairs{{Name: key, Value: fmt.Sprint(c.sent)}}},
 		&wire.UntagTopicRequest{TopicRef: ref, TagKeys: wire.Names{key}},
@@ -175,15 +182,23 @@ func (c *client) publish(ref wire.TopicRef, messages int) wire.Request {
 
 // publishedMessage draws a message with a unique body. One for a FIFO topic may have the deduplication ID of a recent one.
 func (c *client) publishedMessage(fifo bool) wire.NewMessage {
-	m, work := c.content(), &c.world.plan.work
-	if c.random.Chance(70) {
+	const (
+		shadePercent          = 70
+		jsonBodyPercent       = 40
+		manyAttributesPercent = 2
+		dedupIDPercent        = 90
+	)
+
+	m := c.content()
+	work := &c.world.plan.work
+	if c.random.Chance(shadePercent) {
 		color := wire.MessageAttribute{Name: "shade", DataType: "String", StringValue: oneOf(c.random, "red", "green", `gre\ey`)}
 		m.MessageAttributes = append(m.MessageAttributes, color)
 	}
-	if c.unusually(40) { // see bodyPattern
+	if c.unusually(jsonBodyPercent) { // see bodyPattern
 		m.MessageBody = fmt.Sprintf(`{"id":"m-%d-%d","shade":%q,"item":{"count":%[2]d}}`, c.id, c.sent, oneOf(c.random, "red", "green", "grey"))
 	}
-	if c.random.Chance(2) { // too many for a raw delivery
+	if c.random.Chance(manyAttributesPercent) { // too many for a raw delivery
 		for i := range wire.MaxMessageAttributes {
 			m.MessageAttributes = append(m.MessageAttributes, wire.MessageAttribute{Name: fmt.Sprint("x", i), DataType: "Number", StringValue: "1"})
 		}
@@ -194,7 +209,7 @@ func (c *client) publishedMessage(fifo bool) wire.NewMessage {
 	}
 	if fifo && c.random.Chance(work.repeated) {
 		m.MessageDeduplicationID = fmt.Sprintf("d-%d-%d", c.id, c.sent-c.random.Between(1, 5))
-	} else if fifo && c.random.Chance(90) {
+	} else if fifo && c.random.Chance(dedupIDPercent) {
 		m.MessageDeduplicationID = fmt.Sprintf("d-%d-%d", c.id, c.sent)
 	}
 
@@ -203,13 +218,15 @@ func (c *client) publishedMessage(fifo bool) wire.NewMessage {
 
 // subscriber draws a queue to which a topic can deliver. It may not exist.
 func (c *client) subscriber(topic string) string {
-	if name := c.queueName(); !c.random.Chance(10) && (wire.IsFIFO(topic) || !wire.IsFIFO(name)) {
+	const missingQueuePercent = 10
+	if name := c.queueName(); !c.random.Chance(missingQueuePercent) && (wire.IsFIFO(topic) || !wire.IsFIFO(name)) {
 		return name
 	}
 	return c.neverCreated("")
 }
 
 func (c *client) subscribe(ref wire.TopicRef) wire.Request {
+	const deadLetterPercent = 60
 	queue := c.subscriber(ref.Name)
 	r := &wire.SubscribeRequest{TopicRef: ref, Protocol: "sqs", Endpoint: arnOf(queue)}
 	for range oneOf(c.random, 0, 0, 1, 2) {
@@ -217,7 +234,7 @@ func (c *client) subscribe(ref wire.TopicRef) wire.Request {
 		r.Attributes = r.Attributes.With(a.Name, a.Value)
 	}
 
-	if c.world.plan.work.topics.refuses && c.random.Chance(60) {
+	if c.world.plan.work.topics.refuses && c.random.Chance(deadLetterPercent) {
 		r.Attributes = r.Attributes.With(wire.AttrRedrivePolicy, subscriptionRedrive(c.deadLetterQueueFor(ref.Name, queue)))
 	}
 	return r
@@ -255,6 +272,8 @@ func subscriptionRedrive(deadLetterQueue string) string {
 
 // withSubscription draws a request for a subscription that some client has made.
 func (c *client) withSubscription(a topicAction) wire.Request {
+	const readPercent = 15
+	const nestedFilterPercent = 15
 	known := c.world.clients.subscriptions
 	if len(known) == 0 {
 		return nil
@@ -264,12 +283,12 @@ func (c *client) withSubscription(a topicAction) wire.Request {
 	switch {
 	case a == actUnsubscribe:
 		return &wire.UnsubscribeRequest{SubscriptionRef: ref}
-	case c.random.Chance(15):
+	case c.random.Chance(readPercent):
 		return &wire.GetSubscriptionAttributesRequest{SubscriptionRef: ref}
 	}
 
 	change := wire.SubscriptionChange{Attributes: wire.Pairs{c.subscriptionAttribute(ref.Name)}}
-	if c.unusually(15) { // only a filter on the body may be nested
+	if c.unusually(nestedFilterPercent) { // only a filter on the body may be nested
 		change.Attributes = wire.Pairs{{Name: wire.AttrFilterPolicy, Value: `{"item":{"count":[{"numeric":[">=",10]}]}}`}}
 	}
 	return &wire.SetSubscriptionAttributesRequest{SubscriptionRef: ref, SubscriptionChange: change}
@@ -285,25 +304,31 @@ const uniformSize = 200
 const oftenRestricts = 80
 
 func (p *Plan) drawRefusals(r engine.Random) {
-	t, c := &p.work.topics, &p.cluster
+	const topicFormatPercent = 70
+	const sizeLimitPercent = 45
+	t := &p.work.topics
+	c := &p.cluster
 	if len(t.names) == 0 || (c.maxQueue == 0 && r.Chance(p.byDensity(20, 0))) {
 		return
 	}
 
-	t.refuses, c.enforces = true, r.Chance(p.byDensity(60, 75))
-	t.weights[actRestrict], t.weights[actRedrive] = oneOf(r, 5, 30, oftenRestricts), oneOf(r, 0, 20, 20)
-	if len(c.old) > 0 && r.Chance(70) { // an older format has no copies until the upgrade
+	t.refuses = true
+	c.enforces = r.Chance(p.byDensity(60, 75))
+	t.weights[actRestrict] = oneOf(r, 5, 30, oftenRestricts)
+	t.weights[actRedrive] = oneOf(r, 0, 20, 20)
+	if len(c.old) > 0 && r.Chance(topicFormatPercent) { // an older format has no copies until the upgrade
 		c.oldFormat = max(c.oldFormat, codec.FormatTopics)
 	}
 
 	if p.hasLoad() {
 		if p.dense {
-			c.maxQueue, t.weights[actRestrict] = 1<<30, oftenRestricts // only tags limit queues, and those of the burst have none
+			c.maxQueue = onlyTagLimits // the queues of the burst have no tags
+			t.weights[actRestrict] = oftenRestricts
 		}
 		return
 	}
 
-	if c.maxQueue == 0 && !p.faultFree && r.Chance(45) {
+	if c.maxQueue == 0 && !p.faultFree && r.Chance(sizeLimitPercent) {
 		c.maxQueue = oneOf(r, 600, 3000)
 		if p.dense { // other features need messages
 			c.maxQueue *= 3
@@ -314,18 +339,25 @@ func (p *Plan) drawRefusals(r engine.Random) {
 
 // restrict draws a change to the copies that a queue rejects.
 func (c *client) restrict() wire.Request {
-	name, cluster := c.queueName(), &c.world.plan.cluster
+	const (
+		tagPercent      = 30
+		extraTagPercent = 50
+		policyPercent   = 70
+	)
+
+	name := c.queueName()
+	cluster := &c.world.plan.cluster
 	ref := refTo(name)
 	c.flapPolicy(ref)
 
-	if (cluster.maxQueue > 0 && c.random.Chance(30)) || (cluster.maxQueue == onlyTagLimits && c.random.Chance(50)) {
+	if (cluster.maxQueue > 0 && c.random.Chance(tagPercent)) || (cluster.maxQueue == onlyTagLimits && c.random.Chance(extraTagPercent)) {
 		limit := wire.Pair{Name: wire.SizeLimitTag, Value: oneOf(c.random, "0", "400", "2kB", "4KiB", "invalid")}
 		tag := &wire.TagQueueRequest{QueueRef: ref, Tags: wire.Pairs{limit}}
 		return oneOf[wire.Request](c.random, tag, tag, &wire.UntagQueueRequest{QueueRef: ref, TagKeys: wire.Names{limit.Name}})
 	}
 
 	change := wire.Pair{Name: wire.AttrMaximumMessageSize, Value: oneOf(c.random, "1024", "1024", "4096")}
-	if c.random.Chance(70) { // it must have no effect unless policies are enforced
+	if c.random.Chance(policyPercent) { // it must have no effect unless policies are enforced
 		change = wire.Pair{Name: wire.AttrPolicy, Value: c.queuePolicy(name)}
 	}
 	return &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: wire.Pairs{change}}
@@ -334,9 +366,10 @@ func (c *client) restrict() wire.Request {
 // flapPolicy sometimes has the next free clients revoke and grant a queue's policy between publishes, so that a change and a copy that it
 // decides share a log entry.
 func (c *client) flapPolicy(ref wire.QueueRef) {
+	const flapPercent = 20
 	w := c.world
 	if !w.plan.cluster.enforces || w.plan.hasLoad() || w.plan.work.topics.weights[actRestrict] < oftenRestricts ||
-		w.Now() < w.plan.Chaos*2/3 || !c.random.Chance(20) {
+		w.Now() < w.plan.Chaos*2/3 || !c.random.Chance(flapPercent) {
 		return
 	}
 
@@ -349,7 +382,8 @@ func (c *client) flapPolicy(ref wire.QueueRef) {
 
 // withPolicy lets most new queues accept copies, and all those of a burst.
 func (c *client) withPolicy(queue string, attributes wire.Pairs) wire.Pairs {
-	if plan := &c.world.plan; plan.cluster.enforces && (plan.load.has(queue) || c.random.Chance(85)) {
+	const allowPercent = 85
+	if plan := &c.world.plan; plan.cluster.enforces && (plan.load.has(queue) || c.random.Chance(allowPercent)) {
 		return attributes.With(wire.AttrPolicy, policyOf(allowTopics))
 	}
 	return attributes
@@ -357,10 +391,12 @@ func (c *client) withPolicy(queue string, attributes wire.Pairs) wire.Pairs {
 
 // withSubject gives some published messages a subject, and some a size at which it must not matter to the least MaximumMessageSize.
 func (c *client) withSubject(m wire.NewMessage) wire.NewMessage {
-	if plan := &c.world.plan; plan.work.topics.refuses && !plan.work.sameSize && !plan.hasLoad() && c.random.Chance(15) {
+	const borderSizePercent = 15
+	const subjectPercent = 50
+	if plan := &c.world.plan; plan.work.topics.refuses && !plan.work.sameSize && !plan.hasLoad() && c.random.Chance(borderSizePercent) {
 		m = paddedTo(wire.MinMaximumMessageSize+c.random.Between(-1, 1), m)
 	}
-	if c.random.Chance(50) {
+	if c.random.Chance(subjectPercent) {
 		subject := wire.MessageAttribute{Name: spec.SubjectAttribute, DataType: "String", StringValue: "news"}
 		m.MessageAttributes = slices.Insert(m.MessageAttributes, 0, subject)
 	}
@@ -390,6 +426,7 @@ func (c *clients) rememberDeadLetterQueue(attributes wire.Pairs) {
 // returnDeadLetters selects the peeked messages that can return to their source, or returns nil. A task for the whole queue would usually
 // fail early, at a message that was sent there directly.
 func (c *client) returnDeadLetters(queue string, seen *wire.PeekResponse) wire.Request {
+	const restrictedPercent = 30
 	r := &wire.StartMessageMoveTaskRequest{SourceARN: arnOf(queue), Source: queue}
 	for _, m := range seen.Messages {
 		if source, _ := m.Message.Attributes.Get("DeadLetterQueueSourceArn"); slices.Contains(c.world.plan.work.queues, spec.QueueOf(source)) {
@@ -400,7 +437,7 @@ func (c *client) returnDeadLetters(queue string, seen *wire.PeekResponse) wire.R
 	if r.Positions == nil {
 		return nil
 	}
-	if c.random.Chance(30) { // as the authorizer does for a restricted caller
+	if c.random.Chance(restrictedPercent) { // as the authorizer does for a restricted caller
 		r.Permitted = []string{c.queueName()}
 	}
 	return r

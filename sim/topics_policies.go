@@ -32,6 +32,12 @@ func (c *client) queuePolicy(queue string) string {
 }
 
 func (c *client) statement(effect, queue string) string {
+	const (
+		resourcePercent        = 70
+		conditionPercent       = 75
+		secondConditionPercent = 20
+	)
+
 	elements := []string{
 		fmt.Sprintf(`"Effect":%q`, effect),
 		c.element("Principal",
@@ -40,14 +46,14 @@ func (c *client) statement(effect, queue string) string {
 		c.element("Action", []string{`"sqs:SendMessage"`, `"sqs:*"`, `["sqs:PurgeQueue","SQS:sendmessage"]`}, []string{`"sqs:ReceiveMessage"`}),
 	}
 
-	if c.random.Chance(70) {
+	if c.random.Chance(resourcePercent) {
 		elements = append(elements, c.element("Resource", []string{`"*"`, `"arn:aws:sqs:*"`, `"` + arnOf(queue) + `"`, c.patterns(arnOf(queue))},
 			[]string{`"` + arnOf(queue+"0") + `"`, `"` + topicRef(queue).TopicARN + `"`, c.patterns(arnOf(c.queueName()))}))
 	}
 
-	if operator, test := c.condition(); c.random.Chance(75) {
+	if operator, test := c.condition(); c.random.Chance(conditionPercent) {
 		conditions := fmt.Sprintf("%q:{%s}", operator, test)
-		if second, test := c.condition(); second != operator && c.random.Chance(20) {
+		if second, test := c.condition(); second != operator && c.random.Chance(secondConditionPercent) {
 			conditions += fmt.Sprintf(",%q:{%s}", second, test)
 		}
 		elements = append(elements, `"Condition":{`+conditions+`}`)
@@ -58,10 +64,13 @@ func (c *client) statement(effect, queue string) string {
 
 // element draws an element or its negation. The covering values usually match a topic's copy, and the others usually do not.
 func (c *client) element(name string, covering, others []string) string {
-	if c.random.Chance(20) {
-		name, covering, others = "Not"+name, others, covering
+	const negatedPercent = 20
+	const mismatchPercent = 10
+	if c.random.Chance(negatedPercent) {
+		name = "Not" + name
+		covering, others = others, covering
 	}
-	if c.random.Chance(10) {
+	if c.random.Chance(mismatchPercent) {
 		covering = others
 	}
 	return fmt.Sprintf("%q:%s", name, oneOf(c.random, covering...))
@@ -81,16 +90,19 @@ func (c *client) condition() (operator, test string) {
 	case 4, 5: // a topic's copy lacks these
 		key, values = oneOf(r, "aws:username", "aws:PrincipalArn", "aws:PrincipalAccount", "sns:Protocol", "sns:Endpoint"), `["*","sqs"]`
 	case 6:
-		operator, key, values = not+"IpAddress", "aws:SourceIp", oneOf(r, `"0.0.0.0/0"`, `"10.0.0.1"`)
+		operator = not + "IpAddress"
+		key, values = "aws:SourceIp", oneOf(r, `"0.0.0.0/0"`, `"10.0.0.1"`)
 	case 7:
-		operator, key, values = "Bool", "aws:SecureTransport", oneOf(r, `"true"`, `"false"`)
+		operator = "Bool"
+		key, values = "aws:SecureTransport", oneOf(r, `"true"`, `"false"`)
 	case 8:
 		operator = "Date" + oneOf(r, "Equals", "NotEquals", "LessThan", "LessThanEquals", "GreaterThan", "GreaterThanEquals")
 		key, values = oneOf(r, "aws:CurrentTime", "aws:EpochTime"), oneOf(r, `"1990-01-01T00:00:00Z"`, `"2190-01-01T00:00:00Z"`)
 	case 9:
 		return "Null", fmt.Sprintf(`%q:"%t"`, oneOf(r, key, "aws:SourceIp", "aws:username"), r.Chance(50))
 	case 10: // mostly unsupported
-		operator, key = oneOf(r, operator, operator, "NumericEquals"), oneOf(r, key, key, "aws:SourceVpc")
+		operator = oneOf(r, operator, operator, "NumericEquals")
+		key = oneOf(r, key, key, "aws:SourceVpc")
 		values = oneOf(r, values, `"${aws:username}"`)
 	}
 
@@ -118,19 +130,22 @@ func (c *client) patterns(text string) string {
 
 // checkPolicies compares the nodes' evaluator with the specification's on more policies than a run's copies can meet.
 func checkPolicies(w *World) {
+	const malformedPercent = 25
 	if !w.plan.cluster.enforces {
 		return
 	}
 
 	plan := w.plan
 	plan.work.topics.names = []string{"t0", "t1.fifo"} // a plan file does not list the run's topics
-	c, config := &client{world: &World{plan: plan}, random: engine.NewRandom(plan.environment(), "policies")}, plan.modelConfig()
+	c := &client{world: &World{plan: plan}, random: engine.NewRandom(plan.environment(), "policies")}
+	config := plan.modelConfig()
 	policies := iam.NewCache(iam.Account{ID: account, Region: region})
 
 	for range 100 {
-		queue, topic := c.queueName(), oneOf(c.random, plan.work.topics.names...)
+		queue := c.queueName()
+		topic := oneOf(c.random, plan.work.topics.names...)
 		policy := c.queuePolicy(queue)
-		if c.random.Chance(25) {
+		if c.random.Chance(malformedPercent) {
 			policy = c.malformedPolicy(oneOf(c.random, allowTopics, c.statement("Deny", queue)))
 		}
 

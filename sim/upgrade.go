@@ -37,7 +37,8 @@ var faultUpgrade = &faultKind{
 	fields: []string{"for", "back"}, ownDraw: true, disconnects: true,
 	draw: func(f *faults, e *FaultEvent) {
 		others := f.aimAt(e, func(p *process) bool { return p.isOld() })
-		if others == 0 && f.random.Chance(30) {
+		const downgradePercent = 30
+		if others == 0 && f.random.Chance(downgradePercent) {
 			if back := oneOf(f.random, f.world.cluster()...); back.id != e.Node {
 				e.Side = []node.NodeID{back.id}
 			}
@@ -99,19 +100,26 @@ func (f *faults) replaceBinary(p *process, format node.Format, down time.Duratio
 }
 
 func (p *Plan) drawUpgrade(r engine.Random) {
+	const (
+		defaultLimitsPercent = 30
+		mixedPercent         = 30
+		oldNodePercent       = 50
+		recentReleasePercent = 50
+	)
+
 	isWanted := p.Profile == Upgrade || r.Chance(p.byDensity(40, 60))
 	if p.faultFree || p.Profile == Corruption || !isWanted {
 		return
 	}
 
-	if r.Chance(30) {
+	if r.Chance(defaultLimitsPercent) {
 		p.cluster.limits = queue.DefaultLimits() // log entries of newer formats omit the default limits
 	}
 
-	some := p.Profile != Upgrade && r.Chance(30)
+	some := p.Profile != Upgrade && r.Chance(mixedPercent)
 	p.cluster.oldFormat = oneOf(r, oldest, node.NewestFormat-1, node.Format(r.Between(1, int(node.NewestFormat)-1)))
 	for i := range p.cluster.nodes {
-		if !some || r.Chance(50) {
+		if !some || r.Chance(oldNodePercent) {
 			p.cluster.old = append(p.cluster.old, node.NodeID(i+1))
 		}
 	}
@@ -121,7 +129,7 @@ func (p *Plan) drawUpgrade(r engine.Random) {
 	p.faults.weights[faultUpgrade.number()] = 2 + others
 	p.faults.weights[faultDowngrade.number()] = oneOf(r, 0, 1, 1+others/4)
 
-	if r.Chance(50) { // most users upgrade from the last two releases, and each release opens a format
+	if r.Chance(recentReleasePercent) { // most users upgrade from the last two releases, and each release opens a format
 		p.cluster.oldFormat = max(p.cluster.oldFormat, node.NewestFormat-2)
 	}
 }

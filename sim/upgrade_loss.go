@@ -27,14 +27,17 @@ const (
 )
 
 func (p *Plan) drawUpgradeLoss(r engine.Random) {
+	const lossPercent = 50
+	const rollbackPercent = 25
 	c := &p.cluster
 	isPossible := len(c.old) > 0 && !p.faultFree && c.nodes >= 3 && c.spares == 0 && p.solo.until == 0 // see checkLoss
-	isWanted := p.Profile == Upgrade || r.Chance(50)
+	isWanted := p.Profile == Upgrade || r.Chance(lossPercent)
 	if !isPossible || !isWanted {
 		return
 	}
 
-	p.core, c.moving = nil, 0
+	p.core = nil
+	c.moving = 0
 	p.faults.weights[faultUpgrade.number()] = 0
 	p.faults.weights[faultLogDamage.number()] = 0 // it would use up the minority that may lose data
 	p.coinciding.set(formatUpgrade, false)
@@ -53,7 +56,7 @@ func (p *Plan) drawUpgradeLoss(r engine.Random) {
 		p.extraSteps = append(p.extraSteps, e)
 	}
 
-	if r.Chance(25) { // it comes first, because it waits until the peers can detect it
+	if r.Chance(rollbackPercent) { // it comes first, because it waits until the peers can detect it
 		step(faultRollback, from-time.Second, oneOf(r, p.nodes()...))
 	}
 	for range 2 { // a loss is skipped before all nodes have met, and beyond a minority
