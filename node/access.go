@@ -27,15 +27,17 @@ func (s *service) authorize(q *request) *wire.Error {
 	return s.cfg.Authorize(q.req, s.machine.Policy(q.req.Resource()))
 }
 
-// authorizeDelivery reports whether the applied state lets a topic deliver a copy to a queue.
+// authorizeDelivery reports whether the applied state lets a queue accept a topic's copy.
 func (s *service) authorizeDelivery(topic, queueName string) bool {
 	if s.cfg.AuthorizeDelivery == nil {
 		return true
 	}
+
 	policy := s.machine.Policy(wire.Queue(queueName))
 	if s.cfg.AuthorizeDelivery(topic, queueName, policy) {
 		return true
 	}
+
 	if _, exists := s.machine.Lookup(queueName); exists && s.cfg.OnDeniedDelivery != nil {
 		s.cfg.OnDeniedDelivery(topic, queueName, policy)
 	}
@@ -43,7 +45,7 @@ func (s *service) authorizeDelivery(topic, queueName string) bool {
 }
 
 // postponeDoubtfulDeliveries rejects the waiting commands with a copy whose fate depends on an access mode that may be outdated, and
-// reports whether there were any. Delivering the copy and dropping it are both irreversible, so it stays in its outbox.
+// reports whether there were any. Accepting the copy and dropping it are both irreversible, so it stays in its outbox.
 func (s *service) postponeDoubtfulDeliveries() bool {
 	if s.settings == nil || !s.settings.MayMissEnforcement() {
 		return false
@@ -69,6 +71,7 @@ func codeAccess(c *codec.Coder, by **wire.Access) {
 	if !known {
 		return
 	}
+
 	if c.Reading() {
 		*by = &wire.Access{}
 	}
@@ -78,9 +81,11 @@ func codeAccess(c *codec.Coder, by **wire.Access) {
 	c.String(&address)
 	c.Bool(&a.Secure)
 	c.Bool(&a.Allowed)
+
 	if !c.Reading() {
 		return
 	}
+
 	var valid bool
 	if a.Address, valid = netip.AddrFromSlice([]byte(address)); !valid && address != "" {
 		c.Fail(codec.ErrNumber)

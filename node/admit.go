@@ -18,6 +18,7 @@ func (s *service) admit(req wire.Request) *wire.Error {
 	if s.usesQueueQuota(req) {
 		return s.cfg.Meter.AdmitCreation(req.Resource())
 	}
+
 	switch req := req.(type) {
 	case *wire.PublishRequest:
 		return s.admitPublish(req.Name)
@@ -27,7 +28,7 @@ func (s *service) admit(req wire.Request) *wire.Error {
 		if s.machine.SkipsImported(req) {
 			return wire.ReasonImportGap.Err()
 		}
-		// Rejected deliveries stay in their outbox, where they block those for small queues. Their Publish is therefore rejected first.
+		// Rejected copies stay in their outbox, where they block those for small queues. Their Publish is therefore rejected first.
 		if id := s.nodeWithoutSpace(); id != 0 && req.HasDeliveries() && !s.topicsMayUseReserve() {
 			return wire.ReasonLowDiskSpace.Err(id)
 		}
@@ -57,6 +58,7 @@ func (s *service) admitSend(queueName string) *wire.Error {
 	if err := s.cfg.Meter.AdmitSend(wire.Queue(queueName), own.Bytes); err != nil && exists {
 		return err
 	}
+
 	low := s.nodeWithoutSpace()
 	cause := s.lowNodeFilledBy(own, low)
 	if low != 0 && !s.mayUseReserve() {
@@ -66,6 +68,7 @@ func (s *service) admitSend(queueName string) *wire.Error {
 		s.probe(ProbeSendRejectedLowDisk)
 		return wire.ReasonLowDiskSpace.Err(cause)
 	}
+
 	if low != 0 {
 		s.probe(ProbeSmallQueueAdmitted)
 	}
@@ -76,10 +79,12 @@ func (s *service) admitPublish(topic string) *wire.Error {
 	if shard, full := s.machine.FullOutbox(topic, s.cfg.MaxPendingDeliveries); full {
 		return wire.ReasonPendingDeliveries.Err(s.cfg.MaxPendingDeliveries, shard, topic)
 	}
+
 	_, exists := s.machine.SizeOf(wire.Topic(topic))
 	if err := s.cfg.Meter.AdmitSend(wire.Topic(topic), 0); err != nil && exists {
 		return err
 	}
+
 	low := s.nodeWithoutSpace()
 	switch {
 	case low == 0 && !(s.measuresSubscribers() && s.cfg.Meter.HasLowShard()):
@@ -89,6 +94,7 @@ func (s *service) admitPublish(topic string) *wire.Error {
 	case low != 0 && len(s.stalledTargets()) > 0: // the outbox would grow, however small the queues are
 		return wire.ReasonLowDiskSpace.Err(low)
 	}
+
 	for name := range s.machine.Targets(topic) {
 		if id := s.lowNodeFilledBy(s.sizeOf(name), low); id != 0 {
 			return wire.ReasonLowDiskSpace.Err(id)
@@ -160,6 +166,7 @@ func (r *Replica) Sizes() quota.Report {
 	report := quota.Report{
 		Shard: r.cfg.Shard, LowNode: r.lowVoter(), Catalog: make([]quota.Entry, 0, queues+topics), Bytes: make([]uint64, 0, queues+topics),
 	}
+
 	for size := range r.machine.Sizes() {
 		measured := quota.Size{Entry: r.entryOf(size), Bytes: size.Bytes}
 		report.Catalog = append(report.Catalog, measured.Entry)
@@ -168,6 +175,7 @@ func (r *Replica) Sizes() quota.Report {
 			report.Full = append(report.Full, quota.FullQueue{Name: size.Key, Received: size.Received, InFlightBytes: size.InFlightBytes})
 		}
 	}
+
 	// The meter forgets the creations that it admitted before this measurement, although they may not be applied yet.
 	for _, req := range r.service.proposer.requests() {
 		if r.service.usesQueueQuota(req) {

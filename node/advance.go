@@ -35,7 +35,8 @@ func (r *Replica) fail(err error) {
 	}
 }
 
-// Advance processes all events recorded since the previous Advance.
+// Advance processes all events recorded since the previous Advance. It works until everything that remains waits for a peer, the disk or
+// a timer, and then asks the clock for its next wake-up. A follower with a long backlog returns earlier, and asks to be woken at once.
 func (r *Replica) Advance() {
 	if r.failed != nil {
 		return
@@ -46,11 +47,16 @@ func (r *Replica) Advance() {
 			_ = recover()
 		}
 	}()
+
 	before := r.applied.Index
+	// Take in what has happened since the previous Advance. The settings come first, because the events are handled under them.
 	r.followSettings()
 	r.takeEvents()
 	r.runClock()
-	// Applied entries can make messages visible for waiting receives, which are proposed in the next round of this loop.
+
+	// Each round moves work one stage on: from waiting operations into raft, from raft to the disk and the peers, and from the log into the
+	// state. A later stage can feed an earlier one, so the loop ends only after a round without progress. For example, an applied send
+	// makes a message visible, and the next round proposes the long poll that waits for it.
 	for r.failed == nil {
 		worked := r.service.propose()
 		worked = r.service.startConfirmation() || worked
@@ -65,11 +71,13 @@ func (r *Replica) Advance() {
 			break
 		}
 	}
+
 	// Write the state last, so that the write overlaps with the sync of the next log entry.
 	if r.failed != nil || !r.machineOK() || !r.saveIfFull() {
 		return
 	}
 	r.checkpoint()
+
 	if r.yielded {
 		r.env.Clock.WakeAt(r.elapsed())
 		return
@@ -96,22 +104,26 @@ func (r *Replica) takeEvents() {
 	if !r.yielded {
 		r.takeCompletions()
 	}
+
 	for _, f := range r.frames {
 		r.receiveFrame(f.from, f.bytes)
 	}
 	clear(r.frames)
 	r.frames = r.frames[:0]
+
 	// Handle exits after frames, so that a peer's last responses still complete their calls.
 	for _, id := range r.exited {
 		r.noteExited(id)
 	}
 	r.exited = r.exited[:0]
+
 	for _, c := range r.submitted {
 		r.service.start(c)
 	}
 	clear(r.submitted)
 	r.submitted = r.submitted[:0]
 	r.startChanges()
+
 	for _, c := range r.canceled {
 		r.service.cancel(c)
 	}
@@ -143,6 +155,7 @@ func (r *Replica) handleReady() bool {
 	if r.rejoining || !r.raft.HasReady() {
 		return false
 	}
+
 	rd := r.raft.Ready()
 	if rd.SoftState != nil || rd.HardState != nil {
 		r.observeLeader()
@@ -150,6 +163,7 @@ func (r *Replica) handleReady() bool {
 	for _, rs := range rd.ReadStates {
 		r.service.readConfirmed(rs)
 	}
+
 	for _, m := range rd.Messages {
 		switch m.GetTo() {
 		case raft.LocalAppendThread:
@@ -173,12 +187,14 @@ func (r *Replica) persist(m *raftpb.Message) {
 		// No response depends on this update (a new commit index, for example), so it is deferred to the next write.
 		return
 	}
+
 	entries, responses := m.Entries, m.Responses
 	if len(entries) == 0 && raft.IsEmptySnap(m.Snapshot) && !r.hasUnsavedVote() {
 		// A follower responds to every new commit index. The response acknowledges only earlier writes, so it needs no sync of its own.
 		r.afterWrites(func() { r.stepAll(responses) })
 		return
 	}
+
 	b := &r.appending
 	b.Reset()
 	if r.unsaved != nil {
@@ -189,10 +205,12 @@ func (r *Replica) persist(m *raftpb.Message) {
 		r.persistSnapshot(b, m)
 		return
 	}
+
 	if len(entries) > 0 {
 		r.log.Append(b, entries)
 	}
 	r.log.AddTrim(b)
+
 	r.writeLog(b, func() {
 		if len(entries) > 0 {
 			r.log.Appended(entries)
@@ -214,6 +232,7 @@ func (r *Replica) writeLog(b *disk.Batch, then func()) {
 		w.since = began
 	}
 	w.writes = append(w.writes, []func(){then})
+
 	r.cfg.Fitness.NoteLoad(fitness.Disk, b.Size())
 	r.env.Disk.Log.Sync(b, func(err error) {
 		if err != nil {

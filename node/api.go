@@ -183,7 +183,7 @@ type Config struct {
 	MaxPendingBytes int
 	// MaxQueueBytes is the size at which a queue rejects sends, unless its wire.SizeLimitTag sets another. 0 means no limit.
 	MaxQueueBytes uint64
-	// MaxPendingDeliveries is the backlog of deliveries to one shard at which the topics that deliver there reject messages.
+	// MaxPendingDeliveries is the backlog of copies for one shard at which the topics with subscribers there reject messages.
 	MaxPendingDeliveries uint64
 	// SmallQueueBytes is the size below which a queue accepts sends while disks are low on space, but not full.
 	SmallQueueBytes uint64

@@ -21,6 +21,7 @@ func (r *Replica) apply(entries []*raftpb.Entry) (n int) {
 		if e == nil {
 			break
 		}
+
 		if !r.saveIfFull() || !r.takeViews(e.Entry) {
 			return n
 		}
@@ -28,11 +29,13 @@ func (r *Replica) apply(entries []*raftpb.Entry) (n int) {
 			r.fail(fmt.Errorf("apply %s: %w", r.Applying(), err))
 			return n
 		}
+
 		r.applying = applying{}
 		r.service.readUnread()
 		r.checkpoints.count(e.Entry)
 		r.recordChecksum()
 	}
+
 	if n > 0 {
 		r.afterApply()
 	}
@@ -45,14 +48,18 @@ func (r *Replica) afterApply() {
 	if !r.machineOK() {
 		return
 	}
+
 	// A single-node server that was restarted with another namespace adopts it before it serves any request.
 	if !r.lead.ready && r.lead.leading && r.applied.Term == r.lead.term && !r.mayLeadAbandonedCopy() && !r.awaitsSettings() &&
 		!r.upgradeBeforeServing() && !r.changeNamespace() {
 		r.lead.ready = true
 		r.service.becomeReady()
 	}
+
 	r.confirmChange()
 	r.service.runConfirmed()
+
+	// Only a ready leader has long polls, transfers and a split to continue. Any other replica discards the change notifications.
 	if r.lead.ready {
 		r.service.wakePolls()
 		r.service.startTransfers()
@@ -61,6 +68,7 @@ func (r *Replica) afterApply() {
 	} else {
 		r.machine.Changed(func(queue.ID) {})
 	}
+
 	r.service.sendHeldResponses()
 }
 
@@ -117,6 +125,8 @@ func (r *Replica) applyEntry(e *decodedEntry) error {
 	if e.GetIndex() != r.applied.Index+1 {
 		panic(fmt.Sprintf("cannot apply entry %d after entry %d", e.GetIndex(), r.applied.Index))
 	}
+
+	// Until the assignment below, r.applied still has the previous entry's term.
 	if e.GetTerm() != r.applied.Term && r.applied.Format >= codec.FormatTermHistory {
 		r.state.BeginTerm(e.GetTerm(), e.GetIndex())
 	}
@@ -125,6 +135,8 @@ func (r *Replica) applyEntry(e *decodedEntry) error {
 	if r.env.Observer != nil {
 		r.env.Observer.Committed(r.cfg.Shard, e.GetIndex(), e.GetTerm())
 	}
+
+	// Membership changes and raft's empty entries have no header and no commands.
 	switch {
 	case e.GetType() == raftpb.EntryConfChangeV2:
 		r.service.resolveEntry(e.GetTerm(), nil)
@@ -137,6 +149,7 @@ func (r *Replica) applyEntry(e *decodedEntry) error {
 	case e.err != nil:
 		return e.err
 	}
+
 	header := &e.header
 	if err := r.applyFormat(header); err != nil {
 		return store.Corrupt(err)
@@ -144,6 +157,8 @@ func (r *Replica) applyEntry(e *decodedEntry) error {
 	if header.Format >= codec.FormatTermHistory {
 		r.state.NoteLeader(e.GetTerm(), header.Boot)
 	}
+
+	// A result is awaited by an operation if this replica proposed the entry, or by a forwarded call if a sync notice names the command.
 	own := r.service.resolveEntry(e.GetTerm(), header)
 	noticed := r.service.noticedCalls(header.Boot)
 	at := Position{Shard: r.cfg.Shard, Index: e.GetIndex(), Proposer: header.Proposer, Boot: header.Boot}
@@ -156,6 +171,7 @@ func (r *Replica) applyEntry(e *decodedEntry) error {
 	if err != nil {
 		return err
 	}
+
 	r.countExpired(header.Boot == r.boot)
 	if header.Boot == r.boot {
 		r.clock.stampedTerm = e.GetTerm()
@@ -164,6 +180,7 @@ func (r *Replica) applyEntry(e *decodedEntry) error {
 		at := Position{Shard: r.cfg.Shard, Index: e.GetIndex(), Time: r.machine.Now()}
 		r.env.Observer.Applied(at, header.Format, &queue.TickCommand{}, queue.Result{Response: wire.Empty{}})
 	}
+
 	if !ran {
 		r.probe(ProbeEntrySkipped)
 		r.service.proposeAgain(own)
@@ -182,9 +199,11 @@ func (r *Replica) applyCommand(cmd wire.Request, own []pending, forwarded *sentC
 	if r.machine.Err() != nil {
 		return
 	}
+
 	if r.env.Observer != nil && !r.observe(at, format, cmd, res) {
 		return
 	}
+
 	if forwarded != nil {
 		r.service.respondAsFollower(forwarded, res, at)
 	}
@@ -204,6 +223,7 @@ func (r *Replica) observe(at Position, format Format, cmd wire.Request, res queu
 	} else {
 		complete()
 	}
+
 	if r.machine.Err() != nil {
 		return false
 	}
@@ -224,6 +244,7 @@ func (r *Replica) Applying() string {
 	if a.entry == 0 {
 		return ""
 	}
+
 	text := fmt.Sprintf("entry %d", a.entry)
 	if a.command != nil {
 		text += ", " + a.command.Action()

@@ -38,6 +38,7 @@ func (r *Replica) readSnapshot(snapshot disk.Snapshot, priority disk.Priority, r
 	for i, read := range reads {
 		jobs[i] = func() error { return read(store.NewReadOnlyState(snapshot, shard, generation)) }
 	}
+
 	r.background.disk.Go(priority, jobs, func(waited bool, err error) {
 		_ = snapshot.Close()
 		if err != nil {
@@ -120,6 +121,7 @@ func (r *Replica) StartKeyScan(s *queue.KeyScan, done func()) {
 		done()
 		return
 	}
+
 	r.Save()
 	r.readSnapshot(r.env.Disk.State.Snapshot(), disk.Ordinary, []queue.Read{r.machine.KeyScanStep(s)}, func(bool) { done() })
 }

@@ -128,6 +128,7 @@ func (s *service) retryParked() {
 // forward sends a call to the leader.
 func (s *service) forward(c *Call) {
 	s.wake()
+
 	t := &s.forwards
 	t.id++
 	f := &sentCall{call: c, id: t.id, to: s.lead.leader, term: s.lead.term, at: s.elapsed()}
@@ -135,6 +136,7 @@ func (s *service) forward(c *Call) {
 	c.reached(s, stageForwarded)
 	traceLink(s.Replica, c, forwardKey{s.boot, t.id})
 	t.order = append(t.order, t.id)
+
 	t.forget(s.elapsed())
 	s.sendParts(f.to, newFrame(frameForward, &forwardFrame{
 		term: f.term, boot: s.boot, id: t.id, low: t.order[0],
@@ -150,6 +152,7 @@ func (s *service) receiveForward(from NodeID, f forwardFrame) error {
 		return err
 	}
 	req.By().Access = f.by
+
 	sessions := s.sessions.in(f.term)
 	if sessions == nil {
 		// The records of that term are gone. This replica may have executed a duplicate of the call, so a rejection would be unsafe. Drop the
@@ -158,12 +161,14 @@ func (s *service) receiveForward(from NodeID, f forwardFrame) error {
 		s.tracef(forwardKey{f.boot, f.id}, StepDecision, "is dropped: this replica has no record of leading term %d", f.term)
 		return nil
 	}
+
 	seen := sessions.of(from, f.boot)
 	if seen.has(f.id) {
 		s.probe(ProbeForwardDuplicated)
 		s.tracef(forwardKey{f.boot, f.id}, StepInfo, "is ignored as a duplicate")
 		return nil
 	}
+
 	q := newOperation(request{
 		req: req, raw: f.raw, from: &forwardedCall{from, f.boot, f.id, seen},
 		arrived: s.elapsed() - time.Duration(f.age)*time.Millisecond,
@@ -171,6 +176,7 @@ func (s *service) receiveForward(from NodeID, f forwardFrame) error {
 	seen.calls[f.id] = q
 	traceLink(s.Replica, forwardKey{f.boot, f.id}, q.base().from)
 	seen.forget(f.low, s.env.Hooks)
+
 	leadsTerm := s.lead.leading && f.term == s.lead.term
 	isRejectedByHook := leadsTerm && longestWait(req) == 0 && s.env.Hooks.Fires(hook.RejectForward)
 	if !leadsTerm || isRejectedByHook {
@@ -207,14 +213,17 @@ func (q *command) serve(s *service) {
 		q.reject(s, err)
 		return
 	}
+
 	if queue.Grows(q.req) && s.throttle(q) {
 		return
 	}
+
 	s.barrier = max(s.barrier, queue.BarrierOf(q.req))
 	s.adoptLead(q.req)
 	if !s.mayEnqueue(&q.request, q.raw) {
 		return
 	}
+
 	if window, _, bytes := s.deliveryRoom(q); window != nil {
 		since := s.clock.ticks
 		s.withRoom(window, q, bytes, nil, func(ticket *flow.Ticket) {
@@ -230,6 +239,7 @@ func (q *receive) serve(s *service) {
 		s.polls.order++
 		q.order = s.polls.order
 	}
+
 	if s.authorize(&q.request) != nil || !s.tryReceive(q) {
 		s.confirm(q)
 	}
@@ -242,6 +252,7 @@ func (q *read) confirmed(s *service) {
 	if s.divert(q) {
 		return
 	}
+
 	if due, any := s.machine.NextDue(); readsTime(q.req) && any && due <= s.now() {
 		q.asOf = s.now()
 		s.confirmations.timed = append(s.confirmations.timed, q)
@@ -256,10 +267,12 @@ func (q *receive) confirmed(s *service) {
 	if s.divert(q) || s.tryReceive(q) {
 		return
 	}
+
 	if !s.mayWait(q) {
 		s.respondFromState(&q.request)
 		return
 	}
+
 	q.emptyAt = s.position()
 	s.startWaiting(q)
 }
@@ -280,14 +293,17 @@ func (q *receive) applied(s *service, got queue.Result, at Position) {
 	if s.divertApplied(q, got) {
 		return
 	}
+
 	if got.Transferred != (queue.OutboxPosition{}) {
 		q.deadLetters = got.Transferred
 	}
+
 	messages, ok := got.Response.(*wire.ReceiveMessageResponse)
 	if !ok || len(messages.Messages) > 0 || q.canceled || !s.lead.ready || !s.mayWait(q) {
 		s.respondToReceive(q, Result{Response: got.Response, Err: got.Err, At: at})
 		return
 	}
+
 	s.probe(ProbeReceiveOvertaken)
 	q.queueID, _ = s.machine.Lookup(q.req.Resource().Name)
 	q.emptyAt = at
@@ -302,6 +318,7 @@ func (s *service) finish(q *request, res Result) {
 	if got, ok := res.Response.(*wire.ReceiveMessageResponse); ok && len(got.Messages) == 0 && s.lead.ready {
 		s.machine.CountEmptyReceive(q.req.Resource().Name)
 	}
+
 	if q.canceled {
 		q.ticket.Release()
 		s.release(q.req, res)
@@ -311,6 +328,7 @@ func (s *service) finish(q *request, res Result) {
 	if IsRedirect(res) && s.endDelayedAttempt(q) {
 		return
 	}
+
 	s.charge(q, res)
 	q.from.deliver(s, res, q.ticket)
 }
@@ -341,9 +359,11 @@ func (f *forwardedCall) deliver(s *service, res Result, ticket *flow.Ticket) {
 		kind = frameCreditedReply
 		s.lend(creditID{f.node, f.boot, f.id}, ticket)
 	}
+
 	if got, ok := res.Response.(*wire.ReceiveMessageResponse); ok { // growing a large frame would copy it
 		size += flow.ResponseBytes(got) + messageFraming*len(got.Messages)
 	}
+
 	s.send(f.node, codec.Append(startFrame(kind, size), &replyFrame{boot: f.boot, id: f.id, result: res}))
 	f.seen.end(f.id)
 }
@@ -359,6 +379,7 @@ func (s *service) receiveReply(a replyFrame, then func()) (waits bool) {
 	if a.boot != s.boot { // ids restart with the process, so the response would complete an unrelated call
 		return false
 	}
+
 	f := s.forwards.take(a.id)
 	switch {
 	case f == nil:
@@ -398,6 +419,7 @@ func (c *Call) reroute(s *service, emptyAt Position) {
 	if !c.isOpen() {
 		return
 	}
+
 	if emptyAt != (Position{}) {
 		c.emptyAt = emptyAt
 	}
@@ -417,6 +439,7 @@ func (c *Call) respond(s *service, res Result) {
 		s.park(c)
 		return
 	}
+
 	c.reached(s, stageAnswered)
 	s.calls.remove(c)
 	if redirect, is := res.Response.(*queue.Redirect); is {
@@ -440,6 +463,7 @@ func (s *service) expireCalls() {
 			s.abandon(c, res)
 		}
 	})
+
 	s.forwards.forget(now)
 }
 

@@ -76,6 +76,7 @@ func (c *Call) Prepare() {
 	default:
 		return
 	}
+
 	raw := make([]byte, 0, flow.SendBytes(c.Request)+messages*perMessage)
 	c.prepared = prepared{queue.AppendCommand(raw, c.Request), c.Request.By().Attempt}
 }
@@ -85,9 +86,11 @@ func (c *Call) Prepare() {
 func (s *service) encode(c *Call) []byte {
 	req, early := c.Request, c.prepared
 	c.prepared = prepared{} // a forwarded call must not hold its messages twice while it waits
+
 	if s.shardFormat() < codec.FormatSendAttempts && s.upgradeTerm != s.lead.term {
 		req.By().Attempt = wire.Attempt{}
 	}
+
 	if early.raw != nil && early.attempt == req.By().Attempt {
 		return early.raw
 	}

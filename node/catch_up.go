@@ -39,25 +39,27 @@ func (r *Replica) wasSentSnapshot(id NodeID) bool {
 // trackMembers updates the members' positions and catch-ups. A leader calls it at every tick.
 func (r *Replica) trackMembers() {
 	r.lead.stall.Tick(r.raft.BasicStatus().HardState.GetCommit(), r.log.Last())
+
 	maps.DeleteFunc(r.catchUps, func(id NodeID, _ *catchUp) bool { return !r.members.IsMember(id) })
 	r.raft.WithProgress(func(member uint64, _ raft.ProgressType, pr tracker.Progress) {
 		id := MemberID(member).Node()
 		p := r.peer(id)
 		had := p.has
 		p.has = max(had, min(pr.Match, r.applied.Index)) // later entries may still be overwritten
+
 		replays := pr.State == tracker.StateReplicate && r.isActive(id)
 		missed, farBehind := r.appliedAfter(p.has).Bytes, uint64(r.cfg.CheckpointBytes)
 		switch c := r.catchUps[id]; {
-		case c == nil && replays && missed > farBehind:
+		case c == nil && replays && missed > farBehind: // a catch-up begins
 			r.catchUps[id] = &catchUp{began: r.elapsed()}
 			r.measureCatchUp(id)
-		case c == nil:
-		case replays && missed <= farBehind/4 && p.has >= r.checkpoints.truncatable:
+		case c == nil: // the member is close behind, or is not replaying the log
+		case replays && missed <= farBehind/4 && p.has >= r.checkpoints.truncatable: // it has caught up
 			delete(r.catchUps, id)
 			if c.reported > 0 {
 				r.env.Host.Logf(r.cfg.Shard, "node %d has caught up in %v", id, (r.elapsed() - c.began).Round(time.Second))
 			}
-		case r.outgoingTo(id) == nil && (c.stalled > stalledTicks || p.has < r.log.Meta().Index):
+		case r.outgoingTo(id) == nil && (c.stalled > stalledTicks || p.has < r.log.Meta().Index): // it is absent, or needs a snapshot
 			delete(r.catchUps, id)
 		default:
 			held, _ := c.throttle.Held()
@@ -113,10 +115,12 @@ func (r *Replica) measureCatchUp(id NodeID) {
 		s.Done, s.Remaining, source = s.Done+o.Acked(), s.Remaining+o.remaining(), "a snapshot"
 	}
 	c.meter.Add(s)
+
 	reportedRecently := c.reported > 0 && now-c.reported < reportInterval
 	if s.Done == 0 || now-c.began < firstReport || reportedRecently {
 		return
 	}
+
 	c.reported = now
 	_, rate, left := c.meter.Read()
 	estimate := "it is not gaining on the leader"

@@ -41,15 +41,18 @@ func (r *Replica) checkpoint() {
 	if !c.running && c.entries > 0 && r.env.Hooks.Fires(hook.EarlyCheckpoint) {
 		checkpointBytes = 0
 	}
+
 	isDue := c.due || c.logBytes >= checkpointBytes
 	if c.running || !isDue || !r.saveState() {
 		return
 	}
+
 	keep := r.entriesToKeep(uint64(keepBytes))
 	// A single-node server repairs its state from the log, so an early checkpoint leaves the log whole.
 	trims := c.logBytes >= checkpointBytes || !r.members.IsOnly(r.cfg.Node)
 	c.running, c.due, c.logBytes, c.entries = true, false, 0, 0
 	covered, generation := r.applied.Index, r.state.Generation()
+
 	r.syncState(&disk.Batch{}, func() {
 		c.running = false
 		// A snapshot that was installed meanwhile has restarted the log, and this sync says nothing about its state.
@@ -86,6 +89,7 @@ func (r *Replica) trim(covered, keep uint64) {
 	if isAlone || isForcedByHook {
 		keep, limits.Worthwhile.Entries = 0, 0
 	}
+
 	r.checkpoints.truncatable = max(r.checkpoints.truncatable, covered-min(covered, keep))
 	r.truncateLog(limits)
 }

@@ -71,15 +71,18 @@ func (r *Replica) compareChecksum() {
 	// The peers must have applied the entry and still retain its checksum, or they cannot respond.
 	index := max(t.settled, r.applied.Index-min(r.applied.Index, checksumHistory/2))
 	t.settled = r.applied.Index
+
 	own, ok := r.checksumAt(index)
 	isCompared := own == t.sent && t.rounds >= checksumRounds && len(t.others) == 0
 	if !ok || t.diverged || r.isOutside() || r.clock.ticks < t.dueAt || isCompared {
 		return
 	}
+
 	if own != t.sent {
 		t.sent, t.rounds, t.others = own, 0, nil
 	}
 	t.rounds, t.dueAt = t.rounds+1, r.clock.ticks+checksumTicks
+
 	for _, p := range r.members.Voters {
 		if p != r.cfg.Node {
 			r.send(p, newFrame(frameChecksum, &own))
@@ -111,6 +114,7 @@ func (r *Replica) receiveOtherChecksum(from NodeID, f checksumFrame) {
 	if t.diverged || f.index != t.sent.index || f.index < t.replaced || f.sum == t.sent.sum || !r.members.IsVoter(from) {
 		return
 	}
+
 	t.others = slices.DeleteFunc(t.others, func(d dissent) bool { return d.voter == from || !r.members.IsVoter(d.voter) })
 	t.others = append(t.others, dissent{from, f.sum})
 	agreeing := 0
@@ -119,6 +123,7 @@ func (r *Replica) receiveOtherChecksum(from NodeID, f checksumFrame) {
 			agreeing++
 		}
 	}
+
 	switch voters := len(r.members.Voters); {
 	case agreeing >= topology.Quorum(voters):
 		r.env.Host.Warnf(r.cfg.Shard, "this replica has diverged from the others by entry %d; it stops serving and will be rebuilt", f.index)

@@ -36,6 +36,7 @@ func (r *Replica) startClock() {
 	c.own, c.opened = r.ownOffset(), r.elapsed()
 	c.nextTick = c.opened
 	r.tickClusterTime()
+
 	// Ticks count from the clock's origin, so that a simulated uptime ages them too. All periodic pings are due at the first one.
 	c.ticks = uint64(c.opened/r.cfg.Tick) / ownPingTicks * ownPingTicks
 	r.env.Clock.WakeAt(c.nextTick)
@@ -56,6 +57,7 @@ func (r *Replica) now() wire.Time {
 		t = confirmed
 		c.base, c.at = confirmed, elapsed
 	}
+
 	latest := r.machine.Now()
 	// If queue time is far ahead, continue from there: waiting for the clock to catch up would stall every timer.
 	if latest-t > timeOf(2*r.cfg.MaxSkew) {

@@ -63,6 +63,7 @@ func (r *Replica) clusterNow() wire.Time {
 		t = r.decideTime()
 		wall = timeOf(t.Own + t.At)
 	}
+
 	if t.Source == clocks.Unknown {
 		return 0
 	}
@@ -78,9 +79,11 @@ func (r *Replica) tickClusterTime() {
 	if r.clock.ticks == 0 || !r.members.IsOnly(r.cfg.Node) {
 		r.time.soleSince = r.elapsed()
 	}
+
 	if r.applied.Format >= codec.FormatReprieve {
 		r.time.canPostpone.Store(true)
 	}
+
 	if t := r.time.get(); t.Source == clocks.Unknown || t.At/r.cfg.Tick != r.elapsed()/r.cfg.Tick {
 		r.decideTime()
 	}
@@ -93,6 +96,7 @@ func (r *Replica) decideTime() clocks.Time {
 	others := r.otherNodes()
 	r.time.mu.Lock()
 	defer r.time.mu.Unlock()
+
 	wall, now := r.env.Clock.Now(), r.elapsed()
 	readings := clocks.Readings{
 		At: now, Own: durationOf(wall) - now, Nodes: len(others) + 1, Precision: r.cfg.MaxSkew,
@@ -109,6 +113,7 @@ func (r *Replica) decideTime() clocks.Time {
 			readings.Confirmed = append(readings.Confirmed, c.offset+c.correction)
 		}
 	}
+
 	t := clocks.Decide(r.time.get(), readings)
 	r.time.decided.Store(&t)
 	return t
@@ -122,6 +127,7 @@ func (r *Replica) otherNodes() []NodeID {
 	} else if r.cfg.KnownNodes != nil {
 		all = append(all, r.cfg.KnownNodes()...)
 	}
+
 	slices.Sort(all)
 	return slices.DeleteFunc(slices.Compact(all), func(id NodeID) bool { return id == r.cfg.Node })
 }
@@ -143,6 +149,7 @@ func (r *Replica) pingOtherNodes() {
 	if !isUrgent && (r.cfg.Shard != 0 || now < r.time.nextPing) {
 		return
 	}
+
 	r.time.nextPing = now - now%interval + interval
 	for _, p := range r.otherNodes() {
 		if at := r.env.Clocks.Clock(p).at; !(votes && r.members.IsVoter(p)) && (at == 0 || now-at > 2*interval) {

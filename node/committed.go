@@ -69,6 +69,7 @@ func (r *Replica) prepare(first *raftpb.Entry) *decodedEntry {
 	if c.next == nil {
 		c.next = r.decode(first)
 	}
+
 	e := c.next
 	// A forked replica is about to be saved, and must have applied its entries by then.
 	mayWait := r.background.disk != nil && e.header.Format != 0 && !r.checksums.forked
@@ -84,6 +85,7 @@ func (r *Replica) decode(entry *raftpb.Entry) *decodedEntry {
 	if entry.GetType() != raftpb.EntryNormal || len(entry.GetData()) == 0 {
 		return e
 	}
+
 	var raw [][]byte
 	if e.header, raw, e.err = store.ReadEntry(entry.GetData(), r.cfg.Format); e.err != nil {
 		e.err = store.Corrupt(e.err)
@@ -103,6 +105,7 @@ func (r *Replica) continuePrefetch(e *decodedEntry) bool {
 	default:
 		reads = e.prefetch.Next(e.waited)
 	}
+
 	if len(reads) > 0 {
 		e.reading = true
 		began := r.elapsed()

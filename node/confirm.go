@@ -44,14 +44,17 @@ func (s *service) startConfirmation() bool {
 	if t.context != nil && len(t.waiting) > 0 && s.env.Hooks.Fires(hook.RestartRead) {
 		t.restart()
 	}
+
 	if len(t.waiting) == 0 || t.context != nil || !s.lead.ready || s.mustNotLead() {
 		return false
 	}
+
 	t.count++
 	// The count restarts with the process. Without the boot, a delayed response to an earlier process could confirm this round.
 	t.context = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, s.boot), t.count)
 	t.confirming, t.waiting, t.index = t.waiting, nil, 0
 	t.announced = s.lead.announced
+
 	s.raft.ReadIndex(t.context)
 	return true
 }
@@ -81,6 +84,7 @@ func (s *service) runConfirmed() {
 	if t.context == nil || t.index == 0 || s.applied.Index < t.index {
 		return
 	}
+
 	confirmed := t.confirming
 	t.confirming, t.context = nil, nil
 	for _, q := range confirmed {
@@ -112,6 +116,7 @@ func (s *service) dropCanceledConfirmations() {
 		}
 		return q.base().canceled
 	}
+
 	t := &s.confirmations
 	t.confirming = slices.DeleteFunc(t.confirming, declineIfCanceled)
 	t.waiting = slices.DeleteFunc(t.waiting, declineIfCanceled)

@@ -63,10 +63,12 @@ func (s *service) holdResponse(c *Call, res Result, then func()) (waits bool) {
 	if bytes == 0 || s.cfg.Flow == nil {
 		return false
 	}
+
 	memory, name := s.cfg.Flow.ResponseMemory(), c.Request.Resource().Name
 	if c.Memory = s.tryPool(hook.WithholdCredit, memory, name, bytes); c.Memory != nil {
 		return false
 	}
+
 	s.probe(ProbeCreditWithheld)
 	c.Memory = memory.Wait(name, bytes, s.later(then))
 	return true
@@ -84,6 +86,7 @@ func (s *service) receiveCreditedReply(from NodeID, a replyFrame) {
 		t.owed = slices.DeleteFunc(t.owed, func(other creditID) bool { return other == id })
 		s.sendCredit(id, false)
 	}
+
 	switch {
 	case slices.Contains(t.owed, id): // a duplicate
 	case s.receiveReply(a, settle):
@@ -119,6 +122,7 @@ func (s *service) tickCredits() {
 	for _, id := range t.owed {
 		s.sendCredit(id, true)
 	}
+
 	t.order = slices.DeleteFunc(t.order, func(l *lease) bool {
 		if l.ticket != nil && now >= l.until {
 			s.probe(ProbeCreditExpired)

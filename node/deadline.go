@@ -48,7 +48,7 @@ func (c *Config) backlogWait() time.Duration { return c.CallTimeout / 2 }
 // briefWait is a wait for room or on a link after which the attempt still has time for a whole backlogWait elsewhere.
 func (c *Config) briefWait() time.Duration { return c.CallTimeout / 10 }
 
-// deliveryWait is the age of a Publish at which its response stops waiting for its deliveries.
+// deliveryWait is the age of a Publish at which its response stops waiting for its copies to arrive.
 func (c *Config) deliveryWait() time.Duration { return c.CallTimeout * 3 / 5 }
 
 // deadLetterWait bounds the wait of a receive's response for its dead letters.
@@ -92,6 +92,7 @@ const (
 // extend decides whether a call gets more time after a delay, and moves its deadline if another attempt begins.
 func (s *service) extend(c *Call, why delay) (granted bool) {
 	defer s.traceExtension(c, why, &granted)
+
 	now, lastStart := s.elapsed(), c.arrived+s.cfg.patience()
 	f, _ := c.holder.(*sentCall)
 	switch why {
@@ -112,6 +113,7 @@ func (s *service) extend(c *Call, why delay) (granted bool) {
 	case delayTimeout:
 		return s.respondsToPings(f.to) && now < c.deadline+s.cfg.transitTime() && s.needsRoom(c)
 	}
+
 	c.deadline = max(c.deadline, min(now, lastStart)+s.cfg.CallTimeout)
 	return now < lastStart
 }

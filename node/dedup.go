@@ -47,6 +47,7 @@ func proposablePrefix(inFlight []ownEntry, commands []pending) int {
 			}
 		}
 	}
+
 	for i, c := range commands {
 		a := c.attempt()
 		if a.Number == 0 {

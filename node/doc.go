@@ -15,7 +15,7 @@
 //	timer, disk completions                              Clock.WakeAt
 //
 // One Advance proposes all waiting commands as a single log entry, persists what raft appends, sends messages, applies committed entries
-// and responds to requests. Delivering many events before each Advance makes their commands share one fsync (group commit).
+// and responds to requests. Recording many events before each Advance makes their commands share one fsync (group commit).
 //
 // The host must guarantee that:
 //   - Only one goroutine at a time calls into a replica. Replicas share only [Clocks], a [Budget], Config.Flow and Config.Fitness, so
@@ -45,7 +45,10 @@
 //   - A barrier is a numbered position in every shard's log. The states at one barrier form a consistent backup.
 //   - A transfer moves messages to a queue in another shard. A leadership transfer is always called that in full.
 //   - A reservation is a claim on visible messages by a receive that is proposed but not yet applied.
-//   - A delivery is a copy of a topic's message on its way to a subscribed queue. Handing a message to a consumer is a receive.
+//   - A copy is a topic's message on its way to a subscribed queue. It waits in an outbox until that queue's shard accepts it.
+//   - A delivery hands a message to a consumer. Identifiers such as Config.MaxPendingDeliveries and deliveryWait, however, refer to copies.
+//   - A window is a pool of bytes in package flow that bounds work in progress. An operation has room in it while it holds a ticket.
+//   - A reprieve is the part of a shard's state that postpones the expiry of messages while the time is in doubt.
 //   - A probe is a named rare path. The simulator counts probes to show that its seeds reach them.
 //
 // # Related packages
@@ -113,9 +116,9 @@
 //	pipeline.go       when an entry may follow those in flight
 //	dedup.go          deduplication of sends that an SDK retries
 //	receive.go        ReceiveMessage
-//	room.go           reserving room for a response before messages are taken
+//	room.go           waiting for room in a flow-control window
 //	unread.go         reading cold messages after their receive is applied
-//	publish.go        publishing to topics: waiting for deliveries
+//	publish.go        publishing to topics: waiting for the copies to arrive
 //	polls.go          long polls
 //
 // Work across shards:
@@ -145,7 +148,7 @@
 //	frames.go         the wire format between replicas
 //	frame_class.go    which frames are urgent, and which may be discarded
 //	frame_trace.go    frames as text
-//	peers.go          raft messages; detection of rolled-back peers
+//	peers.go          sending and validating raft messages; detection of rolled-back peers
 //	raft_frame.go     the encoding of raft messages
 //	snapshot_send.go  sending snapshots
 //	snapshot.go       receiving snapshots

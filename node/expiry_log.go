@@ -29,6 +29,7 @@ func (r *Replica) logExpired(closing bool) {
 	if isDue := closing || r.elapsed() >= e.next; e.messages == 0 || !isDue {
 		return
 	}
+
 	if e.messages >= massExpiry {
 		log = r.env.Host.Warnf
 	}

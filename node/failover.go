@@ -22,9 +22,11 @@ func (r *Replica) noteExited(id NodeID) {
 	clock.exited = true // cleared by the peer's next pong
 	r.env.Clocks.SetClock(id, clock)
 	r.service.recallForwarded(0, func(f *sentCall) bool { return f.to == id })
+
 	if s := r.raft.BasicStatus(); MemberID(s.Lead).Node() != id || s.RaftState != raft.StateFollower {
 		return
 	}
+
 	r.probe(ProbeExitedLeaderForgotten)
 	_ = r.raft.ForgetLeader()
 	r.observeLeader()
@@ -59,6 +61,7 @@ func (r *Replica) winsTie(m *raftpb.Message) bool {
 		r.clock.ticks > r.lead.campaignedAt+tieTicks || m.GetTerm() != r.lead.term+1 || m.GetIndex() != r.log.Last() {
 		return false
 	}
+
 	lastTerm, err := r.log.Term(r.log.Last())
 	return err == nil && m.GetLogTerm() == lastTerm && !r.conditions().Any(leadership.NoCampaign) &&
 		r.electionTurn(r.cfg.Node, 0) < r.electionTurn(MemberID(m.GetFrom()).Node(), 0)
@@ -73,6 +76,7 @@ func (r *Replica) noteFailover(old, next NodeID) {
 	if next == 0 {
 		return
 	}
+
 	if r.lostLeader != 0 && r.lostLeader != next {
 		r.cfg.Fitness.NoteFailover(r.lostLeader)
 	}

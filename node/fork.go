@@ -57,11 +57,13 @@ func (r *Replica) rejectsForkedDeletion(m *raftpb.Message) bool {
 	if r.isReplaying() {
 		return true
 	}
+
 	r.noteRemoved()
 	var leader store.Lineage
 	if encoded, _ := protowire.ConsumeBytes(rawField(m, historyField, protowire.BytesType)); codec.Read(encoded, &leader) != nil {
 		return true
 	}
+
 	// A recovery gives up entries on purpose. The message's term may be lower than this replica's: even a deposed leader's history is
 	// committed, and a removed member cannot force an election.
 	if leader.Epoch == r.machine.Epoch() && r.contradicts(&leader) {
@@ -111,6 +113,7 @@ func (r *Replica) markForked(m *raftpb.Message) {
 	}
 	r.env.Host.Warnf(r.cfg.Shard, "the leader, node %d, lacks entries that this replica has committed, so a node has run on an older "+
 		"copy of its data; this replica will be saved as a backup and rebuilt", MemberID(m.GetFrom()).Node())
+
 	// The stored commit index lags, so all entries from before the start may have been acknowledged. No client waits for them any more, and
 	// committing them puts them into the backup.
 	end := min(r.lastAtOpen, r.log.Written())
@@ -124,17 +127,20 @@ func (r *Replica) contradictsApplied(m *raftpb.Message) bool {
 	if m.GetIndex() > r.applied.Index || r.log.Restarting() {
 		return false
 	}
+
 	overlap := min(uint64(len(m.Entries)), r.applied.Index-m.GetIndex())
 	index, term := m.GetIndex()+overlap, m.GetLogTerm()
 	if overlap > 0 {
 		term = m.Entries[overlap-1].GetTerm()
 	}
+
 	if start := r.log.Meta(); index < start.Index {
 		return term > start.Term // terms never decrease along a log
 	} else if overlap == 0 || index == start.Index {
 		own, err := r.log.Term(index)
 		return err == nil && own != term
 	}
+
 	// A forgotten vote can elect a second leader in one term, so equal terms prove nothing.
 	own, err := r.log.Entries(index, index+1, 0)
 	return err == nil && (own[0].GetTerm() != term || !bytes.Equal(own[0].GetData(), m.Entries[overlap-1].GetData()))

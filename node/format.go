@@ -83,15 +83,18 @@ func (r *Replica) appendFields(frame []byte, m *raftpb.Message) []byte {
 	if isFromLeader(m) && r.applied.Format < codec.FormatSendAttempts && r.upgradeTerm == m.GetTerm() {
 		frame = appendVarintField(frame, upgradeField, 1)
 	}
+
 	if m.GetType() == raftpb.MsgHeartbeatResp && r.namespaceDiffers() {
 		frame = appendNamespaceField(frame, r.cfg.namespace())
 	}
+
 	if m.GetType() == raftpb.MsgHeartbeat && r.lead.quiesced && r.members.Has(MemberID(m.GetTo())) {
 		frame = appendVarintField(frame, quiesceField, 1)
 	}
 	if m.GetType() == raftpb.MsgHeartbeat && !r.quorumHasSpace() {
 		frame = appendVarintField(frame, neededField, 1)
 	}
+
 	if to := MemberID(m.GetTo()).Node(); m.GetType() == raftpb.MsgHeartbeat {
 		if p := r.peer(to); p.toldAt != r.clock.ticks { // reads cause many more heartbeats than ticks do
 			frame, p.toldAt = r.appendPositions(frame), r.clock.ticks
@@ -103,6 +106,7 @@ func (r *Replica) appendFields(frame []byte, m *raftpb.Message) []byte {
 			}
 		}
 	}
+
 	if m.GetType() == raftpb.MsgHeartbeatResp && r.space == SpaceFull {
 		frame = appendVarintField(frame, fullField, 1)
 	}
@@ -153,6 +157,7 @@ func (r *Replica) noteFormat(from NodeID, m *raftpb.Message) {
 			r.upgradeTerm = max(r.upgradeTerm, m.GetTerm())
 		}
 	}
+
 	if m.GetType() == raftpb.MsgHeartbeatResp && r.lead.leading && m.GetTerm() == r.lead.term {
 		r.formats.announced[from] = announcement{announcedFormat(m), announcedNamespace(m), r.elapsed()}
 	}
@@ -176,6 +181,7 @@ func (r *Replica) nonMemberFormat() Format {
 	if r.cfg.ClusterFormat == nil || r.cfg.KnownNodes == nil || !slices.ContainsFunc(r.cfg.KnownNodes(), isOutside) {
 		return r.cfg.Format
 	}
+
 	all := r.cfg.ClusterFormat()
 	if r.lead.awaitsHold { // the node registry cannot record a newer format while its own shard waits
 		return max(all, codec.FormatReprieve)
@@ -196,6 +202,7 @@ func (r *Replica) commonFormat() Format {
 		}
 		known = min(known, r.recentAnnouncement(p).format)
 	}
+
 	// The control group must accept the registry even if an initial voter is lost. This is safe: the group is created only after the cluster
 	// has a registry.
 	if r.cfg.Shard == ControlShard {
@@ -216,10 +223,12 @@ func (r *Replica) proposeUpgrade() {
 	if r.cfg.Format <= max(r.applied.Format, r.formats.proposed) || r.changeInProgress() || !r.service.claimTurn() {
 		return
 	}
+
 	to, namespace := r.commonFormat(), queue.Namespace{}
 	if to >= codec.FormatNamespace && r.applied.Format < codec.FormatNamespace {
 		to, namespace = r.firstNamespace(to)
 	}
+
 	if to <= max(r.applied.Format, r.formats.proposed) {
 		if !r.formats.delayed {
 			r.probe(ProbeFormatUpgradeBlocked)
@@ -227,6 +236,7 @@ func (r *Replica) proposeUpgrade() {
 		r.formats.delayed = true
 		return
 	}
+
 	if r.service.proposeEntry(to, namespace, nil) {
 		r.formats.proposed = to
 	}
@@ -249,6 +259,7 @@ func (s *service) refreshFormat(req wire.Request) {
 	if !s.isOutside() || s.lead.leader == 0 {
 		return
 	}
+
 	_, isPublish := req.(*wire.PublishRequest)
 	usesOldFilters := isPublish && s.shardFormat() < codec.FormatRulerFilters
 	cannotForward := queue.OlderMisapplies(req) && !s.supports(req)
@@ -263,6 +274,7 @@ func (r *Replica) hasUnappliedUpgrade() bool {
 	if r.applied.Format >= codec.FormatSendAttempts || len(r.unsynced.writes) > 0 { // a write may be replacing the end of the log
 		return false
 	}
+
 	for i := r.log.Last(); i > r.applied.Index; i-- {
 		entries, err := r.log.Entries(i, i+1, 1)
 		if err != nil {
@@ -280,10 +292,12 @@ func (r *Replica) applyFormat(h *store.EntryHeader) error {
 	if h.Format <= r.applied.Format {
 		return nil
 	}
+
 	if h.Count > 0 {
 		return fmt.Errorf("an entry has commands in format %d, but the shard is still in format %d",
 			h.Format, r.applied.Format)
 	}
+
 	if r.lastAtOpen > 1 { // a newly created replica has no data from an older binary
 		logf := r.env.Host.Debugf
 		if r.cfg.Shard == 0 { // log once per node, since the other shards follow
@@ -292,11 +306,13 @@ func (r *Replica) applyFormat(h *store.EntryHeader) error {
 		logf(r.cfg.Shard, "upgraded the data format from %d to %d; older binaries can no longer open this data",
 			r.applied.Format, h.Format)
 	}
+
 	r.probe(ProbeFormatUpgraded)
 	if _, queues := r.machine.Total(); queues > 0 && r.applied.Format < codec.FormatNamespace && h.Format >= codec.FormatNamespace {
 		// Without a checkpoint, a restart would replay the earlier entries with the node's own account and region.
 		r.checkpoints.due = true
 	}
+
 	r.applied.Format = h.Format
 	r.upgradeLog()
 	return nil

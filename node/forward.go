@@ -63,11 +63,13 @@ func (s *service) seekLeader() {
 	if !seeks {
 		return
 	}
+
 	all := slices.Concat(s.cfg.Peers, s.members.Voters)
 	if s.cfg.KnownNodes != nil {
 		all = append(all, s.cfg.KnownNodes()...)
 	}
 	slices.Sort(all)
+
 	for _, p := range slices.Compact(all) {
 		if p != s.cfg.Node {
 			s.ping(p)
@@ -88,6 +90,7 @@ func (s *service) announceLeader(to MemberID) {
 				s.attachHistory(m)
 			}
 		}
+
 		if s.failed == nil { // an incomplete history would contradict nothing
 			s.probe(ProbeLeaderAnnounced)
 			s.sendRaft(m)
@@ -115,6 +118,7 @@ func (s *service) recallForwarded(after time.Duration, match func(*sentCall) boo
 	if len(s.forwards.sent) == 0 {
 		return
 	}
+
 	until := s.elapsed() + after
 	s.calls.each(func(c *Call) {
 		f, ok := c.holder.(*sentCall)

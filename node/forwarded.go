@@ -51,6 +51,7 @@ func (t *termSessions) of(from NodeID, boot uint64) *seenCalls {
 			return c
 		}
 	}
+
 	if len(all) >= detailedSessions {
 		all[len(all)-detailedSessions].forgetAll()
 	}
@@ -73,6 +74,7 @@ func (c *seenCalls) forget(low uint64, hooks hook.Func) {
 	if low <= c.low+256 && !hooks.Fires(hook.ForgetCalls) {
 		return
 	}
+
 	for id := range c.calls { // order: deletions commute
 		if id < low {
 			delete(c.calls, id)

@@ -26,6 +26,7 @@ func ClassifyFrame(frame []byte) FrameClass {
 	if len(frame) == 0 || !slices.Contains(frameLayouts, Format(frame[0])) {
 		return OtherFrame // package membership has its own encoding
 	}
+
 	head, body, err := openFrame(frame, NextFormat)
 	switch {
 	case err != nil:
@@ -51,6 +52,7 @@ func classifyRaft(body []byte) FrameClass {
 		}
 		fields = fields[size:]
 	}
+
 	switch value, _ := protowire.ConsumeVarint(fields[protowire.SizeTag(raftTypeField):]); raftpb.MessageType(value) {
 	case raftpb.MsgApp:
 		return AppendFrame

@@ -74,6 +74,7 @@ func describeRaft(body []byte) (text string, calls []any, err error) {
 	if err != nil {
 		return "", nil, err
 	}
+
 	text = m.GetType().String()
 	names := []string{"term", "logterm", "index", "commit", "hint"}
 	for i, value := range []uint64{m.GetTerm(), m.GetLogTerm(), m.GetIndex(), m.GetCommit(), m.GetRejectHint()} {
@@ -81,12 +82,14 @@ func describeRaft(body []byte) (text string, calls []any, err error) {
 			text += fmt.Sprintf(" %s=%d", names[i], value)
 		}
 	}
+
 	if m.GetReject() {
 		text += " rejected"
 	}
 	if n := len(m.Entries); n > 0 {
 		text += fmt.Sprintf(" entries=%d..%d", m.Entries[0].GetIndex(), m.Entries[n-1].GetIndex())
 	}
+
 	for _, e := range m.Entries {
 		if e.GetType() != raftpb.EntryNormal {
 			text += " (membership change)"

@@ -107,10 +107,12 @@ func openFrame(b []byte, newest Format) (h frameHead, body []byte, err error) {
 	if len(b) < 2 || !slices.Contains(frameLayouts, Format(b[0])) {
 		return h, nil, errors.New("frame is too short or has an unknown format")
 	}
+
 	h.kind, body = frameKind(b[1]), b[2:]
 	if h.kind < frameRaft || h.kind > frameSyncNotice {
 		return h, nil, fmt.Errorf("frame of unknown kind %d", h.kind)
 	}
+
 	if Format(b[0]) >= codec.FormatRejoin {
 		id, n := binary.Uvarint(body)
 		if n <= 0 {
@@ -248,6 +250,7 @@ func (r *Replica) dispatch(from NodeID, b []byte) error {
 	if err != nil {
 		return err
 	}
+
 	self := cmp.Or(head.member, MemberID(r.cfg.Node)) == r.member && !r.rejoining // meaningful only if the header names the receiver
 	switch head.kind {
 	case frameRaft:

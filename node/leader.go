@@ -50,6 +50,7 @@ func (r *Replica) observeLeader() {
 	if l.term == old.term && l.leader == old.leader && l.leading == old.leading {
 		return
 	}
+
 	l.superseded = old.leader != 0 && l.term > old.term
 	if l.leader != old.leader && l.leader != 0 {
 		logf := r.env.Host.Logf
@@ -61,11 +62,14 @@ func (r *Replica) observeLeader() {
 	if old.quiesced && !old.leading {
 		r.probe(ProbeQuiescedLeaderLost)
 	}
+
 	r.noteFailover(old.leader, l.leader)
 	r.lead = l
 	if r.cfg.Flow != nil {
 		r.cfg.Flow.SetLeader(r.cfg.Shard, l.leader)
 	}
+
+	// The request layer must see the new r.lead: it parks the calls that it declines only if this replica no longer leads.
 	if old.leading {
 		r.probe(ProbeLeaderDeposed)
 		r.abandonSnapshots()
@@ -73,10 +77,12 @@ func (r *Replica) observeLeader() {
 		r.service.endLeadership()
 		r.abandonChange()
 	}
+
 	if l.leading {
 		r.lead.first = r.progressOf(r.member).Match + 1
 		r.startLeadership()
 	}
+
 	r.service.recheckForwarded(old.term)
 	if l.leader != 0 {
 		r.service.retryParked()
@@ -94,11 +100,13 @@ func (r *Replica) startLeadership() {
 	if r.hasUnappliedUpgrade() {
 		r.upgradeTerm = r.lead.term
 	}
+
 	r.changes.confirmIndex = r.lead.first
 	r.succession = leadership.Transfers{Since: r.lead.since, EligibleAt: r.succession.EligibleAt, KeptUntil: r.succession.KeptUntil}
 	for _, p := range r.peers { // order: the peers are independent
 		p.full = false // only a leader gets these reports, so they are as old as this replica's previous term
 	}
+
 	r.clock.startLeadership(r)
 	r.service.startLeadership()
 }
@@ -129,6 +137,7 @@ func (r *Replica) reviewLeadership(own leadership.Conditions) {
 	if !r.lead.leading {
 		return
 	}
+
 	inZone := r.votersInZone()
 	peers := make([]leadership.Peer, 0, 8) // stays on the stack
 	for _, p := range r.members.Voters {
@@ -138,6 +147,7 @@ func (r *Replica) reviewLeadership(own leadership.Conditions) {
 			})
 		}
 	}
+
 	to, reason := leadership.Decide(leadership.Facts{
 		Transfers: r.succession, Own: own, Peers: peers, Now: r.elapsed(), ElectionTimeout: r.electionTimeout(),
 		Preferred: PreferredLeader(r.cfg.Shard, inZone), OutOfZone: !slices.Contains(inZone, r.cfg.Node),
@@ -147,6 +157,7 @@ func (r *Replica) reviewLeadership(own leadership.Conditions) {
 	if to == 0 {
 		return
 	}
+
 	if !reason.Any(leadership.Leaves) {
 		r.probe(ProbeLeadershipToPreferred)
 		if observer, ok := r.env.Observer.(LeaderObserver); ok {
@@ -194,6 +205,7 @@ func (r *Replica) receiveTimeoutNow(m *raftpb.Message) {
 		r.succession.KeptUntil[MemberID(m.GetFrom()).Node()] = r.elapsed() + 3*r.electionTimeout()
 		r.step(m) // raft declines too, for example until a membership change is applied
 	}
+
 	if r.raft.BasicStatus().GetTerm() == m.GetTerm() { // a campaign would have begun the next term
 		r.wake()
 		r.sendRaft(&raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), From: m.To, To: m.From, Term: m.Term, Reject: new(true)})
@@ -205,6 +217,7 @@ func (r *Replica) receiveDecline(m *raftpb.Message) {
 	if s := r.raft.BasicStatus(); s.GetTerm() != m.GetTerm() || s.LeadTransferee != m.GetFrom() {
 		return
 	}
+
 	r.succession.EligibleAt[MemberID(m.GetFrom()).Node()] = r.clock.ticks + uint64(r.cfg.ElectionTicks)
 	r.succession.Rejected = true
 	if own := r.conditions(); own.Any(leadership.StepsDown) {
@@ -221,6 +234,7 @@ func (r *Replica) yieldToCandidate(m *raftpb.Message) {
 	if !asksForVote || !r.lead.leading || !r.mustNotLead() || r.diskStalled() {
 		return
 	}
+
 	m.Context = []byte("CampaignTransfer") // raft exempts the target of a leadership transfer from the lease
 	if m.GetIndex() < r.log.Last() || m.GetLogTerm() < r.lead.term {
 		r.step(&raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), From: m.From, To: m.To, Term: new(r.lead.term)})
@@ -269,7 +283,7 @@ func (r *Replica) continueShutdown() {
 	case r.lead.leading:
 		d.ledTerm = r.lead.term
 		r.probe(ProbeLeadershipBeforeShutdown)
-	case d.ledTerm != 0 && r.service.owesResponses():
+	case d.ledTerm != 0 && r.service.owesResponses(): // clients still wait for commands that it has committed
 	case d.ledTerm == 0, d.ledTerm == r.lead.term, r.lead.leader != 0: // never led, stepped down, or has a successor
 		for _, done := range d.done {
 			done()

@@ -184,6 +184,7 @@ func (r *Replica) promote(a requestedChange) error {
 	if !r.members.Has(a.Member) {
 		return ErrNotMember
 	}
+
 	others := slices.DeleteFunc(r.changes.toPromote, func(m MemberID) bool { return m.Node() == a.Member.Node() })
 	r.changes.toPromote = append(others, a.Member)
 	a.done(nil)
@@ -195,6 +196,7 @@ func (r *Replica) promoteLearners() {
 	if !r.lead.ready || r.changeInProgress() {
 		return
 	}
+
 	for _, id := range r.members.Learners {
 		if slices.Contains(r.changes.toPromote, r.members.ID(id)) && r.caughtUp(id) {
 			if !r.isRunning(id) || r.awaitsSpaceReport(id) {
@@ -218,6 +220,7 @@ func (r *Replica) proposeChange(kind raftpb.ConfChangeType, id NodeID, by string
 	if r.raft.ProposeConfChange(singleChange(kind, r.members.ID(id), by)) != nil {
 		return ErrBusy // a leadership transfer is in progress, or too much of the log is uncommitted
 	}
+
 	r.changes.pending = &pendingChange{done: done}
 	if kind == raftpb.ConfChangeRemoveNode {
 		r.changes.pending.removes = id
@@ -246,6 +249,7 @@ func (r *Replica) applyChange(e *raftpb.Entry) error {
 	if isRecovery(change) {
 		return r.applyRecovery(change)
 	}
+
 	members, err := r.members.After(change)
 	if err != nil {
 		return fmt.Errorf("%w: %w", disk.ErrCorrupt, err)
@@ -253,9 +257,11 @@ func (r *Replica) applyChange(e *raftpb.Entry) error {
 	if !r.setMembers(members) {
 		return r.failed
 	}
+
 	if conf := r.raft.ApplyConfChange(change); !members.Matches(conf) {
 		return fmt.Errorf("%w: raft's membership is %v, but the state's is %v", queue.ErrInvariant, conf, members)
 	}
+
 	r.changes.confirmIndex = r.log.Written() + 1
 	r.service.confirmations.restart()
 	r.logChange(e.GetIndex(), change.GetChanges()[0])
@@ -281,12 +287,14 @@ func (r *Replica) confirmChange() {
 	if !r.lead.ready || !r.changeInProgress() {
 		return
 	}
+
 	if r.applied.Index < r.changes.confirmIndex {
 		if r.log.Written() < r.changes.confirmIndex {
 			r.service.enqueueTick()
 		}
 		return
 	}
+
 	if p := r.changes.pending; p.applied {
 		r.changes.pending = nil
 		p.done(nil)
@@ -329,6 +337,7 @@ func (r *Replica) shareCommitted(m *raftpb.Message) {
 	if term, err := r.log.Term(m.GetIndex()); err != nil || term != m.GetLogTerm() {
 		return // raft would reject the append, but still reset its election timer
 	}
+
 	switch own := r.raft.BasicStatus(); {
 	case r.members.WasRemoved(r.cfg.Node):
 		committed := min(m.GetIndex(), r.applied.Index)

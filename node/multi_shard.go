@@ -82,6 +82,7 @@ func (s *service) listTopicPage(c *Call, page wire.PageRequest, request func(wir
 func (s *service) listPage(c *Call, maxResults wire.OptInt, part func(size int32) wire.Request, then func(names []string, next string)) {
 	limit := pageLimit(maxResults)
 	share := s.env.Hooks.Limit(hook.ShortListing, int(s.cfg.shareOfPage(limit)))
+
 	s.gather(c, part(int32(share)), func(responses []wire.Response) {
 		if names, next, complete := mergePages(responses, maxResults); complete {
 			then(names, next)
@@ -118,6 +119,9 @@ func pageLimit(maxResults wire.OptInt) int32 { return maxResults.Or(wire.MaxList
 
 // mergePages merges the shards' pages. The result is incomplete if a shard may have left out a name that belongs in it. A listing without
 // MaxResults never has a next page (API reference, ListQueues).
+//
+// For example, one shard returns [a c] and has more, and another returns all of its names, [b e]. A page of three, [a b c], is complete. A
+// page of four is not, because the first shard may also have d.
 func mergePages(responses []wire.Response, maxResults wire.OptInt) (names []string, next string, complete bool) {
 	horizon := "" // the smallest name at which a shard truncated its page; "" if none did
 	for _, r := range responses {
@@ -127,11 +131,14 @@ func mergePages(responses []wire.Response, maxResults wire.OptInt) (names []stri
 			horizon = last
 		}
 	}
+
 	slices.Sort(names)
 	names = slices.Compact(names) // a queue that moves during the listing may appear in two shards
+
 	limit := int(pageLimit(maxResults))
 	endsBeforeHorizon := horizon != "" && len(names) >= limit && names[limit-1] <= horizon
 	complete = horizon == "" || endsBeforeHorizon
+
 	more := horizon != "" || len(names) > limit
 	if names = names[:min(len(names), limit)]; more && maxResults.Set && len(names) > 0 {
 		next = names[len(names)-1]
@@ -214,6 +221,7 @@ func (s *service) checkRedrive(c *Call, source, text string) {
 		c.respond(s, Result{Err: err})
 		return
 	}
+
 	_, _, target, _ := wire.ParseARN(policy.TargetARN)
 	s.readAttributes(c, target, func(attributes wire.Pairs, err *wire.Error) {
 		if err != nil && err.Code != wire.QueueDoesNotExist {

@@ -69,10 +69,12 @@ func (r *Replica) firstNamespace(wanted Format) (Format, queue.Namespace) {
 	case !r.namespaces.inherited.IsZero():
 		return wanted, r.namespaces.inherited
 	}
+
 	if own, other := r.cfg.namespace(), r.recentAnnouncement(p).namespace; r.isNewMismatch(other) {
 		r.env.Host.Warnf(r.cfg.Shard, "this node runs with %s, but node %d with %s: use the same settings on all nodes",
 			own.Flags(other), p, other.Flags(own))
 	}
+
 	if !r.cfg.isAdded() {
 		return codec.FormatNamespace - 1, queue.Namespace{}
 	}
@@ -86,6 +88,7 @@ func (r *Replica) askParent() {
 	if r.elapsed() < t.askAt {
 		return
 	}
+
 	t.calls.drop(&r.service)
 	t.askAt = r.elapsed() + r.cfg.CallTimeout
 	r.service.callShard(&t.calls, ParentOf(r.cfg.Shard, r.cfg.Shards), &queue.GetNamespaceCommand{}, func(res Result) {
@@ -103,10 +106,12 @@ func (r *Replica) changeNamespace() bool {
 		r.awaitsSettings() || r.changeInProgress() || r.dissenter() != 0 || !r.service.claimTurn() {
 		return false
 	}
+
 	own, old := r.cfg.namespace(), r.machine.Namespace()
 	if own.IsZero() || !r.service.proposeEntry(r.applied.Format, own, nil) {
 		return false
 	}
+
 	if !old.IsZero() { // zero means that a repair dropped the namespace
 		r.env.Host.Warnf(r.cfg.Shard, "changing from %s to %s, which all replicas now run with: update the policies that contain ARNs",
 			old.Flags(own), own.Flags(old))

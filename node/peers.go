@@ -24,6 +24,7 @@ func (r *Replica) sendRaft(m *raftpb.Message) {
 	if isNoticeResponse(m) || r.isInterimCommit(m) || r.withholdsTimeoutNow(m) {
 		return
 	}
+
 	if r.repeatsLargeProbe(m) {
 		m.Entries = nil
 	}
@@ -31,9 +32,11 @@ func (r *Replica) sendRaft(m *raftpb.Message) {
 		r.probe(ProbeDuplicateAppendSuppressed)
 		return
 	}
+
 	if m.GetType() == raftpb.MsgHeartbeatResp && !m.GetReject() && (r.ignoresLeader() || r.isRemoved()) {
 		return // a response would make the leader resend entries or the removal notice
 	}
+
 	if m.GetType() == raftpb.MsgPreVote {
 		m.Commit = new(r.raft.BasicStatus().GetCommit()) // see shareCommitted
 		r.lead.campaignedAt = r.clock.ticks
@@ -41,6 +44,7 @@ func (r *Replica) sendRaft(m *raftpb.Message) {
 	if !r.noteOutgoing(m) {
 		return
 	}
+
 	to := MemberID(m.GetTo()).Node()
 	head := r.coder.Append(startFrame(frameRaft, 128), &incarnations{r.cfg.Incarnation, r.peer(to).incarnation})
 	head, tail, err := encodeRaft(r.appendFields(head, m), m)
@@ -68,6 +72,7 @@ func (r *Replica) isDuplicateAppend(m *raftpb.Message) bool {
 	if m.GetType() != raftpb.MsgApp || len(m.GetEntries()) == 0 {
 		return false
 	}
+
 	p, now := r.peer(MemberID(m.GetTo()).Node()), sentAppend{r.clock.ticks + 1, m.GetIndex()}
 	again := p.lastAppend == now
 	p.lastAppend = now
@@ -84,6 +89,7 @@ func (r *Replica) repeatsLargeProbe(m *raftpb.Message) bool {
 	if m.GetType() != raftpb.MsgApp || len(m.GetEntries()) == 0 {
 		return false
 	}
+
 	last := r.peer(MemberID(m.GetTo()).Node()).lastAppend
 	largeProbe := int(r.appendBytes() / 16) // at every tick, in every shard, this can saturate a link
 	return last.prev == m.GetIndex() && last.tick <= r.clock.ticks && proto.Size(m) > largeProbe &&
@@ -103,30 +109,34 @@ func (r *Replica) noteTraffic(peer NodeID, bytes int) {
 }
 
 // receiveRaft validates a peer's raft message and dispatches or drops it. Snapshots arrive through receiveChunk instead.
+//
+// A node gets a higher member id each time that it rejoins the shard, and a higher incarnation each time that it starts. A message reaches
+// raft only if both are current, for its sender and for its receiver. The first case that matches decides.
 func (r *Replica) receiveRaft(from NodeID, body []byte) error {
 	l, m, err := decodeRaft(body)
 	if err != nil {
 		return err
 	}
+
 	sender, to := MemberID(m.GetFrom()), MemberID(m.GetTo())
 	switch {
 	case sender.Node() != from || to.Node() != r.cfg.Node:
 		return fmt.Errorf("raft message from %d to %d", m.GetFrom(), m.GetTo())
-	case sender < r.members.ID(from):
+	case sender < r.members.ID(from): // the sender does not know yet that it was removed
 		r.probe(ProbeRemovedMemberMessage)
 		r.tellRemoved(sender)
-	case r.rejoining, r.needsSettingsFor(m):
-	case to > r.member && r.cfg.Format >= codec.FormatRejoin && isFromLeader(m):
+	case r.rejoining, r.needsSettingsFor(m): // this replica cannot take the message yet; raft retransmits
+	case to > r.member && r.cfg.Format >= codec.FormatRejoin && isFromLeader(m): // this node was removed, and has a new member id
 		r.rejoin(to, m)
-	case to != r.member, sender < r.peer(from).member:
+	case to != r.member, sender < r.peer(from).member: // the message is for or from another member id of the same node
 		r.probe(ProbeEarlierMemberMessage)
-	case m.GetType() == raftpb.MsgSnap || m.GetType() == raftpb.MsgProp:
+	case m.GetType() == raftpb.MsgSnap || m.GetType() == raftpb.MsgProp: // no replica sends these as raft frames
 		return fmt.Errorf("raft message of type %v", m.GetType())
 	case r.members.IsEmpty() && (m.GetType() == raftpb.MsgVote || m.GetType() == raftpb.MsgPreVote):
 		return fmt.Errorf("vote requested before this node has joined the shard")
-	case !r.incarnationsMatch(from, l.from, l.to):
+	case !r.incarnationsMatch(from, l.from, l.to): // the message predates a restart, or the check for a rollback is pending
 		r.probe(ProbeStaleIncarnationMessage)
-	case r.rejectsFork(from, m):
+	case r.rejectsFork(from, m): // the two logs may disagree on a committed entry
 	default:
 		r.noteReports(from, m)
 		r.dispatchRaft(from, m)
@@ -139,6 +149,7 @@ func (r *Replica) noteReports(from NodeID, m *raftpb.Message) {
 	if isFromLeader(m) {
 		r.lead.heard = r.elapsed()
 	}
+
 	if m.GetType() == raftpb.MsgHeartbeat {
 		r.lead.needed = varintField(m, neededField) != 0
 		if index := varintField(m, snapshotIndexField); index > 0 { // an offer also covers the pause between two attempts
@@ -146,6 +157,7 @@ func (r *Replica) noteReports(from NodeID, m *raftpb.Message) {
 		}
 		r.notePositions(m)
 	}
+
 	if m.GetType() == raftpb.MsgHeartbeatResp {
 		r.peer(from).full = varintField(m, fullField) != 0
 	}
@@ -157,21 +169,24 @@ func (r *Replica) dispatchRaft(from NodeID, m *raftpb.Message) {
 		r.probe(ProbeEntriesDroppedDiskFull)
 		return
 	}
+
 	r.noteAck(MemberID(m.GetFrom()), m)
 	r.noteFormat(from, m)
 	r.shareCommitted(m)
 	r.yieldToCandidate(m)
+
 	if r.winsTie(m) {
 		_ = r.raft.Campaign() // the rival may have ignored the first pre-vote, while it still had a leader
 		return
 	}
+
 	switch {
 	case m.GetType() == raftpb.MsgTimeoutNow:
 		r.receiveTimeoutNow(m)
 	case m.GetType() == raftpb.MsgHeartbeatResp && m.GetReject():
 		r.receiveDecline(m)
-	case r.isStaleAck(from, m):
-	case r.holdsAck(from, m):
+	case r.isStaleAck(from, m): // dropped
+	case r.holdsAck(from, m): // stepped later, by continueReplays
 	default:
 		r.step(m)
 	}
@@ -281,6 +296,7 @@ func (r *Replica) checkStartState(sender MemberID, incarnation uint64, opened st
 	if incarnation <= p.incarnation {
 		return
 	}
+
 	p.setMember(sender)
 	if sender < p.member || !opened.covers(p.acked, r.member) {
 		r.probe(ProbePeerRolledBack)
@@ -289,6 +305,7 @@ func (r *Replica) checkStartState(sender MemberID, incarnation uint64, opened st
 		r.send(from, newFrame(frameRolledBack, &rolledBackFrame{incarnation, p.acked.term, p.acked.last}))
 		return
 	}
+
 	p.incarnation = incarnation
 	r.restartSnapshot(from)
 	r.wake() // the restarted peer knows no leader, and may have been the leader
@@ -318,6 +335,7 @@ func (r *Replica) noteAck(sender MemberID, m *raftpb.Message) {
 	if isAck := vote || entries; !isAck || m.GetTerm() < p.acked.term {
 		return
 	}
+
 	if m.GetTerm() > p.acked.term {
 		p.acked = peerAck{term: m.GetTerm()}
 	}

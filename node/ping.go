@@ -76,6 +76,7 @@ func (r *Replica) keepClocksFresh() {
 		isRetryDue := !responsive && r.clock.ticks%pingTicks == 1
 		return r.env.Clocks.Ask(p, tick) || isRetryDue || r.clock.ticks%ownPingTicks == 1
 	})
+
 	if r.lead.leading && slices.ContainsFunc(r.members.Voters, r.isLowOnDisk) {
 		r.pingOverdue()
 	}
@@ -114,6 +115,7 @@ func (r *Replica) pong(to NodeID, sent time.Duration) {
 		pong: true, sent: sent, wall: r.env.Clock.Now(), incarnation: r.cfg.Incarnation, startState: r.startState,
 		lowOnDisk: r.space != SpaceOK, drained: r.conditions().Any(leadership.Avoids) || r.nodeStalled(),
 	}
+
 	switch t := r.time.get(); {
 	case r.shutdown.requested && r.shardFormat() >= codec.FormatStoppingPongs:
 		kind = frameStoppingPong
@@ -130,6 +132,7 @@ func (r *Replica) receiveClock(sender MemberID, f clockFrame) {
 	if sender < r.members.ID(from) {
 		r.tellRemoved(sender)
 	}
+
 	if !f.pong && r.ignoresLeader() && r.lead.leader != 0 { // without a leader, a candidate may need this clock to campaign
 		return // a leader of release 0.1.0 rejects sends while a node with a full disk responds
 	}
@@ -139,16 +142,19 @@ func (r *Replica) receiveClock(sender MemberID, f clockFrame) {
 		r.service.announceLeader(sender)
 		return
 	}
+
 	p := r.peer(from)
 	p.responded, p.runningAt = true, r.elapsed()
 	if f.stopping {
 		p.runningAt = 0
 	}
+
 	trip := r.elapsed() - f.sent
 	r.cfg.Fitness.NotePong(from, trip)
 	if trip < 0 || trip > r.cfg.MaxSkew {
 		return // the round trip is too slow to be accurate, or an earlier incarnation sent the ping
 	}
+
 	offset := time.Duration(f.wall)*time.Millisecond + trip/2 - r.elapsed()
 	r.env.Clocks.SetClock(from, PeerClock{
 		offset: offset, at: r.elapsed(), lowOnDisk: f.lowOnDisk, drained: f.drained, stopping: f.stopping,

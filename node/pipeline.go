@@ -17,6 +17,7 @@ import (
 
 // The pipeline has room for one entry per entrySpacing of the shortest commit, within these bounds. On a long link, a few entries would
 // leave together, and later commands would wait a whole round trip. The entries beyond the minimum are therefore spaced evenly.
+// For example, if a commit takes 40 ms, 10 entries may be in flight: the first three at once, and the others at least 4 ms apart.
 const (
 	minPipelineDepth = 3
 	maxPipelineDepth = 32
@@ -48,7 +49,7 @@ func (s *service) pipelineHasRoom() bool {
 		return false
 	case len(s.unsynced.writes) > 0: // the disk would delay the entry just as long, and more commands may arrive (group commit)
 		return s.env.Hooks.Fires(hook.FillPipeline)
-	default:
+	default: // under congestion, commands that already arrive in batches are better off in fewer entries
 		return len(p.inFlight[n-1].commands) == 1 || !p.latency.isCongested() || s.env.Hooks.Fires(hook.FillPipeline)
 	}
 }

@@ -43,6 +43,7 @@ func (t *pollTable) takeAll() []operation {
 		q.heapIndex = -1
 		all[i] = q
 	}
+
 	*t = pollTable{lists: map[queue.ID]*waitList{}, order: t.order}
 	return all
 }
@@ -82,6 +83,7 @@ func (t *pollTable) unreserve(v reservation) {
 	if v.n == 0 || t.lists[v.list.queueID] != v.list { // nothing is reserved, or the list is from an earlier term
 		return
 	}
+
 	v.list.reserved -= v.n
 	if len(v.list.waiting) > 0 {
 		t.recheck = append(t.recheck, v.list.queueID)
@@ -100,6 +102,7 @@ func (t *pollTable) drop(l *waitList) {
 func (s *service) startWaiting(q *receive) {
 	q.from.reached(s, stagePolling)
 	q.delayed = false
+
 	l := s.polls.list(q.queueID)
 	at, _ := slices.BinarySearchFunc(l.waiting, q, compareArrival)
 	l.waiting = slices.Insert(l.waiting, at, q)
@@ -115,6 +118,7 @@ func (s *service) stopWaiting(q *receive) {
 	case found:
 		l.waiting = slices.Delete(l.waiting, at, at+1)
 	}
+
 	heap.Remove(&s.polls.ends, q.heapIndex)
 	s.polls.drop(l)
 }
@@ -140,6 +144,7 @@ func (s *service) anticipate() {
 	if len(s.polls.ends) == 0 || slices.ContainsFunc(commands, pending.stallsPipeline) {
 		return
 	}
+
 	var queues []queue.ID
 	expected, bytes := map[queue.ID]int{}, map[queue.ID]int{}
 	for i, c := range commands {
@@ -152,6 +157,7 @@ func (s *service) anticipate() {
 			commands[i].anticipated = true
 		}
 	}
+
 	for _, id := range queues {
 		s.serveWaiting(id, expected[id], bytes[id]/expected[id])
 	}
@@ -168,11 +174,13 @@ func (s *service) serveWaiting(id queue.ID, expected, size int) {
 		s.serveAgain(l)
 		return
 	}
+
 	free := max(0, s.machine.Visible(id)-l.reserved) + expected
 	for free > 0 && l != nil && len(l.waiting) > 0 {
 		q := l.waiting[0]
 		n := min(int(q.message().MaxNumberOfMessages.Or(1)), max(1, free/len(l.waiting)))
 		s.stopWaiting(q)
+
 		if f, ok := q.from.(*forwardedCall); ok && !s.isActive(f.node) {
 			// The forwarding node is unresponsive, so the messages would probably not reach the client.
 			s.probe(ProbeOrphanedPollEnded)
@@ -183,6 +191,7 @@ func (s *service) serveWaiting(id queue.ID, expected, size int) {
 			s.confirm(q)
 			continue
 		}
+
 		free -= s.enqueueReceive(q, n, size)
 		l = s.polls.lists[id]
 	}

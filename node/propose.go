@@ -115,6 +115,7 @@ func (s *service) mayEnqueue(q *request, raw []byte) bool {
 	case *queue.AcceptCommand, *queue.IngestCommand:
 		needed = 1 // smaller commands would take all room before a whole batch fits; its sender has only one in flight
 	}
+
 	if ahead > 0 && ahead+needed > s.cfg.pendingLimit() {
 		s.probe(ProbePendingBytesLimit)
 		s.rejectBacklog(q)
@@ -133,6 +134,7 @@ func (s *service) shedSends() {
 	if s.proposer.bytes <= minPipelineDepth*s.cfg.MaxEntryBytes {
 		return
 	}
+
 	limit := uint64(s.cfg.backlogWait() / s.cfg.Tick)
 	isStale := func(c pending) bool { return s.clock.ticks-c.since > limit && wire.IsSend(c.q.base().req) }
 	s.dropWaiting(isStale, func(q operation) { s.rejectBacklog(q.base()) })
@@ -167,16 +169,19 @@ func (s *service) propose() bool {
 	if len(p.waiting) == 0 && len(p.inFlight) == 0 && p.bytes != 0 {
 		s.fail(fmt.Errorf("%w: %d bytes of commands are pending, but there are no commands", queue.ErrInvariant, p.bytes))
 	}
+
 	if len(p.waiting) == 0 || !s.mayPropose() {
 		s.traceUnproposed()
 		return false
 	}
+
 	if p.yields {
 		s.upgradeFormat()
 		s.changeNamespace()
 		p.yields = false
 		return true
 	}
+
 	// A denial is confirmed like a read, because a deposed leader may have authorized against stale state.
 	if s.dropWaiting(func(c pending) bool { return s.authorize(c.q.base()) != nil }, s.confirm) {
 		return true // their reservations are now free for other receives
@@ -187,6 +192,7 @@ func (s *service) propose() bool {
 	if s.postponeDoubtfulDeliveries() {
 		return true
 	}
+
 	s.anticipate()
 	n, size := 0, 0
 	for n < len(p.waiting) && (n == 0 || size+s.weight(&p.waiting[n]) <= s.cfg.MaxEntryBytes) {
@@ -197,10 +203,12 @@ func (s *service) propose() bool {
 	n = admissiblePrefix(p.waiting[:n])
 	n = proposablePrefix(p.inFlight, p.waiting[:n])
 	n = s.env.Hooks.Limit(hook.ShortEntry, n)
+
 	if n == 0 || !s.proposeEntry(s.applied.Format, queue.Namespace{}, p.waiting[:n:n]) {
 		s.traceUnproposed()
 		return false
 	}
+
 	p.waiting = append(make([]pending, 0, len(p.waiting)), p.waiting[n:]...) // the next entry is likely to be as long
 	if !p.ticking && s.env.Hooks.Fires(hook.ExtraTick) {
 		s.enqueueTick()
@@ -245,6 +253,7 @@ func (s *service) dropWaiting(match func(pending) bool, then func(operation)) bo
 			keep = append(keep, c)
 		}
 	}
+
 	if keep == nil {
 		return false
 	}
@@ -271,6 +280,7 @@ func (s *service) proposeEntry(format Format, namespace queue.Namespace, command
 	if s.lead.awaitsHold && format < codec.FormatReprieve {
 		return false // even an entry without commands expires messages
 	}
+
 	p := &s.proposer
 	header := store.EntryHeader{Format: format, Proposer: s.cfg.Node, Boot: s.boot, Seq: p.seq + 1, Count: len(commands)}
 	header.Stamp = queue.Stamp{Time: s.now(), Barrier: max(s.barrier, s.machine.Barrier()), Namespace: namespace}
@@ -281,6 +291,7 @@ func (s *service) proposeEntry(format Format, namespace queue.Namespace, command
 	}
 	header.Stamp.Limits = s.nextLimits(header.Stamp.Time)
 	header.Stamp.Reprieve = s.nextReprieve(format, header.Stamp.Time)
+
 	if len(commands) > 0 && format >= codec.FormatPipelining && s.env.Hooks.Fires(hook.SkipEntry) {
 		header.After = header.Stamp.Time // as if it followed a skipped entry
 	}
@@ -288,6 +299,7 @@ func (s *service) proposeEntry(format Format, namespace queue.Namespace, command
 		s.fail(fmt.Errorf("read random bytes: %w", err))
 		return false
 	}
+
 	size := 128
 	for i := range commands {
 		s.admitDeliveries(&commands[i], header.Stamp.Time)
@@ -298,6 +310,7 @@ func (s *service) proposeEntry(format Format, namespace queue.Namespace, command
 		data = codec.AppendBytes(data, c.raw)
 	}
 	s.encodeBuf = data // raft copies a proposal; see TestRaftCopiesProposals
+
 	isDroppedByHook := len(p.inFlight) > 0 && s.env.Hooks.Fires(hook.DropProposal)
 	if isDroppedByHook || s.raft.Propose(data) != nil {
 		// Raft drops proposals during a leadership transfer, or when too much of the log is uncommitted. Nothing was appended, so the commands
@@ -305,11 +318,13 @@ func (s *service) proposeEntry(format Format, namespace queue.Namespace, command
 		s.probe(ProbeProposalDropped)
 		return false
 	}
+
 	for i, c := range commands {
 		traceLink(s.Replica, c.q.base().from, commandKey{header.Stamp.Seed, i})
 		c.q.base().from.reached(s, stageInLog)
 	}
 	s.logReprieve(header.Stamp.Reprieve)
+
 	p.inFlight = append(p.inFlight, ownEntry{term: s.lead.term, time: header.Stamp.Time, proposed: s.elapsed(), commands: commands})
 	p.seq += uint64(len(commands))
 	return true
@@ -352,6 +367,7 @@ func (s *service) proposeAgain(commands []pending) {
 	if len(commands) == 0 {
 		return
 	}
+
 	p := &s.proposer
 	if len(p.inFlight) >= minPipelineDepth-1 {
 		s.probe(ProbeFullPipelineSkipped)
@@ -361,6 +377,7 @@ func (s *service) proposeAgain(commands []pending) {
 		commands, p.inFlight[i].commands = append(commands, p.inFlight[i].commands...), nil
 	}
 	p.seq -= uint64(len(commands))
+
 	later := p.waiting
 	p.waiting = nil
 	for _, c := range commands {

@@ -9,21 +9,21 @@ import (
 	"sqsd/wire"
 )
 
-// A Publish is durable once it is applied, but its response waits until its deliveries have arrived. A client can then receive at once, and
-// publishers cannot outrun delivery. The response does not wait for a stalled outbox, so a shard that is down delays only its own
+// A Publish is durable once it is applied, but its response waits until its copies have arrived. A client can then receive at once, and
+// publishers cannot outrun the fan-out. The response does not wait for a stalled outbox, so a shard that is down delays only its own
 // subscribers.
 //
-// The topics of a shard share its outboxes. A Publish therefore needs room in the delivery window for all its copies, which keeps the
-// backlog in front of a light topic short. It keeps the room until they have arrived, or their shards are down.
+// The topics of a shard share its outboxes. A Publish therefore needs room for all its copies in the shard's DeliveryWindow, which keeps
+// the backlog in front of a light topic short. It keeps the room until they have arrived, or their shards are down.
 
-// publishTable tracks the pending deliveries of the shard's topics on the leader.
+// publishTable tracks the pending copies of the shard's topics on the leader.
 type publishTable struct {
 	held     []heldPublish
 	progress map[uint32]*outboxProgress // one entry per target shard with a backlog
-	warnedAt time.Duration              // when a dropped delivery was last logged; 0 if never
+	warnedAt time.Duration              // when a dropped copy was last logged; 0 if never
 }
 
-// heldPublish is a Publish whose deliveries are awaited.
+// heldPublish is a Publish whose copies have yet to arrive.
 type heldPublish struct {
 	q       *command // nil once it has been responded to
 	result  Result
@@ -35,7 +35,7 @@ type heldPublish struct {
 
 // outboxProgress tracks an outbox while it has a backlog.
 type outboxProgress struct {
-	first  uint64        // the oldest delivery
+	first  uint64        // the number of the oldest copy
 	since  time.Duration // when it became the oldest
 	failed bool          // since then, something other than load has delayed it
 	end    uint64        // where the copies of the latest Publish end
@@ -62,6 +62,7 @@ func (s *service) holdPublish(q *command, result Result, deliveries []queue.Outb
 			h.owed, h.copies = append(h.owed, s.owe(end, n)), max(h.copies, n)
 		}
 	}
+
 	s.publishes.held = append(s.publishes.held, h)
 }
 
@@ -83,8 +84,11 @@ func (t *publishTable) track(shard uint32, p *outboxProgress) {
 	t.progress[shard] = p
 }
 
-// owe returns how far an outbox must advance to return the room of the copies that end at a position. That is the position itself, unless
-// an older backlog holds no room, as after an outage. Each copy then waits for two older ones, so topics stay open and the backlog shrinks.
+// owe returns the position that an outbox must settle before a Publish releases its room. Normally that is end, where its own copies end.
+//
+// After an outage, however, the outbox has an old backlog that holds no room, and waiting for all of it would block the topics. Each new
+// copy then waits for only two older ones, so the backlog shrinks while the topics stay open. For example, if copies 100 to 999 are
+// pending, a Publish of 5 copies releases its room at position 110, and the next one at 120.
 func (s *service) owe(end queue.OutboxPosition, copies uint64) queue.OutboxPosition {
 	p := s.publishes.progress[queue.TargetShard(end.To)]
 	p.owed = min(end.Next, max(p.owed, p.first)+2*copies)
@@ -95,6 +99,7 @@ func (s *service) owe(end queue.OutboxPosition, copies uint64) queue.OutboxPosit
 func (s *service) releasePublishes() {
 	t := &s.publishes
 	s.trackOutboxes()
+
 	held := t.held
 	t.held = nil
 	for _, h := range held {
@@ -121,6 +126,7 @@ func (s *service) trackOutboxes() {
 	if !s.lead.ready {
 		return
 	}
+
 	for b := range s.machine.Backlogs() {
 		p := known[b.Shard]
 		switch {
@@ -131,6 +137,7 @@ func (s *service) trackOutboxes() {
 		case s.isStalled(p) && !s.isTransferring(b.End().To):
 			p.failed = true
 		}
+
 		if s.isDown(p) { // no Publish waits for it
 			p.owed = 0
 		}
@@ -162,7 +169,7 @@ func (s *service) stalledTargets() (shards []ShardID) {
 	return shards
 }
 
-// stillAwaited drops the positions that are settled or whose outboxes match skip, and all of them on a non-leader. Settled deliveries may
+// stillAwaited drops the positions that are settled or whose outboxes match skip, and all of them on a non-leader. Settled copies may
 // have been forwarded, so follow replaces them by positions in the backlogs of the shards that descend from their target. Its children
 // are not enough: the first copy of a Publish can be several shards ahead when the last one is settled.
 func (s *service) stillAwaited(
@@ -171,6 +178,7 @@ func (s *service) stillAwaited(
 	if !s.lead.ready {
 		return nil
 	}
+
 	for i := 0; i < len(pending); {
 		shard := queue.TargetShard(pending[i].To)
 		if s.machine.Settled(pending[i]) {
@@ -196,7 +204,7 @@ func (c pending) deliveries() *queue.AcceptCommand {
 	return nil
 }
 
-// admissiblePrefix returns how many leading commands can share an entry. The leader admits deliveries by the applied state, so they must
+// admissiblePrefix returns how many leading commands can share an entry. The leader admits copies by the applied state, so they must
 // not follow a command that may create their queue, or change its policy or size limit.
 func admissiblePrefix(commands []pending) int {
 	for i, c := range commands {
@@ -207,29 +215,32 @@ func admissiblePrefix(commands []pending) int {
 	return len(commands)
 }
 
-// admitDeliveries marks the deliveries in an AcceptCommand that a queue's policy or size limit rejects, so that all replicas apply the
+// admitDeliveries marks the copies in an AcceptCommand that a queue's policy or size limit rejects, so that all replicas apply the
 // leader's decision.
 func (s *service) admitDeliveries(c *pending, now wire.Time) {
 	accept := c.deliveries()
 	if accept == nil {
 		return
 	}
+
 	queue.Downgrade(accept, s.applied.Format) // the decision must not depend on what the log omits
 	accept.Judge(s.authorizeDelivery)
 	s.machine.RefuseExcess(accept, s.cfg.MaxQueueBytes, now)
 	queue.Downgrade(accept, s.applied.Format)
+
 	s.countPending(c.raw, -1)
 	c.raw = queue.AppendCommand(make([]byte, 0, len(c.raw)), accept)
 	s.countPending(c.raw, 1)
 }
 
-// warnOfDrops logs a delivery that is about to be dropped, at most once a minute.
+// warnOfDrops logs a copy that is about to be dropped, at most once a minute.
 func (s *service) warnOfDrops(cmd *queue.AcceptCommand, resp *queue.AcceptResponse) {
 	t := &s.publishes
 	warnedRecently := t.warnedAt != 0 && s.elapsed() < t.warnedAt+time.Minute
 	if resp.First != cmd.First || warnedRecently {
 		return
 	}
+
 	for i, outcome := range resp.Outcomes[:min(len(resp.Outcomes), len(cmd.Transfers))] {
 		if v := &cmd.Transfers[i]; outcome.IsRejected() && v.Drops() {
 			t.warnedAt = s.elapsed()

@@ -66,6 +66,7 @@ func (r *Replica) maybeQuiesce() bool {
 	if !r.canQuiesce() {
 		r.wake()
 	}
+
 	r.lead.quiesced = r.clock.ticks-r.lead.lastActive >= quiesceTicks
 	if r.lead.quiesced && !wasQuiesced {
 		r.probe(ProbeQuiesced)
@@ -83,6 +84,7 @@ func (r *Replica) tickFollower() {
 	if l.leading || l.leader == 0 || r.isOutside() || r.applied.Format < codec.FormatQuiescence {
 		return
 	}
+
 	m := &raftpb.Message{From: new(uint64(r.members.ID(l.leader))), To: new(uint64(r.member)), Term: new(l.term)}
 	switch at := r.env.Clocks.Clock(l.leader).at; {
 	case l.quiesced && at > l.heard && r.isHealthy(l.leader):

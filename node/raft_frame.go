@@ -55,12 +55,14 @@ func encodeRaft(dst []byte, m *raftpb.Message) (head, tail []byte, err error) {
 		head, err = appendProto(dst, m)
 		return head, nil, err
 	}
+
 	m.Entries = entries[:last]
 	head, err = appendProto(dst, m)
 	m.Entries = entries
 	if err != nil {
 		return nil, nil, err
 	}
+
 	e := entries[last]
 	head = appendLength(head, raftEntriesField, proto.Size(e)-len(e.ProtoReflect().GetUnknown()))
 	head, err = appendProto(head, &raftpb.Entry{Type: e.Type, Term: e.Term, Index: e.Index})
@@ -78,6 +80,7 @@ func decodeRaft(body []byte) (l incarnations, m *raftpb.Message, err error) {
 	if err != nil {
 		return l, nil, err
 	}
+
 	m = &raftpb.Message{}
 	return l, m, unmarshalExcept(rest, m, raftEntriesField, func(encoded []byte) error {
 		e := &raftpb.Entry{}
@@ -108,5 +111,6 @@ func unmarshalExcept(b []byte, m proto.Message, field protowire.Number, take fun
 		}
 		b = b[size:]
 	}
+
 	return proto.UnmarshalOptions{Merge: true}.Unmarshal(others, m)
 }

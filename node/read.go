@@ -20,6 +20,7 @@ func (q *read) respond(s *service) {
 		s.respondFromState(&q.request)
 		return
 	}
+
 	id, _ := s.machine.Lookup(peek.Name)
 	bytes := min(s.expectedBytes(id, int(peek.MaxResults.Or(10))), 2*wire.MaxMessageBytes)
 	s.withRoom(s.responseWindow(&q.request), q, bytes, nil, func(ticket *flow.Ticket) {

@@ -31,8 +31,10 @@ func (s *service) tryReceive(q *receive) bool {
 	if !ok {
 		return false
 	}
+
 	q.queueID = id
 	q.end = q.arrived + time.Duration(req.WaitTimeSeconds.Or(s.machine.WaitSeconds(id)))*time.Second
+
 	visible := s.machine.Visible(id)
 	allReserved := visible > 0 && visible <= s.polls.reservedOf(id)
 	switch {
@@ -76,15 +78,18 @@ func (s *service) enqueueReceive(q *receive, n, incoming int) int {
 	stored, mean, _ := s.machine.MessageSizes(q.queueID)
 	n = s.portion(window, q, n, mean)
 	n = s.portion(readWindow, q, n, 2*readCost) // a small portion also pays for the index of its groups
+
 	raw := q.raw
 	if int32(n) != q.message().MaxNumberOfMessages.Or(1) {
 		limited := *q.message()
 		limited.MaxNumberOfMessages = wire.Int(int32(n))
 		raw = queue.AppendCommand(nil, &limited)
 	}
+
 	if !s.mayEnqueue(&q.request, raw) {
 		return 0
 	}
+
 	before, reserve := s.polls.reservedOf(q.queueID), func() reservation { return s.polls.reserve(q.queueID, n) }
 	since, reached := s.elapsed(), min(stored, max(n, s.machine.ExpectedMoves(q.queueID)))
 	s.withRoom(window, q, max(s.expectedBytes(q.queueID, n), n*incoming), reserve, func(room *flow.Ticket) {
@@ -128,6 +133,7 @@ func (s *service) respondToReceive(q *receive, res Result) {
 		s.finish(&q.request, res)
 		return
 	}
+
 	s.probe(ProbeResponseHeld)
 	s.charge(&q.request, res)
 	q.from.reached(s, stageDeadLetters)
@@ -149,6 +155,7 @@ func (s *service) holdUntil(q *receive, res Result) time.Duration {
 // messages. An empty receive is retried if messages are visible now, because the other shard may have rejected its dead letters.
 func (s *service) sendHeldResponses() {
 	s.releasePublishes()
+
 	held := s.held
 	s.held = nil
 	for _, h := range held {

@@ -86,15 +86,18 @@ func (r *Replica) writeRecovery(rec *Recovery, members Members, then func()) err
 	if err != nil {
 		return err
 	}
+
 	r.Save()
 	if r.failed != nil { // reopen reads the state from its store
 		return r.failed
 	}
+
 	r.probe(ProbeShardRecovered)
 	r.env.Host.Warnf(r.cfg.Shard, "recovering the shard from this replica, whose log ends at entry %d", rec.From.Index)
 	if r.env.Observer != nil {
 		r.env.Observer.Recovering(r.cfg.Shard)
 	}
+
 	var b disk.Batch
 	r.log.Recover(&b, members.ID(r.cfg.Node), r.unusedGeneration(), rec.Term, entries)
 	r.rejoining = true
@@ -164,15 +167,18 @@ func (r *Replica) applyRecovery(change *raftpb.ConfChangeV2) error {
 	if err := codec.Read(change.GetContext(), &members); err != nil {
 		return fmt.Errorf("%w: %w", disk.ErrCorrupt, err)
 	}
+
 	if !r.setMembers(members) {
 		return r.failed
 	}
+
 	r.raft.ApplyConfChange(singleChange(raftpb.ConfChangeAddNode, members.ID(r.cfg.Node), ""))
 	for _, id := range append(old.GetVoters(), old.GetLearners()...) {
 		if !members.Has(MemberID(id)) {
 			r.raft.ApplyConfChange(singleChange(raftpb.ConfChangeRemoveNode, MemberID(id), ""))
 		}
 	}
+
 	r.completions = append(r.completions, func() { _ = r.raft.Campaign() }) // a sole voter need not wait for an election timeout
 	return nil
 }

@@ -34,12 +34,14 @@ func (r *Replica) rejoin(id MemberID, m *raftpb.Message) {
 	case r.isWriting(), r.rejectsForkedDeletion(m):
 		return
 	}
+
 	r.probe(ProbeRejoined)
 	r.env.Host.Logf(r.cfg.Shard, "this node was removed from the shard; deleting its replica")
 	// A former leader may never apply another entry, so its proposals would hold their share of the node's windows forever.
 	r.service.abandonInFlight(func(q operation) {
 		r.service.finish(q.base(), Result{Err: wire.ReasonReplicaRemoved.Err()})
 	})
+
 	// The reset log points to a new, empty generation. The old generation is deleted only once the reset is durable.
 	var b disk.Batch
 	r.log.Reset(&b, r.unusedGeneration(), id)

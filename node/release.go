@@ -17,6 +17,7 @@ func (s *service) release(req wire.Request, res Result) {
 		s.probe(ProbeKeptForRetry)
 		return
 	}
+
 	s.probe(ProbeMessagesReleased)
 	cmd := &queue.ReleaseCommand{QueueName: receive.Name}
 	for _, m := range got.Messages {

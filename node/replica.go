@@ -100,6 +100,7 @@ func Open(cfg Config, env Env) (*Replica, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
+
 	r := &Replica{cfg: cfg, env: env}
 	r.background.disk, _ = env.Disk.State.(disk.Background)
 	if env.Clocks == nil {
@@ -113,18 +114,22 @@ func Open(cfg Config, env Env) (*Replica, error) {
 		r.cfg.Fitness = fitness.New(fitness.Config{Self: cfg.Node, Tick: cfg.Tick, Elapsed: r.elapsed})
 	}
 	r.configured, r.cfg = r.cfg, r.cfg.Effective()
+
 	var nonce [8]byte
 	if _, err := io.ReadFull(env.Random, nonce[:]); err != nil {
 		return nil, fmt.Errorf("read random bytes: %w", err)
 	}
 	r.boot = binary.BigEndian.Uint64(nonce[:])
+
 	r.peers = map[NodeID]*peerState{}
 	if err := r.openMember(); err != nil {
 		return nil, fmt.Errorf("shard %d: %w", cfg.Shard, err)
 	}
+
 	r.lead.term = r.log.HardState().GetTerm()
 	r.startTables()
 	cfg.Budget.addReplica()
+
 	if r.members.IsOnly(cfg.Node) {
 		return r, r.raft.Campaign() // a sole voter need not wait for an election timeout
 	}
@@ -140,6 +145,7 @@ func (r *Replica) openMember() error {
 	if err != nil {
 		return err
 	}
+
 	r.raft, err = raft.NewRawNode(&raft.Config{
 		ID: uint64(r.member), ElectionTick: r.cfg.ElectionTicks, HeartbeatTick: 1,
 		Storage: r.log, Applied: r.applied.Index, AsyncStorageWrites: true,
@@ -192,6 +198,7 @@ func (r *Replica) openStores() error {
 	if !found {
 		r.createShard()
 	}
+
 	r.state = store.NewState(r.env.Disk.State, r.cfg.Shard, log.Meta().Generation)
 	r.applied, err = r.state.LoadApplied(r.cfg.Format)
 	if errors.Is(err, disk.ErrNotFound) {
@@ -204,6 +211,7 @@ func (r *Replica) openStores() error {
 	if r.members, err = r.state.LoadMembers(log.Meta().Voters, r.cfg.Format); err != nil {
 		return err
 	}
+
 	log.Attach(r.members.ConfState(), r.applied.Index, r.makeSnapshot, r.fail)
 	switch {
 	case r.applied.Index < log.Meta().Index:
@@ -211,8 +219,10 @@ func (r *Replica) openStores() error {
 	case r.applied.Index > log.Last():
 		return fmt.Errorf("%w: the state is at entry %d, and the log ends at entry %d", disk.ErrCorrupt, r.applied.Index, log.Last())
 	}
+
 	r.checkpoints.resume(log, r.applied.Index)
 	r.upgradeLog()
+
 	sends, err := r.state.LoadSends(r.applied.Index, r.cfg.Format)
 	if err != nil {
 		return err
@@ -244,6 +254,7 @@ func (r *Replica) createShard() {
 	if !r.cfg.Join {
 		voters = Members{Voters: slices.Sorted(slices.Values(r.cfg.Peers))}.ConfState().GetVoters()
 	}
+
 	var b disk.Batch
 	r.log.Create(&b, voters)
 	r.writeLog(&b, func() {})

@@ -21,9 +21,11 @@ func (r *Replica) nextReprieve(format Format, now wire.Time) *queue.Reprieve {
 	if format < codec.FormatReprieve || s.Previous == 0 || t.Source == clocks.Unknown {
 		return nil
 	}
+
 	if int(r.cfg.Shard) >= r.cfg.Shards { // a split brings messages from before this shard existed
 		s.Reprieve = r.time.inherit(s.Reprieve, now)
 	}
+
 	next := clocks.Postpone(t, r.cfg.expiryPolicy(), s)
 	next.Unconfirmed = next.Unconfirmed && format >= codec.FormatUnconfirmedTime
 	if next == r.machine.Reprieve() {
@@ -40,6 +42,7 @@ func (c *Config) expiryPolicy() clocks.Policy {
 func (s *SharedTime) record(own queue.Reprieve, now wire.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	s.restartedAt = max(s.restartedAt, own.RestartedAt)
 	if own.HeldAt > now {
 		s.heldUntil = max(s.heldUntil, own.HeldAt)
@@ -53,6 +56,7 @@ func (s *SharedTime) record(own queue.Reprieve, now wire.Time) {
 func (s *SharedTime) inherit(own queue.Reprieve, now wire.Time) queue.Reprieve {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	own.HeldAt, own.RestartedAt = max(own.HeldAt, s.heldUntil), max(own.RestartedAt, s.restartedAt)
 	if s.heldAt <= now {
 		own.HeldAt = max(own.HeldAt, s.heldAt)
@@ -126,6 +130,7 @@ func (r *Replica) logReprieve(next *queue.Reprieve) {
 	if next == nil {
 		return
 	}
+
 	first, any := r.machine.FirstExpiry()
 	switch old := r.machine.Reprieve(); {
 	case !any:

@@ -79,6 +79,7 @@ func (r *Replica) releaseLog() {
 		r.log.AddTrim(&b)
 		r.writeLog(&b, func() {})
 	}
+
 	retained := max(int(r.checkpoints.truncatable)-int(r.log.Meta().Index), 0)
 	r.cfg.Budget.addRetained(retained - r.retained)
 	r.retained = retained
@@ -102,6 +103,7 @@ func (r *Replica) notePositions(m *raftpb.Message) {
 		if length <= 0 {
 			return
 		}
+
 		rest = rest[idLength+length:]
 		if r.members.IsMember(NodeID(id)) {
 			p := r.peer(NodeID(id))

@@ -54,6 +54,7 @@ func (s *service) portion(window *flow.Pool, q *receive, n, size int) int {
 	if window == nil || n == 1 {
 		return n
 	}
+
 	portion := window.Portion(n, size)
 	if portion == n || s.machine.IsRetry(q.message()) { // a retry returns all its messages again
 		return n
@@ -77,11 +78,13 @@ func (s *service) withRoom(window *flow.Pool, q operation, bytes int, reserve fu
 		then(nil)
 		return nil
 	}
+
 	name := q.base().req.Resource().Key()
 	if ticket := s.tryPool(hook.FullWindow, window, name, bytes); ticket != nil {
 		then(ticket)
 		return nil
 	}
+
 	s.probe(ProbeRoomAwaited)
 	q.base().from.reached(s, stageRoom)
 	w := &roomWait{q: q, line: line{window, name}, since: s.elapsed()}
@@ -89,6 +92,7 @@ func (s *service) withRoom(window *flow.Pool, q operation, bytes int, reserve fu
 		w.reserved = reserve()
 	}
 	s.roomWaits = append(s.roomWaits, w)
+
 	w.ticket = window.Wait(name, bytes, s.later(func() {
 		if w.q != nil {
 			w.q = nil
@@ -117,6 +121,7 @@ func (s *service) endRoomWaits() {
 	waits, now := s.roomWaits, s.elapsed()
 	s.roomWaits = nil
 	clear(s.stalledLines)
+
 	for _, w := range waits {
 		switch {
 		case w.q == nil:

@@ -59,6 +59,7 @@ func (s *service) startLeadership() { s.sessions.start(s.lead.term) }
 func (s *service) becomeReady() {
 	// Discard the change notifications from earlier terms: no receive is waiting on this replica yet.
 	s.machine.Changed(func(queue.ID) {})
+
 	queued := s.awaitingReady
 	s.awaitingReady = nil
 	for _, q := range queued {
@@ -73,11 +74,13 @@ func (s *service) endLeadership() {
 	s.sendHeldResponses()
 	s.endRoomWaits()
 	s.leaveReadWindow()
+
 	all := append(s.takeWaiting(), s.dropSplit()...)
 	all = append(all, s.confirmations.takeAll()...)
 	all = append(all, s.polls.takeAll()...)
 	all = append(all, s.awaitingReady...)
 	s.awaitingReady = nil
+
 	for _, q := range all {
 		s.decline(q)
 	}

@@ -14,10 +14,12 @@ func (c Config) Effective() Config {
 	if c.Settings == nil {
 		return c
 	}
+
 	v := c.Settings.View()
 	c.Account, c.Region = v.Account, v.Region
 	c.MaxQueueBytes = v.MaxQueueBytes
 	c.Limits.DeletedQueueWindow, c.Limits.PurgeWindow = v.DeletedQueueWindow.Milliseconds(), v.PurgeWindow.Milliseconds()
+
 	switch v.Access {
 	case settings.Unsigned, settings.Signed:
 		c.AuthorizeDelivery = nil
@@ -35,6 +37,7 @@ func (r *Replica) followSettings() {
 	if r.awaitsSettings() {
 		r.cfg.Settings.Poll(r.members.IsOnly(r.cfg.Node) && !r.mayLeadAbandonedCopy())
 	}
+
 	if v := r.cfg.Settings.View(); v != r.settings {
 		r.settings, r.cfg = v, r.configured.Effective()
 		r.machine.SetDefaultNamespace(r.cfg.namespace())

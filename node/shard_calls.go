@@ -46,6 +46,7 @@ func (s *service) callShard(calls *shardCalls, shard ShardID, req wire.Request, 
 	id := s.shardCalls.id
 	*calls = append(*calls, id)
 	traceLink(s.Replica, calls, crossCallKey{s.boot, id})
+
 	s.shardCalls.open[id] = func(res Result) {
 		if IsRedirect(res) {
 			s.callShard(calls, s.cfg.next(req, shard), req, then)
@@ -53,6 +54,7 @@ func (s *service) callShard(calls *shardCalls, shard ShardID, req wire.Request, 
 		}
 		then(res)
 	}
+
 	f := crossCallFrame{s.boot, id, s.cfg.Shard, queue.AppendCommand(nil, req)}
 	s.sendToShard(shard, newFrameWith(frameCrossCall, &f, f.raw))
 }
@@ -66,6 +68,7 @@ func (s *service) queryShard(c *Call, shard ShardID, req wire.Request, then func
 		traceLink(s.Replica, c, calls)
 		c.reached(s, stageOtherShards)
 	}
+
 	s.callShard(calls, shard, req, func(res Result) {
 		s.extend(c, delayQuery)
 		then(res)
@@ -82,6 +85,7 @@ func (s *service) gather(c *Call, req wire.Request, then func([]wire.Response)) 
 func (s *service) gatherRest(c *Call, req wire.Request, responses []wire.Response, shards int, then func([]wire.Response)) {
 	missing, from := shards-len(responses), ShardID(len(responses))
 	responses = append(responses, make([]wire.Response, missing)...)
+
 	for shard := from; shard < ShardID(shards); shard++ {
 		s.queryShard(c, shard, req, func(res Result) {
 			if res.Err != nil {
@@ -89,10 +93,12 @@ func (s *service) gatherRest(c *Call, req wire.Request, responses []wire.Respons
 				c.respond(s, Result{Err: res.Err})
 				return
 			}
+
 			responses[shard] = res.Response
 			if missing--; missing > 0 {
 				return
 			}
+
 			for _, a := range responses {
 				if l, ok := a.(*queue.Listing); ok {
 					shards = max(shards, int(l.Shards))
@@ -114,6 +120,7 @@ func (s *service) receiveCrossCall(from NodeID, f crossCallFrame) error {
 	if err != nil {
 		return err
 	}
+
 	c := &Call{Request: req, Done: func(res Result) {
 		s.env.Network.Send(from, f.shard, newFrame(frameCrossReply, &replyFrame{f.boot, f.id, res}))
 	}}

@@ -10,6 +10,9 @@ import (
 // A cluster starts with a fixed number of shards and may add more, one at a time. Each new shard takes over part of one parent's queues,
 // chosen by the hash of their names (linear hashing). So the shards that a name can ever live in form a chain that depends only on the name
 // and the initial shard count. A lookup starts at [ShardOf] and follows [NextShard] whenever a shard reports that the name has moved.
+//
+// For example, with 2 initial shards, a name whose hash is 13 has the chain 1 (13 mod 2), 5 (13 mod 8), 13 (13 mod 16). It stays in shard 1
+// when shard 3 is added, because 13 mod 4 is still 1.
 
 // noShard is greater than every real shard id.
 const noShard = ShardID(math.MaxUint32)
@@ -19,11 +22,12 @@ const noShard = ShardID(math.MaxUint32)
 func ShardOf(name string, first int) ShardID { return ShardID(hashOf(name) % uint64(first)) }
 
 // NextShard returns the shard after shard in a name's chain. If there is none, or shard is not in the chain, the result is greater than any
-// real shard. A name is a [wire.Resource.Key]. Topics stay in their first shard, because a busy one always has pending deliveries.
+// real shard. A name is a [wire.Resource.Key]. Topics stay in their first shard, because a busy one always has pending copies.
 func NextShard(name string, first int, shard ShardID) ShardID {
 	if wire.ResourceOf(name).Kind == wire.TopicKind {
 		return noShard
 	}
+
 	h, base := hashOf(name), uint64(first)
 	for base <= uint64(shard) {
 		base *= 2
@@ -31,6 +35,7 @@ func NextShard(name string, first int, shard ShardID) ShardID {
 	if h%base != uint64(shard) {
 		return noShard
 	}
+
 	for ; base < uint64(noShard); base *= 2 {
 		if next := h % (2 * base); next != uint64(shard) {
 			return ShardID(min(next, uint64(noShard)))

@@ -44,6 +44,7 @@ func (r *Replica) receiveChunk(from NodeID, c snapshot.Chunk) error {
 	if c.Offer.DiskBytes > 0 {
 		r.lead.offer = snapshotOffer{c.Index, c.Offer.DiskBytes, c.Offer.CanWait}
 	}
+
 	switch in := r.snapshots.incoming; {
 	case r.space == SpaceFull, !c.Last && r.lacksSnapshotSpace(): // one chunk fits into the reserve
 		r.probe(ProbeSnapshotRejectedDiskFull)
@@ -57,7 +58,7 @@ func (r *Replica) receiveChunk(from NodeID, c snapshot.Chunk) error {
 		r.probe(ProbeSnapshotRedundant)
 		r.send(from, newFrame(frameChunkAck, &c.Head))
 		return nil
-	case in == nil && c.Number > 0:
+	case in == nil && c.Number > 0: // the earlier chunks are missing
 		r.send(from, newFrame(frameChunkAck, &snapshot.Head{ID: c.ID, Number: snapshot.StartOver}))
 		return nil
 	case in == nil || in.from != from || in.ID != c.ID:
@@ -65,9 +66,10 @@ func (r *Replica) receiveChunk(from NodeID, c snapshot.Chunk) error {
 		if !mayBegin || !r.beginIncoming(from, c) {
 			return nil
 		}
-	case in.Has(c.Number):
+	case in.Has(c.Number): // a retransmission, so the acknowledgement may have been lost
 		r.send(from, newFrame(frameChunkAck, &c.Head))
 	}
+
 	return r.snapshots.incoming.Add(c, r.storePart)
 }
 
@@ -82,10 +84,12 @@ func (r *Replica) storePart(part snapshot.Part) error {
 		r.acknowledgeStored(in)
 		return nil
 	}
+
 	message := &raftpb.Message{}
 	if err := proto.Unmarshal(part.Trailer, message); err != nil {
 		return err
 	}
+
 	in.syncing = true
 	r.syncState(part.Batch, func() {
 		in.durable = true
@@ -114,6 +118,7 @@ func (r *Replica) acknowledgeStored(in *incomingSnapshot) {
 			}
 		})
 	}
+
 	r.send(in.from, newFrame(frameChunkAck, &in.stored))
 }
 
@@ -138,16 +143,18 @@ func (r *Replica) dropObsoleteSnapshot() {
 	if in == nil || r.log.Restarting() || isBeingSynced {
 		return
 	}
+
 	switch rejected := in.durable && r.raft.BasicStatus().GetCommit() < in.Index; {
 	case rejected:
 		r.probe(ProbeSnapshotStaleTerm)
-	case in.Index <= r.applied.Index:
+	case in.Index <= r.applied.Index: // the log has overtaken it
 	case r.space == SpaceFull && !in.syncing:
 		r.snapshots.dropped = droppedSnapshot{index: in.Index, offered: r.lead.offer.diskBytes, stored: r.incomingBytes()}
-	case r.lead.offer.index > in.Index && r.lacksSnapshotSpace():
+	case r.lead.offer.index > in.Index && r.lacksSnapshotSpace(): // a newer snapshot needs its space
 	default:
 		return
 	}
+
 	r.snapshots.incoming = nil
 	if err := r.state.DropOthers(); err != nil {
 		r.fail(fmt.Errorf("drop a snapshot: %w", err))
@@ -162,9 +169,11 @@ func (r *Replica) beginIncoming(from NodeID, first snapshot.Chunk) bool {
 		Receiver: snapshot.NewReceiver(store.GenerationPrefix(r.cfg.Shard, s.lastGeneration)),
 		ID:       first.ID, from: from, generation: s.lastGeneration,
 	}
+
 	if !first.Last {
 		r.env.Host.Logf(r.cfg.Shard, "receiving a snapshot from node %d; sqsd status shows its progress", from)
 	}
+
 	if err := r.state.DropOthers(); err != nil {
 		r.fail(fmt.Errorf("write a snapshot: %w", err))
 	}
@@ -178,11 +187,13 @@ func (r *Replica) persistSnapshot(b *disk.Batch, m *raftpb.Message) {
 	if in == nil || !in.durable || in.Index != meta.GetIndex() || in.Term != meta.GetTerm() {
 		panic(fmt.Sprintf("raft wants snapshot %d, which is not on the disk", meta.GetIndex()))
 	}
+
 	r.dropCommitted()
 	r.log.Restart(b, in.generation, meta)
 	if len(m.Entries) > 0 {
 		r.log.Append(b, m.Entries)
 	}
+
 	entries, responses := m.Entries, m.Responses
 	r.writeLog(b, func() {
 		r.log.Restarted(in.generation, meta)
@@ -205,8 +216,10 @@ func (r *Replica) install(generation uint64, meta *raftpb.SnapshotMetadata) {
 	if in := r.snapshots.incoming; in != nil && in.Has(1) {
 		r.env.Host.Logf(r.cfg.Shard, "installed the snapshot from node %d", in.from)
 	}
+
 	r.snapshots.incoming, r.snapshots.waitLogged = nil, false
 	r.state = store.NewState(r.env.Disk.State, r.cfg.Shard, generation)
+
 	got, err := r.state.LoadApplied(r.cfg.Format)
 	if err == nil && (got.Index != meta.GetIndex() || got.Term != meta.GetTerm()) {
 		err = fmt.Errorf("%w: the snapshot at entry %d holds the state of entry %d", disk.ErrCorrupt, meta.GetIndex(), got.Index)
@@ -223,6 +236,7 @@ func (r *Replica) install(generation uint64, meta *raftpb.SnapshotMetadata) {
 	if err == nil {
 		err = r.state.DropOthers()
 	}
+
 	if err != nil {
 		r.fail(fmt.Errorf("install a snapshot: %w", err))
 		return
@@ -231,6 +245,7 @@ func (r *Replica) install(generation uint64, meta *raftpb.SnapshotMetadata) {
 		r.fail(fmt.Errorf("install a snapshot: %w", err))
 		return
 	}
+
 	r.checksums.replaced = r.applied.Index
 	r.dropViews()
 	r.service.failInFlight()

@@ -45,6 +45,7 @@ func (r *Replica) makeSnapshot() (*raftpb.Snapshot, error) {
 	if !r.saveState() {
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}
+
 	s.dropPrepared()
 	id, bytes := snapshot.ID{Index: r.applied.Index, Term: r.applied.Term}, r.stateBytes()
 	s.prepared = &outgoingSnapshot{
@@ -68,15 +69,18 @@ func (r *Replica) sendSnapshot(m *raftpb.Message) {
 		r.raft.ReportSnapshot(m.GetTo(), raft.SnapshotFailure)
 		return
 	}
+
 	message, err := appendProto(r.appendFields(nil, m), m)
 	if err != nil {
 		r.fail(fmt.Errorf("encode raft message: %w", err))
 		return
 	}
+
 	r.probe(ProbeSnapshotSent)
 	if observer, ok := r.env.Observer.(LeaderObserver); ok {
 		observer.SendingSnapshot(r.cfg.Shard, to)
 	}
+
 	if old := r.outgoingTo(to.Node()); old != nil {
 		r.releaseOutgoing(old)
 	}
@@ -88,9 +92,11 @@ func (r *Replica) sendSnapshot(m *raftpb.Message) {
 	}, r.elapsed())
 	r.cfg.Budget.addSnapshots(1)
 	s.prepared, s.outgoing = nil, append(s.outgoing, o)
+
 	p := r.peer(to.Node())
 	p.has, r.catchUps[to.Node()] = o.id.Index, &catchUp{began: r.elapsed(), snapshot: true, incarnation: p.incarnation}
 	r.measureCatchUp(to.Node())
+
 	r.continueSnapshots()
 }
 
@@ -148,6 +154,7 @@ func (r *Replica) isStaleAck(from NodeID, m *raftpb.Message) bool {
 	if m.GetType() != raftpb.MsgAppResp || m.GetTerm() != r.lead.term {
 		return false
 	}
+
 	hasSnapshot := r.wasSentSnapshot(from) && r.outgoingTo(from) == nil
 	if m.GetReject() { // a member that restarts before it has installed the snapshot does need another
 		p := r.peer(from)
@@ -163,6 +170,7 @@ func (r *Replica) tickSnapshots() {
 			r.endOutgoing(o, raft.SnapshotFinish)
 			continue
 		}
+
 		outdated := o.id.Index < r.log.Meta().Index
 		if outdated {
 			r.env.Host.Logf(r.cfg.Shard, "abandoning the snapshot for node %d, because this node cannot retain the log written since; "+
@@ -173,6 +181,7 @@ func (r *Replica) tickSnapshots() {
 			r.endOutgoing(o, raft.SnapshotFailure)
 			continue
 		}
+
 		if r.env.Hooks.Fires(hook.ResendSnapshotChunk) {
 			o.Resend(r.elapsed())
 		}

@@ -47,6 +47,7 @@ func (r *Replica) snapshotSize() (estimated, proven uint64) {
 	if r.changes.toldRemoved || isReceived {
 		return 0, 0
 	}
+
 	if r.lead.offer.index > r.applied.Index {
 		estimated = r.lead.offer.diskBytes
 	}
@@ -63,6 +64,7 @@ func (r *Replica) snapshotSpace() (needed, missing uint64) {
 	if max(estimated, proven) == 0 {
 		return 0, 0
 	}
+
 	stored := r.incomingBytes()
 	_, free := r.freeBytes()
 	if r.lead.offer.canWait {
@@ -71,6 +73,7 @@ func (r *Replica) snapshotSpace() (needed, missing uint64) {
 	} else {
 		estimated = min(estimated, stored+free)
 	}
+
 	needed = excess(max(estimated, proven), stored)
 	return needed, excess(needed, free)
 }
@@ -89,6 +92,7 @@ func (r *Replica) reserveSnapshotSpace() {
 	}
 	r.cfg.Budget.addReservedDisk(int64(needed) - int64(r.reservedDisk))
 	r.reservedDisk = needed
+
 	if missing > 0 && !r.snapshots.waitLogged {
 		r.snapshots.waitLogged = true
 		r.env.Host.Logf(r.cfg.Shard, "the snapshot waits for free disk space; sqsd status shows how much it needs")
@@ -102,10 +106,12 @@ func (r *Replica) blocksSnapshot() bool {
 	if size == 0 || r.isOutside() || r.space == SpaceFull {
 		return false
 	}
+
 	_, free := r.freeBytes()
 	if size <= free {
 		return false
 	}
+
 	room := free + r.diskBytes(store.StateRange(r.cfg.Shard)) // other generations are part of this snapshot, or about to be reclaimed
 	return size <= room && size+r.diskBytes(r.state.Bounds()) > room
 }

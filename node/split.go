@@ -160,6 +160,7 @@ func (s *service) reroute() {
 	if !s.lead.ready || s.splits.rerouting || s.cfg.Settled == nil || s.cfg.Shard == ControlShard {
 		return
 	}
+
 	settled := s.cfg.Settled()
 	if settled > max(s.cfg.Shards, int(s.machine.SettledShards())) && s.applied.Format >= codec.FormatDirectTransfers {
 		s.splits.rerouting = true
@@ -176,11 +177,13 @@ func (s *service) continueSplit() {
 	if s.elapsed() < t.next && !s.env.Hooks.Fires(hook.RestartSplitStep) {
 		return
 	}
+
 	reads := s.machine.PrefetchChunk(t.after, s.cfg.SnapshotChunkBytes, s.now())
 	if !s.needsPrefetch(reads) {
 		s.takeSplitStep()
 		return
 	}
+
 	t.reading = true
 	s.afterPrefetch(reads, func() {
 		if t.reading { // otherwise the leadership has ended
@@ -190,12 +193,14 @@ func (s *service) continueSplit() {
 	})
 }
 
+// takeSplitStep takes a queue one step through its migration: start the copy, send chunks, freeze the queue, send the rest, and cut over.
 func (s *service) takeSplitStep() {
 	t := &s.splits
 	t.calls.drop(s)
 	t.next = s.elapsed() + s.cfg.Tick
+
 	switch part, to := s.nextChunk(); {
-	case part == nil:
+	case part == nil: // no queue is being copied, so start on the next one
 		t.targetFormat = 0
 		n, name := s.machine.PendingMigrations()
 		if name != "" {
@@ -214,6 +219,7 @@ func (s *service) takeSplitStep() {
 	case part.Until != part.After: // the cutover waits for transfers, whose messages may return
 		s.sendChanges(part, ShardID(to))
 	}
+
 	s.machineOK()
 }
 
@@ -252,6 +258,7 @@ func (s *service) sendPart(part *queue.IngestCommand, to ShardID) {
 	if part.IsPrecopy() && s.cfg.Throttle != nil {
 		due += s.cfg.Throttle(s.cfg.SnapshotChunkBytes)
 	}
+
 	t.next = s.elapsed() + s.cfg.CallTimeout
 	s.probe(ProbeSplitChunkSent)
 	s.callShard(&t.calls, to, part, func(res Result) {
@@ -275,6 +282,7 @@ func (s *service) sendChanges(part *queue.IngestCommand, to ShardID) {
 	if size, _ := part.Size(s.cfg.SnapshotChunkBytes); s.cfg.Throttle != nil {
 		due += s.cfg.Throttle(size)
 	}
+
 	t.next, part.Last = s.elapsed()+s.cfg.CallTimeout, false // the last chunk would complete the migration
 	s.callShard(&t.calls, to, part, func(res Result) {
 		if has, ok := res.Response.(*queue.IngestResponse); ok {

@@ -31,6 +31,7 @@ func (s *service) noteChunk(part *queue.IngestCommand) {
 	if p.number != part.Number {
 		*p = copyProgress{number: part.Number, firstAt: s.elapsed()}
 	}
+
 	size, share := part.Size(s.cfg.SnapshotChunkBytes)
 	p.bytes, p.lastAt, p.credit = p.bytes+uint64(size), s.elapsed(), min(p.credit+share*creditPerChunk, maxCredit)
 	s.retryDiverted()
@@ -49,6 +50,7 @@ func (s *service) throttle(q *command) bool {
 		s.finish(&q.request, Result{Err: wire.ReasonSplitThrottle.Err()})
 		return true
 	}
+
 	s.probe(ProbeSplitSendThrottled)
 	q.from.reached(s, stageSplit)
 	s.splits.waiting = append(s.splits.waiting, q)

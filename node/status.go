@@ -55,7 +55,7 @@ type Status struct {
 	// AwaitsImport means that the shard was restarted empty. Until it is resumed, it serves only an import.
 	AwaitsImport bool
 	Epoch        uint32 // identifies the latest recovery; 0 if there was none
-	// Topics is the number of topics in the shard, and FanOut counts their messages. PendingDeliveries is the number of unsettled deliveries.
+	// Topics is the number of topics in the shard, and FanOut counts their messages. PendingDeliveries is the number of unsettled copies.
 	// DeliveryStall is the longest time for which an outbox with a backlog has made no progress; only the leader knows it.
 	Topics            int
 	DeliveryStall     time.Duration
@@ -95,6 +95,7 @@ type CatchUp struct {
 // Status reports the replica's state. It may be called between Advances.
 func (r *Replica) Status() Status {
 	s := r.BasicStatus()
+
 	t := r.time.get()
 	s.MinorityTime, s.HoldAwaitsUpgrade = t.Source == clocks.Minority, r.lead.awaitsHold
 	s.Skew, s.ClockDispute, s.ExpiryHold = t.Skew, r.clockDispute(), r.remainingHold(r.machine.Reprieve())
@@ -104,6 +105,7 @@ func (r *Replica) Status() Status {
 			s.TimeAhead = max(s.TimeAhead, durationOf(r.clock.base)-r.clock.at-t.Offset)
 		}
 	}
+
 	s.Lags = r.lags()
 	return s
 }
@@ -116,6 +118,7 @@ func (r *Replica) BasicStatus() Status {
 	}
 	fanOut, topics := r.machine.FanOut()
 	_, missing := r.snapshotSpace()
+
 	return Status{
 		Topics: topics, FanOut: fanOut, PendingDeliveries: pending, DroppedAt: r.machine.DroppedAt(),
 		DeliveryStall: r.service.deliveryStall(), StalledBy: r.service.stalledTargets(),
@@ -156,6 +159,7 @@ func (r *Replica) lags() (all []Lag) {
 		if MemberID(id) == r.member {
 			return
 		}
+
 		lag := Lag{Node: MemberID(id).Node(), Entries: r.log.Last() - min(pr.Match, r.log.Last()), Copied: 1}
 		lag.CatchUp = r.catchUpOf(lag.Node)
 		if o := r.outgoingTo(lag.Node); o != nil {
@@ -192,6 +196,7 @@ func (r *Replica) Queues(after string, limit int) (all []QueueStatus) {
 		if len(all) == limit {
 			return false
 		}
+
 		polls := 0
 		if id, _ := r.machine.Lookup(s.Name); r.service.polls.lists[id] != nil {
 			polls = len(r.service.polls.lists[id].waiting)

@@ -60,6 +60,7 @@ func (s *service) announceSynced(entries []*raftpb.Entry) {
 	if !s.lead.leading {
 		return
 	}
+
 	for _, e := range entries {
 		hasHeader := e.GetType() == raftpb.EntryNormal && len(e.GetData()) > 0
 		if !hasHeader || e.GetTerm() != s.lead.term {
@@ -116,6 +117,7 @@ func (s *service) followerMayRespond(q operation) bool {
 	if r, ok := q.(*receive); ok && !s.machine.Settled(r.deadLetters) { // an earlier command of a long poll has moved some
 		return false
 	}
+
 	switch req := q.base().req; req.(type) {
 	case *wire.SendMessageRequest, *wire.SendMessageBatchRequest, *wire.ReceiveMessageRequest, *wire.DeleteMessageRequest,
 		*wire.DeleteMessageBatchRequest, *wire.ChangeMessageVisibilityRequest, *wire.ChangeMessageVisibilityBatchRequest:
@@ -144,6 +146,7 @@ func (s *service) receiveSyncNotice(n syncNotice) {
 	if n.boot != s.boot { // the ids are those of an earlier process
 		return
 	}
+
 	if len(s.notices) == maxPipelineDepth {
 		s.notices = slices.Delete(s.notices, 0, 1)
 	}
@@ -162,6 +165,7 @@ func (s *service) commitNoticed() {
 	if len(s.notices) == 0 {
 		return
 	}
+
 	status := s.raft.BasicStatus()
 	s.notices = slices.DeleteFunc(s.notices, func(n syncNotice) bool { return n.term != status.GetTerm() || n.index <= s.applied.Index })
 	if status.Lead == raft.None || s.rejoining {
@@ -217,6 +221,7 @@ func (s *service) awaitingCall(noticed []noticedCall, at Position) *sentCall {
 	if !found {
 		return nil
 	}
+
 	f := s.forwards.sent[noticed[i].id]
 	if f == nil || !f.call.isOpen() || s.checksums.diverged {
 		return nil

@@ -14,6 +14,7 @@ const lazyTick = time.Second
 // runClock runs all time-driven work that is due.
 func (r *Replica) runClock() {
 	r.service.expirePolls()
+
 	c := &r.clock
 	now := r.elapsed()
 	if now >= r.tickAt() {
@@ -25,6 +26,7 @@ func (r *Replica) runClock() {
 		r.tickClusterTime()
 		r.onTick()
 	}
+
 	r.continueSnapshots()
 	r.continueReplays()
 	r.service.continueSplit()
@@ -120,6 +122,7 @@ func (r *Replica) nextDue() (wire.Time, bool) {
 	if !r.lead.ready {
 		return 0, false
 	}
+
 	due, ok := r.machine.NextDue()
 	if len(r.service.polls.ends) == 0 {
 		due += wire.Time(lazyTick / time.Millisecond)

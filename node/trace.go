@@ -63,6 +63,7 @@ func (s *service) traceStage(c *Call, stage stage) {
 	if s.env.Tracer == nil || stage == stageAnswered {
 		return
 	}
+
 	text := string(stage)
 	if f, ok := c.holder.(*sentCall); ok {
 		text = fmt.Sprintf("is forwarded to node %d, the leader of term %d", f.to, f.term)
@@ -70,6 +71,7 @@ func (s *service) traceStage(c *Call, stage stage) {
 		text += fmt.Sprintf(" (known leader: %d, is a member: %t, needs a newer format: %t)", s.lead.leader, !s.isOutside(),
 			s.isTooNew(c))
 	}
+
 	s.tracef(c, StepWait, "%s; its deadline is in %v", text, (c.deadline - s.elapsed()).Round(time.Millisecond))
 }
 
@@ -90,6 +92,7 @@ func (s *service) traceExtension(c *Call, why delay, granted *bool) {
 	if s.env.Tracer == nil {
 		return
 	}
+
 	text := "is denied more time"
 	if *granted {
 		text = "is granted more time"
@@ -99,6 +102,7 @@ func (s *service) traceExtension(c *Call, why delay, granted *bool) {
 		text += fmt.Sprintf(" (node %d responds to pings: %t, last pong %v ago, still the leader: %t)", f.to,
 			s.respondsToPings(f.to), (s.elapsed() - s.env.Clocks.Clock(f.to).at).Round(time.Millisecond), f.to == s.lead.leader)
 	}
+
 	s.env.Tracer.Step(c, StepDecision, text)
 }
 
@@ -107,10 +111,12 @@ func (s *service) traceUnproposed() {
 	if s.env.Tracer == nil || len(s.proposer.waiting) == 0 {
 		return
 	}
+
 	text := fmt.Sprintf("cannot be proposed yet (entries in flight: %d, must not lead: %t)", len(s.proposer.inFlight), s.mustNotLead())
 	if to := MemberID(s.raft.BasicStatus().LeadTransferee); to != 0 {
 		text = fmt.Sprintf("cannot be proposed during the leadership transfer to node %d", to.Node())
 	}
+
 	for _, c := range s.proposer.waiting {
 		s.env.Tracer.Step(c.q.base().from, StepWait, text)
 	}

@@ -42,11 +42,13 @@ func (s *service) startTransfers() {
 	if !s.lead.ready {
 		return
 	}
+
 	for _, to := range s.machine.TransferTargets() {
 		h := s.transfers[to]
 		if h != nil && !s.mustRestart(to, h) {
 			continue
 		}
+
 		s.endTransfer(to, h)
 		h = &transfer{since: s.elapsed()}
 		s.transfers[to] = h
@@ -69,10 +71,12 @@ func (s *service) reserveTransfer(to uint32, h *transfer, bytes int) bool {
 	if s.cfg.Flow == nil || h.ticket != nil {
 		return true
 	}
+
 	window, key := s.cfg.Flow.TransferWindow(ShardID(queue.TargetShard(to))), fmt.Sprint(s.cfg.Shard, " to ", to)
 	if h.ticket = s.tryPool(hook.FullWindow, window, key, bytes); h.ticket != nil {
 		return true
 	}
+
 	h.awaits = window
 	h.ticket = window.Wait(key, bytes, s.later(func() {
 		h.awaits = nil
@@ -87,6 +91,7 @@ func (s *service) isTransferring(to uint32) bool {
 	if h == nil || s.cfg.Flow == nil {
 		return false
 	}
+
 	// A node outside the target shard knows its leader only while it has calls open there, and needs a moment to find it again.
 	age := s.elapsed() - h.since
 	hasLeader := h.accepted || age < s.cfg.briefWait() || s.cfg.Flow.HasLeader(ShardID(queue.TargetShard(to)))
@@ -112,6 +117,7 @@ func (s *service) startTransfer(to uint32, h *transfer, maxBytes int) {
 		s.endTransfer(to, h)
 		return
 	}
+
 	cmd := s.machine.NextTransfers(to, maxBytes)
 	if cmd == nil || !s.machineOK() {
 		s.endTransfer(to, h)
@@ -120,11 +126,13 @@ func (s *service) startTransfer(to uint32, h *transfer, maxBytes int) {
 	if !s.reserveTransfer(to, h, cmd.Bytes()) {
 		return
 	}
+
 	s.probe(ProbeTransfersSent)
 	h.since = s.elapsed()
 	if cmd.HasDeliveries() {
 		cmd.Timing = queue.Timing{Sent: s.now(), Offset: s.offsets[to]}
 	}
+
 	s.callShard(&h.calls, ShardID(queue.TargetShard(to)), cmd, func(res Result) {
 		accepted, ok := res.Response.(*queue.AcceptResponse)
 		if !ok {
@@ -135,6 +143,7 @@ func (s *service) startTransfer(to uint32, h *transfer, maxBytes int) {
 			s.endTransfer(to, h)
 			return
 		}
+
 		if cmd.HasDeliveries() {
 			s.offsets[to] = cmd.Timing.NextOffset(res.At.Time, s.now())
 		}
@@ -142,6 +151,7 @@ func (s *service) startTransfer(to uint32, h *transfer, maxBytes int) {
 		h.ticket.Replicated()
 		h.ticket.Release()
 		s.warnOfDrops(cmd, accepted)
+
 		settle := &queue.SettleCommand{To: to, Barrier: accepted.Barrier, First: accepted.First, Outcomes: accepted.Outcomes}
 		s.start(&Call{Request: settle, Done: func(Result) {
 			s.endTransfer(to, h)

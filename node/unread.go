@@ -44,11 +44,13 @@ func (s *service) complete(c pending, res queue.Result, at Position) {
 	s.retire(c)
 	tickets.room.Replicated()
 	tickets.reads.Replicated()
+
 	if len(res.Unread) == 0 {
 		c.q.applied(s, res, at)
 		tickets.release()
 		return
 	}
+
 	b, q := &s.unread, c.q
 	if b.snapshot == nil {
 		b.snapshot = s.env.Disk.State.Snapshot()

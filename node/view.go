@@ -54,10 +54,12 @@ func (r *Replica) takeViews(e *raftpb.Entry) bool {
 	if len(r.views) == 0 || store.EntryFormat(e) == 0 {
 		return true
 	}
+
 	h, _, err := store.ReadEntry(e.GetData(), r.cfg.Format)
 	if err != nil || h.Stamp.Barrier <= r.machine.Barrier() {
 		return true
 	}
+
 	if !r.saveState() {
 		return false
 	}
