@@ -87,7 +87,8 @@ func codeAccess(c *codec.Coder, by **wire.Access) {
 	}
 
 	var valid bool
-	if a.Address, valid = netip.AddrFromSlice([]byte(address)); !valid && address != "" {
+	a.Address, valid = netip.AddrFromSlice([]byte(address))
+	if !valid && address != "" {
 		c.Fail(codec.ErrNumber)
 	}
 }

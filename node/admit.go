@@ -106,7 +106,8 @@ func (s *service) admitPublish(topic string) *wire.Error {
 // lowNodeFilledBy returns a node that is low on disk space, and that a queue or its dead letters are large enough to have filled, or 0.
 // A queue within its quota has not filled it, so only its further growth counts. low is the result of nodeWithoutSpace.
 func (s *service) lowNodeFilledBy(q quota.Size, low NodeID) NodeID {
-	deadLetters, small := s.sizeOf(q.DeadLetterQueue), s.cfg.SmallQueueBytes
+	deadLetters := s.sizeOf(q.DeadLetterQueue)
+	small := s.cfg.SmallQueueBytes
 	if cmp.Or(low, q.LowNode, deadLetters.LowNode) == 0 {
 		return 0
 	}
@@ -179,7 +180,8 @@ func (r *Replica) Sizes() quota.Report {
 	// The meter forgets the creations that it admitted before this measurement, although they may not be applied yet.
 	for _, req := range r.service.proposer.requests() {
 		if r.service.usesQueueQuota(req) {
-			report.Catalog, report.Bytes = append(report.Catalog, quota.Entry{Key: req.Resource().Key()}), append(report.Bytes, 0)
+			report.Catalog = append(report.Catalog, quota.Entry{Key: req.Resource().Key()})
+			report.Bytes = append(report.Bytes, 0)
 		}
 	}
 	return report

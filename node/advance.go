@@ -188,7 +188,8 @@ func (r *Replica) persist(m *raftpb.Message) {
 		return
 	}
 
-	entries, responses := m.Entries, m.Responses
+	entries := m.Entries
+	responses := m.Responses
 	if len(entries) == 0 && raft.IsEmptySnap(m.Snapshot) && !r.hasUnsavedVote() {
 		// A follower responds to every new commit index. The response acknowledges only earlier writes, so it needs no sync of its own.
 		r.afterWrites(func() { r.stepAll(responses) })
@@ -227,7 +228,8 @@ func (r *Replica) hasUnsavedVote() bool {
 
 // writeLog writes and syncs a batch to the log store. The callback runs in an Advance, once the batch is durable.
 func (r *Replica) writeLog(b *disk.Batch, then func()) {
-	w, began := &r.unsynced, r.elapsed()
+	w := &r.unsynced
+	began := r.elapsed()
 	if len(w.writes) == 0 {
 		w.since = began
 	}
@@ -242,7 +244,8 @@ func (r *Replica) writeLog(b *disk.Batch, then func()) {
 		r.cfg.Fitness.NoteDelay(fitness.Disk, r.elapsed()-began)
 		r.completions = append(r.completions, func() {
 			waited := w.writes[0]
-			w.writes, w.since = slices.Delete(w.writes, 0, 1), r.elapsed()
+			w.writes = slices.Delete(w.writes, 0, 1)
+			w.since = r.elapsed()
 			r.runAll(waited)
 		})
 	})

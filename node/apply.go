@@ -164,7 +164,9 @@ func (r *Replica) applyEntry(e *decodedEntry) error {
 	at := Position{Shard: r.cfg.Shard, Index: e.GetIndex(), Proposer: header.Proposer, Boot: header.Boot}
 	ran, err := header.RunDecoded(r.machine, e.commands, func(i int, cmd wire.Request) {
 		r.applying.command = cmd
-		at.Sub, at.Seq, at.Time = uint32(i), header.Seq+uint64(i), r.machine.Now()
+		at.Sub = uint32(i)
+		at.Seq = header.Seq + uint64(i)
+		at.Time = r.machine.Now()
 		r.traceApply(commandKey{header.Stamp.Seed, i}, &at)
 		r.applyCommand(cmd, own, r.service.awaitingCall(noticed, at), at, header.Format)
 	})

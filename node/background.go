@@ -33,7 +33,8 @@ func (r *Replica) openMachine() (err error) {
 // readSnapshot runs reads in the background, and closes their snapshot. An error fails the replica. done runs between Advances, unless the
 // replica has failed.
 func (r *Replica) readSnapshot(snapshot disk.Snapshot, priority disk.Priority, reads []queue.Read, done func(waited bool)) {
-	shard, generation := r.cfg.Shard, r.state.Generation()
+	shard := r.cfg.Shard
+	generation := r.state.Generation()
 	jobs := make([]func() error, len(reads))
 	for i, read := range reads {
 		jobs[i] = func() error { return read(store.NewReadOnlyState(snapshot, shard, generation)) }
@@ -52,7 +53,8 @@ func (r *Replica) readSnapshot(snapshot disk.Snapshot, priority disk.Priority, r
 
 // awaitReads is readSnapshot for reads without which the shard cannot serve its clients.
 func (r *Replica) awaitReads(snapshot disk.Snapshot, priority disk.Priority, reads []queue.Read, done func(waited bool)) {
-	b, began := &r.background, r.elapsed()
+	b := &r.background
+	began := r.elapsed()
 	b.awaited = append(b.awaited, began)
 	r.readSnapshot(snapshot, priority, reads, func(waited bool) {
 		i := slices.Index(b.awaited, began)

@@ -54,7 +54,8 @@ func (s *service) start(c *Call) {
 // open adds a call to the table and sets its deadline. It rejects the call and returns false if the shard's format does not support it.
 func (s *service) open(c *Call) bool {
 	s.startClock(c)
-	c.holder, c.emptyAt = nil, Position{}
+	c.holder = nil
+	c.emptyAt = Position{}
 	s.calls.add(c)
 	if s.isTooNew(c) && !s.awaitsUpgrade(c) {
 		s.rejectTooNew(c)
@@ -106,7 +107,8 @@ func (s *service) route(c *Call) {
 }
 
 func (s *service) park(c *Call) {
-	c.holder, c.prepared = nil, prepared{} // a waiting send holds its messages only once
+	c.holder = nil
+	c.prepared = prepared{} // a waiting send holds its messages only once
 	c.reached(s, stageParked)
 	s.calls.parked = append(s.calls.parked, c)
 	if len(s.calls.parked) == 1 && s.isOutside() && s.elapsed()-c.arrived-c.Waited < s.cfg.Tick/2 { // a new call need not wait for a tick
@@ -132,7 +134,8 @@ func (s *service) forward(c *Call) {
 	t := &s.forwards
 	t.id++
 	f := &sentCall{call: c, id: t.id, to: s.lead.leader, term: s.lead.term, at: s.elapsed()}
-	c.holder, t.sent[t.id] = f, f
+	c.holder = f
+	t.sent[t.id] = f
 	c.reached(s, stageForwarded)
 	traceLink(s.Replica, c, forwardKey{s.boot, t.id})
 	t.order = append(t.order, t.id)
@@ -354,7 +357,8 @@ func (s *service) endDelayedAttempt(q *request) bool {
 // deliver implements requester.
 func (f *forwardedCall) deliver(s *service, res Result, ticket *flow.Ticket) {
 	s.traceResult(f, &res)
-	kind, size := frameReply, 62
+	kind := frameReply
+	size := 62
 	if ticket != nil {
 		kind = frameCreditedReply
 		s.lend(creditID{f.node, f.boot, f.id}, ticket)
@@ -443,7 +447,8 @@ func (c *Call) respond(s *service, res Result) {
 	c.reached(s, stageAnswered)
 	s.calls.remove(c)
 	if redirect, is := res.Response.(*queue.Redirect); is {
-		c.redirected, c.barrier = true, max(c.barrier, redirect.Barrier)
+		c.redirected = true
+		c.barrier = max(c.barrier, redirect.Barrier)
 	}
 	c.Done(res)
 }
@@ -459,7 +464,8 @@ func (s *service) expireCalls() {
 			s.abandon(c, Result{Response: &wire.ReceiveMessageResponse{}, At: c.emptyAt})
 		default:
 			res := Result{Err: wire.ReasonLeaderTimeout.Err(s.cfg.Shard)}
-			res.Err.LeaderLost, res.Err.Waited = now < c.deadline, now-c.arrived
+			res.Err.LeaderLost = now < c.deadline
+			res.Err.Waited = now - c.arrived
 			s.abandon(c, res)
 		}
 	})

@@ -84,7 +84,8 @@ func (c *Call) Prepare() {
 // encode encodes a request for the shard's leader. Older formats cannot carry every field, so the caller must know the leader, and with it
 // the shard's format.
 func (s *service) encode(c *Call) []byte {
-	req, early := c.Request, c.prepared
+	req := c.Request
+	early := c.prepared
 	c.prepared = prepared{} // a forwarded call must not hold its messages twice while it waits
 
 	if s.shardFormat() < codec.FormatSendAttempts && s.upgradeTerm != s.lead.term {

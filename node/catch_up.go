@@ -48,7 +48,8 @@ func (r *Replica) trackMembers() {
 		p.has = max(had, min(pr.Match, r.applied.Index)) // later entries may still be overwritten
 
 		replays := pr.State == tracker.StateReplicate && r.isActive(id)
-		missed, farBehind := r.appliedAfter(p.has).Bytes, uint64(r.cfg.CheckpointBytes)
+		missed := r.appliedAfter(p.has).Bytes
+		farBehind := uint64(r.cfg.CheckpointBytes)
 		switch c := r.catchUps[id]; {
 		case c == nil && replays && missed > farBehind: // a catch-up begins
 			r.catchUps[id] = &catchUp{began: r.elapsed()}
@@ -109,10 +110,14 @@ func (r *Replica) quorumAwaits(id NodeID) bool {
 
 // measureCatchUp samples a member's progress, and logs it periodically.
 func (r *Replica) measureCatchUp(id NodeID) {
-	c, now, source := r.catchUps[id], r.elapsed(), "the log"
+	c := r.catchUps[id]
+	now := r.elapsed()
+	source := "the log"
 	s := catchup.Sample{At: now, Done: c.done, Remaining: r.appliedAfter(r.peer(id).has).Bytes}
 	if o := r.outgoingTo(id); o != nil {
-		s.Done, s.Remaining, source = s.Done+o.Acked(), s.Remaining+o.remaining(), "a snapshot"
+		s.Done += o.Acked()
+		s.Remaining += o.remaining()
+		source = "a snapshot"
 	}
 	c.meter.Add(s)
 

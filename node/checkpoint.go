@@ -30,7 +30,8 @@ func (c *checkpointer) count(e *raftpb.Entry) {
 
 // resume initializes the counters from a newly opened log. If they started at zero, a node that restarts often would never truncate it.
 func (c *checkpointer) resume(l *store.Log, applied uint64) {
-	c.entries, c.logBytes = int(applied-l.Meta().Index), int(l.Bytes(l.Meta().Index, applied))
+	c.entries = int(applied - l.Meta().Index)
+	c.logBytes = int(l.Bytes(l.Meta().Index, applied))
 }
 
 // checkpoint syncs the state store once enough entries have been applied, and then truncates the log up to the index that the sync covers.
@@ -50,8 +51,12 @@ func (r *Replica) checkpoint() {
 	keep := r.entriesToKeep(uint64(keepBytes))
 	// A single-node server repairs its state from the log, so an early checkpoint leaves the log whole.
 	trims := c.logBytes >= checkpointBytes || !r.members.IsOnly(r.cfg.Node)
-	c.running, c.due, c.logBytes, c.entries = true, false, 0, 0
-	covered, generation := r.applied.Index, r.state.Generation()
+	c.running = true
+	c.due = false
+	c.logBytes = 0
+	c.entries = 0
+	covered := r.applied.Index
+	generation := r.state.Generation()
 
 	r.syncState(&disk.Batch{}, func() {
 		c.running = false
@@ -87,7 +92,8 @@ func (r *Replica) trim(covered, keep uint64) {
 	isAlone := r.members.IsOnly(r.cfg.Node) && len(r.members.Learners) == 0
 	isForcedByHook := !isAlone && keep > 0 && r.env.Hooks.Fires(hook.TruncateLog)
 	if isAlone || isForcedByHook {
-		keep, limits.Worthwhile.Entries = 0, 0
+		keep = 0
+		limits.Worthwhile.Entries = 0
 	}
 
 	r.checkpoints.truncatable = max(r.checkpoints.truncatable, covered-min(covered, keep))

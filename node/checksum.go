@@ -79,9 +79,12 @@ func (r *Replica) compareChecksum() {
 	}
 
 	if own != t.sent {
-		t.sent, t.rounds, t.others = own, 0, nil
+		t.sent = own
+		t.rounds = 0
+		t.others = nil
 	}
-	t.rounds, t.dueAt = t.rounds+1, r.clock.ticks+checksumTicks
+	t.rounds++
+	t.dueAt = r.clock.ticks + checksumTicks
 
 	for _, p := range r.members.Voters {
 		if p != r.cfg.Node {

@@ -33,7 +33,8 @@ type replicaClock struct {
 
 func (r *Replica) startClock() {
 	c := &r.clock
-	c.own, c.opened = r.ownOffset(), r.elapsed()
+	c.own = r.ownOffset()
+	c.opened = r.elapsed()
 	c.nextTick = c.opened
 	r.tickClusterTime()
 
@@ -51,7 +52,8 @@ func (c *replicaClock) startLeadership(r *Replica) {
 // now returns the leader's time, which is the timestamp of the next entry. It is never behind queue time.
 func (r *Replica) now() wire.Time {
 	c := &r.clock
-	confirmed, elapsed := r.clusterNow(), r.elapsed()
+	confirmed := r.clusterNow()
+	elapsed := r.elapsed()
 	t := c.base + timeOf(elapsed-c.at)
 	if confirmed >= t-timeOf(r.cfg.MaxSkew) {
 		t = confirmed
@@ -71,7 +73,8 @@ func (r *Replica) now() wire.Time {
 func (r *Replica) adoptLead(req wire.Request) {
 	chunk, ok := req.(*queue.IngestCommand)
 	if ok && !chunk.IsPrecopy() && r.applied.Format >= codec.FormatReprieve && chunk.Since-r.now() > timeOf(clocks.Agreement) {
-		r.clock.base, r.clock.at, r.clock.adopted = chunk.Since, r.elapsed(), chunk.Since
+		r.clock.base, r.clock.at = chunk.Since, r.elapsed()
+		r.clock.adopted = chunk.Since
 	}
 }
 

@@ -37,7 +37,8 @@ func (s *SharedTime) IsConfirmed() bool { return s.get().Source != clocks.Unknow
 // Now returns the wall clock, or the latest plausible time if other clocks show that to differ by more than a second. rt must have the
 // replicas' monotonic clock.
 func (s *SharedTime) Now(rt task.Runtime) time.Time {
-	wall, t := rt.Now(), s.get()
+	wall := rt.Now()
+	t := s.get()
 	latest := time.Unix(0, int64(t.Latest)).Add(rt.Elapsed())
 	if t.Source == clocks.Unknown || t.Source == clocks.OnlyClock || latest.Sub(wall).Abs() <= time.Second {
 		return wall
@@ -58,7 +59,9 @@ const readingError = 2 * time.Millisecond
 
 // clusterNow returns cluster time, or 0 if it is unknown.
 func (r *Replica) clusterNow() wire.Time {
-	t, wall, elapsed := r.time.get(), r.env.Clock.Now(), r.elapsed()
+	t := r.time.get()
+	wall := r.env.Clock.Now()
+	elapsed := r.elapsed()
 	if t.Source == clocks.Unknown || (durationOf(wall)-elapsed-t.Own).Abs() > readingError {
 		t = r.decideTime()
 		wall = timeOf(t.Own + t.At)
@@ -144,7 +147,9 @@ func (r *Replica) knowsClockOf(id NodeID) bool {
 // pingOtherNodes reads the clocks that no shard's own pings cover. Shard 0 does that, because it is open on every node. A voter of any
 // shard does it while the node has no time, because that blocks its election.
 func (r *Replica) pingOtherNodes() {
-	votes, now, interval := r.members.IsVoter(r.cfg.Node) && !r.changes.toldRemoved, r.elapsed(), pingTicks*r.cfg.Tick
+	votes := r.members.IsVoter(r.cfg.Node) && !r.changes.toldRemoved
+	now := r.elapsed()
+	interval := pingTicks * r.cfg.Tick
 	isUrgent := !r.time.IsConfirmed() && (votes || r.cfg.Shard == 0)
 	if !isUrgent && (r.cfg.Shard != 0 || now < r.time.nextPing) {
 		return

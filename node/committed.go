@@ -87,7 +87,8 @@ func (r *Replica) decode(entry *raftpb.Entry) *decodedEntry {
 	}
 
 	var raw [][]byte
-	if e.header, raw, e.err = store.ReadEntry(entry.GetData(), r.cfg.Format); e.err != nil {
+	e.header, raw, e.err = store.ReadEntry(entry.GetData(), r.cfg.Format)
+	if e.err != nil {
 		e.err = store.Corrupt(e.err)
 		return e
 	}
@@ -110,7 +111,8 @@ func (r *Replica) continuePrefetch(e *decodedEntry) bool {
 		e.reading = true
 		began := r.elapsed()
 		r.awaitReads(r.env.Disk.State.Snapshot(), disk.Blocking, reads, func(waited bool) {
-			e.reading, e.waited = false, waited
+			e.reading = false
+			e.waited = waited
 			r.committed.latestRound = r.elapsed() - began
 		})
 	}

@@ -52,7 +52,9 @@ func (s *service) startConfirmation() bool {
 	t.count++
 	// The count restarts with the process. Without the boot, a delayed response to an earlier process could confirm this round.
 	t.context = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, s.boot), t.count)
-	t.confirming, t.waiting, t.index = t.waiting, nil, 0
+	t.confirming = t.waiting
+	t.waiting = nil
+	t.index = 0
 	t.announced = s.lead.announced
 
 	s.raft.ReadIndex(t.context)
@@ -63,7 +65,8 @@ func (s *service) startConfirmation() bool {
 // pending round, which would never complete if only one voter remains.
 func (t *confirmationTable) restart() {
 	t.waiting = append(t.confirming, t.waiting...)
-	t.confirming, t.context = nil, nil
+	t.confirming = nil
+	t.context = nil
 }
 
 // readConfirmed records the read index of the round in flight. It ignores the results of abandoned rounds.
@@ -86,7 +89,8 @@ func (s *service) runConfirmed() {
 	}
 
 	confirmed := t.confirming
-	t.confirming, t.context = nil, nil
+	t.confirming = nil
+	t.context = nil
 	for _, q := range confirmed {
 		b := q.base()
 		// The state now includes every revocation that this shard had committed when the request arrived. On arrival, it may have lacked some.

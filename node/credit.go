@@ -64,8 +64,10 @@ func (s *service) holdResponse(c *Call, res Result, then func()) (waits bool) {
 		return false
 	}
 
-	memory, name := s.cfg.Flow.ResponseMemory(), c.Request.Resource().Name
-	if c.Memory = s.tryPool(hook.WithholdCredit, memory, name, bytes); c.Memory != nil {
+	memory := s.cfg.Flow.ResponseMemory()
+	name := c.Request.Resource().Name
+	c.Memory = s.tryPool(hook.WithholdCredit, memory, name, bytes)
+	if c.Memory != nil {
 		return false
 	}
 
@@ -75,13 +77,16 @@ func (s *service) holdResponse(c *Call, res Result, then func()) (waits bool) {
 }
 
 func (s *service) lend(id creditID, ticket *flow.Ticket) {
-	t, l := &s.credits, &lease{id, ticket, s.elapsed() + s.cfg.CallTimeout}
-	t.lent[id], t.order = l, append(t.order, l)
+	t := &s.credits
+	l := &lease{id, ticket, s.elapsed() + s.cfg.CallTimeout}
+	t.lent[id] = l
+	t.order = append(t.order, l)
 }
 
 // receiveCreditedReply handles a response whose credit this node must return, even if no call waits for it.
 func (s *service) receiveCreditedReply(from NodeID, a replyFrame) {
-	t, id := &s.credits, creditID{from, a.boot, a.id}
+	t := &s.credits
+	id := creditID{from, a.boot, a.id}
 	settle := func() {
 		t.owed = slices.DeleteFunc(t.owed, func(other creditID) bool { return other == id })
 		s.sendCredit(id, false)
@@ -118,7 +123,8 @@ func (s *service) endLease(l *lease) {
 
 // tickCredits renews the credit that this node owes, and reclaims what it has lent to nodes that no longer renew it.
 func (s *service) tickCredits() {
-	t, now := &s.credits, s.elapsed()
+	t := &s.credits
+	now := s.elapsed()
 	for _, id := range t.owed {
 		s.sendCredit(id, true)
 	}

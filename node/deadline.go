@@ -93,7 +93,8 @@ const (
 func (s *service) extend(c *Call, why delay) (granted bool) {
 	defer s.traceExtension(c, why, &granted)
 
-	now, lastStart := s.elapsed(), c.arrived+s.cfg.patience()
+	now := s.elapsed()
+	lastStart := c.arrived + s.cfg.patience()
 	f, _ := c.holder.(*sentCall)
 	switch why {
 	case delayQuery: // on a busy shard, the checks would otherwise leave a write too little time to learn its outcome

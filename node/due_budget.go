@@ -19,7 +19,8 @@ const (
 
 // nextLimits returns the limits for the next entry, which has the given time.
 func (s *service) nextLimits(now wire.Time) queue.Limits {
-	limits, share := s.cfg.Limits, s.cfg.Budget.dueShare()
+	limits := s.cfg.Limits
+	share := s.cfg.Budget.dueShare()
 	mayLower := share > 0 && s.applied.Format >= codec.FormatDueSteps // in earlier formats, a spent budget stops the clock
 	if !mayLower || s.background.disk == nil || !s.machine.HasColdDueWork(now) {
 		return limits

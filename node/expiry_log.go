@@ -19,13 +19,15 @@ type expiryLog struct {
 // countExpired is called after each entry.
 func (r *Replica) countExpired(isOwn bool) {
 	if n, name := r.machine.TakeExpired(); n > 0 && isOwn {
-		r.expired.messages, r.expired.lastQueue = r.expired.messages+n, name
+		r.expired.messages += n
+		r.expired.lastQueue = name
 	}
 }
 
 // logExpired logs the messages that have expired since the previous line. It is called at every tick, and when the replica closes.
 func (r *Replica) logExpired(closing bool) {
-	e, log := r.expired, r.env.Host.Logf
+	e := r.expired
+	log := r.env.Host.Logf
 	if isDue := closing || r.elapsed() >= e.next; e.messages == 0 || !isDue {
 		return
 	}

@@ -97,7 +97,8 @@ func (r *Replica) appendFields(frame []byte, m *raftpb.Message) []byte {
 
 	if to := MemberID(m.GetTo()).Node(); m.GetType() == raftpb.MsgHeartbeat {
 		if p := r.peer(to); p.toldAt != r.clock.ticks { // reads cause many more heartbeats than ticks do
-			frame, p.toldAt = r.appendPositions(frame), r.clock.ticks
+			frame = r.appendPositions(frame)
+			p.toldAt = r.clock.ticks
 		}
 		if o := r.outgoingTo(to); o != nil {
 			frame = appendVarintField(appendVarintField(frame, snapshotIndexField, o.id.Index), snapshotBytesField, o.diskBytes)
@@ -224,7 +225,8 @@ func (r *Replica) proposeUpgrade() {
 		return
 	}
 
-	to, namespace := r.commonFormat(), queue.Namespace{}
+	to := r.commonFormat()
+	namespace := queue.Namespace{}
 	if to >= codec.FormatNamespace && r.applied.Format < codec.FormatNamespace {
 		to, namespace = r.firstNamespace(to)
 	}

@@ -108,7 +108,8 @@ func openFrame(b []byte, newest Format) (h frameHead, body []byte, err error) {
 		return h, nil, errors.New("frame is too short or has an unknown format")
 	}
 
-	h.kind, body = frameKind(b[1]), b[2:]
+	h.kind = frameKind(b[1])
+	body = b[2:]
 	if h.kind < frameRaft || h.kind > frameSyncNotice {
 		return h, nil, fmt.Errorf("frame of unknown kind %d", h.kind)
 	}
@@ -118,7 +119,8 @@ func openFrame(b []byte, newest Format) (h frameHead, body []byte, err error) {
 		if n <= 0 {
 			return h, nil, fmt.Errorf("frame: %w", codec.ErrShort)
 		}
-		h.member, body = MemberID(id), body[n:]
+		h.member = MemberID(id)
+		body = body[n:]
 	}
 	return h, body, nil
 }

@@ -125,7 +125,9 @@ func (r *Replica) mustNotLead() bool { return r.conditions().Any(leadership.Step
 
 // peerConditions returns the reasons against another voter's leadership, as far as the leader knows them.
 func (r *Replica) peerConditions(p NodeID) leadership.Conditions {
-	pong, change, s := r.env.Clocks.Clock(p), r.changes.pending, &r.succession
+	pong := r.env.Clocks.Clock(p)
+	change := r.changes.pending
+	s := &r.succession
 	return leadership.Drained.If(pong.drained) | leadership.Slow.If(r.cfg.Fitness.IsSlow(p)) |
 		leadership.Unstable.If(r.cfg.Fitness.IsUnstable(p) || !r.respondsToPings(p)) | // a full disk may end the pongs before one reports it
 		leadership.Behind.If(!r.caughtUp(p) || pong.at == 0 || pong.exited) | leadership.Removing.If(change != nil && change.removes == p) |
@@ -172,7 +174,9 @@ func (r *Replica) reviewLeadership(own leadership.Conditions) {
 func (r *Replica) transferLeadershipTo(to NodeID) {
 	if s := &r.succession; to != r.cfg.Node {
 		r.transferLeadershipTo(r.cfg.Node) // raft would ignore a second transfer to the same target
-		s.Rejected, s.Since, s.StartedAt = false, r.elapsed(), r.clock.ticks
+		s.Rejected = false
+		s.Since = r.elapsed()
+		s.StartedAt = r.clock.ticks
 		s.Tried = append(slices.DeleteFunc(s.Tried, func(p NodeID) bool { return p == to }), to)
 	}
 	r.raft.TransferLeader(uint64(r.members.ID(to)))
@@ -250,7 +254,8 @@ const caughtUpLag = 8
 // caughtUp reports whether a member is live and has nearly the whole log. It does not use raft's RecentActive, which is not maintained
 // while the shard is quiesced.
 func (r *Replica) caughtUp(p NodeID) bool {
-	pr, heard := r.progressOf(r.members.ID(p)), r.heard(p)
+	pr := r.progressOf(r.members.ID(p))
+	heard := r.heard(p)
 	return heard != 0 && r.elapsed()-heard < r.electionTimeout() && pr.State == tracker.StateReplicate &&
 		pr.Match+caughtUpLag >= r.applied.Index
 }

@@ -115,7 +115,8 @@ func (r *Replica) startChanges() {
 // startChange proposes a change if that is safe. Quorums are sure to overlap only between memberships that differ by one voter, so changes
 // must not overlap. A new leader waits until it is ready, because an uncommitted change of its predecessor could otherwise still commit.
 func (r *Replica) startChange(a requestedChange) error {
-	m, id := r.members, a.Member.Node()
+	m := r.members
+	id := a.Member.Node()
 	switch {
 	case !r.lead.ready:
 		return NotLeaderError{r.lead.leader}

@@ -140,7 +140,8 @@ func mergePages(responses []wire.Response, maxResults wire.OptInt) (names []stri
 	complete = horizon == "" || endsBeforeHorizon
 
 	more := horizon != "" || len(names) > limit
-	if names = names[:min(len(names), limit)]; more && maxResults.Set && len(names) > 0 {
+	names = names[:min(len(names), limit)]
+	if more && maxResults.Set && len(names) > 0 {
 		next = names[len(names)-1]
 	}
 	return names, next, complete

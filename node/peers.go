@@ -73,7 +73,8 @@ func (r *Replica) isDuplicateAppend(m *raftpb.Message) bool {
 		return false
 	}
 
-	p, now := r.peer(MemberID(m.GetTo()).Node()), sentAppend{r.clock.ticks + 1, m.GetIndex()}
+	p := r.peer(MemberID(m.GetTo()).Node())
+	now := sentAppend{r.clock.ticks + 1, m.GetIndex()}
 	again := p.lastAppend == now
 	p.lastAppend = now
 	return again
@@ -284,7 +285,8 @@ func (r *Replica) peer(id NodeID) *peerState {
 // setMember records a peer's member id. Acknowledgements made under an earlier id no longer bind it.
 func (p *peerState) setMember(id MemberID) {
 	if id > p.member {
-		p.member, p.acked = id, peerAck{}
+		p.member = id
+		p.acked = peerAck{}
 	}
 }
 
@@ -344,7 +346,8 @@ func (r *Replica) noteAck(sender MemberID, m *raftpb.Message) {
 	case vote:
 		p.acked.voted = true
 	case r.lead.leading && r.lead.term == m.GetTerm() && m.GetIndex() > p.acked.last:
-		p.acked.last, p.acked.own = m.GetIndex(), m.GetIndex() >= r.lead.first
+		p.acked.last = m.GetIndex()
+		p.acked.own = m.GetIndex() >= r.lead.first
 	}
 }
 

@@ -111,7 +111,8 @@ func (r *Replica) ping(peer NodeID) {
 
 // pong responds to a ping that was sent at the given time.
 func (r *Replica) pong(to NodeID, sent time.Duration) {
-	kind, f := framePong, clockFrame{
+	kind := framePong
+	f := clockFrame{
 		pong: true, sent: sent, wall: r.env.Clock.Now(), incarnation: r.cfg.Incarnation, startState: r.startState,
 		lowOnDisk: r.space != SpaceOK, drained: r.conditions().Any(leadership.Avoids) || r.nodeStalled(),
 	}
@@ -120,7 +121,9 @@ func (r *Replica) pong(to NodeID, sent time.Duration) {
 	case r.shutdown.requested && r.shardFormat() >= codec.FormatStoppingPongs:
 		kind = frameStoppingPong
 	case t.Source == clocks.Majority && r.shardFormat() >= codec.FormatConfirmedPongs:
-		kind, f.confirmed, f.correction = frameConfirmedPong, true, int64(timeOf(t.Offset+r.elapsed())-f.wall)
+		kind = frameConfirmedPong
+		f.confirmed = true
+		f.correction = int64(timeOf(t.Offset+r.elapsed()) - f.wall)
 	}
 	r.send(to, r.coder.Append(startFrameOf(r.member, kind, 62), &f))
 }
@@ -144,7 +147,8 @@ func (r *Replica) receiveClock(sender MemberID, f clockFrame) {
 	}
 
 	p := r.peer(from)
-	p.responded, p.runningAt = true, r.elapsed()
+	p.responded = true
+	p.runningAt = r.elapsed()
 	if f.stopping {
 		p.runningAt = 0
 	}

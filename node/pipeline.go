@@ -30,7 +30,8 @@ func (p *proposer) depth() int {
 
 // pacedUntil returns the earliest time for the next entry, or 0 if time does not matter.
 func (p *proposer) pacedUntil() time.Duration {
-	n, depth := len(p.inFlight), p.depth()
+	n := len(p.inFlight)
+	depth := p.depth()
 	if n < minPipelineDepth || n >= depth {
 		return 0
 	}

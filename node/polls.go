@@ -114,7 +114,8 @@ func (s *service) stopWaiting(q *receive) {
 	l := s.polls.list(q.queueID)
 	switch at, found := slices.BinarySearchFunc(l.waiting, q, compareArrival); {
 	case found && at == 0: // the common case is O(1)
-		l.waiting[0], l.waiting = nil, l.waiting[1:]
+		l.waiting[0] = nil
+		l.waiting = l.waiting[1:]
 	case found:
 		l.waiting = slices.Delete(l.waiting, at, at+1)
 	}
@@ -146,7 +147,8 @@ func (s *service) anticipate() {
 	}
 
 	var queues []queue.ID
-	expected, bytes := map[queue.ID]int{}, map[queue.ID]int{}
+	expected := map[queue.ID]int{}
+	bytes := map[queue.ID]int{}
 	for i, c := range commands {
 		if id, n := s.machine.Deliverable(c.q.base().req); n > 0 && !c.anticipated && s.polls.lists[id] != nil {
 			if expected[id] == 0 {

@@ -107,7 +107,8 @@ func (s *service) isLarge(raw []byte) bool { return len(raw) > s.cfg.MaxEntryByt
 // mayEnqueue reports whether a command fits within the limit on pending bytes. If not, it rejects the request. Large commands do not
 // count against small ones, so that a backlog of large sends does not fail deletes, releases and light queues.
 func (s *service) mayEnqueue(q *request, raw []byte) bool {
-	ahead, needed := s.proposer.bytes, len(raw)
+	ahead := s.proposer.bytes
+	needed := len(raw)
 	if !s.isLarge(raw) {
 		ahead -= s.proposer.large
 	}
@@ -226,7 +227,9 @@ func (s *service) overtake(rest []pending) (n int) {
 		}
 		if weight := s.weight(&c); weight <= min(spare, s.cfg.MaxEntryBytes/128) {
 			copy(rest[n+1:], rest[n:i])
-			rest[n], spare, n = c, spare-weight, n+1
+			rest[n] = c
+			spare -= weight
+			n++
 		}
 	}
 	return n
@@ -338,7 +341,8 @@ func (s *service) resolveEntry(term uint64, h *store.EntryHeader) []pending {
 	switch {
 	case len(p.inFlight) == 0:
 	case p.inFlight[0].term == term && h != nil && h.Proposer == s.cfg.Node && h.Boot == s.boot:
-		own, now := p.inFlight[0].commands, s.elapsed()
+		own := p.inFlight[0].commands
+		now := s.elapsed()
 		p.latency.sample(now-p.inFlight[0].proposed, now)
 		p.inFlight = slices.Delete(p.inFlight, 0, 1)
 		return own
@@ -374,7 +378,8 @@ func (s *service) proposeAgain(commands []pending) {
 	}
 	for i := range p.inFlight {
 		s.probe(ProbePipelinedEntrySkipped)
-		commands, p.inFlight[i].commands = append(commands, p.inFlight[i].commands...), nil
+		commands = append(commands, p.inFlight[i].commands...)
+		p.inFlight[i].commands = nil
 	}
 	p.seq -= uint64(len(commands))
 

@@ -59,7 +59,8 @@ func (s *service) holdPublish(q *command, result Result, deliveries []queue.Outb
 		h.ticket = window.Charge(q.req.Resource().Key(), bytes)
 		for _, end := range deliveries {
 			n := min(s.extendOutbox(end), uint64(copies))
-			h.owed, h.copies = append(h.owed, s.owe(end, n)), max(h.copies, n)
+			h.owed = append(h.owed, s.owe(end, n))
+			h.copies = max(h.copies, n)
 		}
 	}
 
@@ -73,7 +74,8 @@ func (s *service) extendOutbox(end queue.OutboxPosition) (copies uint64) {
 		p = &outboxProgress{since: s.elapsed(), owed: end.Next}
 		s.publishes.track(queue.TargetShard(end.To), p)
 	}
-	copies, p.end = end.Next-p.end, end.Next
+	copies = end.Next - p.end
+	p.end = end.Next
 	return copies
 }
 
@@ -133,7 +135,9 @@ func (s *service) trackOutboxes() {
 		case p == nil:
 			p = &outboxProgress{first: b.First, since: s.elapsed()}
 		case p.first != b.First:
-			p.first, p.since, p.failed = b.First, s.elapsed(), false
+			p.first = b.First
+			p.since = s.elapsed()
+			p.failed = false
 		case s.isStalled(p) && !s.isTransferring(b.End().To):
 			p.failed = true
 		}

@@ -75,7 +75,10 @@ func (r *Replica) maybeQuiesce() bool {
 }
 
 // wake records raft activity: it ends quiescence and restarts the idle period.
-func (r *Replica) wake() { r.lead.quiesced, r.lead.lastActive = false, r.clock.ticks }
+func (r *Replica) wake() {
+	r.lead.quiesced = false
+	r.lead.lastActive = r.clock.ticks
+}
 
 // tickFollower keeps a follower from campaigning against a quiesced leader. A quiesced follower turns each new pong from the leader's node
 // into a local heartbeat. An awake follower that misses heartbeats wakes the leader with an unsolicited MsgHeartbeatResp.
@@ -93,7 +96,8 @@ func (r *Replica) tickFollower() {
 		r.step(m)
 	case !l.quiesced && r.elapsed()-max(l.since, l.heard) > missedHeartbeatTicks*r.cfg.Tick:
 		r.probe(ProbeQuiescedLeaderNotified)
-		m.Type, m.From, m.To = raftpb.MsgHeartbeatResp.Enum(), m.To, m.From
+		m.Type = raftpb.MsgHeartbeatResp.Enum()
+		m.From, m.To = m.To, m.From
 		r.sendRaft(m)
 	}
 }

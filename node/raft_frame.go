@@ -50,7 +50,8 @@ const minSharedData = 2 << 10
 // encodeRaft appends m to dst, except for the data of a large last entry, which it returns as the tail. Protobuf accepts fields in any
 // order, so head and tail together are an encoding of m.
 func encodeRaft(dst []byte, m *raftpb.Message) (head, tail []byte, err error) {
-	entries, last := m.Entries, len(m.Entries)-1
+	entries := m.Entries
+	last := len(m.Entries) - 1
 	if last < 0 || len(entries[last].Data) < minSharedData {
 		head, err = appendProto(dst, m)
 		return head, nil, err

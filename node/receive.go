@@ -90,14 +90,17 @@ func (s *service) enqueueReceive(q *receive, n, incoming int) int {
 		return 0
 	}
 
-	before, reserve := s.polls.reservedOf(q.queueID), func() reservation { return s.polls.reserve(q.queueID, n) }
-	since, reached := s.elapsed(), min(stored, max(n, s.machine.ExpectedMoves(q.queueID)))
+	before := s.polls.reservedOf(q.queueID)
+	reserve := func() reservation { return s.polls.reserve(q.queueID, n) }
+	since := s.elapsed()
+	reached := min(stored, max(n, s.machine.ExpectedMoves(q.queueID)))
 	s.withRoom(window, q, max(s.expectedBytes(q.queueID, n), n*incoming), reserve, func(room *flow.Ticket) {
 		w := s.withRoom(readWindow, q, reached*readCost, reserve, func(reads *flow.Ticket) {
 			s.enqueue(pending{q: q, raw: raw, reserved: reserve(), tickets: ticketPair{room, reads}})
 		})
 		if w != nil {
-			w.held, w.since = room, since // both waits share one time limit
+			w.held = room
+			w.since = since // both waits share one time limit
 		}
 	})
 	return s.polls.reservedOf(q.queueID) - before

@@ -130,7 +130,9 @@ func (r *Replica) recoveryEntries(rec *Recovery, members Members) ([]*raftpb.Ent
 		&queue.SplitCommand{Shards: uint32(rec.Gives), Migrate: true}, &queue.PutUsersCommand{Users: outrank(rec.Users, tail)},
 		&queue.PutNodesCommand{Nodes: rec.Nodes}, &queue.RecoverCommand{Epoch: rec.Epoch, Empty: rec.Empty, Moved: rec.Moved},
 	}
-	header.Proposer, header.Stamp.Namespace, header.Count = 0, queue.Namespace{}, len(commands)
+	header.Proposer = 0
+	header.Stamp.Namespace = queue.Namespace{}
+	header.Count = len(commands)
 	reconcile := codec.Append(nil, &header)
 	for _, cmd := range commands {
 		reconcile = codec.AppendBytes(reconcile, queue.AppendCommand(nil, cmd))

@@ -64,8 +64,11 @@ func (r *Replica) unusedGeneration() uint64 {
 // reopen opens the replica on its rewritten log. Open calls are kept.
 func (r *Replica) reopen() {
 	r.rejoining = false
-	r.unsaved, r.checkpoints, r.snapshots = nil, checkpointer{}, snapshotTable{}
-	r.checksums, r.committed = checksumTable{}, committedQueue{}
+	r.unsaved = nil
+	r.checkpoints = checkpointer{}
+	r.snapshots = snapshotTable{}
+	r.checksums = checksumTable{}
+	r.committed = committedQueue{}
 	r.changes.toldRemoved = false
 	r.lead.leader = 0 // the new raft node starts without a leader, so it reports no change
 

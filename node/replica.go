@@ -113,7 +113,8 @@ func Open(cfg Config, env Env) (*Replica, error) {
 	if cfg.Fitness == nil {
 		r.cfg.Fitness = fitness.New(fitness.Config{Self: cfg.Node, Tick: cfg.Tick, Elapsed: r.elapsed})
 	}
-	r.configured, r.cfg = r.cfg, r.cfg.Effective()
+	r.configured = r.cfg
+	r.cfg = r.cfg.Effective()
 
 	var nonce [8]byte
 	if _, err := io.ReadFull(env.Random, nonce[:]); err != nil {
@@ -193,7 +194,8 @@ func (r *Replica) openStores() error {
 	if err != nil {
 		return err
 	}
-	r.log, r.lastAtOpen = log, log.Last()
+	r.log = log
+	r.lastAtOpen = log.Last()
 	r.member = cmp.Or(log.Meta().Member, MemberID(r.cfg.Node))
 	if !found {
 		r.createShard()

@@ -57,7 +57,8 @@ func (s *SharedTime) inherit(own queue.Reprieve, now wire.Time) queue.Reprieve {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	own.HeldAt, own.RestartedAt = max(own.HeldAt, s.heldUntil), max(own.RestartedAt, s.restartedAt)
+	own.HeldAt = max(own.HeldAt, s.heldUntil)
+	own.RestartedAt = max(own.RestartedAt, s.restartedAt)
 	if s.heldAt <= now {
 		own.HeldAt = max(own.HeldAt, s.heldAt)
 	} else if own.HeldAt == 0 {
@@ -118,7 +119,8 @@ func (r *Replica) warnOfBlockedHold() {
 
 // remainingHold returns how much longer a reprieve holds expiry, as far as this node knows.
 func (r *Replica) remainingHold(held queue.Reprieve) time.Duration {
-	t, now := r.time.get(), r.elapsed()
+	t := r.time.get()
+	now := r.elapsed()
 	if held.HeldAt == 0 || t.Source == clocks.Unknown {
 		return 0
 	}

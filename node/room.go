@@ -118,7 +118,8 @@ func (r *Replica) later(f func()) func() {
 
 // endRoomWaits ends the waits that have expired or were canceled, and all of them on a non-leader.
 func (s *service) endRoomWaits() {
-	waits, now := s.roomWaits, s.elapsed()
+	waits := s.roomWaits
+	now := s.elapsed()
 	s.roomWaits = nil
 	clear(s.stalledLines)
 
@@ -134,7 +135,8 @@ func (s *service) endRoomWaits() {
 			w.q.base().delayed = w.q.base().delayed || now-w.since > s.cfg.briefWait()
 			if now-w.since >= s.cfg.Tick {
 				s.polls.unreserve(w.reserved)
-				w.reserved, s.stalledLines[w.line] = reservation{}, true
+				w.reserved = reservation{}
+				s.stalledLines[w.line] = true
 			}
 			s.roomWaits = append(s.roomWaits, w)
 		}
@@ -142,7 +144,8 @@ func (s *service) endRoomWaits() {
 }
 
 func (s *service) endRoomWait(w *roomWait) (q operation) {
-	q, w.q = w.q, nil
+	q = w.q
+	w.q = nil
 	w.ticket.Release()
 	w.held.Release()
 	s.polls.unreserve(w.reserved)

@@ -39,7 +39,8 @@ func (r *Replica) followSettings() {
 	}
 
 	if v := r.cfg.Settings.View(); v != r.settings {
-		r.settings, r.cfg = v, r.configured.Effective()
+		r.settings = v
+		r.cfg = r.configured.Effective()
 		r.machine.SetDefaultNamespace(r.cfg.namespace())
 		if r.lead.leading && !r.lead.ready {
 			r.afterApply() // it may have waited only for the settings

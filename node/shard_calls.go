@@ -83,7 +83,8 @@ func (s *service) gather(c *Call, req wire.Request, then func([]wire.Response)) 
 // gatherRest queries the shards in [len(responses), shards). If a response reports that a split has moved queues to further shards, it
 // queries those too.
 func (s *service) gatherRest(c *Call, req wire.Request, responses []wire.Response, shards int, then func([]wire.Response)) {
-	missing, from := shards-len(responses), ShardID(len(responses))
+	missing := shards - len(responses)
+	from := ShardID(len(responses))
 	responses = append(responses, make([]wire.Response, missing)...)
 
 	for shard := from; shard < ShardID(shards); shard++ {
@@ -95,7 +96,8 @@ func (s *service) gatherRest(c *Call, req wire.Request, responses []wire.Respons
 			}
 
 			responses[shard] = res.Response
-			if missing--; missing > 0 {
+			missing--
+			if missing > 0 {
 				return
 			}
 

@@ -28,7 +28,8 @@ func NextShard(name string, first int, shard ShardID) ShardID {
 		return noShard
 	}
 
-	h, base := hashOf(name), uint64(first)
+	h := hashOf(name)
+	base := uint64(first)
 	for base <= uint64(shard) {
 		base *= 2
 	}
@@ -69,7 +70,8 @@ func ParentOf(shard ShardID, first int) ShardID {
 // descendsFrom reports whether one or more splits lead from ancestor to shard.
 func descendsFrom(shard, ancestor ShardID, first int) bool {
 	for int(shard) >= first {
-		if shard = ParentOf(shard, first); shard == ancestor {
+		shard = ParentOf(shard, first)
+		if shard == ancestor {
 			return true
 		}
 	}

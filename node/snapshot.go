@@ -80,7 +80,8 @@ func (r *Replica) storePart(part snapshot.Part) error {
 		if err := r.env.Disk.State.Apply(part.Batch); err != nil {
 			r.fail(fmt.Errorf("write a snapshot: %w", err))
 		}
-		in.stored, in.unflushed = part.Head, in.unflushed+part.Batch.Size()
+		in.stored = part.Head
+		in.unflushed += part.Batch.Size()
 		r.acknowledgeStored(in)
 		return nil
 	}
@@ -110,7 +111,8 @@ func (r *Replica) acknowledgeStored(in *incomingSnapshot) {
 		if in.flushing {
 			return
 		}
-		in.flushing, in.unflushed = true, 0
+		in.flushing = true
+		in.unflushed = 0
 		r.syncState(&disk.Batch{}, func() {
 			in.flushing = false
 			if in == r.snapshots.incoming {
@@ -183,7 +185,8 @@ func (r *Replica) beginIncoming(from NodeID, first snapshot.Chunk) bool {
 // persistSnapshot restarts the log after a received snapshot, atomically with the hard state and entries in m, and then installs the
 // snapshot. The snapshot's keys must already be durable.
 func (r *Replica) persistSnapshot(b *disk.Batch, m *raftpb.Message) {
-	meta, in := m.GetSnapshot().GetMetadata(), r.snapshots.incoming
+	meta := m.GetSnapshot().GetMetadata()
+	in := r.snapshots.incoming
 	if in == nil || !in.durable || in.Index != meta.GetIndex() || in.Term != meta.GetTerm() {
 		panic(fmt.Sprintf("raft wants snapshot %d, which is not on the disk", meta.GetIndex()))
 	}
@@ -194,7 +197,8 @@ func (r *Replica) persistSnapshot(b *disk.Batch, m *raftpb.Message) {
 		r.log.Append(b, m.Entries)
 	}
 
-	entries, responses := m.Entries, m.Responses
+	entries := m.Entries
+	responses := m.Responses
 	r.writeLog(b, func() {
 		r.log.Restarted(in.generation, meta)
 		if len(entries) > 0 {
@@ -217,7 +221,8 @@ func (r *Replica) install(generation uint64, meta *raftpb.SnapshotMetadata) {
 		r.env.Host.Logf(r.cfg.Shard, "installed the snapshot from node %d", in.from)
 	}
 
-	r.snapshots.incoming, r.snapshots.waitLogged = nil, false
+	r.snapshots.incoming = nil
+	r.snapshots.waitLogged = false
 	r.state = store.NewState(r.env.Disk.State, r.cfg.Shard, generation)
 
 	got, err := r.state.LoadApplied(r.cfg.Format)

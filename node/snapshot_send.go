@@ -47,7 +47,8 @@ func (r *Replica) makeSnapshot() (*raftpb.Snapshot, error) {
 	}
 
 	s.dropPrepared()
-	id, bytes := snapshot.ID{Index: r.applied.Index, Term: r.applied.Term}, r.stateBytes()
+	id := snapshot.ID{Index: r.applied.Index, Term: r.applied.Term}
+	bytes := r.stateBytes()
 	s.prepared = &outgoingSnapshot{
 		id: id, format: r.applied.Format, view: r.env.Disk.State.Snapshot(), bytes: bytes, diskBytes: min(bytes, r.diskBytes(r.state.Bounds())),
 	}
@@ -63,7 +64,8 @@ func (s *snapshotTable) dropPrepared() {
 
 // sendSnapshot starts to send the prepared snapshot to the peer that raft has chosen. A diverged leader leaves that to its successor.
 func (r *Replica) sendSnapshot(m *raftpb.Message) {
-	s, to := &r.snapshots, MemberID(m.GetTo())
+	s := &r.snapshots
+	to := MemberID(m.GetTo())
 	o := s.prepared
 	if o == nil || o.id.Index != m.GetSnapshot().GetMetadata().GetIndex() || r.checksums.diverged {
 		r.raft.ReportSnapshot(m.GetTo(), raft.SnapshotFailure)
@@ -85,16 +87,19 @@ func (r *Replica) sendSnapshot(m *raftpb.Message) {
 		r.releaseOutgoing(old)
 	}
 	prefix, end := r.state.Bounds()
-	o.to, o.Sender = to, snapshot.NewSender(snapshot.Config{
+	o.to = to
+	o.Sender = snapshot.NewSender(snapshot.Config{
 		ID: o.id, Source: o.view, Prefix: prefix, End: end, Trailer: message,
 		ChunkBytes: r.cfg.SnapshotChunkBytes, Tick: r.cfg.Tick, Throttle: r.cfg.Throttle, MaxWindow: r.cfg.Budget.snapshotWindow,
 		Send: func(c snapshot.Chunk) { r.sendChunk(o, c) }, Background: r.chunkReader(o),
 	}, r.elapsed())
 	r.cfg.Budget.addSnapshots(1)
-	s.prepared, s.outgoing = nil, append(s.outgoing, o)
+	s.prepared = nil
+	s.outgoing = append(s.outgoing, o)
 
 	p := r.peer(to.Node())
-	p.has, r.catchUps[to.Node()] = o.id.Index, &catchUp{began: r.elapsed(), snapshot: true, incarnation: p.incarnation}
+	p.has = o.id.Index
+	r.catchUps[to.Node()] = &catchUp{began: r.elapsed(), snapshot: true, incarnation: p.incarnation}
 	r.measureCatchUp(to.Node())
 
 	r.continueSnapshots()

@@ -204,10 +204,12 @@ func (s *service) takeSplitStep() {
 		t.targetFormat = 0
 		n, name := s.machine.PendingMigrations()
 		if name != "" {
-			t.after, t.progress = "", copyProgress{}
+			t.after = ""
+			t.progress = copyProgress{}
 			s.submitSplitStep(&queue.CopyCommand{QueueName: name})
 		} else if n == 0 {
-			t.next, t.progress = 0, copyProgress{}
+			t.next = 0
+			t.progress = copyProgress{}
 		}
 	case part.IsPrecopy() && s.nodeWithoutSpace() != 0: // the disks would have to hold both copies
 	case part.IsPrecopy() && s.targetMayBeOlder():
@@ -233,7 +235,8 @@ func (s *service) nextChunk() (part *queue.IngestCommand, to uint32) {
 
 // copyStalled reports whether writes outpace the copy, so that delaying the cutover would not shorten it.
 func (s *service) copyStalled() bool {
-	t, lag := &s.splits, s.machine.CopyLag(s.splits.after)
+	t := &s.splits
+	lag := s.machine.CopyLag(s.splits.after)
 	if lag < t.minLag || lag == math.MaxUint64 {
 		t.minLag, t.minLagAt = lag, s.elapsed()
 	}
@@ -254,7 +257,8 @@ func (s *service) submitSplitStep(cmd wire.Request) {
 // sendPart sends a chunk of the moving queue to the new shard. Chunks before the cutover share the rate limit of snapshots, to protect the
 // clients of both shards.
 func (s *service) sendPart(part *queue.IngestCommand, to ShardID) {
-	t, due := &s.splits, s.elapsed()
+	t := &s.splits
+	due := s.elapsed()
 	if part.IsPrecopy() && s.cfg.Throttle != nil {
 		due += s.cfg.Throttle(s.cfg.SnapshotChunkBytes)
 	}
@@ -267,7 +271,8 @@ func (s *service) sendPart(part *queue.IngestCommand, to ShardID) {
 			s.probe(ProbeCutoverSubmitted)
 			s.submitSplitStep(&queue.CutoverCommand{Barrier: has.Barrier, Number: part.Number})
 		case ok && has.After != t.after:
-			t.after, t.next = has.After, due
+			t.after = has.After
+			t.next = due
 			s.noteChunk(part)
 		default:
 			t.next = s.elapsed() + s.cfg.Tick
@@ -278,12 +283,14 @@ func (s *service) sendPart(part *queue.IngestCommand, to ShardID) {
 // sendChanges keeps a complete copy up to date, once per tick, so that each step reads only the changes since the previous one. Such a
 // copy has no backlog, and therefore does not throttle sends.
 func (s *service) sendChanges(part *queue.IngestCommand, to ShardID) {
-	t, due := &s.splits, s.elapsed()+s.cfg.Tick
+	t := &s.splits
+	due := s.elapsed() + s.cfg.Tick
 	if size, _ := part.Size(s.cfg.SnapshotChunkBytes); s.cfg.Throttle != nil {
 		due += s.cfg.Throttle(size)
 	}
 
-	t.next, part.Last = s.elapsed()+s.cfg.CallTimeout, false // the last chunk would complete the migration
+	t.next = s.elapsed() + s.cfg.CallTimeout
+	part.Last = false // the last chunk would complete the migration
 	s.callShard(&t.calls, to, part, func(res Result) {
 		if has, ok := res.Response.(*queue.IngestResponse); ok {
 			t.after = has.After

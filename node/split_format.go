@@ -14,12 +14,15 @@ func (s *service) targetMayBeOlder() bool { return s.splits.targetFormat < s.app
 
 // checkTargetFormat asks this node's replica of the new shard whether that has this shard's format.
 func (s *service) checkTargetFormat(to ShardID) {
-	t, format := &s.splits, s.applied.Format
+	t := &s.splits
+	format := s.applied.Format
 	t.next = s.elapsed() + s.cfg.CallTimeout
 	s.callShard(&t.calls, to, &queue.RequireFormatCommand{Format: format}, func(res Result) {
 		t.next = s.elapsed() + s.cfg.Tick
 		if res.Err == nil {
-			t.targetFormat, t.minLagAt, t.next = format, s.elapsed(), 0
+			t.targetFormat = format
+			t.minLagAt = s.elapsed()
+			t.next = 0
 			s.continueSplit()
 		}
 	})

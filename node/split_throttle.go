@@ -33,13 +33,17 @@ func (s *service) noteChunk(part *queue.IngestCommand) {
 	}
 
 	size, share := part.Size(s.cfg.SnapshotChunkBytes)
-	p.bytes, p.lastAt, p.credit = p.bytes+uint64(size), s.elapsed(), min(p.credit+share*creditPerChunk, maxCredit)
+	p.bytes += uint64(size)
+	p.lastAt = s.elapsed()
+	p.credit = min(p.credit+share*creditPerChunk, maxCredit)
 	s.retryDiverted()
 }
 
 // throttle delays or rejects a send that would outpace the copy of its queue, and reports whether it did.
 func (s *service) throttle(q *command) bool {
-	p, now, timeout := &s.splits.progress, s.elapsed(), s.cfg.CallTimeout
+	p := &s.splits.progress
+	now := s.elapsed()
+	timeout := s.cfg.CallTimeout
 	switch {
 	case p.number == 0 || q.req.Resource().Key() != s.machine.Copying() || now-p.firstAt < timeout || now-p.lastAt > timeout/4:
 		return false

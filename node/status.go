@@ -97,8 +97,11 @@ func (r *Replica) Status() Status {
 	s := r.BasicStatus()
 
 	t := r.time.get()
-	s.MinorityTime, s.HoldAwaitsUpgrade = t.Source == clocks.Minority, r.lead.awaitsHold
-	s.Skew, s.ClockDispute, s.ExpiryHold = t.Skew, r.clockDispute(), r.remainingHold(r.machine.Reprieve())
+	s.MinorityTime = t.Source == clocks.Minority
+	s.HoldAwaitsUpgrade = r.lead.awaitsHold
+	s.Skew = t.Skew
+	s.ClockDispute = r.clockDispute()
+	s.ExpiryHold = r.remainingHold(r.machine.Reprieve())
 	if t.Source != clocks.Unknown {
 		s.TimeAhead = max(0, durationOf(s.Time)-t.Offset-r.elapsed())
 		if r.lead.leading { // an idle shard's time is that of its next entry

@@ -35,7 +35,8 @@ func (r *Replica) runClock() {
 
 // tickAt returns the time of the next tick. Idle replicas all skip the same ticks, so they stay aligned.
 func (r *Replica) tickAt() time.Duration {
-	at, pause := r.clock.nextTick, idleTickInterval*r.cfg.Tick
+	at := r.clock.nextTick
+	pause := idleTickInterval * r.cfg.Tick
 	if r.canSkipTicks() {
 		at += (pause - at%pause) % pause
 	}
@@ -49,7 +50,8 @@ func (r *Replica) onTick() {
 	}
 	if r.canSkipTicks() { // an idle replica frees its write buffers
 		r.state.ReleaseBuffer()
-		r.appending, r.service.encodeBuf = disk.Batch{}, nil
+		r.appending = disk.Batch{}
+		r.service.encodeBuf = nil
 	}
 	r.keepClocksFresh()
 	r.pingOtherNodes()

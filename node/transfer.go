@@ -72,8 +72,10 @@ func (s *service) reserveTransfer(to uint32, h *transfer, bytes int) bool {
 		return true
 	}
 
-	window, key := s.cfg.Flow.TransferWindow(ShardID(queue.TargetShard(to))), fmt.Sprint(s.cfg.Shard, " to ", to)
-	if h.ticket = s.tryPool(hook.FullWindow, window, key, bytes); h.ticket != nil {
+	window := s.cfg.Flow.TransferWindow(ShardID(queue.TargetShard(to)))
+	key := fmt.Sprint(s.cfg.Shard, " to ", to)
+	h.ticket = s.tryPool(hook.FullWindow, window, key, bytes)
+	if h.ticket != nil {
 		return true
 	}
 

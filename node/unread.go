@@ -22,7 +22,8 @@ func (s *service) readWindow(id queue.ID) (window *flow.Pool, cost int) {
 	if s.cfg.Flow == nil || s.background.disk == nil {
 		return nil, 0
 	}
-	if cost = s.machine.ReadCost(id, s.now()); cost == 0 {
+	cost = s.machine.ReadCost(id, s.now())
+	if cost == 0 {
 		return nil, 0
 	}
 	return s.cfg.Flow.ReadWindow(), cost
@@ -51,7 +52,8 @@ func (s *service) complete(c pending, res queue.Result, at Position) {
 		return
 	}
 
-	b, q := &s.unread, c.q
+	b := &s.unread
+	q := c.q
 	if b.snapshot == nil {
 		b.snapshot = s.env.Disk.State.Snapshot()
 	}
