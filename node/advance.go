@@ -60,12 +60,15 @@ func (r *Replica) Advance() {
 	for r.failed == nil {
 		worked := r.service.propose()
 		worked = r.service.startConfirmation() || worked
-		r.service.commitNoticed()
+		r.service.commitNoticed() // before the Ready, which hands over what this commits
 		worked = r.handleReady() || worked
 		worked = r.applyCommitted() || worked
-		if r.yieldIfBehind(before) {
+
+		r.yielded = r.shouldYield(before)
+		if r.yielded {
 			break
 		}
+
 		worked = r.takeCompletions() || worked
 		if !worked {
 			break
@@ -88,18 +91,26 @@ func (r *Replica) Advance() {
 // applyBatchBytes limits the entries that raft hands over to be applied at once, to a few milliseconds of work.
 func (r *Replica) applyBatchBytes() uint64 { return uint64(max(r.cfg.MaxEntryBytes/16, 2<<10)) }
 
-// yieldIfBehind reports whether the Advance must end, because this follower has applied a batch since the given index and has more. It
+// shouldYield reports whether the Advance must end, because this follower has applied a batch since the given index and has more. It
 // forwards calls between the batches. Its log writes complete only after the last one, so it accepts no more than it can apply.
-// A forked replica finishes first, because it is about to be saved.
-func (r *Replica) yieldIfBehind(before uint64) bool {
-	r.yielded = !r.lead.leading && r.lead.leader != 0 && r.applied.Index > before && !r.rejoining && r.mayGetNextBatch() &&
-		!r.checksums.forked && r.applied.Index < max(r.raft.BasicStatus().HardState.GetCommit(), r.service.lastNoticed())
-	return r.yielded
+func (r *Replica) shouldYield(before uint64) bool {
+	switch {
+	case r.lead.leading || r.lead.leader == 0: // it has no leader to forward calls to
+		return false
+	case r.applied.Index <= before: // it has not applied a batch yet
+		return false
+	case r.rejoining || !r.mayGetNextBatch(): // this Advance would apply nothing more anyway
+		return false
+	case r.checksums.forked: // it is about to be saved, and must finish first
+		return false
+	}
+	return r.applied.Index < max(r.raft.BasicStatus().HardState.GetCommit(), r.service.lastNoticed())
 }
 
 // mayGetNextBatch reports whether raft may hand over more entries in this Advance. It withholds those whose log write has yet to complete.
 func (r *Replica) mayGetNextBatch() bool { return len(r.completions) > 0 || r.raft.HasReady() }
 
+// takeEvents handles the recorded events. Cancellations follow submissions, because only an open call can be canceled.
 func (r *Replica) takeEvents() {
 	if !r.yielded {
 		r.takeCompletions()
@@ -131,6 +142,7 @@ func (r *Replica) takeEvents() {
 	r.canceled = r.canceled[:0]
 }
 
+// takeCompletions runs the callbacks of finished disk operations and waits, and reports whether it ran any.
 func (r *Replica) takeCompletions() bool {
 	if len(r.completions) == 0 || r.lagsBehindDisk() {
 		return false

@@ -49,9 +49,7 @@ func (r *Replica) afterApply() {
 		return
 	}
 
-	// A single-node server that was restarted with another namespace adopts it before it serves any request.
-	if !r.lead.ready && r.lead.leading && r.applied.Term == r.lead.term && !r.mayLeadAbandonedCopy() && !r.awaitsSettings() &&
-		!r.upgradeBeforeServing() && !r.changeNamespace() {
+	if !r.lead.ready && r.prepareToServe() {
 		r.lead.ready = true
 		r.service.becomeReady()
 	}
@@ -70,6 +68,26 @@ func (r *Replica) afterApply() {
 	}
 
 	r.service.sendHeldResponses()
+}
+
+// prepareToServe reports whether a new leader may start to serve requests. If an entry must precede them, it proposes that entry, and
+// afterApply calls it again once the entry is applied.
+func (r *Replica) prepareToServe() bool {
+	switch {
+	case !r.lead.leading:
+		return false
+	case r.applied.Term != r.lead.term: // the state may lack writes that earlier leaders acknowledged
+		return false
+	case r.mayLeadAbandonedCopy(): // the shard may have been recovered on another node
+		return false
+	case r.awaitsSettings(): // it might authorize and admit requests by outdated settings
+		return false
+	case r.upgradeBeforeServing():
+		return false
+	}
+
+	// A single-node server that was restarted with another namespace adopts it before it serves any request.
+	return !r.changeNamespace()
 }
 
 // saveIfFull calls saveState if the write buffer is full. It returns false if the replica has failed as a result.

@@ -77,10 +77,15 @@ func (r *Replica) trackMembers() {
 // holdsAck reports whether a message acknowledges entries of a throttled replay, and if so, keeps it for continueReplays.
 func (r *Replica) holdsAck(from NodeID, m *raftpb.Message) bool {
 	c := r.catchUps[from]
-	if c == nil || r.cfg.Throttle == nil || m.GetType() != raftpb.MsgAppResp || m.GetReject() || m.GetTerm() != r.lead.term ||
-		r.appliedAfter(m.GetIndex()).Bytes <= uint64(r.cfg.CheckpointBytes)/4 {
+	switch {
+	case c == nil || r.cfg.Throttle == nil: // the member is not throttled
+		return false
+	case m.GetType() != raftpb.MsgAppResp || m.GetReject() || m.GetTerm() != r.lead.term: // it acknowledges nothing to this leader
+		return false
+	case r.appliedAfter(m.GetIndex()).Bytes <= uint64(r.cfg.CheckpointBytes)/4: // the member has nearly caught up
 		return false
 	}
+
 	c.throttle.Hold(m)
 	return true
 }

@@ -73,8 +73,12 @@ func (r *Replica) compareChecksum() {
 	t.settled = r.applied.Index
 
 	own, ok := r.checksumAt(index)
-	isCompared := own == t.sent && t.rounds >= checksumRounds && len(t.others) == 0
-	if !ok || t.diverged || r.isOutside() || r.clock.ticks < t.dueAt || isCompared {
+	switch {
+	case !ok || t.diverged || r.isOutside(): // there is nothing to compare, or no use in it
+		return
+	case r.clock.ticks < t.dueAt:
+		return
+	case own == t.sent && t.rounds >= checksumRounds && len(t.others) == 0: // an idle shard stops once no voter has objected
 		return
 	}
 
@@ -95,13 +99,16 @@ func (r *Replica) compareChecksum() {
 
 func (r *Replica) receiveChecksumFrame(from NodeID, kind frameKind, body []byte) error {
 	var f checksumFrame
-	err := codec.Read(body, &f)
-	if err == nil && kind == frameChecksum {
+	if err := codec.Read(body, &f); err != nil {
+		return err
+	}
+
+	if kind == frameChecksum {
 		r.receiveChecksum(from, f)
-	} else if err == nil {
+	} else {
 		r.receiveOtherChecksum(from, f)
 	}
-	return err
+	return nil
 }
 
 // receiveChecksum responds to a peer whose checksum differs.
@@ -114,7 +121,12 @@ func (r *Replica) receiveChecksum(from NodeID, f checksumFrame) {
 // receiveOtherChecksum records a voter's differing checksum, and marks this replica as diverged if a quorum agrees on it.
 func (r *Replica) receiveOtherChecksum(from NodeID, f checksumFrame) {
 	t := &r.checksums
-	if t.diverged || f.index != t.sent.index || f.index < t.replaced || f.sum == t.sent.sum || !r.members.IsVoter(from) {
+	switch {
+	case t.diverged:
+		return
+	case f.index != t.sent.index || f.index < t.replaced: // it responds to an earlier comparison, or concerns a state that is gone
+		return
+	case f.sum == t.sent.sum || !r.members.IsVoter(from):
 		return
 	}
 

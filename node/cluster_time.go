@@ -157,7 +157,11 @@ func (r *Replica) pingOtherNodes() {
 
 	r.time.nextPing = now - now%interval + interval
 	for _, p := range r.otherNodes() {
-		if at := r.env.Clocks.Clock(p).at; !(votes && r.members.IsVoter(p)) && (at == 0 || now-at > 2*interval) {
+		at := r.env.Clocks.Clock(p).at
+		if votes && r.members.IsVoter(p) { // keepClocksFresh pings the fellow voters
+			continue
+		}
+		if at == 0 || now-at > 2*interval {
 			r.ping(p)
 		}
 	}
@@ -174,7 +178,10 @@ func (r *Replica) warnOfDispute() {
 
 // clockDispute returns the disagreement between clocks that keeps this voter from serving a shard without another leader, or 0.
 func (r *Replica) clockDispute() time.Duration {
-	if hasOtherLeader := r.lead.leader != 0 && !r.lead.leading; hasOtherLeader || !r.members.IsVoter(r.cfg.Node) {
+	if r.lead.leader != 0 && !r.lead.leading {
+		return 0
+	}
+	if !r.members.IsVoter(r.cfg.Node) {
 		return 0
 	}
 	return r.time.get().Dispute

@@ -27,11 +27,12 @@ func (r *Replica) countExpired(isOwn bool) {
 // logExpired logs the messages that have expired since the previous line. It is called at every tick, and when the replica closes.
 func (r *Replica) logExpired(closing bool) {
 	e := r.expired
-	log := r.env.Host.Logf
-	if isDue := closing || r.elapsed() >= e.next; e.messages == 0 || !isDue {
+	isDue := closing || r.elapsed() >= e.next
+	if e.messages == 0 || !isDue {
 		return
 	}
 
+	log := r.env.Host.Logf
 	if e.messages >= massExpiry {
 		log = r.env.Host.Warnf
 	}

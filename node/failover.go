@@ -57,8 +57,12 @@ const tieTicks = 2
 // winsTie reports whether m is the pre-vote of a rival that campaigns at the same time, with the same log, and has the later turn. If both
 // granted each other's pre-vote, each would then vote for itself, and the split vote would cost another election timeout.
 func (r *Replica) winsTie(m *raftpb.Message) bool {
-	if m.GetType() != raftpb.MsgPreVote || r.raft.BasicStatus().RaftState != raft.StatePreCandidate ||
-		r.clock.ticks > r.lead.campaignedAt+tieTicks || m.GetTerm() != r.lead.term+1 || m.GetIndex() != r.log.Last() {
+	switch {
+	case m.GetType() != raftpb.MsgPreVote || r.raft.BasicStatus().RaftState != raft.StatePreCandidate:
+		return false
+	case r.clock.ticks > r.lead.campaignedAt+tieTicks || m.GetTerm() != r.lead.term+1: // the two campaigns are not simultaneous
+		return false
+	case m.GetIndex() != r.log.Last(): // the logs differ, which decides the election
 		return false
 	}
 

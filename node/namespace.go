@@ -102,8 +102,16 @@ func (r *Replica) askParent() {
 // changeNamespace proposes this node's namespace if all members are configured with it and the shard has another one. It reports whether it
 // did.
 func (r *Replica) changeNamespace() bool {
-	if !r.lead.leading || r.applied.Term != r.lead.term || r.applied.Format < codec.FormatNamespace || !r.namespaceDiffers() ||
-		r.awaitsSettings() || r.changeInProgress() || r.dissenter() != 0 || !r.service.claimTurn() {
+	switch {
+	case !r.lead.leading || r.applied.Term != r.lead.term: // only a leader with an up-to-date state may decide
+		return false
+	case r.applied.Format < codec.FormatNamespace || !r.namespaceDiffers(): // there is nothing to change
+		return false
+	case r.awaitsSettings(): // the cluster's settings may still replace this node's namespace
+		return false
+	case r.changeInProgress() || r.dissenter() != 0: // not all members are known to agree
+		return false
+	case !r.service.claimTurn():
 		return false
 	}
 

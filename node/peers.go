@@ -331,10 +331,12 @@ func (r *Replica) hasMet(id NodeID) bool { return id == r.cfg.Node || r.peer(id)
 
 // noteAck records the vote or entries that a response acknowledges.
 func (r *Replica) noteAck(sender MemberID, m *raftpb.Message) {
-	vote, entries := m.GetType() == raftpb.MsgVoteResp, m.GetType() == raftpb.MsgAppResp
 	p := r.peer(sender.Node())
 	p.setMember(sender)
-	if isAck := vote || entries; !isAck || m.GetTerm() < p.acked.term {
+	if m.GetType() != raftpb.MsgVoteResp && m.GetType() != raftpb.MsgAppResp {
+		return
+	}
+	if m.GetTerm() < p.acked.term {
 		return
 	}
 
@@ -343,7 +345,7 @@ func (r *Replica) noteAck(sender MemberID, m *raftpb.Message) {
 	}
 	switch {
 	case m.GetReject():
-	case vote:
+	case m.GetType() == raftpb.MsgVoteResp:
 		p.acked.voted = true
 	case r.lead.leading && r.lead.term == m.GetTerm() && m.GetIndex() > p.acked.last:
 		p.acked.last = m.GetIndex()

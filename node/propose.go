@@ -164,6 +164,8 @@ func (s *service) takeWaiting() (all []operation) {
 // propose batches waiting commands into at most one entry. It reports whether it made progress, in which case it should be called again.
 func (s *service) propose() bool {
 	p := &s.proposer
+
+	// The waiting commands are updated even if no entry can be proposed now.
 	s.dropWaiting(func(c pending) bool { return c.q.base().canceled }, s.decline) // not proposed yet, so safe to drop
 	s.dropEarlyFreeze()
 	s.recheckWaitLists()
@@ -176,6 +178,7 @@ func (s *service) propose() bool {
 		return false
 	}
 
+	// A format upgrade or a namespace change that found the pipeline full goes first; see claimTurn.
 	if p.yields {
 		s.upgradeFormat()
 		s.changeNamespace()
@@ -183,28 +186,13 @@ func (s *service) propose() bool {
 		return true
 	}
 
-	// A denial is confirmed like a read, because a deposed leader may have authorized against stale state.
-	if s.dropWaiting(func(c pending) bool { return s.authorize(c.q.base()) != nil }, s.confirm) {
-		return true // their reservations are now free for other receives
-	}
-	if s.dropWaiting(func(c pending) bool { return s.retryResponse(c.q.base()) != nil }, s.finishRetry) {
-		return true
-	}
-	if s.postponeDoubtfulDeliveries() {
+	// A dropped command frees its reservations, so start again: other receives may now be servable.
+	if s.screenWaiting() {
 		return true
 	}
 
-	s.anticipate()
-	n, size := 0, 0
-	for n < len(p.waiting) && (n == 0 || size+s.weight(&p.waiting[n]) <= s.cfg.MaxEntryBytes) {
-		size += s.weight(&p.waiting[n])
-		n++
-	}
-	n += s.overtake(p.waiting[n:])
-	n = admissiblePrefix(p.waiting[:n])
-	n = proposablePrefix(p.inFlight, p.waiting[:n])
-	n = s.env.Hooks.Limit(hook.ShortEntry, n)
-
+	s.anticipate() // adds receives, which should share the entry
+	n := s.chooseBatch()
 	if n == 0 || !s.proposeEntry(s.applied.Format, queue.Namespace{}, p.waiting[:n:n]) {
 		s.traceUnproposed()
 		return false
@@ -215,6 +203,45 @@ func (s *service) propose() bool {
 		s.enqueueTick()
 	}
 	return true
+}
+
+// screenWaiting removes waiting commands that must not enter the log, and reports whether there were any. It runs right before the
+// proposal, because entries that were applied while a command waited may have revoked its access, or stored the send that it retries.
+func (s *service) screenWaiting() bool {
+	// A denial is confirmed like a read, because a deposed leader may have authorized against stale state.
+	isDenied := func(c pending) bool { return s.authorize(c.q.base()) != nil }
+	if s.dropWaiting(isDenied, s.confirm) {
+		return true
+	}
+
+	isAppliedRetry := func(c pending) bool { return s.retryResponse(c.q.base()) != nil }
+	if s.dropWaiting(isAppliedRetry, s.finishRetry) {
+		return true
+	}
+
+	return s.postponeDoubtfulDeliveries()
+}
+
+// chooseBatch moves the commands for the next entry to the front of the waiting ones, and returns their number, which may be 0.
+//
+// For example, with a MaxEntryBytes of 1 MiB, two sends of 600 KiB and a delete are waiting. The entry gets the first send, and the delete,
+// which overtakes the second send.
+func (s *service) chooseBatch() int {
+	p := &s.proposer
+
+	// Take commands in order while they fit. The first one is taken whatever its size.
+	n := 0
+	size := 0
+	for n < len(p.waiting) && (n == 0 || size+s.weight(&p.waiting[n]) <= s.cfg.MaxEntryBytes) {
+		size += s.weight(&p.waiting[n])
+		n++
+	}
+	n += s.overtake(p.waiting[n:])
+
+	// End the batch before a command that the leader can check only once an earlier one is applied.
+	n = admissiblePrefix(p.waiting[:n])
+	n = proposablePrefix(p.inFlight, p.waiting[:n])
+	return s.env.Hooks.Limit(hook.ShortEntry, n)
 }
 
 // overtake moves small commands to the front of those that did not fit in an entry, and returns their number. They may enlarge the entry by

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -44,14 +43,28 @@ func (r *Replica) canSkipTicks() bool {
 // canQuiesce reports whether the leader may quiesce the shard: no upgrade, leadership transfer or membership change is outstanding, every
 // voter is healthy and has the whole log, and the leader has applied it.
 func (r *Replica) canQuiesce() bool {
-	if !r.lead.ready || r.applied.Format < codec.FormatQuiescence || r.applied.Format < r.cfg.Format || r.namespaceDiffers() ||
-		r.preferred() != r.cfg.Node || r.conditions().Any(leadership.Avoids) || r.changeInProgress() || len(r.members.Learners) > 0 {
+	switch {
+	case !r.lead.ready || r.applied.Format < codec.FormatQuiescence:
+		return false
+	case r.applied.Format < r.cfg.Format || r.namespaceDiffers(): // both changes need the announcements in heartbeat responses
+		return false
+	case r.preferred() != r.cfg.Node || r.conditions().Any(leadership.Avoids): // another voter should take over
+		return false
+	case r.changeInProgress() || len(r.members.Learners) > 0: // the membership is changing
+		return false
+	case r.applied.Index != r.log.Last():
 		return false
 	}
-	return r.applied.Index == r.log.Last() && !slices.ContainsFunc(r.members.Voters, func(p NodeID) bool {
-		isUnhealthyPeer := p != r.cfg.Node && !r.isHealthy(p)
-		return isUnhealthyPeer || r.progressOf(r.members.ID(p)).Match != r.log.Last()
-	})
+
+	for _, p := range r.members.Voters {
+		if p != r.cfg.Node && !r.isHealthy(p) {
+			return false
+		}
+		if r.progressOf(r.members.ID(p)).Match != r.log.Last() {
+			return false
+		}
+	}
+	return true
 }
 
 // isHealthy reports whether a peer has responded to a ping within an election timeout, and is not avoiding leadership.

@@ -56,7 +56,7 @@ type Replica struct {
 	frames      []inFrame
 	exited      []NodeID
 	completions []func()
-	yielded     bool // see yieldIfBehind
+	yielded     bool // see shouldYield
 
 	lead         leaderView
 	succession   leadership.Transfers // only leader.go changes it
@@ -163,9 +163,8 @@ func (r *Replica) openMember() error {
 }
 
 func (c Config) validate() error {
-	isUnlisted := !c.Join && !slices.Contains(c.Peers, c.Node)
 	switch {
-	case c.Node == 0 || isUnlisted:
+	case c.Node == 0, !c.Join && !slices.Contains(c.Peers, c.Node):
 		return fmt.Errorf("node %d is not in the peer list %v", c.Node, c.Peers)
 	case c.Incarnation == 0:
 		return errors.New("Config.Incarnation must not be 0")
@@ -177,8 +176,7 @@ func (c Config) validate() error {
 		return fmt.Errorf("Config.Shards is %d; it must be at least 1", c.Shards)
 	case c.Tick <= 0 || c.ElectionTicks < 2 || c.CallTimeout <= 0 || c.MaxSkew <= 0:
 		return errors.New("Config.Tick, CallTimeout and MaxSkew must be positive, and ElectionTicks at least 2")
-	case c.LogCacheBytes < 0 || c.MaxEntryBytes <= 0 || c.MaxPendingBytes <= 0 || c.CheckpointBytes <= 0 || c.SnapshotChunkBytes <= 0 ||
-		c.StateBatchKeys <= 0:
+	case c.LogCacheBytes < 0 || min(c.MaxEntryBytes, c.MaxPendingBytes, c.CheckpointBytes, c.SnapshotChunkBytes, c.StateBatchKeys) <= 0:
 		return errors.New("the byte and key limits in Config must be positive")
 	case c.Flow != nil && c.Post == nil:
 		return errors.New("Config.Flow requires Config.Post")

@@ -141,8 +141,10 @@ func (r *Replica) replaces(from NodeID, id snapshot.ID, in *incomingSnapshot) bo
 // again.
 func (r *Replica) dropObsoleteSnapshot() {
 	in := r.snapshots.incoming
-	isBeingSynced := in != nil && in.syncing && !in.durable
-	if in == nil || r.log.Restarting() || isBeingSynced {
+	if in == nil || r.log.Restarting() { // there is none, or it is being installed
+		return
+	}
+	if in.syncing && !in.durable { // raft has yet to see it
 		return
 	}
 

@@ -45,7 +45,11 @@ func (s *service) throttle(q *command) bool {
 	now := s.elapsed()
 	timeout := s.cfg.CallTimeout
 	switch {
-	case p.number == 0 || q.req.Resource().Key() != s.machine.Copying() || now-p.firstAt < timeout || now-p.lastAt > timeout/4:
+	case p.number == 0 || q.req.Resource().Key() != s.machine.Copying(): // the queue is not being copied
+		return false
+	case now-p.firstAt < timeout: // the copy may still end by itself
+		return false
+	case now-p.lastAt > timeout/4: // the copy is stalled
 		return false
 	case p.credit > 0:
 		p.credit -= queue.ChunkShare(q.req, len(q.raw), s.cfg.SnapshotChunkBytes)

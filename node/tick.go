@@ -43,7 +43,10 @@ func (r *Replica) tickAt() time.Duration {
 	return at
 }
 
+// onTick does the periodic work of one tick. Most steps only poll for something that no event announces, such as a timeout. A comment
+// says where a step depends on an earlier one. Seeds replay the exact order of all steps, so any reordering changes their traces.
 func (r *Replica) onTick() {
+	// Save first: only an empty write buffer may be freed.
 	r.Save()
 	if r.failed != nil {
 		return
@@ -53,23 +56,60 @@ func (r *Replica) onTick() {
 		r.appending = disk.Batch{}
 		r.service.encodeBuf = nil
 	}
+
+	// Clocks, and the expiry that depends on them.
 	r.keepClocksFresh()
 	r.pingOtherNodes()
 	r.updateReprieve()
 	r.logExpired(false)
+
+	// The disk's health.
 	r.probeSlowDisk()
 	r.reportDiskStall()
+
+	// Raft. A quiesced follower resets its election timer in tickFollower, before raft's tick could make it campaign.
 	r.tickFollower()
 	if r.lead.leading {
 		r.trackMembers()
 	}
 	own := r.conditions()
+	r.tickRaft(own)
+	r.resumeSoleVoter()
+	r.continueShutdown()
+
+	// What the replicas must agree on: the format, the settings, the namespace and the state.
+	r.upgradeFormat()
+	r.tickSettings()
+	r.checkNamespace()
+	r.compareChecksum()
+
+	r.service.tickCalls()
+	r.tickStorage()
+
+	// Membership.
+	r.failViewsIfRemoved()
+	r.promoteLearners()
+
+	// Work across shards, and the requests that wait for it.
+	r.service.reroute()
+	r.service.startTransfers()
+	r.service.retryDiverted()
+	r.service.sendHeldResponses()
+
+	// This comes last, because raft drops proposals during a leadership transfer, such as an upgrade or a promotion from above.
+	r.reviewLeadership(own)
+}
+
+// tickRaft advances raft's heartbeat and election timers, unless this replica must send no heartbeats or must not campaign. own holds the
+// reasons against its leadership.
+func (r *Replica) tickRaft(own leadership.Conditions) {
 	switch {
 	case r.lead.leading && own.Any(leadership.StepsDown):
 		// Without raft ticks or ReadIndex rounds this leader sends no heartbeats, so the followers elect a new one even if the leadership
 		// transfer fails.
 		r.probe(ProbeLeaderSteppedDown)
 	case r.lead.leading && r.maybeQuiesce():
+	// An idle shard needs no heartbeats.
 	case r.lead.leading || !own.Any(leadership.NoCampaign):
 		to := MemberID(r.raft.BasicStatus().LeadTransferee)
 		r.raft.Tick()
@@ -82,34 +122,37 @@ func (r *Replica) onTick() {
 		r.probe(ProbeSilentLeaderForgotten)
 		_ = r.raft.ForgetLeader()
 	}
-	r.resumeSoleVoter()
-	r.continueShutdown()
-	r.upgradeFormat()
-	r.tickSettings()
-	r.checkNamespace()
-	r.compareChecksum()
-	r.service.tickCredits()
-	r.service.endRoomWaits()
-	r.service.shedSends()
-	r.service.expireCalls()
-	r.service.dropCanceledConfirmations()
-	r.service.seekLeader()
-	r.service.retryParked()
+}
+
+// tickCalls ends the waits that have lasted too long, and retries the calls that have no leader.
+func (s *service) tickCalls() {
+	// The leader's own limits come before the deadlines: their rejections tell a client that its request had no effect.
+	s.tickCredits()
+	s.endRoomWaits()
+	s.shedSends()
+
+	// An expired call cancels its operation, which the second step then removes.
+	s.expireCalls()
+	s.dropCanceledConfirmations()
+
+	// Only the calls that are still open need a leader.
+	s.seekLeader()
+	s.retryParked()
+}
+
+// tickStorage frees the disk space that snapshots and the log no longer need, and accounts for the rest in the node's Budget.
+func (r *Replica) tickStorage() {
+	// As a sender. The log that an abandoned snapshot has retained can be released right away.
 	r.tickSnapshots()
 	r.releaseLog()
+
+	// As a receiver. An obsolete snapshot is dropped first, so that it reserves nothing.
 	r.dropObsoleteSnapshot()
 	r.cfg.Budget.setReceiving(&r.receiving, r.snapshots.incoming != nil)
 	r.reserveSnapshotSpace()
 	if r.cfg.OnBlocksSnapshot != nil && r.blocksSnapshot() {
 		r.cfg.OnBlocksSnapshot()
 	}
-	r.failViewsIfRemoved()
-	r.promoteLearners()
-	r.service.reroute()
-	r.service.startTransfers()
-	r.service.retryDiverted()
-	r.service.sendHeldResponses()
-	r.reviewLeadership(own)
 }
 
 // tickIfDue enqueues a tick command once the time from nextDue is reached.
