@@ -12,7 +12,13 @@ type Budget struct {
 	// DueBatch is divided likewise, and lowers Config.Limits.DueBatch for the entries whose due work reads the disk. 0 means no limit.
 	DueBatch int
 
-	pending, replicas, retained, snapshots, receivers, reserved atomic.Int64
+	// Each of these is a sum over the node's replicas.
+	replicas  atomic.Int64 // replicas that were opened
+	pending   atomic.Int64 // bytes of commands that wait to be proposed or applied
+	retained  atomic.Int64 // log entries that are kept only for members that lag
+	snapshots atomic.Int64 // outgoing snapshots
+	receivers atomic.Int64 // incoming snapshots
+	reserved  atomic.Int64 // disk space that the incoming snapshots have yet to take
 }
 
 // minLogShare keeps a node with many shards and a small disk from checkpointing constantly.

@@ -23,7 +23,7 @@ type holder interface {
 // callTable holds the open calls in order of arrival. Deadlines are checked in this order.
 type callTable struct {
 	head    Call    // sentinel of a circular list
-	parked  []*Call // calls waiting for a leader
+	parked  []*Call // calls waiting for a leader; may also hold calls that have ended since the last retry
 	barrier uint64  // the highest barrier passed on behalf of a call; a non-member cannot read it from its state
 }
 

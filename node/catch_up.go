@@ -22,13 +22,13 @@ const (
 
 // catchUp is a leader's record of a member that is far behind.
 type catchUp struct {
-	began, reported time.Duration // reported is 0 before the first log line
-	snapshot        bool          // the member was sent a snapshot
-	incarnation     uint64        // the member's, when the snapshot began
-	done            uint64        // bytes received, apart from those of a snapshot in progress
-	stalled         int           // ticks without progress
-	meter           catchup.Meter
-	throttle        catchup.Throttle
+	began, reported time.Duration    // when it began, and when it was last logged; reported is 0 before the first line
+	snapshot        bool             // the member was sent a snapshot
+	incarnation     uint64           // the member's, when the snapshot began
+	done            uint64           // bytes received, apart from those of a snapshot in progress
+	stalled         int              // ticks without progress
+	meter           catchup.Meter    // estimates the rate and the remaining time
+	throttle        catchup.Throttle // slows a replay by holding back its acknowledgements
 }
 
 // wasSentSnapshot reports whether a member is receiving a snapshot, or replaying the log that follows one.

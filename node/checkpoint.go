@@ -18,7 +18,7 @@ type checkpointer struct {
 	entries  int  // number of those entries
 	due      bool // a checkpoint is needed regardless of logBytes
 	running  bool // a sync of the state store is in flight
-	// truncatable is the index up to which only lagging members may need the log.
+	// truncatable is the index up to which only lagging members may need the log. The durable state covers it, and it does not decrease.
 	truncatable uint64
 }
 

@@ -26,17 +26,24 @@ const (
 type checksumTable struct {
 	recent   [checksumHistory]checksumFrame // ring buffer, keyed by log index
 	settled  uint64                         // the applied index at the previous tick, which the peers have probably reached too
-	dueAt    uint64                         // the tick of the next comparison
 	replaced uint64                         // the index of the latest snapshot: earlier checksums describe a state that is gone
-	sent     checksumFrame
-	rounds   int       // how many times the current checksum has been sent
-	others   []dissent // the voters that reported a different checksum, at most once each
-	diverged bool
+
+	// The current comparison.
+	sent   checksumFrame // the checksum that the voters were sent last
+	rounds int           // how many times it has been sent
+	dueAt  uint64        // the tick of the next round
+	others []dissent     // the voters that reported a different checksum at its index, at most once each
+
+	// The verdict. It stands until the replica is reopened.
+	//
+	// Invariant: saved implies forked, and forked implies diverged.
+	diverged bool // the state is not the shard's, so the replica must not lead, respond to calls from it, or back it up
 	forked   bool // it has diverged because the leader lacks entries that it has committed; see fork.go
 	saved    bool // it has forked, and package daemon has saved it
-	warned   bool
+	warned   bool // a disagreement without a quorum was logged
 }
 
+// dissent is a voter's checksum that differs from this replica's.
 type dissent struct {
 	voter NodeID
 	sum   uint64

@@ -14,11 +14,11 @@ import (
 // A leader's time is cluster time (cluster_time.go), except that it never goes back. It does not depend on
 // the local wall clock being right, so a node with a wrong one may lead.
 type replicaClock struct {
-	ticks       uint64
-	nextTick    time.Duration
+	ticks       uint64        // increases by one with each tick that runs; missed and skipped ticks do not count
+	nextTick    time.Duration // when the next tick is due, unless the replica is idle; see tickAt
 	opened      time.Duration // when the replica was opened
 	ledSince    time.Duration // when it last became leader
-	holdFrom    time.Duration // see clocks.Shard
+	holdFrom    time.Duration // when it last waited for a format that can record the operator's hold; see clocks.Shard
 	stampedTerm uint64        // the term of its latest own entry that is applied
 
 	// base and at anchor the leader's time, which is base + (elapsed - at).

@@ -16,6 +16,7 @@ import (
 // stamp entries with the result, and the rest of the node checks credentials by it. The zero value is ready, and it is safe for concurrent
 // use.
 type SharedTime struct {
+	// decided is the latest decision of any replica, or nil before the first.
 	decided atomic.Pointer[clocks.Time]
 	// canPostpone is set once any replica has a format with reprieves. The replica that decides may be outside its shard, and have none.
 	canPostpone atomic.Bool
@@ -50,8 +51,8 @@ func (s *SharedTime) Now(rt task.Runtime) time.Time {
 type timeKeeper struct {
 	*SharedTime
 	soleSince time.Duration // since when the replica has been its shard's only voter, if it is
-	nextPing  time.Duration // see pingOtherNodes
-	warned    bool
+	nextPing  time.Duration // when pingOtherNodes is next due
+	warned    bool          // a dispute between clocks was logged
 }
 
 // readingError is how far two readings of ownOffset can differ through rounding.

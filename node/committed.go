@@ -15,8 +15,8 @@ import (
 
 // committedQueue holds the entries that raft has handed over to be applied. It is empty unless the first one waits for a prefetch.
 type committedQueue struct {
-	entries []*raftpb.Entry
-	next    *decodedEntry // the first entry, once it has been examined
+	entries []*raftpb.Entry // consecutive; the first one follows the applied index
+	next    *decodedEntry   // entries[0] while it waits for its prefetch; otherwise nil
 	// latestRound is how long the latest round of a prefetch took, which includes its wait behind those of other shards.
 	latestRound time.Duration
 }
@@ -28,9 +28,9 @@ type decodedEntry struct {
 	commands []wire.Request
 	err      error // why it cannot be decoded
 
-	prefetch *queue.Prefetch
-	reading  bool // a round of the prefetch is in progress
-	waited   bool // the latest round has waited for the device
+	prefetch *queue.Prefetch // reads ahead what the commands will need; nil before the first round
+	reading  bool            // a round of the prefetch is in progress
+	waited   bool            // the latest round has waited for the device
 }
 
 // applyCommitted applies entries until one has to wait for the disk, and reports whether it applied any.

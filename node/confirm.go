@@ -13,13 +13,21 @@ import (
 // confirmationTable holds operations until a quorum has confirmed that this replica is still the leader (raft's ReadIndex). At most one
 // round is in flight. Operations that arrive during a round share the next one, because the current read index may predate them.
 type confirmationTable struct {
-	waiting    []operation
-	confirming []operation // the operations of the round in flight
-	context    []byte      // identifies the round in flight; nil if there is none
-	index      uint64      // the round's read index; 0 until a quorum has responded
-	announced  uint64      // leaderView.announced when the round began
-	count      uint64      // number of rounds started, which makes contexts unique
-	timed      []*read     // confirmed reads waiting for a tick command to advance queue time
+	// waiting has the operations for the next round.
+	waiting []operation
+	// confirming has the operations of the round in flight, and context identifies that round.
+	//
+	// Invariant: confirming is empty if context is nil.
+	confirming []operation
+	context    []byte
+	// index is the round's read index, or 0 until a quorum has responded. The operations resume once it is applied.
+	index uint64
+	// announced is leaderView.announced when the round began. The read index is at least that high.
+	announced uint64
+	// count is the number of rounds started in this boot. It makes contexts unique, so it outlasts the leadership.
+	count uint64
+	// timed has the confirmed reads that wait for a tick command to advance queue time.
+	timed []*read
 }
 
 // takeAll removes and returns all operations.

@@ -16,9 +16,9 @@ import (
 
 // creditTable tracks the credit of forwarded responses.
 type creditTable struct {
-	lent  map[creditID]*lease // as the leader
+	lent  map[creditID]*lease // as the leader: the responses that are still charged to a window
 	order []*lease            // every lease in lent, oldest first; may also hold leases that have ended
-	owed  []creditID          // as the responding node
+	owed  []creditID          // as the responding node: the responses that wait for memory, whose leases it renews
 }
 
 // creditID identifies a forwarded call, and the node at its other end.
@@ -27,10 +27,11 @@ type creditID struct {
 	boot, id uint64
 }
 
+// lease is the charge of one forwarded response.
 type lease struct {
 	creditID
-	ticket *flow.Ticket
-	until  time.Duration
+	ticket *flow.Ticket  // nil once the lease has ended
+	until  time.Duration // when it ends, unless it is renewed
 }
 
 // creditFrame is the body of frameCredit.

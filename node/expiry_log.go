@@ -11,8 +11,8 @@ const (
 
 // expiryLog counts the messages that expired in this replica's own entries, so that the cluster logs each of them once.
 type expiryLog struct {
-	messages  uint64
-	lastQueue string
+	messages  uint64        // since the previous line
+	lastQueue string        // where the latest of them expired
 	next      time.Duration // the earliest time for the next line
 }
 

@@ -36,7 +36,7 @@ type formatTable struct {
 	announced map[NodeID]announcement // each member's latest announcement in this term
 	proposed  Format                  // the newest format that this leader has proposed; 0 if none
 	delayed   bool                    // a member has not announced the newer format yet
-	warned    bool                    // see warnOfBlockedHold
+	warned    bool                    // the wait for a format that can record the operator's hold was logged
 }
 
 // announcement is a member's latest statement of the newest format that it supports, and of its namespace.

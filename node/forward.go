@@ -21,9 +21,9 @@ type forwardTable struct {
 // sentCall is a call that was forwarded to the leader of a term.
 type sentCall struct {
 	call *Call
-	id   uint64
-	to   NodeID
-	term uint64
+	id   uint64        // its key in forwardTable.sent
+	to   NodeID        // the leader
+	term uint64        // the only term in which the call may execute
 	at   time.Duration // when it was sent
 	// until is when to stop waiting for the response, or 0 if only the call's deadline applies. It is set when the leader changes or exits,
 	// and when the call is abandoned. An abandoned call is retained so that the messages in a late response can be released.

@@ -15,28 +15,39 @@ import (
 
 // leaderView is the replica's view of its shard's leader. It is reset whenever the term or the leader changes.
 type leaderView struct {
-	term    uint64
-	leader  NodeID // 0 if unknown
-	leading bool   // this replica is the raft leader
-	// ready is true once this replica has applied an entry of its own term as leader. Its state then includes every write that earlier leaders
-	// acknowledged, so it can serve requests.
+	term   uint64 // raft's current term
+	leader NodeID // the leader of that term; 0 if unknown
+	// leading is true while this replica is the raft leader.
+	//
+	// Invariant: leading implies that leader is this node.
+	leading bool
+	// ready is true once this leader serves requests. It has then applied an entry of its own term, so its state includes every write that
+	// earlier leaders acknowledged. prepareToServe has the other conditions.
 	//
 	// Invariant: ready implies leading.
-	ready        bool
-	since        time.Duration // when the leader change was observed
-	superseded   bool          // a new term has directly ended that of a known leader; see awaitsSuccessor
-	needed       bool          // follower only: the last heartbeat reported that no quorum has disk space
-	heard        time.Duration // follower only: when the leader's last message arrived
-	offer        snapshotOffer // follower only: from the last heartbeat or chunk that had one
-	first        uint64        // leader only: index of the term's first entry
-	announced    uint64        // leader only: the latest entry for which a follower may have responded; see sync_notice.go
-	stall        catchup.Stall // leader only
-	awaitsHold   bool          // leader only: it is not ready, because the shard's format cannot record the operator's hold
-	exited       NodeID        // the previous leader, if it was forgotten because its process exited; otherwise 0
-	exitedAt     uint64        // the tick at which it was forgotten
-	campaignedAt uint64        // the tick of this replica's latest pre-vote
-	quiesced     bool          // this replica is quiesced; see quiesce.go
-	lastActive   uint64        // the tick of the latest raft activity
+	ready      bool
+	since      time.Duration // when the leader change was observed
+	superseded bool          // a new term has directly ended that of a known leader; see awaitsSuccessor
+
+	// On a follower.
+	needed bool          // the last heartbeat reported that no quorum has disk space
+	heard  time.Duration // when the leader's last message arrived
+	offer  snapshotOffer // from the last heartbeat or chunk that had one
+
+	// On the leader.
+	first      uint64        // index of the term's first entry
+	announced  uint64        // the latest entry for which a follower may have responded; see sync_notice.go
+	stall      catchup.Stall // for how many ticks the leader has failed to commit
+	awaitsHold bool          // it is not ready, because the shard's format cannot record the operator's hold
+
+	// During an election.
+	exited       NodeID // the previous leader, if it was forgotten because its process exited; otherwise 0
+	exitedAt     uint64 // the tick at which it was forgotten
+	campaignedAt uint64 // the tick of this replica's latest pre-vote
+
+	// Quiescence; see quiesce.go.
+	quiesced   bool   // the shard is idle, so this replica neither sends nor expects heartbeats
+	lastActive uint64 // the tick of the latest raft activity
 }
 
 // observeLeader updates r.lead from raft's status, and handles a change of term or leader.
@@ -266,7 +277,7 @@ func (r *Replica) electionTimeout() time.Duration {
 
 // shutdown is the state of a graceful shutdown, in which a leader transfers leadership before its node stops.
 type shutdown struct {
-	requested bool
+	requested bool     // PrepareStop was called; never cleared
 	ledTerm   uint64   // the latest term that this replica has led since the request; 0 if none
 	done      []func() // callbacks to run once this replica is no longer the leader
 }

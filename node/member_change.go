@@ -87,7 +87,7 @@ type requestedChange struct {
 // pendingChange is a change that this leader has proposed but not yet acknowledged.
 type pendingChange struct {
 	done    func(error)
-	applied bool
+	applied bool   // its entry is applied, and it waits for confirmIndex
 	removes NodeID // 0 unless it is a removal
 }
 

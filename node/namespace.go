@@ -24,8 +24,8 @@ type namespaceTable struct {
 
 	// The remaining fields are used by the leader of a shard that a split added.
 	inherited queue.Namespace // the parent shard's namespace; zero until the parent responds
-	calls     shardCalls
-	askAt     time.Duration // when to ask the parent again
+	calls     shardCalls      // the query of the parent
+	askAt     time.Duration   // when to ask the parent again
 }
 
 func (c *Config) namespace() queue.Namespace {

@@ -227,8 +227,8 @@ type peerState struct {
 	pinged      uint64        // the tick of the last ping that requested the peer's startState
 	has         uint64        // the last committed entry that the peer has, or will have from a snapshot; see retention.go
 	toldAt      uint64        // the tick at which the peer was last sent the members' positions
-	lastAppend  sentAppend
-	full        bool // the peer's latest heartbeat response reported a full disk
+	lastAppend  sentAppend    // for suppressing duplicates; see isDuplicateAppend
+	full        bool          // the peer's latest heartbeat response reported a full disk
 }
 
 // sentAppend identifies the latest entries that were sent to a peer.

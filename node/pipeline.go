@@ -67,8 +67,9 @@ func (c pending) stallsPipeline() bool { return !queue.Pipelines(c.q.base().req)
 // commitLatency tracks how long entries take from proposal to apply. As in TCP Vegas, the recent minimum is what the network and the disks
 // need, and the rest is queueing.
 type commitLatency struct {
-	mean, least time.Duration
-	sampledAt   time.Duration
+	mean      time.Duration // a moving average
+	least     time.Duration // the recent minimum; see latencyMemory
+	sampledAt time.Duration // 0 before the first sample
 }
 
 // latencyMemory is the time in which the minimum rises most of the way to slower commits, as when only a distant follower is left.

@@ -14,9 +14,9 @@ import (
 //
 // Invariant: a receive is in ends if and only if it is in its queue's wait list.
 type pollTable struct {
-	lists map[queue.ID]*waitList
-	ends  pollHeap // all waiting receives, by deadline
-	order uint64   // the most recently assigned receive.order
+	lists map[queue.ID]*waitList // only for the queues with waiting receives or reservations
+	ends  pollHeap               // all waiting receives, by deadline
+	order uint64                 // the most recently assigned receive.order
 	// recheck lists the queues whose waiting receives may have become servable, because a reservation ended or a receive resumed waiting.
 	recheck []queue.ID
 }
@@ -24,7 +24,7 @@ type pollTable struct {
 // waitList holds the waiting receives of one queue. They are served in order of arrival.
 type waitList struct {
 	queueID queue.ID
-	waiting []*receive
+	waiting []*receive // sorted by receive.order
 	// reserved is the number of messages that pending receives may take. No waiting receive is proposed for those messages.
 	reserved int
 }

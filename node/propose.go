@@ -18,25 +18,35 @@ import (
 
 // proposer batches commands into log entries, and tracks each proposed entry until it is applied or overwritten.
 type proposer struct {
-	waiting  []pending  // commands not yet proposed, in order of arrival
-	inFlight []ownEntry // proposed entries in log order, all from the same term
-	bytes    int        // total size of the commands in waiting and inFlight
-	large    int        // the part of bytes that is in large commands
-	seq      uint64     // sequence number of the last proposed command
-	ticking  bool       // waiting or inFlight contains a tick command
-	yields   bool       // an entry without commands has found the pipeline full, and gets the next turn
-	dueShare int        // of the latest entry with cold due work; see nextLimits
-	latency  commitLatency
+	// waiting has the commands that are not proposed yet. They are in order of arrival, except where small ones have overtaken.
+	waiting []pending
+	// inFlight has the entries that are proposed and not applied yet, in log order. They are all from one term, which may be over.
+	inFlight []ownEntry
+	// bytes is the total size of the commands in waiting and inFlight, and is also charged to Config.Budget. large is the part of it that
+	// is in large commands; see isLarge.
+	//
+	// Invariant: 0 <= large <= bytes.
+	bytes, large int
+	// seq is the sequence number of the last proposed command in this boot. It goes back only for an entry that was skipped.
+	seq uint64
+	// ticking is true exactly while waiting or inFlight contains a tick command. There is at most one.
+	ticking bool
+	// yields is set if an entry without commands could not be proposed, as when the pipeline was full. It then gets the next turn.
+	yields bool
+	// dueShare is the share of Budget.DueBatch in the latest entry with cold due work; see nextLimits.
+	dueShare int
+	// latency measures the commits, and so determines the depth of the pipeline.
+	latency commitLatency
 }
 
 // pending is an operation's command, from enqueue until it is applied or abandoned. Each one must be passed to retire exactly once.
 type pending struct {
 	q           operation
-	raw         []byte
+	raw         []byte      // the command as it enters the log; it differs from the request's if the leader has amended it
 	reserved    reservation // zero unless the command is a receive
-	tickets     ticketPair
-	since       uint64 // the tick at which it began to wait
-	anticipated bool   // waiting receives have been proposed for its messages
+	tickets     ticketPair  // released when the command is retired, or once its response has been charged
+	since       uint64      // the tick at which it began to wait
+	anticipated bool        // waiting receives have been proposed for its messages
 }
 
 // ticketPair is a command's share of the windows. Either ticket may be nil.
@@ -57,11 +67,11 @@ func (c pending) isTick() bool {
 
 // ownEntry is an entry that this replica has proposed, as leader of a term.
 type ownEntry struct {
-	term     uint64
+	term     uint64        // the term in which it was proposed
 	time     wire.Time     // the entry's timestamp
 	proposed time.Duration // time of the proposal, on the monotonic clock
-	commands []pending
-	synced   bool // it is durable on this replica
+	commands []pending     // in the order of the entry; emptied once the entry is known to be skipped
+	synced   bool          // it is durable on this replica
 }
 
 // markSynced returns the oldest entry in flight that was not yet known to be synced. Raft applies no entry before that.

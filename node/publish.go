@@ -18,7 +18,7 @@ import (
 
 // publishTable tracks the pending copies of the shard's topics on the leader.
 type publishTable struct {
-	held     []heldPublish
+	held     []heldPublish              // in log order; each still has its response, its ticket or both
 	progress map[uint32]*outboxProgress // one entry per target shard with a backlog
 	warnedAt time.Duration              // when a dropped copy was last logged; 0 if never
 }
@@ -28,7 +28,7 @@ type heldPublish struct {
 	q       *command // nil once it has been responded to
 	result  Result
 	pending []queue.OutboxPosition // what the response waits for
-	ticket  *flow.Ticket
+	ticket  *flow.Ticket           // its room in the shard's DeliveryWindow; nil once released, or without flow control
 	owed    []queue.OutboxPosition // what the ticket waits for
 	copies  uint64                 // the most in one outbox
 }

@@ -22,69 +22,147 @@ import (
 )
 
 // Replica is one member of one shard; see the package comment.
+//
+// Only the log and the state are durable, and the other fields are volatile or derived from them. The invariants below hold between
+// Advances, unless the replica has failed.
 type Replica struct {
-	cfg  Config
-	env  Env
-	boot uint64 // random nonce, drawn in Open
+	// cfg is the configuration in effect: configured, with the cluster's settings in place of the node's. It may change at the start of
+	// any Advance.
+	cfg Config
+	// configured is the configuration that was passed to Open. It never changes.
+	configured Config
+	// settings is the view of the cluster's settings that cfg follows. It is nil before the first Advance, and without Config.Settings.
+	settings *settings.View
+	// env holds the clock, network and disk. Its Clocks is never nil.
+	env Env
+	// boot is a random nonce, drawn in Open. It marks this replica's entries and calls, so that neither is mistaken for one from before a
+	// restart.
+	boot uint64
+	// failed is the error that has stopped the replica. It is never cleared, and Advance does nothing once it is set.
+	failed error
 
-	configured Config         // as passed to Open; cfg has the cluster's settings
-	settings   *settings.View // the source of those; nil before the first Advance
+	// Raft and its log.
 
-	coder      codec.Coder // reused for the most frequent frames, to avoid allocations
+	// member is this replica's raft id. It changes only when the replica is reopened, after a removal or a recovery.
+	//
+	// Invariant: member.Node() == cfg.Node.
+	member MemberID
+	// rejoining is set while the log is being rewritten for a new member id, by rejoin or Recover. Meanwhile the replica drops its peers'
+	// raft messages, handles no Ready and applies nothing.
+	rejoining bool
+	// raft is the consensus state machine. It does no I/O: handleReady carries out its writes and sends its messages.
+	raft *raft.RawNode
+	// log holds the entries, the term and the vote. It is raft's Storage.
+	log *store.Log
+	// lastAtOpen is the log's last index when it was opened. Entries up to it may have been applied and acknowledged before.
+	lastAtOpen uint64
+	// startState is the vote and the end of the log at that time. Pings carry it, so that peers can detect a rolled-back disk.
 	startState startState
-	peers      map[NodeID]*peerState // never iterated in a way that depends on map order
+	// unsaved is raft's latest hard state if that has not been written yet, and otherwise nil. It joins the next write of persist. No
+	// response that depends on its term or vote is sent before that write is durable.
+	unsaved *raftpb.HardState
+	// unsynced holds the log writes in flight, with the callbacks that wait for them.
+	unsynced logWrites
+	// appending is scratch space for log writes.
+	appending disk.Batch
 
-	member     MemberID // this replica's raft id
-	rejoining  bool     // the log is being rewritten for a new member id; raft is paused
-	raft       *raft.RawNode
-	log        *store.Log
-	state      *store.State
-	machine    *queue.Machine
-	applied    store.Applied
-	applying   applying
-	committed  committedQueue
+	// The replicated state.
+
+	// committed holds the entries that are committed, but not applied yet.
+	committed committedQueue
+	// applied is the index and term of the last applied entry, and the shard's format as of that entry. It advances by one entry at a
+	// time, or jumps to a snapshot. While an entry is being applied, it already names that entry.
+	applied store.Applied
+	// applying names the entry and command being applied, for error reports. It is zero between entries.
+	applying applying
+	// machine holds the queues and topics as of applied. A snapshot replaces it, along with state.
+	machine *queue.Machine
+	// members is the membership as of applied. It is empty while the node waits to join the shard.
+	members Members
+	// state is the machine's store. It buffers writes, and saves only whole entries, atomically with applied. What is durable may
+	// lag behind applied, and a restart replays the rest from the log.
+	state *store.State
+	// checkpoints decides when the state is synced, so that the log can be truncated.
+	checkpoints checkpointer
+	// background tracks the reads of the state that run off the event loop.
 	background backgroundReads
-	members    Members           // the membership as of the applied index
-	lastAtOpen uint64            // the log's last index when it was opened
-	unsaved    *raftpb.HardState // a hard state that has not been written yet; nil if there is none
-	appending  disk.Batch        // scratch space for log writes
-	failed     error
+	// checksums compares the state with the other replicas', and records whether this one has diverged.
+	checksums checksumTable
+	// views are the backups that wait for this replica to reach their barrier.
+	views []awaitedView
+	// barrier is the highest backup barrier in the commands that this replica has admitted as a leader. It never decreases. The replica
+	// stamps its entries with at least this barrier.
+	barrier uint64
 
-	// Events since the last Advance.
-	submitted   []*Call
-	canceled    []*Call
-	frames      []inFrame
-	exited      []NodeID
+	// Events since the last Advance, each in order of arrival. takeEvents consumes them.
+
+	submitted []*Call   // from Submit
+	canceled  []*Call   // from Cancel
+	frames    []inFrame // from Deliver
+	exited    []NodeID  // from PeerExited
+	// completions are the callbacks of finished disk operations and waits. A follower that lags keeps them for a later Advance, which
+	// withholds its acknowledgements; see shouldYield and lagsBehindDisk.
 	completions []func()
-	yielded     bool // see shouldYield
+	// yielded is set if the last Advance ended with entries left to apply.
+	yielded bool
 
-	lead         leaderView
-	succession   leadership.Transfers // only leader.go changes it
-	lostLeader   NodeID               // the leader that exited or fell silent, until the next one is known
-	formats      formatTable
-	leaderFormat Format        // the shard's format according to its leaders; 0 before the first message from one
-	formatHeard  time.Duration // when a leader last reported the format
-	upgradeTerm  uint64        // the latest term whose leader was elected with an unapplied upgrade from format 1 in its log
-	namespaces   namespaceTable
-	clock        replicaClock
-	time         timeKeeper
-	expired      expiryLog
-	snapshots    snapshotTable
-	checkpoints  checkpointer
-	catchUps     map[NodeID]*catchUp // only on the leader
-	retained     int                 // the log entries that are charged to Config.Budget
-	receiving    bool                // Config.Budget counts an incoming snapshot
-	reservedDisk uint64              // see reserveSnapshotSpace
-	checksums    checksumTable
-	changes      changeTable
-	unsynced     logWrites
-	views        []awaitedView
-	barrier      uint64 // the highest backup barrier that this replica has seen
+	// Leadership.
 
+	// lead is what the replica knows of the current term and its leader.
+	lead leaderView
+	// succession records the leadership transfers that this replica has started or accepted. Only leader.go changes it.
+	succession leadership.Transfers
+	// lostLeader is the leader that exited or fell silent, until the next one is known. Otherwise it is 0.
+	lostLeader NodeID
+	// shutdown, space and drained are the host's reasons why this node should not lead; see PrepareStop, SetSpace and Drain.
 	shutdown shutdown
 	space    Space
-	drained  bool // see Drain
+	drained  bool
 
+	// Peers and membership.
+
+	// peers has an entry for every node that the replica has dealt with, member or not. Entries are created by peer, and never deleted.
+	// Nothing may depend on the order of the map.
+	peers map[NodeID]*peerState
+	// changes holds the membership changes that were requested here.
+	changes changeTable
+	// catchUps has the members that are far behind. It is empty unless this replica leads.
+	catchUps map[NodeID]*catchUp
+	// snapshots holds the snapshots that are being sent and received.
+	snapshots snapshotTable
+	// coder is reused for the most frequent frames, to avoid allocations.
+	coder codec.Coder
+
+	// Formats and namespaces.
+
+	// formats has what the members have announced to this replica. It is reset whenever the replica becomes the leader.
+	formats formatTable
+	// leaderFormat is the newest format that a leader has reported for the shard, or 0. It never decreases. It may be ahead of
+	// applied.Format on a replica that lags, and on a node outside the shard.
+	leaderFormat Format
+	// formatHeard is when a leader last reported the format, on the monotonic clock.
+	formatHeard time.Duration
+	// upgradeTerm is the latest term whose leader was elected with an unapplied upgrade from format 1 in its log, or 0.
+	upgradeTerm uint64
+	// namespaces supports the agreement on the account and region. The result is in the machine.
+	namespaces namespaceTable
+
+	// Time.
+
+	// clock counts raft's ticks, and has the time with which a leader stamps its entries.
+	clock replicaClock
+	// time is cluster time, which all replicas of the node share. Its SharedTime is never nil.
+	time timeKeeper
+	// expired counts the expired messages that have yet to be logged.
+	expired expiryLog
+
+	// What this replica has charged to Config.Budget. Each tick charges the difference from these values.
+
+	retained     int    // log entries that it keeps only for members that lag
+	receiving    bool   // it has an incoming snapshot
+	reservedDisk uint64 // the disk space that the rest of that snapshot needs
+
+	// service is the request layer. It points back to this replica.
 	service service
 }
 

@@ -17,10 +17,10 @@ import (
 type roomWait struct {
 	q        operation // nil once the wait has ended
 	line     line
-	ticket   *flow.Ticket
-	held     *flow.Ticket // its room in an earlier window; may be nil
-	reserved reservation  // zero once the line has stalled
-	since    time.Duration
+	ticket   *flow.Ticket  // its place in the line, and then its room
+	held     *flow.Ticket  // its room in an earlier window; may be nil
+	reserved reservation   // the messages that a receive keeps from other polls; zero once the line has stalled
+	since    time.Duration // when it began to wait, for this window or the earlier one
 }
 
 // line identifies the operations of one queue that wait for one window.

@@ -15,27 +15,61 @@ type service struct {
 	*Replica
 
 	// State used on every replica.
-	calls      callTable
-	forwards   forwardTable
-	notices    []syncNotice // from the leader, for entries that are not applied yet; in order of arrival
-	credits    creditTable
-	shardCalls shardCallTable
-	encodeBuf  []byte // scratch space for a request or an entry
 
-	// State used on the leader.
-	awaitingReady []operation // operations that arrived before the leader was ready; empty once it is
-	proposer      proposer
+	// calls has every call that was started and has not completed. Each leaves it exactly once, just before its Done is called.
+	calls callTable
+	// forwards has the calls that await the response of a leader on another node.
+	forwards forwardTable
+	// notices are the leader's sync notices for entries that this follower may commit by itself, in order of arrival. There are at most
+	// maxPipelineDepth. commitNoticed removes those that are applied, or from another term.
+	notices []syncNotice
+	// credits tracks the forwarded responses that are still charged to a leader's response window, at both ends.
+	credits creditTable
+	// shardCalls has the calls to other shards that await a response.
+	shardCalls shardCallTable
+	// encodeBuf is scratch space for a request or an entry. Nothing may keep a reference to it.
+	encodeBuf []byte
+
+	// The places where the leader's operations wait. An operation is in at most one of them. When the leadership ends, endLeadership
+	// declines those that have had no effect, and sends the held responses. Proposed commands stay until their outcome is known.
+
+	// awaitingReady has the operations that arrived before the leader was ready, in order of arrival.
+	//
+	// Invariant: it is empty if lead.ready.
+	awaitingReady []operation
+	// proposer has the commands that wait for a log entry, or for its commit.
+	proposer proposer
+	// confirmations has the operations that wait for a quorum to confirm the leadership.
 	confirmations confirmationTable
-	polls         pollTable
-	roomWaits     []*roomWait   // in order of arrival
-	stalledLines  map[line]bool // as of the latest tick
-	unread        unreadBatch
-	held          []heldResponse
-	publishes     publishTable
-	transfers     transferTable
-	offsets       map[uint32]wire.Time // by outbox; see queue.Timing
-	splits        splitTable
-	sessions      sessionTable
+	// polls has the long polls that wait for messages.
+	polls pollTable
+	// roomWaits has the operations that wait for room in a flow-control window, in order of arrival. A wait that has ended stays in the
+	// list until the next tick.
+	roomWaits []*roomWait
+	// stalledLines has the queues and windows in which an operation had waited for a whole tick, as of the latest tick. Receives that
+	// wait there reserve no messages.
+	stalledLines map[line]bool
+	// unread has the receives of the current entry whose messages must still be read from the disk. It is empty between entries.
+	unread unreadBatch
+	// held has the responses to receives whose dead letters have yet to arrive in another shard.
+	held []heldResponse
+	// publishes has the responses to Publish calls whose copies have yet to arrive.
+	publishes publishTable
+	// splits has the progress of a shard split, and the operations that wait for it. It is reset when the leadership ends.
+	splits splitTable
+
+	// Other state of the leader.
+
+	// transfers has the batch in flight of each outbox.
+	//
+	// Invariant: it is empty unless lead.ready.
+	transfers transferTable
+	// offsets estimates, for each outbox with copies, how far the target's queue time is ahead of this shard's; see queue.Timing.
+	offsets map[uint32]wire.Time
+	// sessions detects duplicates of forwarded calls. It outlasts the leadership, because a duplicate may arrive in a later term.
+	//
+	// Invariant: it has at least one term, and at most rememberedTerms.
+	sessions sessionTable
 }
 
 func (s *service) init(r *Replica) {

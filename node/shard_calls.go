@@ -11,8 +11,8 @@ import (
 
 // shardCallTable holds the callbacks of outstanding cross-shard calls, by id.
 type shardCallTable struct {
-	id   uint64 // the most recently assigned id
-	open map[uint64]func(Result)
+	id   uint64                  // the most recently assigned id
+	open map[uint64]func(Result) // a callback is removed before it runs, so it runs at most once
 }
 
 // shardCalls is a set of cross-shard call ids that have one owner and are dropped together.

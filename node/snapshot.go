@@ -20,23 +20,23 @@ import (
 type snapshotTable struct {
 	prepared       *outgoingSnapshot   // created by makeSnapshot, and waiting for the MsgSnap that names its receiver
 	outgoing       []*outgoingSnapshot // at most one per node
-	incoming       *incomingSnapshot
-	lastGeneration uint64 // the latest generation that a snapshot was written into
-	dropped        droppedSnapshot
-	waitLogged     bool // a wait for disk space was logged since the last snapshot was installed
+	incoming       *incomingSnapshot   // nil if there is none; a new one replaces it
+	lastGeneration uint64              // the latest generation that a snapshot was written into
+	dropped        droppedSnapshot     // the latest one that a full disk has ended; zero if none
+	waitLogged     bool                // a wait for disk space was logged since the last snapshot was installed
 }
 
 // incomingSnapshot is a snapshot being received.
 type incomingSnapshot struct {
 	*snapshot.Receiver
 	snapshot.ID
-	from       NodeID
-	generation uint64
+	from       NodeID        // the sender
+	generation uint64        // where its keys are written; not the current one until it is installed
 	stored     snapshot.Head // the latest part before the last one
 	unflushed  int           // bytes stored since the latest flush began
-	flushing   bool
-	syncing    bool // all chunks have arrived; the state store is being synced
-	durable    bool // the sync is done
+	flushing   bool          // a flush is in flight; see acknowledgeStored
+	syncing    bool          // all chunks have arrived, and the final sync has begun; never cleared
+	durable    bool          // that sync is done; implies syncing
 }
 
 // receiveChunk passes a chunk to the snapshot that it belongs to, which it may begin.

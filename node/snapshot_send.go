@@ -18,10 +18,10 @@ type outgoingSnapshot struct {
 	*snapshot.Sender // nil until raft has named the receiver
 	to               MemberID
 	id               snapshot.ID
-	format           Format // of its state; the shard may have been upgraded since
-	view             disk.Snapshot
-	bytes, diskBytes uint64 // its estimated sizes on the network and on a disk
-	urgent           bool   // it bypasses Config.Throttle
+	format           Format        // of its state; the shard may have been upgraded since
+	view             disk.Snapshot // the state store as of id; closed when the snapshot and its last read have ended
+	bytes, diskBytes uint64        // its estimated sizes on the network and on a disk
+	urgent           bool          // it bypasses Config.Throttle
 }
 
 // remaining estimates the bytes that the receiver lacks. It is never 0.

@@ -15,15 +15,15 @@ import (
 
 // splitTable is the parent leader's volatile state for moving queues to a new shard.
 type splitTable struct {
-	calls     shardCalls
+	calls     shardCalls    // the current step's call to the new shard
 	next      time.Duration // when to start the next step, or to retry the one in progress
 	after     string        // the last key of the moving queue that the new shard has stored
 	minLag    uint64        // the lowest number of uncopied changes seen so far
 	minLagAt  time.Duration // when minLag was reached
-	progress  copyProgress
-	reading   bool        // the next step waits for the prefetch of its chunk
-	rerouting bool        // a RerouteCommand is in progress
-	waiting   []operation // operations waiting for the cutover, or throttled during the copy
+	progress  copyProgress  // for the throttle and the status
+	reading   bool          // the next step waits for the prefetch of its chunk
+	rerouting bool          // a RerouteCommand is in progress
+	waiting   []operation   // operations waiting for the cutover, or throttled during the copy
 
 	targetFormat Format // a format that the moving queue's new shard is known to have
 }

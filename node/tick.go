@@ -131,7 +131,7 @@ func (s *service) tickCalls() {
 	s.endRoomWaits()
 	s.shedSends()
 
-	// An expired call cancels its operation, which the second step then removes.
+	// An expired call only marks its operation as canceled, so the removal of such operations follows.
 	s.expireCalls()
 	s.dropCanceledConfirmations()
 
@@ -184,6 +184,8 @@ func (r *Replica) nextWake() time.Duration {
 	if ends := r.service.polls.ends; len(ends) > 0 {
 		wake = min(wake, ends[0].end)
 	}
+
+	// Throttled snapshots and replays.
 	for _, o := range r.snapshots.outgoing {
 		if due, ok := o.Due(); ok {
 			wake = min(wake, due)
@@ -194,6 +196,8 @@ func (r *Replica) nextWake() time.Duration {
 			wake = min(wake, due)
 		}
 	}
+
+	// The leader's next entry: a paced one, a step of a split, or a tick command.
 	if p := &r.service.proposer; len(p.waiting) > 0 && p.pacedUntil() > r.elapsed() {
 		wake = min(wake, p.pacedUntil())
 	}

@@ -20,7 +20,7 @@ type transferTable map[uint32]*transfer
 
 // transfer is one batch of messages in flight to another shard.
 type transfer struct {
-	calls    shardCalls
+	calls    shardCalls    // the AcceptCommand, while it awaits a response
 	ticket   *flow.Ticket  // in the transfer window, until the target responds
 	awaits   *flow.Pool    // the window in which it waits for room, if any
 	since    time.Duration // when it was sent, or began to wait

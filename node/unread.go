@@ -12,9 +12,9 @@ import (
 
 // unreadBatch collects the incomplete responses of the entry that is being applied. They share their reads.
 type unreadBatch struct {
-	snapshot disk.Snapshot
-	messages []queue.Unread
-	respond  []func()
+	snapshot disk.Snapshot  // the state store when the first of them was applied; nil if the batch is empty
+	messages []queue.Unread // what they lack
+	respond  []func()       // resumes each operation, after the reads
 }
 
 // readWindow returns the window for a receive from a queue, and the cost of each message. The window is nil if no message is cold.

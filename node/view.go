@@ -30,6 +30,7 @@ func (v *View) Close() error { return v.snapshot.Close() }
 // ErrBarrierPassed reports that the replica is already past the barrier, or has skipped it by installing a snapshot.
 var ErrBarrierPassed = errors.New("the shard is already past this backup barrier")
 
+// awaitedView is a request for the state at a backup barrier; see ViewAt.
 type awaitedView struct {
 	barrier uint64
 	epoch   uint32 // the shard's latest recovery when the view was requested
