@@ -48,8 +48,8 @@ func (r *Replica) Advance() {
 		}
 	}()
 
-	before := r.applied.Index
 	// Take in what has happened since the previous Advance. The settings come first, because the events are handled under them.
+	before := r.applied.Index
 	r.followSettings()
 	r.takeEvents()
 	r.runClock()

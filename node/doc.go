@@ -75,8 +75,8 @@
 // The raft loop:
 //
 //	api.go            Config, Env, Call, Result
-//	budget.go         limits that the replicas of a node share
 //	replica.go        Replica and Open
+//	budget.go         limits that the replicas of a node share
 //	advance.go        events, Advance, raft's Ready, log writes
 //	committed.go      committed entries that wait for a prefetch
 //	due_budget.go     an entry's share of the disk for expiry and move tasks
@@ -87,8 +87,9 @@
 //	retention.go      retaining the log for members that lag
 //	status.go         status for health checks and metrics
 //	probe.go          coverage probes
+//	space.go          behavior when disk space is low
 //
-// Requests, on any replica:
+// Calls, on any replica:
 //
 //	service.go        the request layer on top of the raft loop
 //	call.go           the stages of a call, from arrival to response
@@ -99,8 +100,6 @@
 //	sync_notice.go    responding as a follower, without waiting for the leader's response
 //	release.go        releasing messages that no client has received
 //	credit.go         flow control of responses, from the leader to the client
-//	multi_shard.go    routing; requests that involve several shards
-//	shard_calls.go    calls to other shards
 //	trace.go          per-request traces, for /trace and for the simulator
 //
 // Requests, on the leader:
@@ -123,6 +122,8 @@
 //
 // Work across shards:
 //
+//	multi_shard.go    routing; requests that involve several shards
+//	shard_calls.go    calls to other shards
 //	sharding.go       which shard holds a queue (linear hashing)
 //	split.go          moving queues to a new shard
 //	split_format.go   waiting for the new shard's format upgrade
@@ -130,34 +131,45 @@
 //	transfer.go       moving messages to another shard
 //	view.go           the state at a backup barrier
 //
-// Leadership and time:
+// Leadership:
 //
 //	leader.go         leader changes; all leadership transfers, by the rule in internal/leadership
 //	preference.go     the preferred leader, the leader zones and the order of campaigns
 //	failover.go       fast election after the leader's process exits
 //	quiesce.go        quiescing idle shards
+//	sole_voter.go     a restarted sole voter's wait for peers that could fence it
+//
+// Time:
+//
 //	clock.go          the leader's time
 //	cluster_time.go   the node's time, from the clocks of all nodes
 //	reprieve.go       postponing expiry while the time is in doubt
 //	expiry_log.go     logging expired messages
 //	ping.go           peer liveness and clock offsets
-//	space.go          behavior when disk space is low
 //
-// Replication and membership:
+// Frames between replicas:
 //
 //	frames.go         the wire format between replicas
 //	frame_class.go    which frames are urgent, and which may be discarded
 //	frame_trace.go    frames as text
 //	peers.go          sending and validating raft messages; detection of rolled-back peers
 //	raft_frame.go     the encoding of raft messages
+//
+// Snapshots:
+//
 //	snapshot_send.go  sending snapshots
 //	snapshot.go       receiving snapshots
 //	snapshot_space.go whether a snapshot fits on the disk
-//	catch_up.go       the progress of members that are far behind
+//
+// Membership:
+//
 //	member_change.go  adding, promoting and removing members
 //	rejoin.go         rejoining a shard after removal
-//	sole_voter.go     a restarted sole voter's wait for peers that could fence it
 //	recover.go        continuing a shard that has lost its quorum
+//	catch_up.go       the progress of members that are far behind
+//
+// What the replicas must agree on:
+//
 //	format.go         format upgrades
 //	namespace.go      agreeing on the account and region
 //	settings.go       following the cluster's settings
