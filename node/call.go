@@ -11,28 +11,28 @@ import (
 )
 
 // This file follows a call from its arrival to its response, in six steps. The call waits in one stage at a time, and the file named
-// beside the stage holds it meanwhile. deadline.go decides how long it may wait.
+// beside the stage holds it meanwhile. call_deadline.go decides how long it may wait.
 
 // stage is what a call waits for. The names appear in the JSON of /trace and must not change.
 type stage string
 
 const (
 	// Steps 1 and 2, on the replica that the call was submitted to.
-	stageBarrier     stage = "waits for a backup barrier" // split.go
-	stageOtherShards stage = "waits for other shards"     // multi_shard.go, shard_calls.go
+	stageBarrier     stage = "waits for a backup barrier" // shard_split.go
+	stageOtherShards stage = "waits for other shards"     // shard_multi.go, shard_calls.go
 	stageParked      stage = "waits for a leader"         // call_table.go
-	stageForwarded   stage = "is at the leader"           // forward.go
+	stageForwarded   stage = "is at the leader"           // call_forward.go
 
 	// Steps 3 and 4, on the leader. Nothing before stageInLog has an effect, so those stages may decline the call.
-	stageSplit       stage = "waits while its queue changes its shard" // split.go, split_throttle.go
-	stageConfirming  stage = "waits until reads are safe"              // confirm.go
-	stagePolling     stage = "waits for messages"                      // polls.go
-	stageRoom        stage = "waits for room in a window"              // room.go
-	stageEnqueued    stage = "waits for its log entry"                 // propose.go
-	stageInLog       stage = "is in the log"                           // propose.go, apply.go
-	stageReading     stage = "waits for messages from the disk"        // unread.go, read.go
-	stageDeliveries  stage = "waits for its deliveries"                // publish.go
-	stageDeadLetters stage = "waits for dead letters to arrive"        // receive.go
+	stageSplit       stage = "waits while its queue changes its shard" // shard_split.go, shard_split_throttle.go
+	stageConfirming  stage = "waits until reads are safe"              // request_confirm.go
+	stagePolling     stage = "waits for messages"                      // request_long_poll.go
+	stageRoom        stage = "waits for room in a window"              // request_window.go
+	stageEnqueued    stage = "waits for its log entry"                 // request_propose.go
+	stageInLog       stage = "is in the log"                           // request_propose.go, replica_apply.go
+	stageReading     stage = "waits for messages from the disk"        // request_cold_read.go, request_read.go
+	stageDeliveries  stage = "waits for its deliveries"                // request_publish.go
+	stageDeadLetters stage = "waits for dead letters to arrive"        // request_receive.go
 
 	// Step 6, on the first replica again.
 	stageAnswered stage = "is answered"

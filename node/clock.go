@@ -11,7 +11,7 @@ import (
 
 // replicaClock counts raft ticks and generates the timestamps that a leader puts on entries.
 //
-// A leader's time is cluster time (cluster_time.go), except that it never goes back. It does not depend on
+// A leader's time is cluster time (clock_cluster.go), except that it never goes back. It does not depend on
 // the local wall clock being right, so a node with a wrong one may lead.
 type replicaClock struct {
 	ticks       uint64        // increases by one with each tick that runs; missed and skipped ticks do not count

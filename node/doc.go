@@ -74,105 +74,105 @@
 //
 // The raft loop:
 //
-//	api.go            Config, Env, Call, Result
-//	replica.go        Replica and Open
-//	budget.go         limits that the replicas of a node share
-//	advance.go        events, Advance, raft's Ready, log writes
-//	committed.go      committed entries that wait for a prefetch
-//	due_budget.go     an entry's share of the disk for expiry and move tasks
-//	apply.go          applying committed entries
-//	background.go     reads that run off the event loop
-//	tick.go           periodic work and timers
-//	checkpoint.go     syncing the state and truncating the log
-//	retention.go      retaining the log for members that lag
-//	status.go         status for health checks and metrics
-//	probe.go          coverage probes
-//	space.go          behavior when disk space is low
+//	replica_api.go              Config, Env, Call, Result
+//	replica.go                  Replica and Open
+//	replica_budget.go           limits that the replicas of a node share
+//	replica_advance.go          events, Advance, raft's Ready, log writes
+//	replica_committed.go        committed entries that wait for a prefetch
+//	replica_due_budget.go       an entry's share of the disk for expiry and move tasks
+//	replica_apply.go            applying committed entries
+//	replica_background_read.go  reads that run off the event loop
+//	replica_tick.go             periodic work and timers
+//	replica_checkpoint.go       syncing the state and truncating the log
+//	replica_log_retention.go    retaining the log for members that lag
+//	replica_status.go           status for health checks and metrics
+//	replica_coverage_probe.go   coverage probes
+//	replica_disk_space.go       behavior when disk space is low
 //
 // Calls, on any replica:
 //
-//	service.go        the request layer on top of the raft loop
-//	call.go           the stages of a call, from arrival to response
-//	deadline.go       how long a call may wait
-//	call_table.go     the open calls
-//	call_format.go    the encoding of requests, which the shard's format limits
-//	forward.go        finding the leader; calls that were forwarded to it
-//	sync_notice.go    responding as a follower, without waiting for the leader's response
-//	release.go        releasing messages that no client has received
-//	credit.go         flow control of responses, from the leader to the client
-//	trace.go          per-request traces, for /trace and for the simulator
+//	call_service.go             the request layer on top of the raft loop
+//	call.go                     the stages of a call, from arrival to response
+//	call_deadline.go            how long a call may wait
+//	call_table.go               the open calls
+//	call_format.go              the encoding of requests, which the shard's format limits
+//	call_forward.go             finding the leader; calls that were forwarded to it
+//	call_sync_notice.go         responding as a follower, without waiting for the leader's response
+//	call_release.go             releasing messages that no client has received
+//	call_credit.go              flow control of responses, from the leader to the client
+//	call_trace.go               per-request traces, for /trace and for the simulator
 //
 // Requests, on the leader:
 //
-//	forwarded.go      forwarded calls and their deduplication
-//	operation.go      the state that all requests share
-//	access.go         authorization
-//	read.go           linearizable reads
-//	confirm.go        ReadIndex confirmations
-//	command.go        writes
-//	admit.go          rejecting sends for size limits, quotas and lack of disk space
-//	propose.go        batching commands into log entries
-//	pipeline.go       when an entry may follow those in flight
-//	dedup.go          deduplication of sends that an SDK retries
-//	receive.go        ReceiveMessage
-//	room.go           waiting for room in a flow-control window
-//	unread.go         reading cold messages after their receive is applied
-//	publish.go        publishing to topics: waiting for the copies to arrive
-//	polls.go          long polls
+//	request_session.go          forwarded calls and their deduplication
+//	request_operation.go        the state that all requests share
+//	request_authorize.go        authorization
+//	request_read.go             linearizable reads
+//	request_confirm.go          ReadIndex confirmations
+//	request_command.go          writes
+//	request_admit.go            rejecting sends for size limits, quotas and lack of disk space
+//	request_propose.go          batching commands into log entries
+//	request_pipeline.go         when an entry may follow those in flight
+//	request_dedup.go            deduplication of sends that an SDK retries
+//	request_receive.go          ReceiveMessage
+//	request_window.go           waiting for room in a flow-control window
+//	request_cold_read.go        reading cold messages after their receive is applied
+//	request_publish.go          publishing to topics: waiting for the copies to arrive
+//	request_long_poll.go        long polls
 //
 // Work across shards:
 //
-//	multi_shard.go    routing; requests that involve several shards
-//	shard_calls.go    calls to other shards
-//	sharding.go       which shard holds a queue (linear hashing)
-//	split.go          moving queues to a new shard
-//	split_format.go   waiting for the new shard's format upgrade
-//	split_throttle.go slowing sends that would outpace a queue's copy
-//	transfer.go       moving messages to another shard
-//	view.go           the state at a backup barrier
+//	shard_multi.go              routing; requests that involve several shards
+//	shard_calls.go              calls to other shards
+//	shard_hashing.go            which shard holds a queue (linear hashing)
+//	shard_split.go              moving queues to a new shard
+//	shard_split_format.go       waiting for the new shard's format upgrade
+//	shard_split_throttle.go     slowing sends that would outpace a queue's copy
+//	shard_transfer.go           moving messages to another shard
+//	shard_backup_view.go        the state at a backup barrier
 //
 // Leadership:
 //
-//	leader.go         leader changes; all leadership transfers, by the rule in internal/leadership
-//	preference.go     the preferred leader, the leader zones and the order of campaigns
-//	failover.go       fast election after the leader's process exits
-//	quiesce.go        quiescing idle shards
-//	sole_voter.go     a restarted sole voter's wait for peers that could fence it
+//	leader.go                   leader changes; all leadership transfers, by the rule in internal/leadership
+//	leader_preference.go        the preferred leader, the leader zones and the order of campaigns
+//	leader_failover.go          fast election after the leader's process exits
+//	leader_quiesce.go           quiescing idle shards
+//	leader_sole_voter.go        a restarted sole voter's wait for peers that could fence it
 //
 // Time:
 //
-//	clock.go          the leader's time
-//	cluster_time.go   the node's time, from the clocks of all nodes
-//	reprieve.go       postponing expiry while the time is in doubt
-//	expiry_log.go     logging expired messages
-//	ping.go           peer liveness and clock offsets
+//	clock.go                    the leader's time
+//	clock_cluster.go            the node's time, from the clocks of all nodes
+//	clock_expiry_hold.go        postponing expiry while the time is in doubt
+//	clock_expiry_log.go         logging expired messages
+//	clock_ping.go               peer liveness and clock offsets
 //
 // Frames between replicas:
 //
-//	frames.go         the wire format between replicas
-//	frame_class.go    which frames are urgent, and which may be discarded
-//	frame_trace.go    frames as text
-//	peers.go          sending and validating raft messages; detection of rolled-back peers
-//	raft_frame.go     the encoding of raft messages
+//	frame.go                    the wire format between replicas
+//	frame_class.go              which frames are urgent, and which may be discarded
+//	frame_trace.go              frames as text
+//	frame_raft.go               sending and validating raft messages; detection of rolled-back peers
+//	frame_raft_encoding.go      the encoding of raft messages
 //
 // Snapshots:
 //
-//	snapshot_send.go  sending snapshots
-//	snapshot.go       receiving snapshots
-//	snapshot_space.go whether a snapshot fits on the disk
+//	snapshot_send.go            sending snapshots
+//	snapshot.go                 receiving snapshots
+//	snapshot_space.go           whether a snapshot fits on the disk
 //
 // Membership:
 //
-//	member_change.go  adding, promoting and removing members
-//	rejoin.go         rejoining a shard after removal
-//	recover.go        continuing a shard that has lost its quorum
-//	catch_up.go       the progress of members that are far behind
+//	member_change.go            adding, promoting and removing members
+//	member_rejoin.go            rejoining a shard after removal
+//	member_recover.go           continuing a shard that has lost its quorum
+//	member_catch_up.go          the progress of members that are far behind
 //
 // What the replicas must agree on:
 //
-//	format.go         format upgrades
-//	namespace.go      agreeing on the account and region
-//	settings.go       following the cluster's settings
-//	checksum.go       detecting a diverged replica
-//	fork.go           detection of a leader that lacks committed entries
+//	agreement_format.go         format upgrades
+//	agreement_namespace.go      agreeing on the account and region
+//	agreement_settings.go       following the cluster's settings
+//	agreement_checksum.go       detecting a diverged replica
+//	agreement_fork.go           detection of a leader that lacks committed entries
 package node

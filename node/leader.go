@@ -36,7 +36,7 @@ type leaderView struct {
 
 	// On the leader.
 	first      uint64        // index of the term's first entry
-	announced  uint64        // the latest entry for which a follower may have responded; see sync_notice.go
+	announced  uint64        // the latest entry for which a follower may have responded; see call_sync_notice.go
 	stall      catchup.Stall // for how many ticks the leader has failed to commit
 	awaitsHold bool          // it is not ready, because the shard's format cannot record the operator's hold
 
@@ -45,7 +45,7 @@ type leaderView struct {
 	exitedAt     uint64 // the tick at which it was forgotten
 	campaignedAt uint64 // the tick of this replica's latest pre-vote
 
-	// Quiescence; see quiesce.go.
+	// Quiescence; see leader_quiesce.go.
 	quiesced   bool   // the shard is idle, so this replica neither sends nor expects heartbeats
 	lastActive uint64 // the tick of the latest raft activity
 }

@@ -50,7 +50,7 @@ func (r *Replica) receiveChunk(from NodeID, c snapshot.Chunk) error {
 		r.probe(ProbeSnapshotRejectedDiskFull)
 		return nil
 	case r.checksums.forked, r.isReplaying():
-		return nil // the snapshot could overwrite the only copy of committed entries; see fork.go
+		return nil // the snapshot could overwrite the only copy of committed entries; see agreement_fork.go
 	case r.log.Restarting(), in != nil && in.syncing && in.Index > r.applied.Index:
 		return nil // a snapshot is about to be installed; the sender will retransmit this chunk
 	case c.Index <= r.applied.Index:

@@ -200,7 +200,7 @@ func (h *holed) bodies() (all []string) {
 
 // checkpoints reads the intact store to find where the replay of each shard starts, and which copies from topics are in the holes.
 func (h *holed) checkpoints(log disk.Reader, shards int) map[uint32]model.Checkpoint {
-	const outboxes, end = "\x00\x00\x00\x00\x00\x00\x00\x00o", "\x00\x00\x00\x00\x00\x00\x00\x00p" // see node/queue/keys.go
+	const outboxes, end = "\x00\x00\x00\x00\x00\x00\x00\x00o", "\x00\x00\x00\x00\x00\x00\x00\x00p" // see node/queue/store_keys.go
 	all := map[uint32]model.Checkpoint{}
 	for shard := range node.ShardID(shards) {
 		meta, err := store.ReadLogMeta(log, shard, node.NextFormat)

@@ -11,8 +11,8 @@ import (
 	"sqsd/node/topology"
 )
 
-// A quorum does not prove that a shard has its committed entries if a node has voted on an older copy of its disk (see node/fork.go). A
-// quarantined replica gets no appends that would reveal this, so the node compares it with a running one.
+// A quorum does not prove that a shard has its committed entries if a node has voted on an older copy of its disk (see
+// node/agreement_fork.go). A quarantined replica gets no appends that would reveal this, so the node compares it with a running one.
 
 // lineages has the lineage of each quarantined replica that holds entries.
 type lineages map[node.ShardID]*store.Lineage

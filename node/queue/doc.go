@@ -6,7 +6,7 @@
 //
 // # Applying the log
 //
-// A command is either an SQS request from package wire or one of the internal ...Command types; commands.go lists them all. Package
+// A command is either an SQS request from package wire or one of the internal ...Command types; machine_commands.go lists them all. Package
 // wire has already validated the request itself. Whatever depends on the queue is validated here, when the command is applied.
 //
 //	for each entry:
@@ -34,13 +34,14 @@
 //	delayed    its delay has not ended                by the end of the delay
 //
 // Most messages are fresh until their first receive, so a backlog normally needs neither memory nor an index. A message with a delay
-// of over 15 minutes waits in a second range of ordinals, and enters the send order when it is due (scheduled.go).
+// of over 15 minutes waits in a second range of ordinals, and enters the send order when it is due (message_scheduled.go).
 //
 // A receipt handle encodes the queue's nonce, the ordinal and a token. The nonce is drawn at random when the queue is created and the
 // token at every receive, so a handle from an earlier receive, an earlier queue of the same name or another queue never matches.
-// A handle also carries the message's size, and then has a hash of the token and that size in place of the token (handle.go).
+// A handle also carries the message's size, and then has a hash of the token and that size in place of the token
+// (request_receipt_handle.go).
 //
-// Each queue keeps its messages in its own key range, called a keyspace (keys.go). A purge assigns a new keyspace and removes the old
+// Each queue keeps its messages in its own key range, called a keyspace (store_keys.go). A purge assigns a new keyspace and removes the old
 // one with a single range deletion.
 //
 // # Groups and turns
@@ -54,8 +55,8 @@
 //	FIFO      all the group's messages that are ready    blocks the messages behind it in its group
 //
 // In a standard queue this keeps one group's backlog from delaying the others (fair queues, sqs-semantics 4.9). Messages without a group
-// ID share one extra group. Redeliveries wait in a second line, which alternates with the first (turn.go). A group that holds many
-// messages queues further back, so that its slow jobs do not occupy every consumer (tenant.go).
+// ID share one extra group. Redeliveries wait in a second line, which alternates with the first (order_turn.go). A group that holds many
+// messages queues further back, so that its slow jobs do not occupy every consumer (order_tenant.go).
 //
 // A FIFO group has no lock that could leak or be released early. It is blocked exactly as long as one of its messages is in flight or in
 // transfer to another shard (sqs-semantics 4.4). A FIFO queue also stores deduplication IDs and receive attempt IDs for five minutes.
@@ -67,7 +68,8 @@
 // clock and fires due timers in time order: visibility timeouts and delays end, messages expire, and move tasks take their next step.
 //
 // An entry has a budget for that work. A queue with more due messages falls behind, and catches up in steps between the commands of all
-// queues (step.go). A message keeps its state until a step reaches it, so its index decides whether it is hidden, and not its deadline.
+// queues (machine_step.go). A message keeps its state until a step reaches it, so its index decides whether it is hidden, and not its
+// deadline.
 //
 // # Moves and transfers
 //
@@ -79,7 +81,7 @@
 // # Topics
 //
 // A topic is stored like a queue without messages, and has subscriptions instead. A Publish appends one copy of its message per matching
-// subscription to the outboxes, from where it reaches the queue as a transfer (fanout.go).
+// subscription to the outboxes, from where it reaches the queue as a transfer (topic_copy.go).
 //
 // In comments, a topic's message on its way to a queue is a "copy", and "delivery" always means handing a message to a consumer. Some
 // identifiers use that word for copies, such as [Delivery], [FanOut.Delivered] and deliveryLane.
@@ -88,55 +90,52 @@
 //
 // When a shard splits, its queues migrate to the new shard one at a time. A queue stays available while its keys are copied, and is frozen
 // only for the cutover (split.go). A backup reads every shard at a numbered barrier, so it contains a message in transfer exactly once
-// (barrier.go). [Machine.Check] verifies that the store is consistent, and [Repair] rebuilds a consistent store from the keys that survived
-// a corruption.
+// (backup_barrier.go). [Machine.Check] verifies that the store is consistent, and [Repair] rebuilds a consistent store from the keys that
+// survived a corruption.
 //
 // # Memory and cost
 //
 // The machine keeps in memory the attributes and counters of each queue, the state (not the body) of each message in flight, a bounded
-// cache of groups, bounded summaries of the other groups (key_filter.go, singletons.go), and the first page of each ordered set in the
-// store (set.go). Because it knows the head of every set and the gaps between messages (gaps.go), a command scans neither the backlog
-// nor the tombstones of deleted keys. work_test.go enforces that. These costs do grow with the data:
+// cache of groups, bounded summaries of the other groups (store_bloom_filter.go, store_singletons.go), and the first page of each ordered
+// set in the store (store_set.go). Because it knows the head of every set and the gaps between messages (store_gaps.go), a command scans
+// neither the backlog nor the tombstones of deleted keys. work_test.go enforces that. These costs do grow with the data:
 //
 //   - firing timers, with the number of queues that become due in one entry;
 //   - [Open], with the number of queues and of messages in flight;
 //   - the first scan across a gap after Open, a scan across the removed middle of a set, and a split's copy, with the tombstones that
 //     the store has not compacted yet.
 //
-// Totals, listings and splits use in-memory indexes (indexes.go), so their cost does not grow with the queues that they do not return.
+// Totals, listings and splits use in-memory indexes (machine_indexes.go), so their cost does not grow with the queues that they do not
+// return.
 //
 // # Cold records
 //
-// A backlog can exceed memory, so any record that is not recent (recency.go) may have to come from a slow device. The machine describes
-// such reads to its host, which runs them concurrently and off the event loop. A receive leaves its messages [Unread], because the state
-// does not depend on them. Records on which it does depend are cached first, by a [Prefetch].
+// A backlog can exceed memory, so any record that is not recent (prefetch_recency.go) may have to come from a slow device. The machine
+// describes such reads to its host, which runs them concurrently and off the event loop. A receive leaves its messages [Unread], because
+// the state does not depend on them. Records on which it does depend are cached first, by a [Prefetch].
 //
 // # Files
 //
-// Start with queue.go and keys.go. Then read machine.go, which applies the log; step.go, which fires timers; and changes.go,
-// which saves and reports changes.
+// Start with queue.go and store_keys.go. Then read machine.go, which applies the log; machine_step.go, which fires timers; and
+// machine_changes.go, which saves and reports changes. A file's prefix names its group:
 //
-//	core            queue.go, keys.go, machine.go, time.go, step.go, step_legacy.go, changes.go
-//	message state   message.go, state.go, fresh.go, in_flight.go, delay.go, expiry.go, reprieve.go, size.go, catch_up.go
-//	delivery order  group.go, turn.go, tenant.go
-//	requests        catalog.go, attributes.go, send.go, receive.go, visibility.go, handle.go, read.go
-//	extensions      extensions.go, setting_status.go, backoff.go, pause.go, rate.go
-//	long delays     scheduled.go
-//	retries         attempt.go, attempt_saved.go, dedup.go, dedup_send.go, dedup_receive.go, dedup_backup.go
-//	moves           deadletter.go, task.go, task_step.go, transfer.go, route.go, reroute.go, outbox.go, inbox.go
-//	topics          topic.go, subscription.go, publish.go, topic_status.go, topic_layouts.go, backup_topic.go
-//	copies          fanout.go, refusal.go, copies.go
-//	shard splits    split.go, split_source.go, split_target.go
-//	administration  statistics.go, peek.go, discard.go, backup.go, backup_load.go, barrier.go, users.go, nodes.go, namespace.go
-//	increments      backup_inventory.go
-//	encryption      key_scan.go
-//	storage         store.go, set.go, gaps.go, heap.go, read_ahead.go, key_filter.go, singletons.go, load.go, indexes.go
-//	cold records    recency.go, background.go, unread.go
-//	prefetches      prefetch.go, prefetch_receive.go, prefetch_timers.go, prefetch_task.go, prefetch_queries.go
-//	corruption      checksum.go, check.go, check_compare.go, check_group.go
-//	repairs         repair.go, repair_queue.go, repair_replay.go, repair_transfers.go
-//	salvage         stray.go, repair_aside.go, repair_outbox.go, repair_split.go, rescue.go
-//	lost quorum     recovery.go
-//	encoding        commands.go, layouts.go, responses.go; testdata/golden pins every encoding
-//	testing         probe.go, event.go
+//	a queue and its counters        queue.go
+//	applying entries and timers     machine.go, machine_*.go
+//	the states of a message         message.go, message_*.go
+//	which message a receive gets    order_*.go
+//	requests of clients             request_*.go
+//	extension settings              setting.go, setting_*.go
+//	deduplication and retries       dedup.go, dedup_*.go
+//	dead letters and move tasks     move_*.go
+//	messages for other shards       transfer.go, transfer_*.go
+//	topics and their copies         topic.go, topic_*.go
+//	moving a queue to a new shard   split.go, split_*.go
+//	state besides queues            shard_*.go
+//	requests of operators           admin_*.go
+//	backups and imports             backup.go, backup_*.go
+//	keys and ordered sets           store.go, store_*.go
+//	reading cold records in time    prefetch.go, prefetch_*.go
+//	detecting corruption            checksum.go, check.go, check_*.go
+//	repairing it                    repair.go, repair_*.go
+//	encodings                       codec_*.go; testdata/golden pins them all
 package queue

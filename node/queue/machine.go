@@ -98,13 +98,13 @@ type Machine struct {
 	inboxes  []inbox
 	// busy is derived. Invariant: it has exactly the queues that have an active move task and are not frozen, sorted by ID.
 	busy []*queue
-	// behind is derived. Invariant: it has exactly the queues in which queue.behind is set, sorted by ID. See step.go.
+	// behind is derived. Invariant: it has exactly the queues in which queue.behind is set, sorted by ID. See machine_step.go.
 	behind []*queue
-	// stopsClock is true if the latest entry predates codec.FormatDueSteps. Timers then follow the rules of step_legacy.go.
+	// stopsClock is true if the latest entry predates codec.FormatDueSteps. Timers then follow the rules of machine_step_legacy.go.
 	stopsClock bool
 	// users is the version of the stored user database, or 0. It never decreases.
 	users uint64
-	// split and recovery are replicated. Each is zero until the shard takes part in a split (split.go) or is recovered (recovery.go).
+	// split and recovery are replicated. Each is zero until the shard takes part in a split (split.go) or is recovered (shard_recovery.go).
 	split    split
 	recovery recovery
 	// bound is local. It lets the key scan of the current migration skip the messages that the change log covers.
@@ -131,7 +131,7 @@ type Machine struct {
 	emptyReceives uint64      // the empty receives that it has served since Open
 	expired       uint64      // the messages that have expired since the last TakeExpired
 	expiredIn     string      // the queue of the latest expired message
-	recent        recentSends // the sends whose retries it can recognize; see attempt.go
+	recent        recentSends // the sends whose retries it can recognize; see dedup_sdk_retry.go
 
 	// replay is nil unless a repair or an export replays the log on this machine.
 	replay *Replay
@@ -154,7 +154,7 @@ type shard struct {
 	limits    Limits     // those of the latest entry's stamp
 	numbers   uint64     // the latest result of newNumber; no queue ID, keyspace or task number exceeds it
 	deletions uint64     // the number of the next tombstone; all existing ones have lower numbers
-	barrier   uint64     // the highest backup barrier in any entry so far; see barrier.go
+	barrier   uint64     // the highest backup barrier in any entry so far; see backup_barrier.go
 	past      Statistics // the sum of the statistics of all deleted queues
 	checksum  uint64     // a running checksum of the writes, or 0 before format 4; see checksum.go
 }

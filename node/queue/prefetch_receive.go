@@ -69,8 +69,8 @@ func (q *queue) inFirstTurn(n int) int {
 	return min(n, 1)
 }
 
-// nextGroups prefetches the groups at the front of a line that the receives may reach. Tenant waits (tenant.go) favor the tenants that hold
-// fewer messages than the average, so their groups are read further by that difference.
+// nextGroups prefetches the groups at the front of a line that the receives may reach. Tenant waits (order_tenant.go) favor the tenants
+// that hold fewer messages than the average, so their groups are read further by that difference.
 func (p *Prefetch) nextGroups(q *queue, line *set[turn, *turn], d demand) {
 	left := d.messages
 	each := d.perGroup(q, line)

@@ -9,7 +9,7 @@ import (
 )
 
 // timers prefetches the messages that expiry, long delays and move tasks will read when the entry begins.
-// It mirrors the budgets of step.go.
+// It mirrors the budgets of machine_step.go.
 func (p *Prefetch) timers() {
 	m := p.m
 	due := m.timers.prefix(m.timers.len(), func(q *queue) bool { return q.due <= p.now })

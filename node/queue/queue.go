@@ -27,21 +27,21 @@ type queue struct {
 	fresh set[run, *run]
 	// ungrouped is the group of the new messages without a message group ID, including the fresh ones. It is empty in a FIFO queue.
 	ungrouped group
-	// turns and retries are the two lines in which ready groups wait (turn.go). retries is for the redeliveries of a standard queue.
+	// turns and retries are the two lines in which ready groups wait (order_turn.go). retries is for the redeliveries of a standard queue.
 	// Invariant: each ready group other than ungrouped has one turn in one of them, and they have no other turns.
 	turns   set[turn, *turn]
 	retries set[turn, *turn]
 	// delayed has the delayed messages, including scheduled ones, in the order in which their delays end. Invariant: no delay has ended,
 	// unless the queue is behind or frozen.
 	delayed set[delayed, *delayed]
-	// ages indexes, by send time, the moved or imported messages that may expire before a message with a lower ordinal (expiry.go). They
-	// are in one of the four states as well.
+	// ages indexes, by send time, the moved or imported messages that may expire before a message with a lower ordinal (message_expiry.go).
+	// They are in one of the four states as well.
 	ages set[age, *age]
 	// dedupRecords has one element for each stored acceptedSend and attempt, oldest first. Expired ones stay until they are swept.
 	dedupRecords set[dedupRecord, *dedupRecord]
 	// inFlight has every message in flight, all in memory. Invariant: no timeout has ended, unless the queue is behind or frozen.
 	inFlight inFlightSet
-	// sizes has the bytes of the messages that are not scheduled. It may omit messages from older formats; see size.go.
+	// sizes has the bytes of the messages that are not scheduled. It may omit messages from older formats; see message_size.go.
 	sizes segments
 
 	// catchUp is replicated, and tracks the late copies from topics, which do not count against the size limit.
@@ -85,7 +85,7 @@ type queue struct {
 	seen int
 	// deleted is set once the queue has left Machine.queues. The current round's changes may still refer to it, and must not save it.
 	deleted bool
-	// behind is set while the queue has due messages that no budget has covered (step.go). It is then in Machine.behind.
+	// behind is set while the queue has due messages that no budget has covered (machine_step.go). It is then in Machine.behind.
 	behind bool
 
 	changed  bool // whether the queue is in changes.queues, so that Flush saves its counters
@@ -108,7 +108,7 @@ func (q *queue) reset(id ID, c catalog, s settings) {
 type catalog struct {
 	name       string     // the queue's name, or the wire.Resource.Key of a topic; never changes
 	nonce      uint64     // identifies this incarnation in receipt handles, and never changes; see Machine.newNonce
-	keyspace   uint64     // the key range of the queue's messages, which a purge replaces; see keys.go
+	keyspace   uint64     // the key range of the queue's messages, which a purge replaces; see store_keys.go
 	attributes wire.Pairs // sorted by name; copy-on-write, because queues share the defaults
 	tags       wire.Pairs // sorted by name
 	created    wire.Time  // the CreatedTimestamp

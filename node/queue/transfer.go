@@ -7,9 +7,9 @@ import (
 
 // A transfer moves a message to a queue on another shard in three idempotent commands:
 //
-//	receive or move task  source shard: removes the message from its queue and appends it to an outbox (outbox.go)
-//	AcceptCommand         target shard: adds the message to the target queue, or rejects it (inbox.go)
-//	SettleCommand         source shard: deletes the outbox entry, and returns a rejected message to its queue (outbox.go)
+//	receive or move task  source shard: removes the message from its queue and appends it to an outbox (transfer_outbox.go)
+//	AcceptCommand         target shard: adds the message to the target queue, or rejects it (transfer_inbox.go)
+//	SettleCommand         source shard: deletes the outbox entry, and returns a rejected message to its queue (transfer_outbox.go)
 //
 // Transfers are numbered consecutively for each pair of shards. The source shard's leader resends the oldest transfers until they are
 // settled. The target shard deduplicates them by storing the next expected number and the latest outcomes.

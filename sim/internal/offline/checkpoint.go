@@ -26,7 +26,7 @@ import (
 // The replay of the log makes the result of a repair uncertain, so the specification checks only which messages it keeps. The step before
 // the replay has an exact result: the checkpoint without what the lost records held. This file checks that step.
 
-// These are classes of keys; see node/queue/keys.go. A key's class follows its keyspace.
+// These are classes of keys; see node/queue/store_keys.go. A key's class follows its keyspace.
 const (
 	classOffset = 8
 

@@ -13,7 +13,7 @@ import (
 // locks, assertions and the simulator's own instrumentation would either change nothing or inflate the score.
 var (
 	skippedPackage   = regexp.MustCompile(`^node/(disk/.*|hook|plural)$`)
-	skippedFile      = regexp.MustCompile(`/(trace|frame_trace|stats)\.go$`)
+	skippedFile      = regexp.MustCompile(`/(trace|call_trace|frame_trace|stats)\.go$`)
 	skippedFunction  = regexp.MustCompile(`^(panic$|errors\.New$|fmt\.Sprint|log/slog\.|sync\.)|\b(raftLogger|Observer|Trace.)\.|\.Errorf?$`)
 	skippedProcedure = regexp.MustCompile(`(^|\.)([pP]robe|[lL]ogf|tracef|(log|trace)[A-Z]\w*|reached)$`)
 )

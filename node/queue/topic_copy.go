@@ -10,8 +10,8 @@ import (
 
 // A copy goes from a topic to a subscribed queue as a transfer (transfer.go), so it arrives exactly once and in order.
 //
-// Every copy goes to its queue's entry shard (reroute.go), even if that is the topic's own. A shortcut would let a message overtake
-// earlier ones during a split. A copy names everything that it needs, so it outlives its topic and its subscription.
+// Every copy goes to its queue's entry shard (transfer_reroute.go), even if that is the topic's own. A shortcut would let a message
+// overtake earlier ones during a split. A copy names everything that it needs, so it outlives its topic and its subscription.
 
 // delivery is the part of a [Transfer] that only a copy has.
 type delivery struct {

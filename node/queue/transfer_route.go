@@ -9,7 +9,7 @@ package queue
 //	1       session ID         an import, which is only ever a source
 //
 // Copies have their own lane so that a backlog of them does not delay dead letters, move tasks or splits. In store keys only, bit 29
-// marks the holding outbox of a route (reroute.go).
+// marks the holding outbox of a route (transfer_reroute.go).
 type Route uint32
 
 const (

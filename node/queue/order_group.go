@@ -7,13 +7,13 @@ import (
 	"sqsd/wire"
 )
 
-// group is a message group. A group is ready while it has a receivable message, and ready groups take turns (turn.go). Code that changes
-// a group must call updateGroup, which restores the invariants of turn, placed, counted and ready.
+// group is a message group. A group is ready while it has a receivable message, and ready groups take turns (order_turn.go). Code that
+// changes a group must call updateGroup, which restores the invariants of turn, placed, counted and ready.
 //
 // For example, a FIFO group with the visible messages 7 and 8 is blocked while message 5 is in flight: blockers is [5], counted is 2,
 // ready is 0, and the group has no turn. Deleting message 5 empties blockers, so ready becomes 2 and the group joins the end of the line.
 type group struct {
-	// id is the message group ID, or an internal one for redeliveries (turn.go). It is empty only for queue.ungrouped.
+	// id is the message group ID, or an internal one for redeliveries (order_turn.go). It is empty only for queue.ungrouped.
 	id string
 	// visible has the group's visible messages by ordinal, excluding fresh ones.
 	visible set[state, *state]

@@ -38,7 +38,7 @@ type checksumTable struct {
 	//
 	// Invariant: saved implies forked, and forked implies diverged.
 	diverged bool // the state is not the shard's, so the replica must not lead, respond to calls from it, or back it up
-	forked   bool // it has diverged because the leader lacks entries that it has committed; see fork.go
+	forked   bool // it has diverged because the leader lacks entries that it has committed; see agreement_fork.go
 	saved    bool // it has forked, and package daemon has saved it
 	warned   bool // a disagreement without a quorum was logged
 }

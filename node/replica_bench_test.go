@@ -14,8 +14,8 @@ import (
 	"sqsd/wire"
 )
 
-// BenchmarkStep measures the apply time of incremental attribute changes (node/queue/step.go) on a FIFO queue, with Pebble on disk. It
-// lowers the retention period below the age of the messages, and raises and lowers the delay.
+// BenchmarkStep measures the apply time of incremental attribute changes (node/queue/machine_step.go) on a FIFO queue, with Pebble on disk.
+// It lowers the retention period below the age of the messages, and raises and lowers the delay.
 func BenchmarkStep(b *testing.B) {
 	const messages = 50_000
 	for _, groups := range []int{20, messages} {

@@ -33,7 +33,7 @@ func (m *Machine) accept(cmd *AcceptCommand) Result {
 
 	box := m.inbox(cmd.From)
 	switch {
-	case cmd.First > box.next() && (m.recovery.epoch > 0 || epochOf(cmd.First) > epochOf(box.first)): // see recovery.go
+	case cmd.First > box.next() && (m.recovery.epoch > 0 || epochOf(cmd.First) > epochOf(box.first)): // see shard_recovery.go
 		box.first = cmd.First
 		box.outcomes = nil
 	case cmd.First > box.next():

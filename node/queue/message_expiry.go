@@ -65,7 +65,7 @@ func (a *age) parseKey(key []byte) {
 // Code implements codec.Record.
 func (a *age) Code(c *codec.Coder) { c.Format(1) }
 
-// nextExpiry returns when the expiry timer is due. The timer is off while the queue is behind (step.go).
+// nextExpiry returns when the expiry timer is due. The timer is off while the queue is behind (machine_step.go).
 func (q *queue) nextExpiry(r *Reprieve) wire.Time {
 	if q.behind {
 		return never

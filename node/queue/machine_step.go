@@ -19,7 +19,7 @@ import (
 //	a receive              its queue's timeouts and delays       one batch
 //
 // A queue is "behind" while it has due messages that no budget has covered. Its timers are then off, so it uses none of the budget that
-// keeps the other queues on time. step_legacy.go has the rules of the formats before codec.FormatDueSteps.
+// keeps the other queues on time. machine_step_legacy.go has the rules of the formats before codec.FormatDueSteps.
 const (
 	stepInterval wire.Time = 10 // ms
 	// maxStep is a number of messages. Limits.DueBatch can lower it.

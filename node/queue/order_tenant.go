@@ -17,7 +17,8 @@ import (
 // For example, a tenant that holds 5 messages waits (5 - exemptHeld) * turnsPerHeld = 300 turns. If it joins the line at turn 1000, it is
 // placed at 1300. If one of its messages is deleted at turn 1020, its wait drops to 200, and it moves up to 1220.
 //
-// A wait only orders the groups: the first in line is served at once, so no consumer idles. tenant_score_test.go scores the constants.
+// A wait only orders the groups: the first in line is served at once, so no consumer idles. order_tenant_score_test.go scores the
+// constants.
 //
 // No rule can tell a slow job from a message that a consumer has abandoned or keeps for later, so wire.FairShareTag can turn the waits off.
 const (

@@ -23,7 +23,7 @@ func (r *Replica) awaitsDeletion() bool {
 }
 
 // rejoin resets this replica to the member id that a leader has addressed. It does nothing while disk writes are in flight, or while the
-// replica may have entries that the leader lacks (see fork.go); the leader will send again.
+// replica may have entries that the leader lacks (see agreement_fork.go); the leader will send again.
 func (r *Replica) rejoin(id MemberID, m *raftpb.Message) {
 	switch {
 	case r.lead.leading: // this replica is a stale leader, and must step down first

@@ -9,7 +9,7 @@ import (
 
 // Ready groups wait for their turns in two lines, which alternate: one for new messages, and one for the redeliveries of a standard queue.
 // However many messages keep failing, they get at most half of the deliveries while new ones wait, and vice versa. The waits of
-// tenants (tenant.go) take precedence over that.
+// tenants (order_tenant.go) take precedence over that.
 //
 //	message                       group             line
 //	new, without a group ID       queue.ungrouped   queue.turns

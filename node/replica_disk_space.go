@@ -23,7 +23,7 @@ const (
 // A node that runs out of disk space cannot persist votes or entries, so it degrades before that point. When its space is low, it transfers
 // leadership away but keeps replicating. When its disk is full, it stops storing entries and appears to be down. If no quorum has space,
 // new messages are rejected and all nodes take part again, because receives and deletes free space. Small queues have not filled the disks,
-// so they accept messages until one is full (admit.go).
+// so they accept messages until one is full (request_admit.go).
 
 // SetSpace updates this node's free disk space. It may be called between Advances.
 func (r *Replica) SetSpace(s Space) { r.space = s }

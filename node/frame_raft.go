@@ -225,7 +225,7 @@ type peerState struct {
 	member      MemberID      // the peer's highest known member id
 	acked       peerAck       // what the peer has acknowledged under that member id
 	pinged      uint64        // the tick of the last ping that requested the peer's startState
-	has         uint64        // the last committed entry that the peer has, or will have from a snapshot; see retention.go
+	has         uint64        // the last committed entry that the peer has, or will have from a snapshot; see replica_log_retention.go
 	toldAt      uint64        // the tick at which the peer was last sent the members' positions
 	lastAppend  sentAppend    // for suppressing duplicates; see isDuplicateAppend
 	full        bool          // the peer's latest heartbeat response reported a full disk

@@ -17,8 +17,8 @@ import (
 type state struct {
 	// ordinal identifies the message within its queue.
 	ordinal uint64
-	// group is the message group ID. A redelivery in a standard queue has an internal ID instead (turn.go): that of its ownGroup, or that of
-	// its retryGroup while it is visible. It is empty while the message is scheduled.
+	// group is the message group ID. A redelivery in a standard queue has an internal ID instead (order_turn.go): that of its ownGroup, or
+	// that of its retryGroup while it is visible. It is empty while the message is scheduled.
 	group string
 	// sent is the send time if the message is in queue.ages, and otherwise 0. It lets a delete find that entry without reading the message.
 	sent wire.Time

@@ -14,7 +14,7 @@ type outboxes struct {
 	boxes     []outbox // sorted by route
 	fanOut    FanOut
 	droppedAt wire.Time // when fanOut.Dropped last grew; 0 before format 5
-	settled   uint32    // the splits up to this shard count are complete; see reroute.go
+	settled   uint32    // the splits up to this shard count are complete; see transfer_reroute.go
 }
 
 // outbox has the unsettled transfers to one shard. Their numbers are in [first, next).

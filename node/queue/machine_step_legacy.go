@@ -13,7 +13,7 @@ import (
 // can fall behind. All other timers are exact, and an entry that has fired Limits.DueBatch of them stops the clock. The caller then skips
 // the entry's commands and proposes them again, because a visibility timeout that started at a lagging time would end too early.
 
-// setStopsClock selects the rules of this file, or those of step.go. The store does not record which apply: each entry does.
+// setStopsClock selects the rules of this file, or those of machine_step.go. The store does not record which apply: each entry does.
 func (m *Machine) setStopsClock(stops bool) {
 	if stops == m.stopsClock {
 		return

@@ -11,7 +11,7 @@ import (
 )
 
 // A leader takes or reads messages only after it has reserved room for them in the response window of the node that will respond. Once the
-// response exists, its actual size replaces the reservation (credit.go).
+// response exists, its actual size replaces the reservation (call_credit.go).
 
 // roomWait is an operation that waits for room in a window.
 type roomWait struct {

@@ -11,7 +11,7 @@ import (
 
 // A sweep would not notice that it never reaches a probe that is missing from Probes.
 func TestProbesListsEveryConstant(t *testing.T) {
-	file, err := parser.ParseFile(token.NewFileSet(), "probe.go", nil, parser.SkipObjectResolution)
+	file, err := parser.ParseFile(token.NewFileSet(), "replica_coverage_probe.go", nil, parser.SkipObjectResolution)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,7 @@ type Stamp struct {
 	Seed [16]byte
 	// Limits are the leader's settings that affect commands. Logging them makes all replicas use the same values.
 	Limits Limits
-	// Barrier is the number of the latest barrier that the leader knows, see barrier.go.
+	// Barrier is the number of the latest barrier that the leader knows, see backup_barrier.go.
 	Barrier uint64
 	// Format is the entry's data format, which selects the rules by which it is applied. It is encoded as the entry's
 	// first byte, not as part of the stamp.
@@ -43,7 +43,7 @@ type Limits struct {
 	PurgeWindow int64
 	// MaxInFlight is how many messages of a queue may be in flight. AWS: about 120,000.
 	MaxInFlight int
-	// DueBatch is how many due messages an entry handles on time. The rest follow in steps; see step.go.
+	// DueBatch is how many due messages an entry handles on time. The rest follow in steps; see machine_step.go.
 	DueBatch int
 }
 

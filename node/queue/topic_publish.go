@@ -10,7 +10,7 @@ import (
 	"sqsd/wire"
 )
 
-// publish appends a copy to an outbox for each message and each subscription that accepts it (fanout.go).
+// publish appends a copy to an outbox for each message and each subscription that accepts it (topic_copy.go).
 //
 // The machine cannot evaluate filters, because messages may be encrypted. The request lists the filters that reject each message, and has
 // no effect unless those were the topic's current filters.

@@ -204,7 +204,7 @@ func (s *service) hasSynced(n syncNotice) bool {
 }
 
 // noticedCalls returns the calls that a notice has named in the entry that is being applied. A rolled-back disk can give a term two
-// leaders (see fork.go), so the proposer's boot must match too. A client could otherwise get the result of another's command.
+// leaders (see agreement_fork.go), so the proposer's boot must match too. A client could otherwise get the result of another's command.
 func (s *service) noticedCalls(proposerBoot uint64) []noticedCall {
 	for _, n := range s.notices {
 		if n.index == s.applied.Index && n.term == s.applied.Term && n.leaderBoot == proposerBoot {

@@ -10,7 +10,7 @@ import (
 )
 
 // receive is a ReceiveMessage operation. If messages are visible, it is proposed like a command. Otherwise it needs no log entry: it is
-// confirmed like a read, and then returns empty or waits for messages (polls.go).
+// confirmed like a read, and then returns empty or waits for messages (request_long_poll.go).
 type receive struct {
 	request
 	order       uint64               // arrival sequence number on this leader, starting at 1

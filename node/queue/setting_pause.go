@@ -6,7 +6,7 @@ import "sqsd/wire"
 //
 //	setting                stops receives                     until
 //	wire.AttrPaused        while the queue has it             a request or a timer removes it
-//	wire.AttrDeliveryRate  while the bucket is empty          a timer refills it (rate.go)
+//	wire.AttrDeliveryRate  while the bucket is empty          a timer refills it (setting_rate.go)
 //	wire.AttrMaxInFlight   while consumers hold that many     a delivery ends
 //
 // Each of those ends wakes long polls, like any other event that makes messages receivable.
