@@ -22,12 +22,20 @@ func (s *service) nextLimits(now wire.Time) queue.Limits {
 	limits := s.cfg.Limits
 	share := s.cfg.Budget.dueShare()
 	mayLower := share > 0 && s.applied.Format >= codec.FormatDueSteps // in earlier formats, a spent budget stops the clock
-	if !mayLower || s.background.disk == nil || !s.machine.HasColdDueWork(now) {
+	if !mayLower || s.background.disk == nil {
+		return limits
+	}
+
+	due, isUrgent := s.machine.NextUrgent()
+	if !s.machine.HasColdDueWork(now) {
+		// The share ends with its burst, but outlasts the entries of clients between two steps.
+		if !isUrgent || due > now+wire.Time(s.cfg.Tick.Milliseconds()) {
+			s.proposer.dueShare = 0
+		}
 		return limits
 	}
 
 	// The other shards may be idle, or the disk fast. Work that is waiting therefore doubles its share while the disk is prompt.
-	due, isUrgent := s.machine.NextUrgent()
 	if isUrgent && due <= now && s.committed.latestRound < s.cfg.Tick {
 		share = max(share, min(2*s.proposer.dueShare, maxGrownShare))
 	}

@@ -13,8 +13,8 @@ type promptReads struct{}
 
 func (promptReads) Go(_ disk.Priority, _ []func() error, done func(bool, error)) { done(false, nil) }
 
-func TestShareOfDueWorkGrowsWhileTheDiskIsPrompt(t *testing.T) {
-	const messages = 200
+// withColdBurst returns a world in which the messages of queue q expire together in a minute, and the leader's share of due work is 1.
+func withColdBurst(t *testing.T, messages int) *world {
 	w := newWorld(t, 1)
 	leader := w.leader()
 	retention := wire.Pairs{}.With(wire.AttrMessageRetentionPeriod, "60")
@@ -26,6 +26,13 @@ func TestShareOfDueWorkGrowsWhileTheDiskIsPrompt(t *testing.T) {
 	leader.cfg.Budget = &Budget{PendingBytes: 1 << 20, DueBatch: 1}
 	leader.cfg.Budget.addReplica()
 	leader.background.disk = promptReads{}
+	return w
+}
+
+func TestShareOfDueWorkGrowsWhileTheDiskIsPrompt(t *testing.T) {
+	const messages = 200
+	w := withColdBurst(t, messages)
+	leader := w.leader()
 	before := leader.applied.Index
 	w.run(65 * time.Second)
 
@@ -33,5 +40,16 @@ func TestShareOfDueWorkGrowsWhileTheDiskIsPrompt(t *testing.T) {
 	entries := leader.applied.Index - before
 	if left := leader.machine.Visible(id); left > 0 || entries < 7 || entries > 12 {
 		t.Errorf("%d entries left %d of %d expired messages, want a share that doubles from 1, and none left", entries, left, messages)
+	}
+}
+
+func TestGrownShareEndsWithItsBurst(t *testing.T) {
+	w := withColdBurst(t, 200)
+	leader := w.leader()
+	w.run(65 * time.Second)
+
+	w.do(leader, sendTo("q", "m"))
+	if share := leader.service.proposer.dueShare; share != 0 {
+		t.Errorf("the next burst would double a share of %d, want it to start over", share)
 	}
 }
