@@ -134,8 +134,11 @@ func (h *Host) learnNumber(ctx context.Context) error {
 		var now struct {
 			Node int `json:"node"`
 		}
-		if err := json.Unmarshal(out, &now); err != nil || now.Node == 0 {
+		if err := json.Unmarshal(out, &now); err != nil {
 			return fmt.Errorf("cannot identify the node: %w: %s", err, out)
+		}
+		if now.Node == 0 {
+			return fmt.Errorf("the node reports no ID: %s", out)
 		}
 		h.number = now.Node
 		return nil
