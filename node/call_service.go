@@ -87,7 +87,10 @@ func (s *service) init(r *Replica) {
 }
 
 // startLeadership starts accepting forwarded calls for the new term. They are queued until becomeReady.
-func (s *service) startLeadership() { s.sessions.start(s.lead.term) }
+func (s *service) startLeadership() {
+	s.sessions.start(s.lead.term)
+	s.measureRoundTrip()
+}
 
 // becomeReady serves the queued operations. The state must include every write that earlier leaders acknowledged.
 func (s *service) becomeReady() {

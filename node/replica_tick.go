@@ -71,6 +71,7 @@ func (r *Replica) onTick() {
 	r.tickFollower()
 	if r.lead.leading {
 		r.trackMembers()
+		r.service.measureRoundTrip()
 	}
 	own := r.conditions()
 	r.tickRaft(own)
@@ -198,8 +199,11 @@ func (r *Replica) nextWake() time.Duration {
 	}
 
 	// The leader's next entry: a paced one, a step of a split, or a tick command.
-	if p := &r.service.proposer; len(p.waiting) > 0 && p.pacedUntil() > r.elapsed() {
-		wake = min(wake, p.pacedUntil())
+	if p := &r.service.proposer; len(p.waiting) > 0 {
+		now := r.elapsed()
+		if at, ok := p.nextPacedEntry(now); ok && at > now {
+			wake = min(wake, at)
+		}
 	}
 	if next := r.service.splits.next; next > r.elapsed() {
 		wake = min(wake, next)

@@ -9,33 +9,54 @@ import (
 	"sqsd/node/codec"
 	"sqsd/node/hook"
 	"sqsd/node/queue"
+	"sqsd/node/topology"
 )
 
 // A leader may propose an entry while earlier ones are in flight, so that a command does not wait for their round trip. However, every
 // entry costs each replica a write and a round of messages. When the nodes rather than the network are the bottleneck, batching commands
 // into one entry is faster.
 
-// The pipeline has room for one entry per entrySpacing of the shortest commit, within these bounds. On a long link, a few entries would
-// leave together, and later commands would wait a whole round trip. The entries beyond the minimum are therefore spaced evenly.
-// For example, if a commit takes 40 ms, 10 entries may be in flight: the first three at once, and the others at least 4 ms apart.
+// On a long link, a few entries would leave together, and later commands would wait a whole round trip. Further entries may therefore
+// follow at even intervals, but only while distance explains why the oldest one is still in flight. A deep pipeline would not help a slow
+// disk or CPU. For example, with a round trip of 40 ms, three entries leave at once, and then one every 4 ms until the oldest is 60 ms old.
 const (
 	minPipelineDepth = 3
 	maxPipelineDepth = 32
-	entrySpacing     = 4 * time.Millisecond
+	minEntrySpacing  = 4 * time.Millisecond
 )
 
-func (p *proposer) depth() int {
-	return min(max(int(p.latency.least/entrySpacing), minPipelineDepth), maxPipelineDepth)
+// nextPacedEntry returns when an entry may follow minPipelineDepth or more in flight. ok is false if it must wait for a commit.
+func (p *proposer) nextPacedEntry(now time.Duration) (at time.Duration, ok bool) {
+	n := len(p.inFlight)
+	if n < minPipelineDepth || n >= maxPipelineDepth {
+		return 0, false
+	}
+
+	commitTime := p.roundTrip * 3 / 2
+	at = max(now, p.inFlight[n-1].proposed+max(minEntrySpacing, commitTime/maxPipelineDepth))
+	return at, at < p.inFlight[0].proposed+commitTime
 }
 
-// pacedUntil returns the earliest time for the next entry, or 0 if time does not matter.
-func (p *proposer) pacedUntil() time.Duration {
-	n := len(p.inFlight)
-	depth := p.depth()
-	if n < minPipelineDepth || n >= depth {
-		return 0
+// measureRoundTrip finds the distance to the nearest quorum that responds. A leader calls it at its election and at every tick.
+func (s *service) measureRoundTrip() {
+	trips := make([]time.Duration, 1, 8) // the first is this node's; it stays on the stack
+	for _, voter := range s.members.Voters {
+		if voter != s.cfg.Node && s.respondsToPings(voter) {
+			trips = append(trips, s.cfg.Fitness.ShortestTrip(voter))
+		}
 	}
-	return p.inFlight[n-1].proposed + p.latency.least/time.Duration(depth)
+	slices.Sort(trips)
+
+	s.proposer.roundTrip = 0
+	if quorum := topology.Quorum(len(s.members.Voters)); len(trips) >= quorum {
+		s.proposer.roundTrip = trips[quorum-1]
+	}
+}
+
+// hasFreeSlot reports whether the depth of the pipeline allows another entry now.
+func (p *proposer) hasFreeSlot(now time.Duration) bool {
+	at, ok := p.nextPacedEntry(now)
+	return len(p.inFlight) < minPipelineDepth || (ok && at == now)
 }
 
 // pipelineHasRoom reports whether a new entry may follow those in flight.
@@ -44,7 +65,7 @@ func (s *service) pipelineHasRoom() bool {
 	switch n := len(p.inFlight); {
 	case n == 0:
 		return true
-	case n >= p.depth(), s.elapsed() < p.pacedUntil():
+	case !p.hasFreeSlot(s.elapsed()):
 		return false
 	case s.applied.Format < codec.FormatPipelining, !p.inFlight[n-1].mayBeFollowed():
 		return false

@@ -35,7 +35,9 @@ type proposer struct {
 	yields bool
 	// dueShare is the share of Budget.DueBatch in the latest entry with cold due work; see nextLimits.
 	dueShare int
-	// latency measures the commits, and so determines the depth of the pipeline.
+	// roundTrip is the shortest round trip to a quorum, or 0 if none responds. It determines the depth of the pipeline.
+	roundTrip time.Duration
+	// latency measures the commits, to detect congestion.
 	latency commitLatency
 }
 

@@ -3,6 +3,8 @@ package fitness
 import (
 	"slices"
 	"time"
+
+	"sqsd/node/topology"
 )
 
 // A node's distance is its round trip to a quorum, if each link is as fast as it has ever been since the node started. Unlike the current
@@ -44,6 +46,13 @@ func (m *Monitor) distance() time.Duration {
 	}
 	slices.Sort(trips)
 	return quorumTrip(trips)
+}
+
+// ShortestTrip returns the shortest round trip to a peer since this node started, or 0 if the peer has never responded.
+func (m *Monitor) ShortestTrip(id topology.NodeID) time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.peer(id).shortestTrip
 }
 
 // IsDistant reports whether this node avoids leadership because its zone is far from the others.
