@@ -13,7 +13,7 @@ import (
 
 const (
 	lateAfter       = wire.Time(250) // the age at which a copy is overdue
-	entriesInFlight = 3              // upper bound, including the entry being proposed
+	entriesInFlight = 32             // upper bound, including the entry being proposed
 )
 
 // byteRange bounds an estimated size.
@@ -37,6 +37,7 @@ type sizing struct {
 	isEstimate        bool      // a message has counted as an average since the queue was last empty
 	smallest, largest uint64    // bounds of the size that one message may count as
 	mayUndercount     bool      // an older format may have counted some messages as empty, or as too small
+	surplus           uint64    // by how much removed messages may have counted as more than was subtracted for them
 	grown             byteRange // the size after the latest addition
 	grownTo           uint64    // the message count after that addition; 0 in an older format
 	late              backlog
@@ -50,8 +51,8 @@ func (q *queueState) bytes() byteRange {
 
 	n := uint64(len(q.messages))
 	b := byteRange{n * q.smallest, n * q.largest}
-	if q.mayUndercount {
-		return byteRange{0, b.most}
+	if q.mayUndercount && n > 0 {
+		return byteRange{0, b.most + q.surplus}
 	}
 	if 0 < n && n <= q.grownTo {
 		removed := q.grownTo - n
@@ -85,6 +86,9 @@ func (s *Spec) grow(m *message) {
 	q.allowSize(size)
 	q.total += size
 
+	if len(q.messages) == 0 {
+		q.surplus = 0
+	}
 	q.isEstimate = (q.isEstimate && len(q.messages) > 0) || s.format < formatAllSizesKnown
 	q.mayUndercount = (q.mayUndercount && len(q.messages) > 0) || (s.format < formatAllSizesKnown && q.happened.Sent == 0)
 	q.grown = byteRange{now.least + size, now.most + size}
@@ -96,12 +100,14 @@ func (s *Spec) grow(m *message) {
 
 // shrink must be called when a message leaves its queue.
 func (q *queueState) shrink(m *message, format byte) {
-	q.total -= uint64(wire.MessageSize(m.content))
+	size := uint64(wire.MessageSize(m.content))
+	q.total -= size
 	switch {
 	case format < formatExactSizes:
 		q.isEstimate = true
-	case q.isEstimate && q.smallest < q.largest: // the message may have counted as less than is now subtracted
+	case q.isEstimate && q.smallest < q.largest: // the message may have counted as less than is now subtracted, or as more
 		q.mayUndercount = true
+		q.surplus += q.largest - size
 	}
 }
 
