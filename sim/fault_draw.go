@@ -150,8 +150,8 @@ func (p *Plan) drawSchedule(r engine.Random) {
 
 	if r.Chance(7) { // some bugs need several faults that outlast every timeout
 		f.burst = r.Duration(8*time.Second, 15*time.Second)
-		p.Chaos = max(p.Chaos, f.burst+f.calm)
 	}
+	p.Chaos = max(p.Chaos, f.burst+f.calm) // availability is judged in the calm period
 	f.every = max(densest, f.every*(100*f.burst/(f.burst+f.calm))/100)
 }
 
