@@ -1,6 +1,8 @@
 package node
 
 import (
+	"slices"
+
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -67,8 +69,13 @@ func (r *Replica) winsTie(m *raftpb.Message) bool {
 	}
 
 	lastTerm, err := r.log.Term(r.log.Last())
-	return err == nil && m.GetLogTerm() == lastTerm && !r.conditions().Any(leadership.NoCampaign) &&
-		r.electionTurn(r.cfg.Node, 0) < r.electionTurn(MemberID(m.GetFrom()).Node(), 0)
+	if err != nil || m.GetLogTerm() != lastTerm || r.conditions().Any(leadership.NoCampaign) {
+		return false
+	}
+
+	// The order must not depend on the leader zones, which a node may not know yet. Two winners would repeat their pre-votes forever.
+	order := rotated(r.cfg.Shard, r.members.Voters)
+	return slices.Index(order, r.cfg.Node) < slices.Index(order, MemberID(m.GetFrom()).Node())
 }
 
 // noteFailover is called when the leader changes; either may be 0. It holds a leader's silence against it only once another node is

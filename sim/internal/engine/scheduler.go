@@ -3,6 +3,8 @@ package engine
 import (
 	"math"
 	"time"
+
+	"sqsd/model"
 )
 
 // event is a function that is scheduled at an instant of virtual time.
@@ -89,12 +91,19 @@ func (s *Scheduler) First(at time.Duration, rank int, run func()) {
 	s.queue.insert(event{at: at, seq: uint64(rank), run: run})
 }
 
+// maxPendingEvents is far above what any run needs. It ends a storm before that exhausts the machine's memory.
+const maxPendingEvents = 200_000
+
 // Until runs events until done returns true or the deadline has passed, and reports whether done returned true. done may be nil.
 func (s *Scheduler) Until(deadline time.Duration, done func() bool) bool {
 	for done == nil || !done() {
 		if len(s.queue.heap) == 0 || s.queue.heap[0].at > deadline {
 			s.now = max(s.now, deadline)
 			return done != nil && done()
+		}
+
+		if len(s.queue.heap) > maxPendingEvents {
+			Violate(model.Live, "", "more than %d events are pending, so frames or timers multiply", maxPendingEvents)
 		}
 
 		e := s.queue.pop()
