@@ -13,7 +13,8 @@ import (
 //
 //	a queue that                                            may set aside   may restore
 //	moves can connect to a reported queue or unnamed loss   any message     any message
-//	subscribes to a topic, if any topic is reported         none            any message
+//	subscribes to a topic in the shard of a reported topic  none            any message
+//	is in one of shardsWithAbandonedEntry, even unreported  none            any message
 //	is reported as ambiguous                                none            any message
 //	is reported otherwise                                   none            see mayBeLeftOver
 type repairLimits struct {
@@ -50,16 +51,32 @@ func (g *cluster) repairLimits(r *model.Repair, log []model.Commit) repairLimits
 		}
 	}
 
-	// Topics share their outboxes, so a surplus copy from one can leave that of another pending.
-	isTopic := func(q model.AffectedQueue) bool { return wire.ResourceOf(q.Name).Kind == wire.TopicKind }
-	if slices.ContainsFunc(r.Affected, isTopic) {
-		for _, c := range log {
-			if req, ok := c.Request.(*wire.SubscribeRequest); ok {
-				l.mayRestore[QueueOf(req.Endpoint)] = true
-			}
+	// The topics of a shard share its outboxes, so a surplus copy from one can leave that of another pending.
+	topics := topicsBesideReported(r, log)
+	for _, c := range log {
+		if req, ok := c.Request.(*wire.SubscribeRequest); ok && topics[req.Resource()] {
+			l.mayRestore[QueueOf(req.Endpoint)] = true
 		}
 	}
 	return l
+}
+
+// topicsBesideReported returns the topics that have been in the same shard as a reported topic, which includes that topic.
+func topicsBesideReported(r *model.Repair, log []model.Commit) map[wire.Resource]bool {
+	shards := map[uint32]bool{}
+	for _, c := range log {
+		if of := c.Request.Resource(); of.Kind == wire.TopicKind && isReported(r, of.Key()) {
+			shards[c.At.Shard] = true
+		}
+	}
+
+	topics := map[wire.Resource]bool{}
+	for _, c := range log {
+		if of := c.Request.Resource(); of.Kind == wire.TopicKind && shards[c.At.Shard] {
+			topics[of] = true
+		}
+	}
+	return topics
 }
 
 // isReported reports whether a repair has reported a queue or topic or, for an empty name, a loss that it cannot name.

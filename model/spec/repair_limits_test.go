@@ -47,9 +47,12 @@ func TestRepairLimitsReachOnlyConnectedQueues(t *testing.T) {
 		&wire.StartMessageMoveTaskRequest{Source: "a", Destination: "b"},
 		&wire.StartMessageMoveTaskRequest{Source: "b", Destination: "c"},
 		&wire.SubscribeRequest{TopicRef: wire.TopicRef{Name: "topic"}, Endpoint: ARN("subscriber")},
+		&wire.SubscribeRequest{TopicRef: wire.TopicRef{Name: "other"}, Endpoint: ARN("neighbor")},
 	} {
 		log = append(log, model.Commit{At: model.Position{Proposer: 1}, Request: req})
 	}
+	far := &wire.SubscribeRequest{TopicRef: wire.TopicRef{Name: "far"}, Endpoint: ARN("distant")}
+	log = append(log, model.Commit{At: model.Position{Shard: 1, Proposer: 1}, Request: far})
 
 	for name, c := range map[string]struct {
 		reported          model.AffectedQueue
@@ -60,12 +63,13 @@ func TestRepairLimitsReachOnlyConnectedQueues(t *testing.T) {
 		"source":            {model.AffectedQueue{Name: "a"}, "a b c", "a b c"},
 		"target":            {model.AffectedQueue{Name: "c"}, "a b c", "a b c"},
 		"unnamed loss":      {model.AffectedQueue{}, "a b c", "a b c"},
-		"topic":             {model.AffectedQueue{Name: wire.Topic("other").Key()}, "", "subscriber"},
+		"topic":             {model.AffectedQueue{Name: wire.Topic("other").Key()}, "", "subscriber neighbor"},
+		"topic of shard 1":  {model.AffectedQueue{Name: wire.Topic("far").Key()}, "", "distant"},
 		"subscriber":        {model.AffectedQueue{Name: "subscriber"}, "", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newCluster(DefaultConfig).repairLimits(&model.Repair{Affected: []model.AffectedQueue{c.reported}}, log)
-			for _, q := range []string{"a", "b", "c", "alone", "subscriber"} {
+			for _, q := range []string{"a", "b", "c", "alone", "subscriber", "neighbor", "distant"} {
 				setAside, restore := slices.Contains(strings.Fields(c.setAside), q), slices.Contains(strings.Fields(c.restore), q)
 				if l.maySetAside[q] != setAside || l.mayRestore[q] != restore {
 					t.Errorf("%s may set aside: %t, restore: %t; want %t, %t", q, l.maySetAside[q], l.mayRestore[q], setAside, restore)
