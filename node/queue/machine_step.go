@@ -71,6 +71,12 @@ func (m *Machine) advance(target wire.Time) {
 	}
 }
 
+// IsBehind reports whether a queue has due messages that wait for a step.
+func (m *Machine) IsBehind(queueName string) bool {
+	q, ok := m.names.Get(queueName)
+	return ok && q.behind
+}
+
 // nextStep returns when the queues that are behind get their next step.
 func (m *Machine) nextStep() wire.Time { return (m.now/stepInterval + 1) * stepInterval }
 

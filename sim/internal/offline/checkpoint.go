@@ -90,13 +90,11 @@ type shardContent struct {
 	sends    []queue.BackupSend
 	tasks    []wire.MoveTaskResult
 	now      wire.Time
-
-	hasUrgentWork bool // such as the steps of a queue that is behind
+	isBehind map[string]bool // by queue
 }
 
 func contentOf(m *queue.Machine) shardContent {
-	c := shardContent{messages: map[string][]wire.PeekedMessage{}, tasks: m.MoveTasks(), now: m.Now()}
-	_, c.hasUrgentWork = m.NextUrgent()
+	c := shardContent{messages: map[string][]wire.PeekedMessage{}, tasks: m.MoveTasks(), now: m.Now(), isBehind: map[string]bool{}}
 	m.BackupQueues(func(q queue.BackupQueue) { c.queues = append(c.queues, q) })
 	m.BackupTopics(func(t *queue.BackupTopic) { c.topics = append(c.topics, *t) })
 
@@ -104,6 +102,7 @@ func contentOf(m *queue.Machine) shardContent {
 	new(queue.Backup).TopicSends(m, addSend)
 
 	for _, q := range c.queues {
+		c.isBehind[q.Name] = m.IsBehind(q.Name)
 		new(queue.Backup).Sends(m, q.Name, addSend)
 		for req := (&wire.PeekRequest{QueueRef: wire.QueueRef{Name: q.Name}}); ; {
 			page, ok := m.Read(req).Response.(*wire.PeekResponse)
@@ -297,7 +296,7 @@ func (c *checkpointRepair) checkQueue(q queue.BackupQueue) error {
 			want[i] = endOverdueTimeout(q.Name, want[i], c.want.now)
 		}
 		// An overdue timeout may also turn into its backoff. A peek shows only when both have ended, and that time must stay the same.
-		if got.InBackoff && c.want.hasUrgentWork {
+		if got.InBackoff && c.want.isBehind[q.Name] {
 			want[i].InBackoff = true
 		}
 		if c.lost.hasAny(reprieveKeys) {

@@ -52,7 +52,8 @@ func TestRepairMayStartBackoffOnlyInQueueThatIsBehind(t *testing.T) {
 	} {
 		q := queue.BackupQueue{Name: "q"}
 		content := func(m wire.PeekedMessage) shardContent {
-			return shardContent{queues: []queue.BackupQueue{q}, messages: map[string][]wire.PeekedMessage{"q": {m}}, hasUrgentWork: c.isBehind}
+			isBehind := map[string]bool{"q": c.isBehind, "other": true}
+			return shardContent{queues: []queue.BackupQueue{q}, messages: map[string][]wire.PeekedMessage{"q": {m}}, isBehind: isBehind}
 		}
 		repair := checkpointRepair{want: content(c.before), got: content(c.after)}
 		if err := repair.checkQueue(q); (err == nil) != c.ok {
