@@ -34,7 +34,7 @@ var buildNextVersion = sync.OnceValues(func() (string, error) {
 	}
 	overlay := map[string]string{}
 	for target, source := range map[string]string{
-		"node/agreement_format.go": "../../../node/format.go",
+		"node/agreement_format.go": "../../../node/agreement_format.go",
 		"wire/zz_next.go":          "testdata/next/wire.go", // the name makes its init run last
 		"node/queue/zz_next.go":    "testdata/next/queue.go",
 	} {
