@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"slices"
 
 	"sqsd/node/codec"
@@ -9,31 +10,37 @@ import (
 // Each shard prefers one voter as its leader. The choice depends only on what all nodes agree on: the shard's voters and format, the node
 // registry and the cluster's settings.
 
-// PreferredLeader returns the voter that should lead a shard; voters must be sorted. Consecutive shards prefer different voters, which
-// spreads leaders across the nodes.
+// PreferredLeader returns the voter that should lead a shard; voters must be sorted, or come from [VotersInZone]. Consecutive shards prefer
+// different voters, which spreads leaders across the nodes.
 func PreferredLeader(shard ShardID, voters []NodeID) NodeID { return voters[int(shard)%len(voters)] }
 
 func (r *Replica) preferred() NodeID { return PreferredLeader(r.cfg.Shard, r.votersInZone()) }
 
 // VotersInZone returns the voters that are in a leader zone, or all voters if there is none. The caller must not modify the result.
-func VotersInZone(voters []NodeID, inLeaderZone func(NodeID) bool) []NodeID {
+//
+// The order spreads the leaders even if shards have different voters. It is by zone, because an order by ID could give one zone every turn.
+// It shifts after each round (a, b, b, a, a, b), because consecutive shards also alternate between the nodes of a zone.
+func VotersInZone(shard ShardID, voters []NodeID, leaderZoneOf func(NodeID) string) []NodeID {
 	var inZone []NodeID
 	for _, id := range voters {
-		if inLeaderZone(id) {
+		if leaderZoneOf(id) != "" {
 			inZone = append(inZone, id)
 		}
 	}
 	if len(inZone) == 0 {
 		return voters
 	}
-	return inZone
+
+	slices.SortStableFunc(inZone, func(a, b NodeID) int { return cmp.Compare(leaderZoneOf(a), leaderZoneOf(b)) })
+	round := shard / ShardID(len(inZone))
+	return rotated(round, inZone)
 }
 
 func (r *Replica) votersInZone() []NodeID {
-	if r.cfg.InLeaderZone == nil || r.applied.Format < codec.FormatLeaderZones {
+	if r.cfg.LeaderZoneOf == nil || r.applied.Format < codec.FormatLeaderZones {
 		return r.members.Voters
 	}
-	return VotersInZone(r.members.Voters, r.cfg.InLeaderZone)
+	return VotersInZone(r.cfg.Shard, r.members.Voters, r.cfg.LeaderZoneOf)
 }
 
 // electionTurn returns how many voters campaign before a node, not counting the exited one. The preferred leader is first, and the voters

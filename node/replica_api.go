@@ -195,8 +195,8 @@ type Config struct {
 	Budget *Budget
 	// Fitness is shared by all replicas of the node. If it is nil, the node never regards itself as slow.
 	Fitness *fitness.Monitor
-	// InLeaderZone reports whether a node is in one of the cluster's leader zones. It must not block, and may be nil.
-	InLeaderZone func(NodeID) bool
+	// LeaderZoneOf returns a node's zone if that is one of the cluster's leader zones, and otherwise "". It must not block, and may be nil.
+	LeaderZoneOf func(NodeID) string
 	// Flow is the node's flow control. If it is nil, responses are not limited.
 	Flow *flow.Controller
 	// Post calls a function on the event loop of a shard's replica, and then lets the replica advance. It is required with Flow.

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -100,10 +101,14 @@ func hasWrongClock(w *World, p *process, shard int) bool {
 }
 
 func preferredLeader(w *World, shard int) *process {
-	voters := votersInZone(w, shard)
-	if len(voters) == 0 {
-		voters = w.seen.Members.Of[shard].Voters
+	if inZone := votersInZone(w, shard); len(inZone) > 0 {
+		zoneOf := func(id node.NodeID) string { return w.plan.Zone(w.byNode(id).id) }
+		slices.SortStableFunc(inZone, func(a, b node.NodeID) int { return cmp.Compare(zoneOf(a), zoneOf(b)) })
+		round := shard / len(inZone)
+		return w.byNode(inZone[(shard+round)%len(inZone)])
 	}
+
+	voters := w.seen.Members.Of[shard].Voters
 	return w.byNode(voters[shard%len(voters)])
 }
 

@@ -187,7 +187,7 @@ func (d *Daemon) Open(replica node.Config, loops host.Loops, network Network, us
 		Self: m.Node, Tick: replica.Tick, Elapsed: d.rt.Elapsed, CPUTime: d.cfg.CPUTime, Logger: d.cfg.Logger,
 		ZoneOf: d.zoneOf, InLeaderZone: d.inLeaderZone,
 	})
-	replica.InLeaderZone = d.inLeaderZone
+	replica.LeaderZoneOf = d.leaderZoneOf
 	replica.Fitness = d.Fitness
 	replica.MayBeFenced = d.mayBeFenced
 	replica.Time = &d.time

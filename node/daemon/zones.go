@@ -22,7 +22,13 @@ func (d *Daemon) zoneOf(id node.NodeID) string {
 	return registered
 }
 
-// inLeaderZone implements node.Config.InLeaderZone.
-func (d *Daemon) inLeaderZone(id node.NodeID) bool {
-	return slices.Contains(d.Settings.View().LeaderZones, d.zoneOf(id))
+// leaderZoneOf implements node.Config.LeaderZoneOf.
+func (d *Daemon) leaderZoneOf(id node.NodeID) string {
+	zone := d.zoneOf(id)
+	if !slices.Contains(d.Settings.View().LeaderZones, zone) {
+		return ""
+	}
+	return zone
 }
+
+func (d *Daemon) inLeaderZone(id node.NodeID) bool { return d.leaderZoneOf(id) != "" }

@@ -184,8 +184,16 @@ func (v *view) leader(shard int, voters []*member) *member {
 		ids = append(ids, m.ID)
 	}
 	slices.Sort(ids)
-	inZone := node.VotersInZone(ids, func(id node.NodeID) bool { return slices.Contains(v.LeaderZones, v.byID[id].Zone) })
+	inZone := node.VotersInZone(node.ShardID(shard), ids, v.leaderZoneOf)
 	return v.byID[node.PreferredLeader(node.ShardID(shard), inZone)]
+}
+
+func (v *view) leaderZoneOf(id node.NodeID) string {
+	zone := v.byID[id].Zone
+	if !slices.Contains(v.LeaderZones, zone) {
+		return ""
+	}
+	return zone
 }
 
 func (m *member) stays() bool { return !m.Leaving && !m.Removed }

@@ -3,6 +3,7 @@ package placement
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -258,6 +259,26 @@ func TestReplicasAndLeadersAreBalanced(t *testing.T) {
 		for id, n := range leads {
 			if n > 2+64/c.nodes*5/4 {
 				t.Errorf("node %d of %d is to lead %d shards", id, c.nodes, n)
+			}
+		}
+	}
+}
+
+// Each letter is the zone of a node, in the order of their IDs.
+func TestLeadersSpreadOverTheNodesOfTheLeaderZones(t *testing.T) {
+	const shards = 24
+	for _, zones := range []string{"abc", "abcabc", "aabbcc", "abcbac", "abcabcabc"} {
+		for _, founders := range []int{3, len(zones)} {
+			w := newWorld(3, shards, strings.Split(zones, "")...)
+			w.LeaderZones = []string{"a", "b"}
+			w.found(founders)
+			w.settle(t, 1<<30)
+
+			share := shards / (len(zones) * 2 / 3)
+			for _, m := range newView(w.Cluster).nodes {
+				if m.Zone != "c" && (m.leads < share-2 || m.leads > share+2) {
+					t.Errorf("zones %s with %d founders: node %d is to lead %d shards, want about %d", zones, founders, m.ID, m.leads, share)
+				}
 			}
 		}
 	}
