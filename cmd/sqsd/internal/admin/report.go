@@ -59,6 +59,8 @@ type Report struct {
 	Replicas string `json:"replicasSetting,omitempty"`
 	// Machine is the node's --machine. It is empty on loopback addresses, and in release 0.4.0.
 	Machine string `json:"machine,omitempty"`
+	// Zone is the node's --zone, which reaches the node registry a few seconds after its start. Release 0.7.0 omits it.
+	Zone string `json:"zone,omitempty"`
 	// PolicyFaults lists the elements of user policies that can never match.
 	PolicyFaults string `json:"policyFaults,omitempty"`
 	// IssuerFailures lists the issuers whose keys the node cannot fetch.
@@ -139,6 +141,7 @@ func (o *Server) report(all []node.Status) Report {
 		AwaitsTime:         o.node.AwaitsTime(),
 		Replicas:           replicas,
 		Machine:            o.node.Machine,
+		Zone:               o.node.Zone,
 		Overload:           overloadOf(o.node.Flow.Stats()),
 		DecryptFailure:     o.node.decryptFailure(),
 		MissingKeys:        o.node.EncryptionKeys.Missing(),

@@ -60,6 +60,7 @@ type Node struct {
 	MaxQueues      int         // limit on queues with per-queue metrics
 	Replicas       int         // --replicas, or 0
 	Machine        string      // --machine, or empty
+	Zone           string      // --zone, or empty
 	OpenAccess     bool        // --open-access: remote clients are trusted like local ones
 	Loops          *eventloop.Loops
 	Flow           *flow.Controller

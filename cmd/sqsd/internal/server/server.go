@@ -259,7 +259,7 @@ func (v *Server) openReplicas(ctx context.Context) error {
 
 	n := admin.Node{
 		ID: v.dir.Node, Format: v.cfg.MaxFormat, MaxConnections: v.cfg.MaxConnections, MaxQueues: v.cfg.MetricsQueues,
-		OpenAccess: v.cfg.OpenAccess, Replicas: v.cfg.Replicas, Daemon: d, Loops: loops, Authorizer: v.authorizer,
+		OpenAccess: v.cfg.OpenAccess, Replicas: v.cfg.Replicas, Zone: v.cfg.Zone, Daemon: d, Loops: loops, Authorizer: v.authorizer,
 		Users: v.users, Transport: v.peers, Dir: v.dir, Space: v.space, DataSize: v.disk.Size,
 		Audit: v.audit, Logs: v.logs, EncryptionKeys: v.keys, Watched: v.watched, Flow: v.flow,
 		Certificates: []*certs.Pair{v.tls, v.peerTLS}, Machine: v.cfg.Machine, Clients: v.lister, Proxies: v.proxies,

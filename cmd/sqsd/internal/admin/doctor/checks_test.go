@@ -326,6 +326,19 @@ func TestClusterInOneZoneGetsNoWarning(t *testing.T) {
 	}
 }
 
+func TestLeaderZonesAreKnownBeforeTheNodeRegistry(t *testing.T) {
+	f := well()
+	f.LeaderZones = []string{"z0", "z1"}
+	for i := range f.Nodes {
+		n := &f.Nodes[i]
+		n.Report.Zone = n.Zone
+		n.Zone = ""
+	}
+	if found := Examine(f); len(found) > 0 {
+		t.Errorf("found %v", found)
+	}
+}
+
 func TestRecentOverloadShowsItsCausesOnlyToAuthorizedReaders(t *testing.T) {
 	f := well() // the third node runs an older version
 	f.Nodes[0].Report.Overload = &admin.Overload{Age: 90.2, Heaviest: []string{"queue jobs", "topic news"}, Rejections: 7}

@@ -11,14 +11,18 @@ import (
 )
 
 func unknownLeaderZones(f *Facts) (found []string) {
-	if len(f.Nodes) == 1 { // it leads in any case, and a single-node server has no registry with its zone
+	if len(f.Nodes) == 1 { // it leads in any case
 		return nil
 	}
 
 	var known []string
 	for _, n := range f.Nodes {
-		if n.Zone != "" {
-			known = append(known, n.Zone)
+		zone := n.Zone
+		if n.Report != nil { // the node registry lacks the zone of a node that has just started
+			zone = cmp.Or(n.Report.Zone, zone)
+		}
+		if zone != "" {
+			known = append(known, zone)
 		}
 	}
 	slices.Sort(known)
