@@ -38,6 +38,8 @@ type leaderView struct {
 	first      uint64        // index of the term's first entry
 	announced  uint64        // the latest entry for which a follower may have responded; see call_sync_notice.go
 	stall      catchup.Stall // for how many ticks the leader has failed to commit
+	tickIndex  uint64        // the applied index at the latest tick; 0 before the first
+	perTick    uint64        // how many entries were applied between the last two ticks
 	awaitsHold bool          // it is not ready, because the shard's format cannot record the operator's hold
 
 	// During an election.
@@ -267,8 +269,23 @@ const caughtUpLag = 8
 func (r *Replica) caughtUp(p NodeID) bool {
 	pr := r.progressOf(r.members.ID(p))
 	heard := r.heard(p)
-	return heard != 0 && r.elapsed()-heard < r.electionTimeout() && pr.State == tracker.StateReplicate &&
-		pr.Match+caughtUpLag >= r.applied.Index
+	return heard != 0 && r.elapsed()-heard < r.electionTimeout() && pr.State == tracker.StateReplicate && r.isCloseBehind(p, pr.Match)
+}
+
+// isCloseBehind reports whether a member that has acknowledged an index has nearly the whole log. A busy shard commits many entries while
+// the acknowledgement of a member that is farther than the quorum is on its way. Those do not count, or it would never catch up.
+func (r *Replica) isCloseBehind(p NodeID, match uint64) bool {
+	farther := max(0, r.cfg.Fitness.ShortestTrip(p)-r.service.proposer.roundTrip)
+	inTransit := r.lead.perTick * uint64(farther) / uint64(r.cfg.Tick)
+	return match+inTransit+caughtUpLag >= r.applied.Index
+}
+
+// measureRate counts the entries of the latest tick. A leader calls it at every tick.
+func (r *Replica) measureRate() {
+	if r.lead.tickIndex != 0 {
+		r.lead.perTick = r.applied.Index - r.lead.tickIndex
+	}
+	r.lead.tickIndex = r.applied.Index
 }
 
 func (r *Replica) electionTimeout() time.Duration {

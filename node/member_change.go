@@ -177,7 +177,7 @@ func (r *Replica) quorumWithout(id NodeID, counts func(NodeID) bool) bool {
 // lag further, because it may accept entries only once the quorum needs it.
 func (r *Replica) canJoinQuorum(p NodeID) bool {
 	match := r.progressOf(r.members.ID(p)).Match
-	return r.respondsToPings(p) && match >= r.log.Meta().Index && (match+caughtUpLag >= r.applied.Index || r.isLowOnDisk(p))
+	return r.respondsToPings(p) && match >= r.log.Meta().Index && (r.isCloseBehind(p, match) || r.isLowOnDisk(p))
 }
 
 // promote marks a learner for promotion by promoteLearners, and acknowledges the request.

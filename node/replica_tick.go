@@ -71,6 +71,7 @@ func (r *Replica) onTick() {
 	r.tickFollower()
 	if r.lead.leading {
 		r.trackMembers()
+		r.measureRate()
 		r.service.measureRoundTrip()
 	}
 	own := r.conditions()
