@@ -60,3 +60,14 @@ func TestBusyShardPromotesAFarLearner(t *testing.T) {
 		t.Errorf("the voters are still %v", s.voters(0))
 	}
 }
+
+// While a near site is down, the far one does not count as distant.
+func TestLeadersStayInTheirZonesWhileANearSiteIsDown(t *testing.T) {
+	s := newSites(t, 3, "b", "c")
+	far := s.processes[2]
+
+	s.faults.inject(FaultEvent{Kind: faultCrash, Node: 2, Duration: time.Minute})
+	if s.Until(s.Now()+2*time.Minute, func() bool { return far.leads(0) }) {
+		t.Errorf("the far node leads at %v", s.Now())
+	}
+}
