@@ -31,7 +31,7 @@ func (r *Replica) openMachine() (err error) {
 }
 
 // readSnapshot runs reads in the background, and closes their snapshot. An error fails the replica. done runs between Advances, unless the
-// replica has failed.
+// replica has failed. waited tells it whether any read seems to have waited for the device.
 func (r *Replica) readSnapshot(snapshot disk.Snapshot, priority disk.Priority, reads []queue.Read, done func(waited bool)) {
 	shard := r.cfg.Shard
 	generation := r.state.Generation()

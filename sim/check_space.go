@@ -87,6 +87,11 @@ func unlessStopped(p *process, since time.Duration, e event.Entry) string {
 }
 
 // checkSends checks each send against the free space of the disks. What a leader knows of other disks may be as old as noticeTime.
+//
+// A small queue accepts sends until a disk is full, not just low. Its size may change during a request, so an accepted send is checked
+// against the least size that the leader may have seen, and a rejected one against the most. A topic's own size is 0. From format 8 a
+// leader admits a Publish by the sizes of the subscribers, so either response is allowed on low disks. The trial of teams (phase_teams.go)
+// gives backlogQueue a byte quota, within which a large queue may accept sends too.
 func checkSends(w *World) {
 	w.on.Responded.Subscribe(func(e event.Response) {
 		if !wire.IsSend(e.Op.Request) {
@@ -115,8 +120,8 @@ func checkSends(w *World) {
 	})
 }
 
-// checkRejectedSend checks that a send is rejected only if a disk is low on space. For a small queue it must be full, unless a shard has
-// an older format.
+// checkRejectedSend checks that a send is rejected only if a disk is low on space. For a small queue it must be full, unless a shard has an
+// older format. bytes is the most that the queue and its dead-letter queues may have held.
 func checkRejectedSend(w *World, op *model.Operation, bytes int, isSmall bool) {
 	since := time.Duration(op.Call) - w.plan.failover() - w.noticeTime()
 	lowSince := since
@@ -139,7 +144,8 @@ func checkRejectedSend(w *World, op *model.Operation, bytes int, isSmall bool) {
 	}
 }
 
-// checkAcceptedSend checks that a leader accepts no message while its own disk is full, or while every quorum is low on space.
+// checkAcceptedSend checks that a leader accepts no message while its own disk is full, or while every quorum is low on space. If wasSmall
+// is set, a disk that is low but not full counts as having space.
 func checkAcceptedSend(w *World, op *model.Operation, result node.Result, wasSmall bool) {
 	leader := w.byNode(result.At.Proposer)
 	if d := leader.disk; d.Space() == node.SpaceFull && time.Duration(op.Call) > d.LowSince {

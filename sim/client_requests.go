@@ -138,6 +138,8 @@ func (c *client) sources(ref wire.QueueRef) wire.Request {
 	return r
 }
 
+// receive draws a ReceiveMessage request. long asks for a long poll; otherwise most requests do not wait, and the rest use the queue's
+// default.
 func (c *client) receive(ref wire.QueueRef, long bool) wire.Request {
 	r := &wire.ReceiveMessageRequest{QueueRef: ref}
 	if c.world.isExpiring() {

@@ -334,6 +334,8 @@ func (f *healthFacts) sample() {
 	f.ever = append(f.ever, slices.DeleteFunc(now, func(d defect) bool { return slices.Contains(f.ever, d) })...)
 }
 
+// defects returns the reasons why the cluster is not healthy now. A node ID is current if a machine of the cluster, running or not, has it
+// and has not staged another marker for its next start. A copy is a topic's message on its way to a subscribed queue.
 func (f *healthFacts) defects() (all []defect) {
 	w := f.world
 	registry := w.seen.Registry.Latest

@@ -234,26 +234,26 @@ func (a *absenceTrial) long(r engine.Random) {
 	}
 }
 
-// disturb causes one disturbance during the throttled snapshot, and waits for the snapshot to end.
+// disturb causes one disturbance during the throttled snapshot, and waits for the snapshot to end. others are the shard's other voters.
 func (a *absenceTrial) disturb(r engine.Random, others []*process) {
 	w := a.world
 	when := "of a burst of writes"
 	switch r.IntN(5) {
 	case 0:
 		a.miss(3 * backlogMessages)
-	case 1:
+	case 1: // the snapshot must resume, not restart
 		when = "of the end of a partition"
 		cut := 120 * w.plan.cluster.tick
 		w.injectTrial(FaultEvent{Kind: faultIsolate, Node: a.absent.id, Duration: cut})
 		w.Until(w.Now()+cut, nil)
-	case 2:
+	case 2: // a snapshot that the quorum needs must bypass the throttle
 		if len(others) == 2 {
 			p := others[1-slices.Index(others, a.leader)]
 			p.crash("leaves the quorum waiting for a snapshot")
 			a.awaitCaughtUp("while the quorum waits for it", slowCopy/2)
 			p.start()
 		}
-	case 3:
+	case 3: // the follower must replace its old replica, because the snapshot no longer fits beside it (if canLimitDisk)
 		when = "of its replacement"
 		a.outgrowDisk()
 	case 4: // the next leader must finish the snapshot before it hands the shard back

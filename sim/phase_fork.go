@@ -81,7 +81,7 @@ func (t *failoverTrial) forkLog(p *process, shard int) bool {
 }
 
 // rejoinForked starts a machine with a corrupt state, so that it rejoins before any leader can reveal the fork. It returns false if there
-// is no state to corrupt.
+// is no state to corrupt. With commitLags, its log shows the entries after common as uncommitted.
 func (p *process) rejoinForked(common node.Status, commitLags bool) bool {
 	w := p.world
 	corruption := simdisk.NewCorruption(p.disk.State.Visible, 0, 1000)

@@ -79,7 +79,7 @@ func interruptSnapshot(r engine.Random) {
 }
 
 // competeForDisk lets two nodes of five return, and need snapshots of two shards. Their disks have space for one at a time. The snapshots
-// must take turns, and one that a quorum needs must go first.
+// must take turns, and one that a quorum needs must go first. quorumWaits selects that case, by muting a follower of the second shard.
 func competeForDisk(r engine.Random, quorumWaits bool) {
 	t := newSnapshotTrial(r, 5, "two snapshots competed for one disk")
 	first := t.nodes

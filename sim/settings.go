@@ -69,7 +69,8 @@ var (
 	faultOtherSettings = misconfiguration("other settings", "other flags and files", 0)
 )
 
-// misconfiguration returns a fault kind. Unless its mistakes are fixed, each event has its own set.
+// misconfiguration returns a fault kind that restarts a node with wrong settings. If fixed is 0, each event has its own set of mistakes, in
+// Count. The fault needs several nodes (betweenNodes), and may make its victim unreachable (disconnects).
 func misconfiguration(name, what string, fixed mistakes) *faultKind {
 	fields := []string{"for"}
 	if fixed == 0 {

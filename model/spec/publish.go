@@ -117,6 +117,8 @@ func (s *Spec) record(t *topicState, p *publication) (isNew bool, v *model.Viola
 	return true, v
 }
 
+// fanOut sends a copy to each subscription whose filter matches. envelopeOnly means that the message has more attributes than a raw
+// delivery can carry.
 func (s *Spec) fanOut(t *topicState, p *publication, envelopeOnly bool) {
 	s.fanOutCounts.Published++
 	for _, b := range t.sorted() {

@@ -39,7 +39,7 @@ const (
 // quarantineFacts are the inputs of the decision about quarantined data.
 type quarantineFacts struct {
 	self, owner node.NodeID   // owner is Marker.QuarantineOf
-	handedOver  bool          // Marker.HandedOver
+	handedOver  bool          // Marker.HandedOver: the node left all its shards before the quarantine, to free space
 	lost        []node.NodeID // the nodes that this node knows to be declared lost
 	registry    *controller.Registry
 	shards      []host.Total // of all shards in registry, or nil unless each has confirmed its quorum
@@ -69,6 +69,10 @@ func (f *quarantineFacts) isRedundant() bool {
 
 // reviewQuarantine runs until the quarantined data is deleted or marked as kept. It deletes redundant data once the node has joined, or
 // earlier if the node needs the space.
+//
+// A lineage identifies the committed entries of one replica. The data is contained if a running replica of each quarantined shard has all
+// its entries. It may have forked if a running replica's history contradicts it, or no longer reaches back to it. A shard that is
+// missing or lags shows neither, so the review continues.
 func (d *Daemon) reviewQuarantine(ctx context.Context, joined *atomic.Bool) {
 	d.cfg.Logger.Info("the old data is quarantined in set-aside until every shard has a quorum without it")
 	var old lineages

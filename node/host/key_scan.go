@@ -12,7 +12,8 @@ import (
 // keyScanPause leaves the disk to clients between two steps of a search.
 const keyScanPause = 5 * time.Millisecond
 
-// KeysInUse returns the encryption keys that the messages in this node's replicas need; see [queue.KeyScan].
+// KeysInUse returns the encryption keys that the messages in this node's replicas need; see [queue.KeyScan]. With sample it reads only
+// evenly spaced messages, so that its cost does not grow with the backlog.
 func (h *Host) KeysInUse(ctx context.Context, sample bool) (all []queue.KeyUse, err error) {
 	shards, err := h.ShardsWhere(IsMember)
 	if err != nil {

@@ -131,6 +131,8 @@ const pageSize = 100
 
 // Queues returns each shard's queues in name order. It stops paging once it has at least limit queues in total. If withOldest is set, it
 // also finds each queue's oldest message, which is much more expensive.
+//
+// All shards advance by one page at a time, so the result may exceed limit, and need not include the first limit names overall.
 func (h *Host) Queues(shards []node.ShardID, limit int, withOldest bool) ([][]node.QueueStatus, error) {
 	collected := make([][][]node.QueueStatus, len(shards)) // pages by shard
 	reported := map[node.ShardID]string{}                  // the last name on each shard's previous page

@@ -12,7 +12,8 @@ import (
 )
 
 // findForeign reports an ARN or ID of another account or region, as a migrated policy has them, if it disables a restriction or a whole
-// identity policy. A foreign ARN that only fails to grant something is harmless: the application may still use that queue on AWS.
+// identity policy. A foreign ARN that only fails to grant something is harmless: the application may still use that queue on AWS. ofQueue
+// is set for a resource-based policy.
 func (a Account) findForeign(d *wire.Policy, p *Policy, ofQueue bool) error {
 	isIdle := !ofQueue && !slices.ContainsFunc(p.statements, func(s statement) bool { return s.coversAnything() })
 	for i, s := range p.statements {

@@ -39,6 +39,7 @@ func (a Account) QueuePolicy(text string) (*Policy, error) { return a.parse(text
 // UserPolicy parses an identity-based policy.
 func (a Account) UserPolicy(text string) (*Policy, error) { return a.parse(text, false) }
 
+// parse reads a policy. Here and below, ofQueue distinguishes the resource-based policy of a queue or topic from an identity-based one.
 func (a Account) parse(text string, ofQueue bool) (*Policy, error) {
 	d, err := wire.ReadPolicy(text)
 	if err != nil {

@@ -41,7 +41,8 @@ const (
 	notRetryable           // a message was deleted, expired, or had its visibility changed
 )
 
-// classifyRetry decides how to treat a receive that reuses an attempt ID. Format 1 never rejects such a receive.
+// classifyRetry decides how to treat a receive that reuses an attempt ID. Without mayReject, as in format 1, a receive that is not
+// retryable counts as a new one.
 func (m *Machine) classifyRetry(q *queue, a *attempt, mayReject bool) retryKind {
 	if a == nil || m.err != nil || m.now >= a.at+dedupInterval {
 		return newReceive

@@ -289,6 +289,7 @@ func (m *Machine) mustBeStored(q *queue, ordinal uint64) stored {
 }
 
 // removeExpired removes an expired message from its index and returns its group. The caller must delete the record and update the group.
+// isDeadLetter only selects a coverage probe.
 func (m *Machine) removeExpired(q *queue, at *stored, isDeadLetter bool) *group {
 	m.noteExpired(q, at.ordinal)
 	q.Expired++

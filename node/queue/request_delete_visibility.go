@@ -185,7 +185,8 @@ func (m *Machine) release(q *queue, cmd *ReleaseCommand) Result {
 }
 
 // undoReceive takes back a message's latest receive, and makes it visible after a backoff, which may be 0. A message that is and remains
-// visible keeps its position. The handles of earlier receives stay stale.
+// visible keeps its position. The handles of earlier receives stay stale. byConsumer is only for the event: the consumer has asked for
+// this, as opposed to a response that was lost.
 func (m *Machine) undoReceive(q *queue, s *state, backoff wire.Time, byConsumer bool) {
 	if s == nil || s.receives == 0 {
 		return

@@ -154,7 +154,9 @@ func (m *Machine) newSubscriptionID() string {
 	return newUUID(deriveToken(&m.seed, m.command, 0), deriveToken(&m.seed, m.command, 1)).String()
 }
 
-// putSubscription stores a subscription in place of old, which may be nil, unless that breaks a rule or a limit.
+// putSubscription stores a subscription in place of old, which may be nil, unless that breaks a rule or a limit. The subscription inherits
+// old's counts of delivery outcomes. t.copies holds those in the order of t.subscriptions, but is empty until the topic counts its first
+// copy. [Machine.run] marks the topic as changed, which stores t.copies and t.subscribed.
 func (m *Machine) putSubscription(t *queue, old, s *subscription) *wire.Error {
 	filters, bytes := 0, 0
 	for _, each := range append(slices.Clip(t.subscriptions), s) {
@@ -192,6 +194,7 @@ func (m *Machine) putSubscription(t *queue, old, s *subscription) *wire.Error {
 	return nil
 }
 
+// removeSubscription deletes a subscription, if it exists, and returns its counts of delivery outcomes.
 func (m *Machine) removeSubscription(t *queue, id string) (counted Copies) {
 	if i, found := t.findSubscription(id); found {
 		m.unindexSubscription(t, t.subscriptions[i])

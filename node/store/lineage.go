@@ -88,7 +88,8 @@ func (l *Lineage) readState(s *State, newest codec.Format) (err error) {
 	return nil
 }
 
-// readLog continues l with the log's entries. If the commit index is lost, every entry may have been acknowledged.
+// readLog continues l with the log's entries. If the commit index is lost, every entry may have been acknowledged. See [ReadLineage] for
+// withTail.
 func (l *Lineage) readLog(log disk.Reader, shard topology.ShardID, newest codec.Format, withTail bool) error {
 	commit := uint64(math.MaxUint64)
 	if b, err := log.Get(hardKey(shard)); err == nil {

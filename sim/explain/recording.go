@@ -85,6 +85,8 @@ type index struct {
 	violations map[*model.Violation]time.Duration // when each was detected during the run
 }
 
+// newIndex indexes events, which are in chronological order. A call has three kinds of event: the client sends it (EventRequest), the
+// node responds (EventResponse), and the client stops waiting (EventEnd), because the response has arrived or it has timed out.
 func newIndex(events []sim.Event) *index {
 	x := &index{applied: map[position][]time.Duration{}, calls: map[int]call{}, violations: map[*model.Violation]time.Duration{}}
 	for i := range events {

@@ -24,7 +24,8 @@ func (t *Throttle) Hold(ack *raftpb.Message) {
 func (t *Throttle) Held() (*raftpb.Message, time.Duration) { return t.held, t.due }
 
 // Release drops the held acknowledgement and returns true if raft may have it now. behind is the bytes that the member still lacks. Only
-// what it gains on the leader causes a delay, so it catches up under any load that it can apply.
+// what it gains on the leader causes a delay, so it catches up under any load that it can apply. urgent means that the quorum needs the
+// member, and bypasses the delay.
 func (t *Throttle) Release(now time.Duration, behind uint64, urgent bool, delay func(bytes int) time.Duration) bool {
 	if !urgent && behind < t.behind {
 		if now < t.due {

@@ -90,7 +90,8 @@ func (s *Sender) Due() (at time.Duration, ok bool) {
 // IsReading reports whether another thread is using the source.
 func (s *Sender) IsReading() bool { return s.ahead != nil && !s.ahead.done }
 
-// Fill sends as many new chunks as the window and the throttle allow. An urgent snapshot bypasses the throttle.
+// Fill sends as many new chunks as the window and the throttle allow. An urgent snapshot bypasses the throttle: the caller sets urgent if
+// the quorum needs the receiver, or if the log may be truncated before the receiver has caught up.
 func (s *Sender) Fill(now time.Duration, urgent bool) error {
 	for due, ok := s.Due(); ok; due, ok = s.Due() {
 		if s.ahead == nil {

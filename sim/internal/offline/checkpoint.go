@@ -26,7 +26,8 @@ import (
 // The replay of the log makes the result of a repair uncertain, so the specification checks only which messages it keeps. The step before
 // the replay has an exact result: the checkpoint without what the lost records held. This file checks that step.
 
-// These are classes of keys; see node/queue/store_keys.go. A key's class follows its keyspace.
+// These are classes of keys; see node/queue/store_keys.go. A key's class follows its keyspace. A reprieve postpones the expiry of a shard's
+// messages while its time is in doubt, and may restart their retention periods.
 const (
 	classOffset = 8
 
@@ -90,7 +91,7 @@ type shardContent struct {
 	sends    []queue.BackupSend
 	tasks    []wire.MoveTaskResult
 	now      wire.Time
-	isBehind map[string]bool // by queue
+	isBehind map[string]bool // by queue: it has due messages that wait for a later step
 }
 
 func contentOf(m *queue.Machine) shardContent {
@@ -256,6 +257,8 @@ func (c *checkpointRepair) reportOf(name string) (d queue.Corruption) {
 	return d
 }
 
+// checkQueue checks that a repaired queue has its definition and every message whose record was not lost, and that the report counts the
+// others. If its name was lost, a queue that the repair has created (Corruption.Found) must hold those messages.
 func (c *checkpointRepair) checkQueue(q queue.BackupQueue) error {
 	want := slices.DeleteFunc(slices.Clone(c.want.messages[q.Name]), func(m wire.PeekedMessage) bool {
 		return c.lost.has(messageKeys, position(m), rawID(m.Message.MessageID))

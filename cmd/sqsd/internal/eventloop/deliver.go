@@ -42,7 +42,8 @@ func (s *Loops) deliverLocal(self node.NodeID, f transport.Frame) {
 	}
 }
 
-// deliver adds the frames for this loop's shards. It returns the inbox's throttled bytes if it added to them, and otherwise 0.
+// deliver adds the frames for this loop's shards. It returns the inbox's throttled bytes if it added to them, and otherwise 0. mayWait
+// means that the caller can block while the inbox is full. Its frames are then throttled instead of dropped, except for control frames.
 func (l *loop) deliver(from node.NodeID, frames []transport.Frame, all *members, mayWait bool) (throttled int) {
 	added := false
 	l.mu.Lock()

@@ -15,7 +15,8 @@ const (
 	deferDelay = 5 * time.Second
 )
 
-// retryDelay returns how long a failed message stays hidden. The queue adds its retry backoff.
+// retryDelay returns how long a failed message stays hidden. The queue adds its retry backoff. counts is false if the message is deferred,
+// so that its receive does not count.
 func (w *worker) retryDelay(m wire.Message, r result, counts bool) time.Duration {
 	a := w.queue.attributes.Load()
 	delay := a.visibility

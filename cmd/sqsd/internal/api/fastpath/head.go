@@ -136,7 +136,8 @@ func (f *field) parse(line string) bool {
 	return true
 }
 
-// applyFields derives host, length and header from the fields, and reports whether they are those of a simple request.
+// applyFields derives host, length and header from the fields, and reports whether they are those of a simple request. sameNames means that
+// the fields have the names of the previous request's, in the same order, so that h.header can be reused.
 func (h *head) applyFields(sameNames bool) bool {
 	if !sameNames {
 		clear(h.header)

@@ -62,6 +62,7 @@ func updateBackups(cmd *cobra.Command, path string, f func(backupfile.Directory,
 	return dir.Update(cmd.Context(), waiting, func() error { return f(dir, keep) })
 }
 
+// addPoint writes a restore point and prunes the directory. With full, the point reuses no data of earlier ones.
 func (s *session) addPoint(cmd *cobra.Command, dir backupfile.Directory, keep repository.Retention, full bool) error {
 	// The packs of killed commands must not fill the disk. After an error, the pruning below either reports or deletes its cause.
 	_, unclean := dir.Prune(repository.Retention{})

@@ -83,6 +83,8 @@ type pointRow struct {
 	Problem  string    `json:"problem,omitempty"`
 }
 
+// listPoints prints a directory's restore points, and fails if one cannot be restored. With verify it checks the checksums of all their
+// data. Otherwise it trusts the packs that have the right size, and also lists the directory's full backups.
 func (s *session) listPoints(cmd *cobra.Command, dir backupfile.Directory, verify bool) error {
 	var rows []pointRow
 	broken := 0

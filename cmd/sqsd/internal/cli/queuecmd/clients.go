@@ -77,6 +77,7 @@ func (s *session) showClients(cmd *cobra.Command, name string, req *httpapi.Clie
 	return s.output.Print(cmd, report, func(w io.Writer) { printClients(w, &report, isPrefix) })
 }
 
+// printClients prints a report as a table. withNames, for a report on a prefix, adds each client's number of names and its latest name.
 func printClients(w io.Writer, report *clients.Report, withNames bool) {
 	span := func(d time.Duration) string { return d.Round(time.Second).String() }
 	if len(report.Clients) == 0 {

@@ -106,7 +106,8 @@ func describeGaps(shards []salvage.Shard) (lines []string) {
 	return lines
 }
 
-// describe adds what a shard may lack.
+// describe adds what a shard may lack. alone means that the data is that of a single-node server, whose readable state cannot be behind
+// another replica's.
 func (e *ExportResult) describe(id node.ShardID, s salvage.Shard, alone bool) {
 	if s.Machine == nil || s.Machine.AwaitsImport() {
 		e.Missing = append(e.Missing, id)

@@ -84,7 +84,7 @@ func (e *expander) text(ends string, needed bool) *tree.Value {
 	return e.at.Join(parts, "")
 }
 
-// variable consumes ${…} and returns the value of the first alternative that has one.
+// variable consumes ${…} and returns the value of the first alternative that has one. Unless needed is set, it only checks the syntax.
 func (e *expander) variable(needed bool) *tree.Value {
 	e.at.Enter()
 	defer e.at.Leave()

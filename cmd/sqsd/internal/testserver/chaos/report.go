@@ -39,6 +39,7 @@ func (in *Injector) Report(all bool) string {
 	return b.String()
 }
 
+// reportMessages writes a summary and the timelines of the suspect messages. Unless all is set, it shortens the list.
 func (in *Injector) reportMessages(b *strings.Builder, all bool) {
 	timelines := in.timelines.History()
 	total := len(timelines)
