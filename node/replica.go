@@ -71,7 +71,7 @@ type Replica struct {
 	// committed holds the entries that are committed, but not applied yet.
 	committed committedQueue
 	// applied is the index and term of the last applied entry, and the shard's format as of that entry. It advances by one entry at a
-	// time, or jumps to a snapshot. While an entry is being applied, it already names that entry.
+	// time, or jumps to a snapshot. Only a rejoin sets it back. While an entry is being applied, it already names that entry.
 	applied store.Applied
 	// applying names the entry and command being applied, for error reports. It is zero between entries.
 	applying applying
@@ -103,7 +103,7 @@ type Replica struct {
 	// completions are the callbacks of finished disk operations and waits. A follower that lags keeps them for a later Advance, which
 	// withholds its acknowledgements; see shouldYield and lagsBehindDisk.
 	completions []func()
-	// yielded is set if the last Advance ended with entries left to apply.
+	// yielded is set if the last Advance ended early, between two batches of a follower's backlog; see shouldYield.
 	yielded bool
 
 	// Leadership.

@@ -18,7 +18,8 @@ type checkpointer struct {
 	entries  int  // number of those entries
 	due      bool // a checkpoint is needed regardless of logBytes
 	running  bool // a sync of the state store is in flight
-	// truncatable is the index up to which only lagging members may need the log. The durable state covers it, and it does not decrease.
+	// truncatable is the index up to which only lagging members may need the log. The durable state covers it. It does not decrease
+	// until the replica is reopened.
 	truncatable uint64
 }
 

@@ -240,8 +240,8 @@ func forbidUnrecordedUndrains(w *World) {
 		switch {
 		case c.name != "undrain" || !c.ended || c.err != nil: // not a successful undrain
 		case writtenAt >= c.since: // the registry was written
-		case !w.seen.Registry.Latest.Is(c.id, controller.Active): // the node is not active, so there is nothing to protect
-		case w.seen.Formats.Format4At[0] >= c.since || slices.ContainsFunc(w.processes, (*process).isOld): // a node may not use the registry
+		case !w.seen.Registry.Latest.Is(c.id, controller.Active): // no registry lists the node yet, so no removal can have begun
+		case w.seen.Formats.Format4At[0] >= c.since || slices.ContainsFunc(w.processes, (*process).isOld): // a node might bypass the registry
 		case w.disaster.strikes > 0 || w.faults.nodesWithLoss() > 0: // the registry may have been rolled back
 		default:
 			return fmt.Sprintf("the undrain of node %d succeeded without writing the node registry, so a delayed request can still empty it", c.id)

@@ -101,6 +101,7 @@ type Machine struct {
 	// behind is derived. Invariant: it has exactly the queues in which queue.behind is set, sorted by ID. See machine_step.go.
 	behind []*queue
 	// stopsClock is true if the latest entry predates codec.FormatDueSteps. Timers then follow the rules of machine_step_legacy.go.
+	// It is not stored, so it is false until the first entry after Open.
 	stopsClock bool
 	// users is the version of the stored user database, or 0. It never decreases.
 	users uint64
