@@ -132,7 +132,7 @@ func init() {
 		{ExcuseUntimed, pollDelay((*availability).isUntimed), Band{0, 0.5}, Band{0, 0.3}, "one response"},
 		{ExcuseLoadDelay, pollDelay((*availability).meetsLoad), Band{0.2, 5}, Band{0, 3}, "the offered load and a call timeout"},
 		{ExcuseFaultDelay, faultDelay((*availability).mayBeDelayed), Band{7, 26}, Band{0, 1.5}, "that of the fault, cutover or leader change"},
-		{ExcuseEarlyLoad, earlyRequest((*availability).precedesUpgrade), Band{0, 0.6}, Band{0, 0.6}, "15 s after a fault"},
+		{ExcuseEarlyLoad, earlyRequest((*availability).precedesUpgrade), Band{0, 1.2}, Band{0, 1.2}, "15 s after a fault"},
 		{ExcuseCommand, commandFault((*availability).commandMayFail), Band{0.05, 1.5}, Band{0, 1.5},
 			"5 s after a start, a fault in any group, or for an import a long cutover"},
 

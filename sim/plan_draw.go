@@ -112,7 +112,7 @@ func (p *Plan) drawLength(r engine.Random) {
 	if r.Chance(longRunPercent) || p.Profile == Deep {
 		p.Chaos = drawLongChaos(r)
 	}
-	p.settle = 2 * time.Second
+	p.settle = 3500 * time.Millisecond
 	if !r.Chance(waitingPercent) && p.Profile != Deep {
 		return
 	}
