@@ -49,6 +49,7 @@ var faultRedeliver = &faultKind{
 	},
 }
 
+// drawEcho draws the weight of faultRedeliver.
 func (f *faultPlan) drawEcho(r engine.Random, profile Profile, nodes int) {
 	if nodes > 1 && profile != Lite {
 		f.weights[faultRedeliver.number()] = oneOf(r, 0, 0, 2, 5)

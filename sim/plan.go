@@ -44,7 +44,7 @@ type Plan struct {
 	backups   time.Duration // mean time between two backups, if the script is drawn; 0 for none
 	keys      time.Duration // mean time until a key is replaced; 0 for none
 	idle      idlePlan
-	solo      soloPlan
+	solo      soloPlan // a period in which one client has a shard to itself
 	recreate  recreatePlan
 	hooks     []enabledHook
 
@@ -57,7 +57,7 @@ type Plan struct {
 	timesFailover bool // the run ends with the failover phase
 
 	coinciding activitySet  // activities that start one another, if the script is drawn
-	dense      bool         // see plan_dense.go
+	dense      bool         // most optional features are on at once; see plan_dense.go
 	extraSteps []FaultEvent // imports and control plane faults, if the script is drawn
 }
 

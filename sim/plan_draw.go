@@ -26,6 +26,10 @@ func NewPlan(seed uint64, profile Profile) Plan {
 	return p
 }
 
+// drawWithoutLoad draws the part of a plan that precedes the draws of the workloads, such as the burst of load.go. A dense run has most
+// optional features at once, on few queues (plan_dense.go).
+//
+// The name of a random stream never changes, or its seeds would produce other runs. Some names therefore differ from their features'.
 func drawWithoutLoad(seed uint64, profile Profile, dense bool) Plan {
 	const faultFreePercent = 20
 	profile = profile.standard()
@@ -53,10 +57,10 @@ func drawWithoutLoad(seed uint64, profile Profile, dense bool) Plan {
 
 	p.batching = oneOf(r, 0, 20*time.Microsecond, 500*time.Microsecond)
 	p.drawLength(r)
-	p.core = drawCore(engine.NewRandom(seed, "core"), p.cluster.nodes)
+	p.core = drawCore(engine.NewRandom(seed, "core"), p.cluster.nodes) // a majority whose faults end first
 	p.faults = drawFaults(r, profile, p.cluster.nodes)
-	p.drawSparse(engine.NewRandom(seed, "sparse"))
-	p.faults.drawEcho(engine.NewRandom(seed, "echo"), profile, p.cluster.nodes)
+	p.drawSparse(engine.NewRandom(seed, "sparse"))                              // few, long faults on a reliable network
+	p.faults.drawEcho(engine.NewRandom(seed, "echo"), profile, p.cluster.nodes) // old frames arrive again after a restart
 
 	switch profile {
 	case Lite:
@@ -72,9 +76,9 @@ func drawWithoutLoad(seed uint64, profile Profile, dense bool) Plan {
 	}
 
 	if profile != Lite {
-		p.drawRecreate(engine.NewRandom(seed, "swap"))
-		p.drawSolo(engine.NewRandom(seed, "hush"))
-		if p.solo.until == 0 { // backups and key rotation advance the queue time
+		p.drawRecreate(engine.NewRandom(seed, "swap")) // a period in which a queue is repeatedly deleted and recreated
+		p.drawSolo(engine.NewRandom(seed, "hush"))     // a period in which one client has a shard to itself
+		if p.solo.until == 0 {                         // backups and key rotation advance the queue time
 			p.backups = oneOf(engine.NewRandom(seed, "backups"), 0, time.Second, 5*time.Second)
 			p.keys = oneOf(engine.NewRandom(seed, "keys"), 0, 100*time.Millisecond, 2*time.Second)
 		}

@@ -76,6 +76,8 @@ func (c *client) element(name string, covering, others []string) string {
 	return fmt.Sprintf("%q:%s", name, oneOf(c.random, covering...))
 }
 
+// condition draws an operator of a Condition element, and its test in the form "key":values. The plan must have a topic; clients draw
+// policies only in such runs.
 func (c *client) condition() (operator, test string) {
 	r := c.random
 	key, values := "aws:SourceArn", c.patterns(topicRef(oneOf(r, c.world.plan.work.topics.names...)).TopicARN)
@@ -106,7 +108,7 @@ func (c *client) condition() (operator, test string) {
 		values = oneOf(r, values, `"${aws:username}"`)
 	}
 
-	if c.world.plan.firstFormat() >= codec.FormatPolicyExtensions { // these need format 5
+	if c.world.plan.firstFormat() >= codec.FormatPolicyExtensions { // these need format 5, which all nodes must support from the start
 		operator = oneOf(r, "", "", "", "ForAnyValue:", "ForAllValues:") + operator
 	}
 	return operator + oneOf(r, "", "", "", "IfExists"), fmt.Sprintf("%q:%s", key, values)

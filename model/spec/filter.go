@@ -63,6 +63,7 @@ func matchesObject(policy, values map[string]any) bool {
 	return true
 }
 
+// filterInput returns the values that a filter policy tests: the fields of the JSON body if onBody is set, and otherwise the attributes.
 func filterInput(onBody bool, m *wire.NewMessage) map[string]any {
 	values := map[string]any{}
 	if onBody {

@@ -39,6 +39,9 @@ func DefaultSearch() Search {
 const searchEvery = 100 * time.Millisecond
 
 // bootstrap returns once this bootstrap member is admitted. The error wraps [peers.ErrClusterExists] if it has to join instead.
+//
+// Admission needs the final cluster ID, and then a handshake with every other bootstrap member. The member with the lowest node ID draws
+// that ID once it has heard from all others, and they take it from a hello. Until then, ChooseCluster returns false.
 func (d *Daemon) bootstrap(ctx context.Context) error {
 	if d.Peers.Cluster().IsProvisional() {
 		d.search(ctx)
@@ -59,7 +62,7 @@ func (d *Daemon) bootstrap(ctx context.Context) error {
 				return err
 			}
 			d.cfg.Logger.Info("found no existing cluster; bootstrapping a new one", "cluster", id)
-			d.Peers.SetCluster(id)
+			d.Peers.SetCluster(id) // from now on peers can learn the ID, so it must be durable first
 		}
 	}
 	return context.Cause(ctx)

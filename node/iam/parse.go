@@ -69,6 +69,7 @@ func (a Account) parse(text string, ofQueue bool) (*Policy, error) {
 	return p, nil
 }
 
+// statement parses a statement of a resource policy if ofQueue is set, and otherwise one of an identity policy.
 func (a Account) statement(c *wire.PolicyStatement, ofQueue bool) (s statement, err error) {
 	s.effect = map[string]Effect{"Allow": Allow, "Deny": Deny}[c.Effect]
 	if s.effect == ImplicitDeny {

@@ -74,11 +74,11 @@ func Open(ctx context.Context, c Config) (*Table, error) {
 	own := c.Identity
 	own.Store = c.Log(t.complete)
 	own.Random = c.Runtime
-	own.Held = c.Provisional
+	own.Held = c.Provisional // or a sole bootstrap member, which needs no handshake, would be admitted before SetCluster
 	own.Fail = func(err error) {
 		t.callbacks = append(t.callbacks, func() {
 			c.Identity.Fail(err)
-			opened.Put(err)
+			opened.Put(err) // never blocks, even after Open has returned
 		})
 	}
 

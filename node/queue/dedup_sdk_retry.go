@@ -118,6 +118,7 @@ func (m *Machine) remember(q *queue, req wire.Request) {
 	s.newer.calls[a.Call] = recentSend{request, request, uint32(len(s.newer.ids)), q.sendLimits(), isBatch, q.isTopic(), shared}
 }
 
+// rememberID adds a message ID to the send that remember has just recorded.
 func (m *Machine) rememberID(a wire.Attempt, id messageID) {
 	if a.Number != 0 {
 		m.recent.newer.ids = append(m.recent.newer.ids, id)

@@ -155,6 +155,10 @@ func (r *repair) note(q, old *queue, expected, found int) {
 }
 
 // repairOutboxes makes the transfers to each shard consecutive again. It fills gaps with transfers that no queue accepts.
+//
+// The outboxes record has the bounds of each outbox, and settled: the shard count up to which splits are known to be complete. After a
+// split, a holding outbox keeps new transfers from overtaking those on the old route (transfer_reroute.go). If the record is lost, the
+// held entries therefore give a lower bound for settled.
 func (r *repair) repairOutboxes() {
 	isLost := !r.get(classKey(nil, shardKeyspace, classOutboxes), &r.outboxes)
 	r.eachShardKey(classOutboxEntry, func(key, value []byte) error {
@@ -175,6 +179,7 @@ func (r *repair) repairOutboxes() {
 		return err
 	})
 
+	// The copies of a topic's message share one record, which the last of them stores. loadRecord fails if that entry is lost.
 	missing := 0
 	for _, b := range r.outboxes.boxes {
 		for n := b.first; n < b.next; n++ {
@@ -182,7 +187,7 @@ func (r *repair) repairOutboxes() {
 			o := outboxEntry{}
 			if exists := r.get(key, &o); !exists || !r.loadRecord(&o, b.to, n) {
 				if exists {
-					r.store.Delete(key)
+					r.store.Delete(key) // entries are removed with SingleDelete, which requires that a key is set only once
 				}
 				r.put(key, fillerTransfer())
 				missing++

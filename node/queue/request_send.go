@@ -13,7 +13,7 @@ func (m *Machine) sendMessage(q *queue, req *wire.SendMessageRequest) Result {
 	if err := q.validate(&req.NewMessage); err != nil {
 		return rejected(err)
 	}
-	m.remember(q, req)
+	m.remember(q, req) // lets the leader recognize an SDK's retry on a standard queue (dedup_sdk_retry.go)
 	resp := m.send(q, &req.Caller, &req.NewMessage, keyOfEntry(0))
 	return Result{Response: &resp}
 }

@@ -14,6 +14,9 @@ import (
 //
 // The machine cannot evaluate filters, because messages may be encrypted. The request lists the filters that reject each message, and has
 // no effect unless those were the topic's current filters.
+//
+// The result's Deliveries are the outbox positions that cover the copies. The leader delays the response until those have arrived, unless
+// their outbox is stalled.
 func (m *Machine) publish(t *queue, req *wire.PublishRequest) Result {
 	if err := t.validatePublish(req); err != nil {
 		return rejected(err)
@@ -22,7 +25,7 @@ func (m *Machine) publish(t *queue, req *wire.PublishRequest) Result {
 		return Result{Response: t.filters(m.format)}
 	}
 
-	m.remember(t, req)
+	m.remember(t, req) // with rememberID, lets the leader recognize an SDK's retry on a standard topic (dedup_sdk_retry.go)
 	version, _ := t.attributes.Get(wire.AttrSignatureVersion)
 	resp := &wire.PublishResponse{}
 	shards := []uint32{}
@@ -44,7 +47,7 @@ func (m *Machine) publish(t *queue, req *wire.PublishRequest) Result {
 			m.rememberID(req.Attempt, r.id)
 		}
 
-		m.emitAcknowledged(t, &r)
+		m.emitAcknowledged(t, &r) // only reports an event to Config.OnEvent
 		n.MessageID = r.id.String()
 		if isNew {
 			shards = m.fanOut(t, m.recipients(t, e, r.id), &r, n, shards)

@@ -46,4 +46,5 @@ func TargetShard(outbox uint32) uint32 { return Route(outbox).Shard() }
 
 func (b *outbox) hasDeliveries() bool { return Route(b.to).IsDelivery() }
 
+// isHolding reports whether b is never sent, and only keeps its transfers from overtaking those on a detour (transfer_reroute.go).
 func (b *outbox) isHolding() bool { return b.to&holdingFlag != 0 }

@@ -97,15 +97,20 @@ func isInitial(cfg node.Config, c Copy) bool {
 	return complete && len(s.Queues) > 0 && s.Shards == 0 && s.Ingested == 0 && !s.Recovered
 }
 
-// visitShard visits a shard's checkpoint and, unless logged is nil, the commands in its log. It reports whether both were readable. It
-// applies nothing, because the effect of a command depends on the initial shard count.
+// visitShard visits a shard's checkpoint and, unless logged is nil, the commands in its log. It applies nothing, because the effect of a
+// command depends on the initial shard count.
+//
+// The result is false if a read of the checkpoint or the scan of the log has failed, the state store has skipped corrupt keys, or the log
+// was truncated beyond the checkpoint. True does not prove that the log is intact: missing or invalid entries and commands are skipped,
+// and an unreadable meta record is tolerated.
 func visitShard(cfg node.Config, c Copy, saved func(*queue.Machine), logged func(cmd wire.Request)) bool {
 	from, countsGaps := c.State.(CorruptStore)
 	if !countsGaps {
-		from = Unreadable{}
+		from = Unreadable{} // its count is always 0
 	}
 	gaps := from.Gaps()
 
+	// checkpoint does not return r.err. It only takes it as a reason to look for a generation that the meta record does not name.
 	r := replica{Copy: c, cfg: cfg}
 	r.meta, r.err = store.ReadLogMeta(c.Log, cfg.Shard, cfg.Format)
 	generation, applied, err := r.checkpoint()
@@ -129,5 +134,7 @@ func visitShard(cfg node.Config, c Copy, saved func(*queue.Machine), logged func
 			return true
 		}))
 	}
+
+	// The log begins after r.meta.Index.
 	return err == nil && applied.Index >= r.meta.Index && from.Gaps() == gaps
 }

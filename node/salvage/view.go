@@ -73,7 +73,8 @@ func (r *replica) views(all []*replica) ([]*view, error) {
 	return []*view{saved, rebuilt}, nil
 }
 
-// checkpoint finds the replica's saved state. A corrupt log may name no generation, or one that a snapshot has replaced.
+// checkpoint finds the replica's saved state. A corrupt log may name no generation, or one that a snapshot has replaced. r.err
+// enables the search for another generation, and is never returned.
 func (r *replica) checkpoint() (generation uint64, applied store.Applied, err error) {
 	load := func(generation uint64) (store.Applied, error) {
 		return store.NewReadOnlyState(r.State, r.cfg.Shard, generation).LoadApplied(r.cfg.Format)
@@ -123,7 +124,7 @@ func (r *replica) loadWithLosses(state disk.Reader, generation uint64, h history
 
 	from, countsGaps := state.(CorruptStore)
 	if !countsGaps {
-		from = Unreadable{}
+		from = Unreadable{} // its count is always 0
 	}
 	gaps := from.Gaps()
 

@@ -27,8 +27,8 @@ type Function struct {
 	// Fields are those that it has assigned.
 	Fields []string
 
-	isWanted bool
-	owners   int
+	isWanted bool // one of its outcomes is to be captured
+	owners   int  // how often its calls have written to Recorder.owners
 }
 
 // Place is where a call runs. Machine is 0 and Shard is -1 if they are unknown.
@@ -44,7 +44,7 @@ type Key struct {
 	flags, path uint64
 }
 
-// Outcome summarizes the calls with one key.
+// Outcome summarizes the calls with one key. The fields that it gets from [Function] are shared by all outcomes of that function.
 type Outcome struct {
 	Key
 	Count        int
@@ -55,7 +55,7 @@ type Outcome struct {
 	// Call is the latest call, after [Recorder.Capture].
 	Call *Call
 
-	receiver any
+	receiver any // the last one that it has written to Recorder.owners
 }
 
 // LatestFirst compares outcomes by their latest calls. Within one event it uses their keys, because the order of calls may vary there.
@@ -124,7 +124,7 @@ func (r *Recorder) Capture(wanted []*Outcome, depth int, run func()) {
 	r.depth = depth
 	r.began = map[start]bool{}
 	for _, o := range wanted {
-		o.isWanted = true
+		o.isWanted = true // marks the function
 		o.Call = &Call{Key: o.Key}
 		r.began[start{o.Function, o.Began}] = true
 	}
@@ -245,7 +245,7 @@ func (c *Call) add(callee *Call) {
 	c.Callees = append(c.Callees, callee)
 }
 
-// Exit ends a call, with its error and its boolean results.
+// Exit ends a call, with its error and its boolean results. Instrumented code defers it only if [Enter] has returned a frame.
 func (c *Frame) Exit(err error, flags ...bool) {
 	r := active
 	if r == nil {
@@ -288,7 +288,8 @@ func (c *Frame) Exit(err error, flags ...bool) {
 		r.Outcomes[c.key] = o
 	}
 
-	// Long-lived receivers identify their node. The limit keeps the short-lived ones from filling the memory.
+	// Long-lived receivers identify their node. The limit keeps the short-lived ones from filling the memory. It applies
+	// to the function, not to the outcome: o.owners is a field of Function.
 	const maxOwners = 300
 	if c.receiver != o.receiver && c.key.Machine != 0 && o.owners < maxOwners {
 		o.receiver = c.receiver

@@ -31,11 +31,12 @@ func (db *DB) findGarbage() (tables map[pebble.TableNum]bool, total uint64, err 
 				continue
 			}
 
+			// A compaction rewrites t and what overlaps it, in its level and below. The sums include t itself.
 			var rewritten, values, valueBytes uint64
 			for other := range overlapping(t, levels[level:]) {
 				rewritten += other.Size
 				values += other.TableStats.NumEntries - other.TableStats.NumDeletions
-				valueBytes += other.TableStats.RawValueSize
+				valueBytes += other.TableStats.RawValueSize // uncompressed, and including the values in blob files
 			}
 
 			garbage, err := db.sizeOfDeletedRanges(t)
@@ -43,6 +44,7 @@ func (db *DB) findGarbage() (tables map[pebble.TableNum]bool, total uint64, err 
 				return nil, 0, err
 			}
 
+			// Assume that each tombstone also deletes one value of average size.
 			garbage += valueBytes / max(1, values) * min(values, t.TableStats.NumDeletions)
 			if garbage*maxRewriteRatio >= rewritten {
 				tables[t.FileNum] = true

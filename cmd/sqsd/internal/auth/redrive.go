@@ -44,6 +44,8 @@ func (a *Authorizer) permitReturns(ctx context.Context, start *wire.StartMessage
 	return nil
 }
 
+// sourcesOf lists the queues that use a dead-letter queue: through their subscription to a topic if subscribers is set, and otherwise
+// through their own redrive policy.
 func (a *Authorizer) sourcesOf(ctx context.Context, deadLetterQueue string, subscribers bool) (names []string, _ *wire.Error) {
 	for after := ""; ; {
 		resp, err := a.cfg().Backend.Do(ctx, &wire.ListDeadLetterSourceQueuesRequest{

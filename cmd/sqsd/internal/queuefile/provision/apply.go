@@ -14,7 +14,7 @@ import (
 
 // Server reads and writes queues, topics and subscriptions.
 type Server interface {
-	// Get returns nil if there is no such thing.
+	// Get returns nil if there is no such thing. It may omit the tags unless withTags is set.
 	Get(ctx context.Context, id queuefile.ID, withTags bool) (*queuefile.Definition, error)
 	Create(ctx context.Context, d *queuefile.Definition) error
 	// Update sets attributes and tags: those of a queue at once, and the others in order.

@@ -12,6 +12,9 @@ import (
 // A manifest is a log of version edits, and each version holds a prefix of the store's batches. A truncated manifest therefore describes
 // an earlier state of the store, provided that its sstables still exist. A repair falls back to such a version if the newest sstables are
 // corrupt, and replays the difference from the raft log.
+//
+// Each manifest has a copy, because nothing is readable without it (manifest.go). manifestOf maps both files to the manifest's name, and
+// readManifest returns the longer of their valid prefixes.
 
 // maxVersions is the maximum number of results of Versions.
 const maxVersions = 20
@@ -23,7 +26,7 @@ func Versions(fs vfs.FS, dir string) (all []vfs.FS, err error) {
 		return nil, MapError(err)
 	}
 
-	// All versions end at the earliest WAL that is corrupt.
+	// All versions end at the earliest WAL that is corrupt. checkLog ignores the other files.
 	log := &corruptLog{number: math.MaxUint64}
 	for _, name := range names {
 		corrupted := log
@@ -39,7 +42,7 @@ func Versions(fs vfs.FS, dir string) (all []vfs.FS, err error) {
 	for _, name := range names {
 		manifests[manifestOf(name)] = true
 	}
-	delete(manifests, "")
+	delete(manifests, "") // stands for all other files
 
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(manifests))) {
 		data, _ := readManifest(fs, fs.PathJoin(dir, name)) // the valid prefix of a corrupt manifest is still usable
