@@ -18,12 +18,20 @@ type quorumCheck struct {
 	// A change takes effect when the leader applies it, so the former voters may commit the entries that exist until then.
 	former     node.Members
 	lastFormer uint64 // the last of those entries; 0 until a leader has applied the change
+
+	// A recovery commits one replica's log without a quorum, and then two entries under the lost members. checkRecovery judges that.
+	survivor      node.NodeID
+	lastRecovered uint64
 }
 
 func checkQuorums(w *World) {
 	var groups [groupIDs]quorumCheck
 	w.on.Applying.Subscribe(func(e event.Entry) { groups[e.Shard].check(w, e) })
 	w.on.Advanced.Subscribe(func(e event.Progress) { groups[e.Shard].followLeader(w, e) })
+	w.on.Recovering.Subscribe(func(e event.Replica) {
+		groups[e.Shard].survivor = e.Machine
+		groups[e.Shard].lastRecovered = w.machine(e.Machine).durableLog(e.Shard).Last() + 2
+	})
 	w.on.RolledBack.Subscribe(func(e event.Rollback) { groups[e.Shard].applied = min(groups[e.Shard].applied, e.Kept) })
 }
 
@@ -39,6 +47,10 @@ func (c *quorumCheck) check(w *World, e event.Entry) {
 	}
 	c.applied = e.Index
 	c.members = members
+
+	if e.Machine == c.survivor && e.Index <= c.lastRecovered {
+		return
+	}
 
 	formerMayCommit := c.lastFormer == 0 || e.Index <= c.lastFormer
 	if !w.quorumHasSynced(members, e) && !(formerMayCommit && w.quorumHasSynced(c.former, e)) {
