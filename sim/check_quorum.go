@@ -36,11 +36,12 @@ func checkQuorums(w *World) {
 }
 
 func (c *quorumCheck) check(w *World, e event.Entry) {
-	if e.Index <= c.applied {
+	replica := w.machine(e.Machine).member(int(e.Shard)).replica // nil in tests that publish events by hand
+	if e.Index <= c.applied || replica == nil {
 		return
 	}
 
-	members := w.machine(e.Machine).member(int(e.Shard)).replica.BasicStatus().Members
+	members := replica.BasicStatus().Members
 	if !slices.Equal(members.Voters, c.members.Voters) {
 		c.former = c.members
 		c.lastFormer = 0

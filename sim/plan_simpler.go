@@ -18,6 +18,7 @@ var OptionalFeatures = append(switchesOff(), func(p *Plan) { p.quiet = 0 })
 // Simplifications each reset a setting to a value that is easier to reason about, or that makes rare events happen sooner. They
 // modify the plan and its script in place, and yield only settings that a seed could draw.
 var Simplifications = slices.Concat(OptionalFeatures, hookSimplifications(), []func(p *Plan){
+	func(p *Plan) { p.settle = min(p.settle, 2*time.Second) },
 	func(p *Plan) { p.cluster.placement.large = false },
 	func(p *Plan) { p.cluster.leaderZones = nil },
 	func(p *Plan) { p.EndSoon(0) },

@@ -32,7 +32,8 @@ type source struct {
 // flagsFor defines the flags of a source.
 func (s *source) flagsFor(flags *flag.FlagSet) {
 	flags.Uint64Var(&s.seed, "seed", 0, "seed of the run")
-	flags.StringVar(&s.profile, "profile", "default", "`profile` of the seed: default, lite, deep, moves, corruption, placement, recovery or upgrade")
+	flags.StringVar(&s.profile, "profile", "default",
+		"`profile` of the seed: default, lite, deep, moves, corruption, placement, recovery or upgrade")
 	flags.StringVar(&s.file, "plan", "", "run the plan in this `file` instead of a seed")
 	flags.StringVar(&s.store, "store", "mem", "storage `engine` of the simulated nodes: mem or pebble")
 	flags.StringVar(&s.mutant, "mutant", "", "build the mutant with this `name` and run it instead of the correct code")

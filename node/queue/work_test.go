@@ -398,6 +398,7 @@ func queryRows(s *workShard) {
 		{"ReadCost", []any{id, s.clock}},
 		{"ExpectedMoves", []any{id}},
 		{"HasColdDueWork", []any{s.clock + 10*second}},
+		{"IsBehind", []any{standardQueue}},
 		{"PrefetchEntry", []any{Stamp{Time: s.clock + 10*second, Limits: Limits{DueBatch: meteredDueBatch}}, []wire.Request{}}},
 		{"Complete", []any{Result{}}},
 		{"Prefetch", []any{s.clock + 10*second, []wire.Request{s.receiving(10, 30), s.deleting(s.deleted)}}},
