@@ -125,7 +125,13 @@ func (a *admission) windowOf(o *model.Operation) window {
 // seenByLeader extends a window to the oldest state of a shard's leaders, which may lag or be deposed. For the size limit of a queue,
 // they must not lag behind its acknowledged commands.
 func (a *admission) seenByLeader(w window, shard uint32, node uint64, queue string, during model.Span) window {
-	applied := a.h.Admission.LeaderEntry(shard, node, queue, during)
+	var applied uint64
+	if leaders := a.h.Admission; leaders.LeaderEntryFor != nil {
+		applied = leaders.LeaderEntryFor(shard, node, queue, during)
+	} else {
+		applied = leaders.LeaderEntry(shard, node, during)
+	}
+
 	for _, log := range a.m.shards {
 		isLater := func(i int) bool { return a.h.Commits[log.commits[i]].At.Entry() > applied }
 		if log.id != shard {

@@ -16,7 +16,7 @@ const apidiff = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
 // movingConstant matches the report of a constant that is meant to change: the newest format, the sentence that lists the implemented
 // services, or the number of coverage probes.
 var movingConstant = regexp.MustCompile(
-	`\.(NextFormat|NewestFormat|ImplementedServices): value changed|queue\.Probes: changed from \[\d+\]string to \[\d+\]string`)
+	`\.(NextFormat|NewestFormat|ImplementedServices): value changed|(queue|node)\.Probes: changed from \[\d+\]\w+ to \[\d+\]\w+`)
 
 func TestGoAPIIsCompatibleWithTheLatestRelease(t *testing.T) {
 	if testing.Short() {
