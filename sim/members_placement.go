@@ -64,8 +64,11 @@ type (
 func (l lostZone) hasCause() bool {
 	p := l.dropped
 	w := l.dropped.world
+	if w.faults.divergence.explains(l) || w.absence.hasLimited(p) { // the node replaces its own replica
+		return true
+	}
 	return slices.ContainsFunc(l.Before.Voters, w.leavers.mayLeave) || mayHaveFailed(p) || w.disaster.running ||
-		w.faults.staleUntil > max(0, w.Now()-staleDecision) || w.faults.divergence.explains(l)
+		w.faults.staleUntil > max(0, w.Now()-staleDecision)
 }
 
 func (l lostVoter) hasCause() bool {
