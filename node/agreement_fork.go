@@ -16,10 +16,10 @@ import (
 // the returning peer holds the only copy of the forgotten entries. It must not count toward the leader's quorums, and must not be
 // overwritten or deleted before package daemon has saved it.
 
-// isReplaying reports whether committed entries from before the start wait for the disk. The checks below cover only applied entries, so
-// they cannot rule out a fork yet.
+// isReplaying reports whether committed entries from before the start wait for the disk or for the next Advance. The checks below cover
+// only applied entries, so they cannot rule out a fork yet.
 func (r *Replica) isReplaying() bool {
-	return r.committed.next != nil && r.applied.Index < r.lastAtOpen
+	return (r.committed.next != nil || r.yielded) && r.applied.Index < r.lastAtOpen
 }
 
 // rejectsFork reports whether a message must be dropped because the logs of its sender and this replica have forked, or may have.

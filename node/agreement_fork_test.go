@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -46,6 +47,13 @@ func forkedWorld(t *testing.T, otherSends int, truncated, sameTerm bool) *world 
 	w.run(2 * time.Second) // for the format upgrade
 	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
 	w.do(w.leader(), &wire.DiscardRequest{QueueRef: refTo("q"), Messages: []wire.MessageRef{{Position: 1}}}) // it needs a prefetch
+
+	// With a small MaxEntryBytes, each of these is a batch of the replay.
+	for range 20 {
+		w.do(w.leader(), sendTo("q", strings.Repeat("x", 3<<10)))
+	}
+	w.do(w.leader(), &wire.PurgeQueueRequest{QueueRef: refTo("q")})
+
 	older := copyDisk(t, w.replicas[1])
 	if w.isolate(3); sameTerm { // node 2 will forget this vote
 		r := w.reconfigure(1, func(*Config) {})
@@ -121,6 +129,29 @@ func TestForkIsNoticedAfterASlowReplay(t *testing.T) {
 			}
 			reads.release()
 			w.run(3 * time.Second)
+			wantForgottenSends(t, r)
+		})
+	}
+}
+
+func TestForkIsNoticedBetweenTheBatchesOfAReplay(t *testing.T) {
+	for _, removed := range []bool{false, true} {
+		eachFork(t, func(t *testing.T, w *world) {
+			if removed {
+				w.changeMembers(RemoveMember, 1)
+			}
+			w.replicas[0].env.Disk.State = openTestStore(t, pebbledisk.State)
+			r := w.reconfigure(1, func(c *Config) { c.MaxEntryBytes = 16 << 10 })
+			reads := &heldReads{}
+			r.background.disk = reads
+			w.reconnect() // it yields only once it has a leader
+
+			r.background.disk = nil
+			reads.release()
+			w.run(5 * time.Second)
+			if match := w.leader().progressOf(r.member).Match; match > 0 {
+				t.Errorf("the leader counts the forked log up to entry %d", match)
+			}
 			wantForgottenSends(t, r)
 		})
 	}
