@@ -128,6 +128,9 @@ func (s *service) followerMayRespond(q operation) bool {
 
 // isNearLimit reports whether a queue has reached its size limit or a quota, or could with the pending commands. The leader admits sends
 // and copies by its applied state, which must then include every acknowledged send and delete.
+//
+// It cannot foresee the dead letters and moves of the entries in flight. If those fill a queue, its admissions may lag behind a follower's
+// responses until the leader has applied these entries. That is tolerable: a limit is approximate by the commands in progress anyway.
 func (s *service) isNearLimit(queueName string) bool {
 	size, _ := s.localSize(queueName)
 	size.Bytes += uint64(s.proposer.bytes)

@@ -76,7 +76,8 @@ type ownEntry struct {
 	synced   bool          // it is durable on this replica
 }
 
-// markSynced returns the oldest entry in flight that was not yet known to be synced. Raft applies no entry before that.
+// markSynced returns the oldest entry in flight that was not yet known to be synced. A leader has one for each entry that it syncs: raft
+// applies no entry before that, and the entries of an earlier term are abandoned before the leader proposes its first.
 func (p *proposer) markSynced() *ownEntry {
 	e := &p.inFlight[slices.IndexFunc(p.inFlight, func(e ownEntry) bool { return !e.synced })]
 	e.synced = true
