@@ -43,6 +43,8 @@ type Shard struct {
 	Voters, Learners []node.NodeID
 	Size             uint64 // approximate, in bytes
 	Busy             bool   // a membership change is in progress, or the membership is uncertain
+
+	turn string // see view.turn
 }
 
 // Change adds a node to a shard or removes it.
@@ -66,7 +68,7 @@ func (c Cluster) Next() (Change, bool) {
 	found := false
 	settled := v.majority(v.nodes)
 	shortest := 0
-	for i, s := range c.Shards {
+	for i, s := range v.Shards {
 		settled = settled && !s.Busy && len(s.Voters) <= c.Replicas && (len(s.Learners) == 0 || v.moves(s))
 		if !v.canChange(s) {
 			continue
@@ -118,14 +120,18 @@ type member struct {
 	Node
 	shards int
 	leads  int // shards that prefer it as their leader
+	// byTurn counts its shards by the leader zone that leads them. The nodes of a zone lead equally often if they have equal shares of each.
+	byTurn map[string]int
 	bytes  uint64
 	moving bool // it is the source or target of a replica move
 }
 
+func newMember(n Node) *member { return &member{Node: n, byTurn: map[string]int{}} }
+
 func newView(c Cluster) *view {
 	v := &view{Cluster: c, byID: map[node.NodeID]*member{}}
 	for _, n := range c.Nodes {
-		m := &member{Node: n}
+		m := newMember(n)
 		v.byID[n.ID] = m
 		if !n.Removed {
 			v.nodes = append(v.nodes, m)
@@ -136,11 +142,17 @@ func newView(c Cluster) *view {
 	}
 
 	total := uint64(0)
-	for i, s := range c.Shards {
+	v.Shards = slices.Clone(c.Shards)
+	for i := range v.Shards {
+		s := &v.Shards[i]
+		s.turn = v.turn(i, v.all(s.Voters))
 		total += s.Size
 		for _, m := range v.all(slices.Concat(s.Voters, s.Learners)) {
 			m.shards++
 			m.bytes += s.Size
+			if s.turn != "" {
+				m.byTurn[s.turn]++
+			}
 		}
 		if len(s.Voters) > 0 {
 			v.leader(i, v.all(s.Voters)).leads++
@@ -148,7 +160,7 @@ func newView(c Cluster) *view {
 	}
 	v.unit = max(1<<30, total*uint64(min(c.Replicas, v.stay))/uint64(max(v.stay, 1))/8) // an eighth of a node's final share
 
-	for _, s := range c.Shards {
+	for _, s := range v.Shards {
 		if v.moves(s) { // count the replica only at its target
 			to := v.all(s.Learners)[0]
 			with := v.all(slices.Concat(s.Voters, s.Learners))
@@ -170,7 +182,7 @@ func (v *view) moves(s Shard) bool {
 func (v *view) all(ids []node.NodeID) (all []*member) {
 	for _, id := range ids {
 		if v.byID[id] == nil {
-			v.byID[id] = &member{Node: Node{ID: id, Unreachable: 1}}
+			v.byID[id] = newMember(Node{ID: id, Unreachable: 1})
 		}
 		all = append(all, v.byID[id])
 	}
@@ -186,6 +198,16 @@ func (v *view) leader(shard int, voters []*member) *member {
 	slices.Sort(ids)
 	inZone := node.VotersInZone(node.ShardID(shard), ids, v.leaderZoneOf)
 	return v.byID[node.PreferredLeader(node.ShardID(shard), inZone)]
+}
+
+// turn returns the leader zone that leads a shard once it has one voter in each of its zones, or "" if it has none there.
+func (v *view) turn(shard int, voters []*member) string {
+	if len(voters) == 0 {
+		return ""
+	}
+	slices.SortFunc(voters, func(a, b *member) int { return cmp.Compare(a.Zone, b.Zone) })
+	onePerZone := slices.CompactFunc(voters, func(a, b *member) bool { return a.Zone == b.Zone })
+	return v.leaderZoneOf(v.leader(shard, onePerZone).ID)
 }
 
 func (v *view) leaderZoneOf(id node.NodeID) string {
@@ -275,12 +297,12 @@ func (v *view) isWorthAwaiting(voters []*member, m *member) bool {
 }
 
 // worse orders a shard's nodes by priority for removal: removed, unreachable for longest, leaving, with the most replicas in the same
-// zone, and then with the highest load.
+// zone, with the highest load, and then with the most shards of the same leader zone.
 func (v *view) worse(nodes []*member, s Shard) func(a, b *member) int {
 	return func(a, b *member) int {
 		return cmp.Or(
 			before(a.Removed, b.Removed), cmp.Compare(b.Unreachable, a.Unreachable), before(a.Leaving, b.Leaving),
-			neighbours(nodes, b)-neighbours(nodes, a), v.load(b, s)-v.load(a, s), cmp.Compare(b.ID, a.ID),
+			neighbours(nodes, b)-neighbours(nodes, a), v.load(b, s)-v.load(a, s), b.byTurn[s.turn]-a.byTurn[s.turn], cmp.Compare(b.ID, a.ID),
 		)
 	}
 }
@@ -320,7 +342,10 @@ func (v *view) newcomer(members []*member, s Shard) *member {
 	}
 	stay := slices.DeleteFunc(slices.Clone(members), func(m *member) bool { return !v.holds(m) })
 	return slices.MinFunc(all, func(a, b *member) int {
-		return cmp.Or(before(!a.LowDisk, !b.LowDisk), neighbours(stay, a)-neighbours(stay, b), v.load(a, s)-v.load(b, s), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(
+			before(!a.LowDisk, !b.LowDisk), neighbours(stay, a)-neighbours(stay, b), v.load(a, s)-v.load(b, s),
+			a.byTurn[s.turn]-b.byTurn[s.turn], cmp.Compare(a.ID, b.ID),
+		)
 	})
 }
 
@@ -359,7 +384,8 @@ func (v *view) move() (best Change, found bool) {
 			}
 
 			leads := v.leader(i, voters).leads - v.leader(i, without(with, from)).leads
-			gain := []int{spread, balance, leads, -int(max(from.bytes-s.Size, to.bytes+s.Size))}
+			share := from.byTurn[s.turn] - to.byTurn[s.turn]
+			gain := []int{spread, balance, share, leads, -int(max(from.bytes-s.Size, to.bytes+s.Size))}
 			if !found || slices.Compare(gain, most) > 0 {
 				best = Change{Kind: node.AddMember, Shard: node.ShardID(i), Node: to.ID}
 				most = gain

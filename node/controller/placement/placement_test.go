@@ -2,6 +2,7 @@ package placement
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -201,6 +202,7 @@ func (w *world) check(t rapid.TB) {
 func drawWorld(t *rapid.T) *world {
 	zones := rapid.SliceOfN(rapid.SampledFrom([]string{"", "a", "b", "c"}[:rapid.IntRange(1, 4).Draw(t, "zones")]), 1, 9).Draw(t, "nodes")
 	w := newWorld(rapid.SampledFrom([]int{1, 3, 5}).Draw(t, "replicas"), rapid.IntRange(1, 10).Draw(t, "shards"), zones...)
+	w.LeaderZones = []string{"a", "b"}[:rapid.IntRange(0, 2).Draw(t, "leader zones")]
 	large := rapid.SampledFrom([]uint64{100, 100 << 30}).Draw(t, "large")
 	for i := range w.Shards {
 		s := &w.Shards[i]
@@ -264,20 +266,25 @@ func TestReplicasAndLeadersAreBalanced(t *testing.T) {
 	}
 }
 
-// Each letter is the zone of a node, in the order of their IDs.
+// Each letter is the zone of a node, in the order of their IDs. The nodes after the founders join one at a time.
 func TestLeadersSpreadOverTheNodesOfTheLeaderZones(t *testing.T) {
-	const shards = 24
-	for _, zones := range []string{"abc", "abcabc", "aabbcc", "abcbac", "abcabcabc"} {
-		for _, founders := range []int{3, len(zones)} {
-			w := newWorld(3, shards, strings.Split(zones, "")...)
-			w.LeaderZones = []string{"a", "b"}
-			w.found(founders)
-			w.settle(t, 1<<30)
+	for _, zones := range []string{"abc", "abca", "abcab", "abcabc", "aabbcc", "abcbac", "abcabcabc", "abcabcabcabc", "aaaabbbbcccc"} {
+		for _, leaderZones := range [][]string{{"a"}, {"a", "b"}} {
+			for _, c := range []struct{ shards, founders int }{{8, 3}, {8, len(zones)}, {24, 3}, {24, len(zones)}} {
+				w := newWorld(3, c.shards, strings.Split(zones[:c.founders], "")...)
+				w.LeaderZones = leaderZones
+				w.found(c.founders)
+				w.settle(t, 1<<30)
+				for _, zone := range zones[c.founders:] {
+					w.add(string(zone))
+					w.settle(t, 1<<30)
+				}
 
-			share := shards / (len(zones) * 2 / 3)
-			for _, m := range newView(w.Cluster).nodes {
-				if m.Zone != "c" && (m.leads < share-2 || m.leads > share+2) {
-					t.Errorf("zones %s with %d founders: node %d is to lead %d shards, want about %d", zones, founders, m.ID, m.leads, share)
+				for _, m := range newView(w.Cluster).nodes {
+					share := float64(c.shards) / float64(len(leaderZones)*strings.Count(zones, m.Zone))
+					if slices.Contains(leaderZones, m.Zone) && math.Abs(float64(m.leads)-share) >= 1 {
+						t.Errorf("%s of %s, %+v: node %d is to lead %d shards, want %.1f", leaderZones, zones, c, m.ID, m.leads, share)
+					}
 				}
 			}
 		}

@@ -31,7 +31,7 @@ const (
 func (c Cluster) Waits() []Wait {
 	v := newView(c)
 	all := make([]Wait, len(c.Shards))
-	for i, s := range c.Shards {
+	for i, s := range v.Shards {
 		all[i] = v.wait(s)
 	}
 	return all
