@@ -1,6 +1,7 @@
 package fitness
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -8,7 +9,7 @@ import (
 )
 
 // A node's distance is its round trip to a quorum, if each link is as fast as it has ever been since the node started. Unlike the current
-// round trip, it grows neither with load nor with a fault that begins later.
+// round trip, it grows neither with load nor with a fault that begins later. It never expires, or a lasting fault would pass for distance.
 //
 //	a distance far above the peers' round trips    verdict
 //	without a zone                                 slow network
@@ -48,12 +49,39 @@ func (m *Monitor) distance() time.Duration {
 	return quorumTrip(trips)
 }
 
-// ShortestTrip returns the shortest round trip to a peer since this node started, or 0 if the peer has never responded.
+// ShortestTrip returns the shortest recent round trip to a peer, or 0 if the peer has never responded. Unlike the distance, it follows a
+// route that has become longer, or a peer that has moved.
 func (m *Monitor) ShortestTrip(id topology.NodeID) time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.peer(id).shortestTrip
+	recent := m.peer(id).recentTrips
+	return shorter(recent.current, recent.previous)
 }
+
+// periodTicks is how long a peer's round trips must all be longer, at least, before ShortestTrip follows.
+const periodTicks = windowRounds * roundTicks
+
+// recentTrips holds the shortest round trip of two periods.
+type recentTrips struct {
+	current, previous time.Duration // 0 without a sample
+	age               time.Duration // of the current period
+}
+
+// noteTrip records a round trip, given the time since the previous one. Downtime does not count toward a period, so a late pong after an
+// outage is never the only sample.
+func (m *Monitor) noteTrip(p *peer, trip, silence time.Duration) {
+	p.shortestTrip = shorter(p.shortestTrip, trip)
+
+	recent := &p.recentTrips
+	recent.current = shorter(recent.current, trip)
+	recent.age += min(silence, roundTicks*m.cfg.Tick)
+	if recent.age >= periodTicks*m.cfg.Tick {
+		*recent = recentTrips{previous: recent.current}
+	}
+}
+
+// shorter ignores a round trip of 0, which is unknown.
+func shorter(a, b time.Duration) time.Duration { return cmp.Or(min(a, b), a, b) }
 
 // IsDistant reports whether this node avoids leadership because its zone is far from the others.
 func (m *Monitor) IsDistant() bool {

@@ -114,3 +114,38 @@ func TestDistanceIsNoFaultBesideANearerNodeOfTheZone(t *testing.T) {
 		t.Errorf("distant: %t, with the slow nodes %v; want a distant node without a fault", s.IsDistant(), s.SlowNodes())
 	}
 }
+
+func TestShortestTripFollowsOnlyALastingIncrease(t *testing.T) {
+	s := newSite("abc")
+	for _, c := range []struct {
+		name                 string
+		pongs                int
+		interval, trip, want time.Duration
+	}{
+		{"the first pong", 1, testTick, near, near},
+		{"a burst of load", periodTicks, testTick, far, near},
+		{"a longer route", periodTicks, testTick, far, far},
+		{"late pongs after outages", 3, time.Hour, time.Minute, far},
+		{"a shorter route", 1, testTick, near, near},
+	} {
+		for range c.pongs {
+			s.now += c.interval
+			s.NotePong(2, c.trip)
+		}
+		if got := s.ShortestTrip(2); got != c.want {
+			t.Errorf("after %s: got %v, want %v", c.name, got, c.want)
+		}
+	}
+}
+
+func TestLastingNetworkFaultNeverPassesForDistance(t *testing.T) {
+	s := newSite("abc")
+	s.run(near, func(*Monitor) {})
+	for range windowRounds {
+		s.run(far, func(*Monitor) {})
+	}
+
+	if got := s.SlowNodes()[1]; got != "network" {
+		t.Errorf("the fault is %q, want network", got)
+	}
+}

@@ -62,6 +62,7 @@ type peer struct {
 	reported, told time.Duration // when its last report arrived, and when it was last sent one
 	responded      time.Duration // when its last pong arrived
 	shortestTrip   time.Duration // since this node started; 0 before the first pong
+	recentTrips    recentTrips   // see ShortestTrip
 	networkDoubt   time.Duration // see noteNetworkVerdict
 	votesUntil     time.Duration // until when it counts as a voter in one of this node's shards
 	failed         time.Duration // when it last failed as a leader; 0 if never
@@ -268,10 +269,10 @@ func (m *Monitor) NotePong(id topology.NodeID, trip time.Duration) {
 	if p.probation.covers(p.responded) && now-p.responded > outageTicks*m.cfg.Tick {
 		p.probation.restart(now)
 	}
-	p.responded = now
-	if trip > 0 && (p.shortestTrip == 0 || trip < p.shortestTrip) { // a ping of an earlier incarnation can yield a negative one
-		p.shortestTrip = trip
+	if trip > 0 { // a ping of an earlier incarnation can yield a negative one
+		m.noteTrip(p, trip, now-p.responded)
 	}
+	p.responded = now
 
 	if now >= p.votesUntil {
 		return // no commit of this node waits for that link
