@@ -307,6 +307,16 @@ func TestLeaderZonesAreNeverLocal(t *testing.T) {
 	startCluster(t, own...).want(right)
 }
 
+func TestMismatchShowsLeaderZonesAsTheyAreTyped(t *testing.T) {
+	zoned := right
+	zoned.LeaderZones = []string{"east-1", "east-2"}
+
+	const want = "--leader-zone is none, but the cluster uses east-1,east-2"
+	if got := strings.Join(startCluster(t, zoned, zoned, right).up[3].View().Mismatches(), "; "); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestEarlierReleasesAbstainOnLeaderZones(t *testing.T) {
 	zoned := right
 	zoned.LeaderZones = []string{"a"}

@@ -151,7 +151,7 @@ func (f field) text() string {
 	case *uint64:
 		return strconv.FormatUint(*v, 10)
 	case *[]string:
-		return strings.Join(*v, " ")
+		return strings.Join(*v, ",")
 	}
 	return f.value.(fmt.Stringer).String()
 }

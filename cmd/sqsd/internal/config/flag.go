@@ -172,6 +172,9 @@ func label(target *string, maxLength int) func(string) error {
 
 const maxZoneLength = 64
 
+// listSyntax has the characters of other notations for lists, which would silently become part of a zone's name.
+const listSyntax = "[];"
+
 // zones parses a set of zone names.
 func zones(target *[]string) func(string) error {
 	return func(text string) error {
@@ -186,7 +189,7 @@ func zones(target *[]string) func(string) error {
 			if err := label(&zone, maxZoneLength)(strings.TrimSpace(name)); err != nil {
 				return fmt.Errorf("each zone %w", err)
 			}
-			if zone == "" {
+			if zone == "" || strings.ContainsAny(zone, listSyntax) {
 				return errors.New("must be zone names with commas between them, such as east-1,east-2")
 			}
 			all = append(all, zone)

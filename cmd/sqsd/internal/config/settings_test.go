@@ -24,3 +24,11 @@ func TestInvalidMemoryBudgetIsRejectedWithAdvice(t *testing.T) {
 		}
 	}
 }
+
+func TestLeaderZonesInAnotherNotationAreRejected(t *testing.T) {
+	for _, typed := range []string{"[a, b]", "[a]", "a;b", "a,,b"} {
+		if _, err := parseSettings([]string{"--leader-zone", typed}); err == nil || !strings.Contains(err.Error(), "such as east-1,east-2") {
+			t.Errorf("%s: error %v, want an example", typed, err)
+		}
+	}
+}
