@@ -14,6 +14,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/node"
+	"sqsd/node/codec"
 	"sqsd/node/daemon"
 	"sqsd/node/gather"
 	"sqsd/node/health"
@@ -62,8 +63,9 @@ type Status struct {
 	CatchUps []health.CatchUp `json:"catchUps,omitempty"`
 	// ControlGroup is absent while shard 0 stores the node registry.
 	ControlGroup *ControlStatus `json:"controlGroup,omitzero"`
-	// LeaderZones is the cluster's --leader-zone.
-	LeaderZones []string `json:"leaderZones,omitempty"`
+	// LeaderZones is the cluster's --leader-zone. LeaderZonesWait means that the format of some shards still ignores it.
+	LeaderZones     []string `json:"leaderZones,omitempty"`
+	LeaderZonesWait bool     `json:"leaderZonesWait,omitzero"`
 	// All has the totals of every reachable shard.
 	All []host.Total `json:"-"`
 }
@@ -175,7 +177,7 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 	return now, nil
 }
 
-// addTotal adds a shard's queues, messages and topics to the cluster's.
+// addTotal adds what a shard reports to the cluster's status.
 func (s *Status) addTotal(t *host.Total) {
 	s.Queues += t.Queues
 	s.ToMove += t.ToMove
@@ -187,6 +189,10 @@ func (s *Status) addTotal(t *host.Total) {
 	s.Delayed += t.Sum.Delayed
 	s.InBackoff += t.Sum.InBackoff
 	s.addTopics(&t.Status)
+
+	if len(s.LeaderZones) > 0 && t.Format < codec.FormatLeaderZones {
+		s.LeaderZonesWait = true
+	}
 }
 
 // addNodes describes this node, the known ones and the members of all shards. It returns the reports of those that have responded.

@@ -22,6 +22,7 @@ type clusterPage struct {
 
 	Unavailable, UnderReplicated int    // numbers of shards
 	ControlGroup                 string // its state and members; empty if there is none
+	LeaderZones                  string // empty if all nodes lead
 }
 
 // HasZones reports whether any node has a zone.
@@ -71,6 +72,7 @@ func showCluster(v *visit) page {
 	c.Unavailable = len(now.ShardsIn(admin.Unavailable))
 	c.UnderReplicated = len(now.ShardsIn(admin.UnderReplicated))
 	c.CatchUps = now.CatchUps
+	c.LeaderZones = doctor.DescribeLeaderZones(&now)
 	if g := now.ControlGroup; g != nil {
 		c.ControlGroup = fmt.Sprintf("%s: %s", g.State, doctor.DescribeControlGroup(&g.ControlGroup))
 	}

@@ -339,6 +339,26 @@ func TestLeaderZonesAreKnownBeforeTheNodeRegistry(t *testing.T) {
 	}
 }
 
+func TestLeaderZonesAreDescribedWithWhatKeepsThemFromLeading(t *testing.T) {
+	for _, c := range []struct {
+		zones []string
+		wait  bool
+		want  string
+	}{
+		{nil, false, ""},
+		{[]string{"z0", "z1"}, false, "z0, z1"},
+		{[]string{"z0", "z1"}, true, "z0, z1, waiting for data format 9"},
+		{[]string{"Z0", "z1"}, false, "Z0 (no node has this zone), z1"},
+	} {
+		f := well()
+		f.LeaderZones = c.zones
+		f.LeaderZonesWait = c.wait
+		if got := DescribeLeaderZones(&f.Status); got != c.want {
+			t.Errorf("got %q, want %q", got, c.want)
+		}
+	}
+}
+
 func TestRecentOverloadShowsItsCausesOnlyToAuthorizedReaders(t *testing.T) {
 	f := well() // the third node runs an older version
 	f.Nodes[0].Report.Overload = &admin.Overload{Age: 90.2, Heaviest: []string{"queue jobs", "topic news"}, Rejections: 7}

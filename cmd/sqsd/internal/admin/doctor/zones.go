@@ -6,17 +6,25 @@ import (
 	"slices"
 	"strings"
 
+	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/node"
+	"sqsd/node/codec"
 	"sqsd/node/plural"
 )
 
-func unknownLeaderZones(f *Facts) (found []string) {
-	if len(f.Nodes) == 1 { // it leads in any case
-		return nil
+// DescribeLeaderZones lists the leader zones, and says what keeps them from leading. It returns "" if there are none.
+func DescribeLeaderZones(s *admin.Status) string {
+	known := knownZones(s)
+	var all []string
+	for _, zone := range s.LeaderZones {
+		all = append(all, zone+when(!slices.Contains(known, zone), " (no node has this zone)"))
 	}
+	return strings.Join(all, ", ") + when(s.LeaderZonesWait, ", waiting for data format %d", codec.FormatLeaderZones)
+}
 
-	var known []string
-	for _, n := range f.Nodes {
+// knownZones returns the zones of the nodes, sorted.
+func knownZones(s *admin.Status) (known []string) {
+	for _, n := range s.Nodes {
 		zone := n.Zone
 		if n.Report != nil { // the node registry lacks the zone of a node that has just started
 			zone = cmp.Or(n.Report.Zone, zone)
@@ -26,8 +34,16 @@ func unknownLeaderZones(f *Facts) (found []string) {
 		}
 	}
 	slices.Sort(known)
-	list := cmp.Or(strings.Join(slices.Compact(known), ", "), "none")
+	return slices.Compact(known)
+}
 
+func unknownLeaderZones(f *Facts) (found []string) {
+	if len(f.Nodes) == 1 { // it leads in any case
+		return nil
+	}
+
+	known := knownZones(&f.Status)
+	list := cmp.Or(strings.Join(known, ", "), "none")
 	for _, zone := range f.LeaderZones {
 		if !slices.Contains(known, zone) {
 			found = append(found, fmt.Sprintf("zone %s (the nodes have: %s)", zone, list))

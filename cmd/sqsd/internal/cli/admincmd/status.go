@@ -11,7 +11,6 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -160,7 +159,7 @@ func printStatus(w io.Writer, now *admin.Status, at time.Time) {
 		fmt.Fprintf(w, "\ncontrol group %s", g.State)
 	}
 	if len(now.LeaderZones) > 0 {
-		fmt.Fprintf(w, "\nleader zones %s", strings.Join(now.LeaderZones, ", "))
+		fmt.Fprintf(w, "\nleader zones %s", doctor.DescribeLeaderZones(now))
 	}
 	fmt.Fprint(w, "\n\n")
 
