@@ -7,6 +7,8 @@
 //   - [sqsd/model/linearize] searches for a linearization with porcupine, per message and per queue name. It does not need the log.
 //   - [sqsd/model/check] runs all three.
 //
+// Package [sqsd/model/lists] has the operations on slices that they share with the simulator.
+//
 // The simulator supplies histories with a log. The Jepsen-style tests of real processes supply histories without one.
 //
 // # Soundness

@@ -3,9 +3,9 @@ package model
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
+	"sqsd/model/lists"
 	"sqsd/wire"
 	"sqsd/wire/diff"
 )
@@ -104,11 +104,7 @@ func NewViolation(by Checker, p Guarantee, queue, message, words string, values 
 
 // By adds the operations that exhibit the violation, and returns v.
 func (v *Violation) By(operations ...int) *Violation {
-	for _, id := range operations {
-		if !slices.Contains(v.Operations, id) {
-			v.Operations = append(v.Operations, id)
-		}
-	}
+	v.Operations = lists.AppendNew(v.Operations, operations...)
 	return v
 }
 

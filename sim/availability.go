@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/hook"
 	"sqsd/sim/internal/check"
@@ -224,8 +225,7 @@ func (a *availability) shardsOf(op *operation, q inquiry) []int {
 
 	shards := a.ownersOf(name, learned, q.to)
 	if target := redriveTargetOf(op.Request); target != "" {
-		isListed := func(shard int) bool { return slices.Contains(shards, shard) }
-		shards = append(shards, slices.DeleteFunc(a.ownersOf(target, learned, q.to), isListed)...)
+		shards = lists.AppendNew(shards, a.ownersOf(target, learned, q.to)...)
 	}
 	return shards
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/sim/internal/check"
 )
@@ -95,9 +96,7 @@ func (c *causes) newSearch(shard int, q inquiry) *search {
 	if len(s.sets) == 0 && shard < w.plan.cluster.first() {
 		s.sets = append(s.sets, w.plan.nodes())
 	}
-	for _, id := range slices.Concat(s.sets...) {
-		s.members = append(s.members, w.machineOf(id))
-	}
+	s.members = lists.Map(slices.Concat(s.sets...), w.machineOf)
 
 	for _, l := range s.record.leaders {
 		if l.from <= q.to && l.to >= s.since {

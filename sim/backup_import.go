@@ -13,6 +13,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/model/spec"
 	"sqsd/node"
 	"sqsd/node/backup"
@@ -203,15 +204,9 @@ func (i *importJob) importAt(ctx context.Context, at *process) (sum backup.Resto
 
 // selections imports the first queue separately if no redrive policy links the queues, and there are no topics, which a selection skips.
 func (i *importJob) selections() []backup.Selection {
-	var names []string
-	for _, q := range i.content.Queues {
-		names = append(names, q.Name)
-		if inspect.Attribute(q.Attributes, wire.AttrRedrivePolicy) != "" {
-			return []backup.Selection{{}}
-		}
-	}
-
-	if len(names) < 2 || len(i.content.Topics) > 0 {
+	names := lists.Map(i.content.Queues, func(q model.BackupQueue) string { return q.Name })
+	hasPolicy := func(q model.BackupQueue) bool { return inspect.Attribute(q.Attributes, wire.AttrRedrivePolicy) != "" }
+	if len(names) < 2 || len(i.content.Topics) > 0 || slices.ContainsFunc(i.content.Queues, hasPolicy) {
 		return []backup.Selection{{}}
 	}
 	return []backup.Selection{{Queues: names[:1]}, {Queues: names[1:]}}
@@ -219,11 +214,7 @@ func (i *importJob) selections() []backup.Selection {
 
 func (i *importJob) succeed() {
 	w := i.world
-	i.complete = nil
-	for _, log := range w.seen.Log.Commands[:w.plan.cluster.shards] {
-		i.complete = append(i.complete, lastPosition(log))
-	}
-
+	i.complete = lists.Map(w.seen.Log.Commands[:w.plan.cluster.shards], lastPosition)
 	i.successes++
 	if i.isDone() {
 		w.backups.repeatUntil(func() bool { return i.verified }, func() {})

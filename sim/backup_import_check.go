@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/backup"
 	"sqsd/node/queue"
@@ -32,12 +33,7 @@ const importClient, importOperations = 99_999, 2 * serverRetries
 
 // jobOf returns the import that a queue or topic belongs to, or nil.
 func (all *imports) jobOf(queue string) *importJob {
-	for _, i := range all.jobs {
-		if strings.HasPrefix(queue, i.prefix) {
-			return i
-		}
-	}
-	return nil
+	return lists.Find(all.jobs, func(i *importJob) bool { return strings.HasPrefix(queue, i.prefix) })
 }
 
 // restoredMessage returns what the imported file says about the message of a transfer, or nil if the transfer restores none.
@@ -138,11 +134,8 @@ func (all *imports) checkBatch(e event.Command) {
 		return
 	}
 
-	bytes := 0
+	bytes := lists.Sum(cmd.Transfers, func(t queue.Transfer) int { return len(t.Body()) })
 	limit := importWindowSizes * all.world.plan.importWindow
-	for _, t := range cmd.Transfers {
-		bytes += len(t.Body())
-	}
 	if limit > 0 && bytes > limit {
 		all.world.findings.Overloaded("", "an import sent %d bytes of messages in one command, want at most %d", bytes, limit)
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/backup"
 	"sqsd/node/queue"
@@ -176,11 +177,8 @@ func (t *importTrial) expect(s backup.Selection, keys importKeys, want backup.Co
 	})
 
 	remarks := slices.Concat(got.Problems, got.Warnings)
-	bytes := uint64(0)
-	for _, m := range t.messages[want.Skipped:] {
-		bytes += uint64(len(m.Sealed))
-	}
-	if limit := t.world.plan.defaultSizeLimit(); limit > 0 && bytes >= limit {
+	bytes := lists.Sum(t.messages[want.Skipped:], func(m queue.BackupMessage) int { return len(m.Sealed) })
+	if limit := t.world.plan.defaultSizeLimit(); limit > 0 && uint64(bytes) >= limit {
 		phrases = append(phrases, "size limit")
 	}
 

@@ -1,11 +1,13 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/cluster"
 	"sqsd/node/daemon"
@@ -132,8 +134,8 @@ func (f *faults) rebuildBootstrapMembers(e FaultEvent) {
 	}
 
 	w.operator.awaitEnd(func() string {
-		if i := slices.IndexFunc(members, func(p *process) bool { return !p.loss.rejoined || !p.open || p.quarantine != nil }); i >= 0 {
-			return fmt.Sprintf("node %d has not rejoined with a clean directory since it was rebuilt", members[i].id)
+		if p := lists.Find(members, func(p *process) bool { return !p.loss.rejoined || !p.open || p.quarantine != nil }); p != nil {
+			return fmt.Sprintf("node %d has not rejoined with a clean directory since it was rebuilt", p.id)
 		}
 		return ""
 	})
@@ -207,9 +209,7 @@ type bootstraps struct {
 // noteID is called when a bootstrap member stores its cluster's final ID.
 func (b *bootstraps) noteID(p *process, id cluster.ID) {
 	w := b.world
-	if b.first == (cluster.ID{}) {
-		b.first = id
-	}
+	b.first = cmp.Or(b.first, id)
 
 	// A survivor's probe may reach only one member. That suffices, because a cluster begins only when all members have its ID.
 	isLast := !slices.ContainsFunc(w.processes[:w.plan.cluster.nodes], func(q *process) bool { return q != p && q.marker.Cluster != id })

@@ -7,6 +7,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/store"
 	"sqsd/sim/internal/event"
@@ -115,12 +116,7 @@ func (c *catchUps) with(r event.Replica, f func(*replicaCopy)) {
 
 // copyOf returns the record of a member, or nil if it is not running or not intact.
 func (g *groupLog) copyOf(id node.MemberID) *replicaCopy {
-	for _, r := range g.copies {
-		if r != nil && r.id == id {
-			return r
-		}
-	}
-	return nil
+	return lists.Find(g.copies, func(r *replicaCopy) bool { return r != nil && r.id == id })
 }
 
 func (g *groupLog) noteEntry(e event.Entry) {

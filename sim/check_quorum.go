@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/sim/internal/check"
 	"sqsd/sim/internal/engine"
@@ -65,9 +66,7 @@ func (c *quorumCheck) followLeader(w *World, e event.Progress) {
 		return
 	}
 
-	for _, p := range w.processes {
-		c.lastFormer = max(c.lastFormer, p.status(int(e.Shard)).Last)
-	}
+	c.lastFormer = lists.Max(w.processes, func(p *process) uint64 { return p.status(int(e.Shard)).Last })
 }
 
 // quorumHasSynced counts a voter whose log has been truncated behind the entry, lost or damaged as if it had the entry.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/check"
@@ -159,7 +160,7 @@ func checkAcceptedSend(w *World, op *model.Operation, result node.Result, wasSma
 		return d.Space() == node.SpaceOK || (wasSmall && d.Space() == node.SpaceLow) || d.LowSince > time.Duration(op.Call)-w.noticeTime()
 	}
 	voters := w.seen.Members.Of[result.At.Shard].Voters
-	withSpace := slices.DeleteFunc(slices.Clone(voters), func(id node.NodeID) bool { return !hadSpace(id) })
+	withSpace := lists.Filter(voters, hadSpace)
 	if !result.At.Read && len(withSpace) < check.Quorum(len(voters)) &&
 		(!hadSpace(result.At.Proposer) || w.wasConnected(result.At.Shard, time.Duration(op.Call)-w.noticeTime())) &&
 		w.causes.votersSince(result.At.Shard) < time.Duration(op.Call) {

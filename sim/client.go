@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/inspect"
@@ -468,10 +469,7 @@ func (c *clients) awaitResponses() {
 // finish waits until every client has a response or has given up, and no node has an open call.
 func (c *clients) finish() {
 	w := c.world
-	var longest time.Duration
-	for _, op := range c.history {
-		longest = max(longest, w.plan.clientTimeout(&op.step))
-	}
+	longest := lists.Max(c.history, func(op *operation) time.Duration { return w.plan.clientTimeout(&op.step) })
 
 	done := func() bool {
 		return c.open == 0 && !slices.ContainsFunc(c.inFlight, func(calls []*operation) bool { return len(calls) > 0 })

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"sqsd/model/lists"
 	"sqsd/wire"
 )
 
@@ -116,25 +117,26 @@ func (c *client) listing() wire.Request {
 	if c.random.Chance(30) {
 		r.QueueNamePrefix = oneOf(c.random, "q", "q1", "q0.", "z")
 	}
+	r.MaxResults, r.After = c.drawPage()
+	r.NextToken = r.After // the front end converts between names and tokens
+	return r
+}
+
+// drawPage draws the size of a page of queues, and the name after which it starts. Either may be unset.
+func (c *client) drawPage() (most wire.OptInt, after string) {
 	if c.random.Chance(40) {
-		r.MaxResults = wire.Int(int32(c.random.Between(1, 3)))
+		most = wire.Int(int32(c.random.Between(1, 3)))
 	}
 	if c.random.Chance(20) {
-		r.NextToken = c.queueName() // the front end converts between names and tokens
-		r.After = r.NextToken
+		after = c.queueName()
 	}
-	return r
+	return most, after
 }
 
 func (c *client) sources(ref wire.QueueRef) wire.Request {
 	r := &wire.ListDeadLetterSourceQueuesRequest{QueueRef: ref}
-	if c.random.Chance(40) {
-		r.MaxResults = wire.Int(int32(c.random.Between(1, 3)))
-	}
-	if c.random.Chance(20) {
-		r.NextToken = c.queueName()
-		r.After = r.NextToken
-	}
+	r.MaxResults, r.After = c.drawPage()
+	r.NextToken = r.After
 	return r
 }
 
@@ -272,12 +274,10 @@ func (c *client) deliveries(first knownDelivery) []knownDelivery {
 func (c *client) repeated(list []knownDelivery) []knownDelivery {
 	list = list[:min(len(list), wire.MaxBatchEntries-1)]
 	which := oneOf(c.random, list...)
-	same := []knownDelivery{which}
-	for _, d := range c.world.clients.deliveries {
-		if d.message == which.message && d.queue == which.queue && d.handle != which.handle {
-			same = append(same, d)
-		}
-	}
+	others := lists.Filter(c.world.clients.deliveries, func(d knownDelivery) bool {
+		return d.message == which.message && d.queue == which.queue && d.handle != which.handle
+	})
+	same := append([]knownDelivery{which}, others...)
 	return slices.Insert(list, c.random.IntN(len(list)+1), oneOf(c.random, same...))
 }
 
@@ -309,7 +309,7 @@ func (c *client) fifoMessage() wire.NewMessage {
 
 	var before wire.NewMessage
 	if again {
-		before = earlier[c.random.IntN(len(earlier))]
+		before = oneOf(c.random, earlier...)
 	}
 	if again && c.random.Chance(duplicatePercent) {
 		return before

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"sqsd/model/lists"
 	"sqsd/wire"
 )
 
@@ -113,13 +114,10 @@ func (c *client) neverCreated(queue string) string {
 
 // elsewhere draws a queue of the same type in another shard. It returns "" if there is none.
 func (c *client) elsewhere(queue string) string {
-	var others []string
-	for _, other := range c.world.plan.work.queues {
-		sharding := c.world.plan.sharding()
-		if wire.IsFIFO(other) == wire.IsFIFO(queue) && sharding.First(other) != sharding.First(queue) {
-			others = append(others, other)
-		}
-	}
+	sharding := c.world.plan.sharding()
+	others := lists.Filter(c.world.plan.work.queues, func(other string) bool {
+		return wire.IsFIFO(other) == wire.IsFIFO(queue) && sharding.First(other) != sharding.First(queue)
+	})
 	if others == nil {
 		return ""
 	}
@@ -161,10 +159,7 @@ func (c *client) labelRequest(a action, ref wire.QueueRef) wire.Request {
 
 	switch a {
 	case actTag:
-		var tags wire.Pairs
-		for _, key := range keys {
-			tags = append(tags, wire.Pair{Name: key, Value: fmt.Sprintf("%d", c.random.IntN(100))})
-		}
+		tags := lists.Map(keys, func(key string) wire.Pair { return wire.Pair{Name: key, Value: strconv.Itoa(c.random.IntN(100))} })
 		return &wire.TagQueueRequest{QueueRef: ref, Tags: tags}
 	case actUntag:
 		return &wire.UntagQueueRequest{QueueRef: ref, TagKeys: keys}

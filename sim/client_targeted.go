@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"sqsd/model/lists"
 	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
@@ -41,12 +42,9 @@ func (c *client) isTargeting() bool {
 // coldNode returns a node that has just started, if the client aims at one.
 func (c *client) coldNode() *process {
 	const coldFor = 300 * time.Millisecond
-	for _, p := range c.world.processes {
-		if c.isTargeting() && p.acceptsClients() && p.startedAt > 0 && c.world.Now() < p.startedAt+coldFor {
-			return p
-		}
-	}
-	return nil
+	return lists.Find(c.world.processes, func(p *process) bool {
+		return c.isTargeting() && p.acceptsClients() && p.startedAt > 0 && c.world.Now() < p.startedAt+coldFor
+	})
 }
 
 // straddlesSplit reports whether the client aims at retrying a request after the split that is in progress.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/check"
@@ -19,11 +20,8 @@ var Probes = slices.Concat(probeNames(node.Probes[:]), queue.Probes[:], probeNam
 	responseProbes, faultProbes(), check.Probes, slices.Sorted(maps.Keys(workloadProbes)),
 )), overlapProbes())
 
-func probeNames(probes []node.Probe) (names []string) {
-	for _, p := range probes {
-		names = append(names, string(p))
-	}
-	return names
+func probeNames(probes []node.Probe) []string {
+	return lists.Map(probes, func(p node.Probe) string { return string(p) })
 }
 
 var responseProbes = []node.Probe{
@@ -48,10 +46,7 @@ const (
 )
 
 func faultProbes() (probes []node.Probe) {
-	for _, k := range faultKinds {
-		probes = append(probes, k.probe())
-	}
-	return probes
+	return append(probes, lists.Map(faultKinds, (*faultKind).probe)...)
 }
 
 // probe counts a hit of a coverage probe.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/sim/internal/event"
 	"sqsd/sim/internal/inspect"
@@ -119,12 +120,7 @@ var pairsByProbe = func() map[string]Pair {
 
 // overlapProbes returns the probes of the possible pairs.
 func overlapProbes() (probes []string) {
-	for _, p := range Pairs() {
-		if p.Impossible() == "" {
-			probes = append(probes, p.Probe())
-		}
-	}
-	return probes
+	return append(probes, lists.Map(lists.Filter(Pairs(), func(p Pair) bool { return p.Impossible() == "" }), Pair.Probe)...)
 }
 
 // overlaps returns the pairs of activities whose probes were hit.

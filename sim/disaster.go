@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/disk"
 	"sqsd/node/identity"
@@ -146,9 +147,7 @@ func (d *disaster) strike(e FaultEvent) {
 	for i, machine := range append([]node.NodeID{e.Node}, e.Side...) {
 		p := w.machine(machine)
 		d.ids = append(d.ids, p.marker.Node)
-		if !slices.Contains(d.lost, p) {
-			d.lost = append(d.lost, p)
-		}
+		d.lost = lists.AppendNew(d.lost, p)
 		if i > 0 || !e.State || !p.corruptState() {
 			p.retire("lost in a disaster")
 		} else {
@@ -276,8 +275,8 @@ func (d *disaster) finish() {
 
 	o.awaitEnd(func() string {
 		isMissing := func(p *process) bool { return p.hasLostData() || (!p.open && slices.Contains(d.lost, p)) }
-		if i := slices.IndexFunc(w.cluster(), isMissing); i >= 0 {
-			return fmt.Sprintf("node %d has not rejoined since it was declared lost", w.cluster()[i].id)
+		if p := lists.Find(w.cluster(), isMissing); p != nil {
+			return fmt.Sprintf("node %d has not rejoined since it was declared lost", p.id)
 		}
 		return ""
 	})

@@ -102,10 +102,7 @@ func (f *faults) aimDisaster(shard int, lags bool, spared ...*process) {
 	)
 	w := f.world
 	r := f.triggers.random
-	var voters []node.NodeID
-	for _, p := range w.having(shard) {
-		voters = append(voters, p.id)
-	}
+	voters := machineIDs(w.having(shard))
 
 	if w.disaster.running || len(voters) == 0 {
 		return

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/recovery"
 	shardstore "sqsd/node/store"
@@ -55,11 +56,7 @@ func (d *disaster) recover(ctx context.Context, at *process) error {
 		err = d.confirm(plan)(ctx, at)
 	}
 
-	for _, shard := range plan.Import {
-		if !slices.Contains(d.importing, shard) {
-			d.importing = append(d.importing, shard)
-		}
-	}
+	d.importing = lists.AppendNew(d.importing, plan.Import...)
 
 	if err == nil && len(d.importing) > 0 {
 		d.tryReading(ctx, at)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/sim/internal/engine"
 )
@@ -115,10 +116,8 @@ func (k *faultKind) word() string { return strings.ReplaceAll(k.name, " ", "-") 
 
 // FaultDescription describes the effect of the named fault kind. It returns "" for an unknown name.
 func FaultDescription(name string) string {
-	for _, k := range faultKinds {
-		if k.name == name {
-			return k.about
-		}
+	if k := lists.Find(faultKinds, func(k *faultKind) bool { return k.name == name }); k != nil {
+		return k.about
 	}
 	return ""
 }
@@ -197,7 +196,7 @@ func (p *Plan) adminSteps() []FaultEvent {
 
 // next schedules the next random fault, and repeats.
 func (f *faults) next() {
-	if !f.plan.has(func(*faultKind) bool { return true }) {
+	if f.plan.totalWeight() == 0 {
 		return
 	}
 

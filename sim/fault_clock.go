@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 	"sqsd/wire"
@@ -30,7 +31,6 @@ var faultJump = &faultKind{
 	fields: []string{"skew"},
 	draw: func(f *faults, e *FaultEvent) {
 		skew := f.world.plan.clock.skew
-		e.Duration = 0
 		e.Skew = f.random.Duration(-skew, skew)
 	},
 	check: func(e *FaultEvent, p *Plan) error { return e.checkSkew(e.Skew, p) },
@@ -47,7 +47,6 @@ var faultDrift = &faultKind{
 	fields: []string{"ppm"},
 	draw: func(f *faults, e *FaultEvent) {
 		drift := f.world.plan.clock.drift
-		e.Duration = 0
 		e.Drift = f.random.Between(-drift, drift)
 	},
 	check: func(e *FaultEvent, p *Plan) error {
@@ -247,9 +246,7 @@ func (f *faults) forceElection(lasts time.Duration) {
 	switch leader := w.anyLeader(r); {
 	case r.Chance(25): // the wrong clock boots first, and one of the others late
 		e := FaultEvent{Kind: faultPowerLoss}
-		for range w.processes {
-			e.Times = append(e.Times, r.Duration(0, lasts/8))
-		}
+		e.Times = lists.Map(w.processes, func(*process) time.Duration { return r.Duration(0, lasts/8) })
 		e.Times[oneOf(r, w.cluster()...).id-1] = lasts
 		e.Times[f.wrongClock.id-1] = 0
 		f.injectAfter(0, e)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/disk"
 	"sqsd/node/disk/memdisk"
@@ -154,13 +155,10 @@ func checkLoss(_ *FaultEvent, p *Plan) error {
 	return nil
 }
 
-func (f *faults) nodesWithLoss() (n int) {
-	for _, p := range f.world.processes {
-		if p.loss != nil && !p.loss.abandoned && p.loss.expected != identity.ErrDeclaredLost && p.inCluster() {
-			n++
-		}
-	}
-	return n
+func (f *faults) nodesWithLoss() int {
+	return lists.Count(f.world.processes, func(p *process) bool {
+		return p.loss != nil && !p.loss.abandoned && p.loss.expected != identity.ErrDeclaredLost && p.inCluster()
+	})
 }
 
 // hasLostMajority reports whether so many nodes have lost data that the cluster may stop. A minority that has rejoined does not become a
@@ -266,12 +264,10 @@ func (p *process) wiped() {
 func (f *faults) awaitLossesNoticed() {
 	w := f.world
 	serving := func(p *process) bool { return p.loss != nil && p.loss.mustBeNoticed && !p.loss.noticed }
-	if w.Until(w.Now()+recoveryTime, func() bool { return !slices.ContainsFunc(w.processes, serving) }) {
-		return
+	if !w.Until(w.Now()+recoveryTime, func() bool { return !slices.ContainsFunc(w.processes, serving) }) {
+		p := lists.Find(w.processes, serving)
+		engine.Violate(model.NoSilentCorruption, "", "node %d kept running without detecting its data loss: %v", p.id, p.loss.expected)
 	}
-
-	p := w.processes[slices.IndexFunc(w.processes, serving)]
-	engine.Violate(model.NoSilentCorruption, "", "node %d kept running without detecting its data loss: %v", p.id, p.loss.expected)
 }
 
 // Fault model of log damage (G15): a node crashes, and a file of its segment log is truncated, emptied, deleted, has a bit flipped or is

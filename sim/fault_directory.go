@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -121,9 +122,7 @@ func (p *process) checkMarkerKept(m daemon.Marker) {
 		want.Cluster = m.Cluster
 		want.Provisional = false
 	}
-	if want.Existing == nil {
-		want.Existing = m.Existing
-	}
+	want.Existing = cmp.Or(want.Existing, m.Existing)
 	want.KeepQuarantine = want.KeepQuarantine || m.KeepQuarantine
 	want.Leaving = want.Leaving || m.Leaving
 	want.EmptyQuarantine = want.EmptyQuarantine && m.EmptyQuarantine

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/codec"
 	"sqsd/node/disk"
@@ -26,7 +27,6 @@ var faultDiverge = &faultKind{
 	name: "diverge", about: "the node restarts with a replica that differs from the others",
 	fields: []string{"shard"}, ownDraw: true, disconnects: true, betweenNodes: true,
 	draw: func(f *faults, e *FaultEvent) {
-		e.Duration = 0
 		e.Shard = node.ShardID(oneOf(f.random, f.world.groups()...))
 	},
 	subscribe: func(f *faults, on *events) {
@@ -188,9 +188,7 @@ func (f *faults) followDivergence(e event.Probe) {
 		s := p.member(shard).replica.BasicStatus()
 		d.noticedIn = p.boot
 		d.last = s.Last
-		if !slices.Contains(d.outvoted, s.Member) {
-			d.outvoted = append(d.outvoted, s.Member)
-		}
+		d.outvoted = lists.AppendNew(d.outvoted, s.Member)
 	}
 }
 

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"sqsd/node"
@@ -94,6 +95,9 @@ func (f *faults) decideFor(k *faultKind, lasts time.Duration) FaultEvent {
 	}
 	if k.draw != nil {
 		k.draw(f, &e)
+	}
+	if !slices.Contains(k.fields, "for") { // it has no duration in a plan either
+		e.Duration = 0
 	}
 	return e
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"sqsd/model/lists"
 	"sqsd/node"
 )
 
@@ -73,14 +74,10 @@ var faultFlap = &faultKind{
 	draw: func(f *faults, e *FaultEvent) {
 		r := f.random
 		one := oneOf(r, f.world.processes...).id // a single link, unless this is the victim
-		for _, p := range f.world.processes {
-			if p.id != e.Node && (one == e.Node || p.id == one) {
-				e.Side = append(e.Side, p.id)
-			}
-		}
+		isOnSide := func(id node.NodeID) bool { return id != e.Node && (one == e.Node || id == one) }
+		e.Side = lists.Filter(machineIDs(f.world.processes), isOnSide)
 
 		mean := oneOf(r, 10*time.Millisecond, 50*time.Millisecond, 250*time.Millisecond)
-		e.Duration = 0
 		e.Times = []time.Duration{r.Spread(mean)}
 		for range r.Between(2, 6) {
 			e.Times = append(e.Times, r.Spread(mean), r.Spread(mean))
@@ -123,7 +120,6 @@ var faultBadFrame = &faultKind{
 	fields: []string{"from", "shard", "frame"},
 	draw: func(f *faults, e *FaultEvent) {
 		drawPeer(f, e)
-		e.Duration = 0
 		e.Frame = []byte{strangeVersion}
 
 		n := f.random.IntN(40)
@@ -157,11 +153,7 @@ func drawPeer(f *faults, e *FaultEvent) { e.Peer = oneOf(f.random, f.world.clust
 
 // drawSide draws the nodes on the victim's side.
 func drawSide(f *faults, e *FaultEvent) {
-	for _, p := range f.world.cluster() {
-		if p.id != e.Node && f.random.Chance(50) {
-			e.Side = append(e.Side, p.id)
-		}
-	}
+	e.Side = lists.Filter(machineIDs(f.world.cluster()), func(id node.NodeID) bool { return id != e.Node && f.random.Chance(50) })
 }
 
 // side reports for each node, numbered from 0, whether it is on the victim's side.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"sqsd/model/lists"
 	"sqsd/node"
 )
 
@@ -70,7 +71,6 @@ var faultRestart = &faultKind{
 	name: "restart", about: "the node shuts down gracefully once all nodes are ready, and starts with the newest binary",
 	betweenNodes: true, disconnects: true, ownDraw: true, admin: true,
 	draw: func(f *faults, e *FaultEvent) {
-		e.Duration = 0
 		f.aimAt(e, func(p *process) bool { return p.settings.format < node.NewestFormat })
 	},
 	inject: func(f *faults, e FaultEvent) { f.world.operator.add(memberTask{restart: e.Node, fault: &e}) },
@@ -80,10 +80,7 @@ var faultPowerLoss = &faultKind{
 	name: "power loss", about: "all nodes crash",
 	fields: []string{"restarts"}, everyone: true, lite: true, disconnects: true,
 	draw: func(f *faults, e *FaultEvent) {
-		for range f.world.processes {
-			e.Times = append(e.Times, f.random.Spread(e.Duration))
-		}
-		e.Duration = 0
+		e.Times = lists.Map(f.world.processes, func(*process) time.Duration { return f.random.Spread(e.Duration) })
 	},
 	check: func(e *FaultEvent, p *Plan) error {
 		if nodes := p.cluster.nodes + p.cluster.spares; len(e.Times) != nodes {
@@ -108,7 +105,6 @@ var faultCrashLoop = &faultKind{
 	fields: []string{"times"}, lite: true, disconnects: true,
 	draw: func(f *faults, e *FaultEvent) {
 		r := f.random
-		e.Duration = 0
 		e.Times = []time.Duration{r.Duration(0, 50*time.Millisecond)}
 		for range r.Between(1, 3) {
 			e.Times = append(e.Times, r.Spread(100*time.Millisecond), r.Duration(0, 50*time.Millisecond))

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/membership"
 	"sqsd/sim/internal/engine"
@@ -125,12 +126,7 @@ func (e *echoes) repeatRejection(to, from node.NodeID, shard node.ShardID, frame
 	}
 }
 
-func (e *echoes) of(p *process) (recent []echo) {
+func (e *echoes) of(p *process) []echo {
 	latest := e.latest[p.id-1]
-	for _, sent := range latest[max(0, len(latest)-mostEchoes):] {
-		if sent.at >= e.world.Now()-echoAge {
-			recent = append(recent, sent)
-		}
-	}
-	return recent
+	return lists.Filter(latest[max(0, len(latest)-mostEchoes):], func(sent echo) bool { return sent.at >= e.world.Now()-echoAge })
 }

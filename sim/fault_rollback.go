@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"sqsd/node/daemon"
@@ -139,10 +140,8 @@ func (f *faults) allFollow() bool {
 			return false
 		}
 		term := w.machine(id).status(g).Term
-		for _, p := range w.cluster() {
-			if p.open && p.status(g).Term != term {
-				return false
-			}
+		if slices.ContainsFunc(w.cluster(), func(p *process) bool { return p.open && p.status(g).Term != term }) {
+			return false
 		}
 	}
 	return true

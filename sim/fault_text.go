@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/sim/internal/simdisk"
 )
@@ -17,11 +18,7 @@ const fastest = 500_000
 
 // settings returns the fields that follow the victim in the fault's line.
 func (e *FaultEvent) settings() []setting {
-	var all []setting
-	for _, name := range e.Kind.fields {
-		all = append(all, e.setting(name))
-	}
-	return all
+	return lists.Map(e.Kind.fields, e.setting)
 }
 
 func (e *FaultEvent) setting(name string) setting {

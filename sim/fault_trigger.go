@@ -1,10 +1,12 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
@@ -140,14 +142,9 @@ func (f *faults) seeCall(r event.Request) {
 // isWhole reports whether all nodes are up and connected.
 func (f *faults) isWhole() bool {
 	w := f.world
-	for _, p := range w.cluster() {
-		for _, q := range w.cluster() {
-			if !p.alive || p.paused || w.network.link(p.id, q.id).Blocked {
-				return false
-			}
-		}
-	}
-	return true
+	return !slices.ContainsFunc(w.cluster(), func(p *process) bool {
+		return !p.isRunning() || slices.ContainsFunc(w.cluster(), func(q *process) bool { return w.network.link(p.id, q.id).Blocked })
+	})
 }
 
 // outdated returns a suspended leader that is unaware of its successor, or nil.
@@ -162,18 +159,9 @@ func (f *faults) outdated() *process {
 // seeSnapshotSent is called when a leader begins to send a snapshot. It may slow the disk of the likely receiver, the node that is furthest
 // behind.
 func (f *faults) seeSnapshotSent(leader *process, shard int) {
-	var to *process
-	var has uint64
-	for _, p := range f.world.cluster() {
-		if p == leader || !p.alive || p.paused {
-			continue
-		}
-		if applied := p.status(shard).Applied; to == nil || applied < has {
-			to, has = p, applied
-		}
-	}
-
-	if to != nil && f.fires(onSnapshot) {
+	followers := lists.Filter(f.world.cluster(), func(p *process) bool { return p != leader && p.isRunning() })
+	if len(followers) > 0 && f.fires(onSnapshot) {
+		to := slices.MinFunc(followers, func(a, b *process) int { return cmp.Compare(a.status(shard).Applied, b.status(shard).Applied) })
 		f.injectAfter(0, FaultEvent{Kind: faultStall, Node: to.id, Duration: f.drawTimeouts(1, 4)})
 		f.snapshotReceiver, f.snapshotShard = to, shard
 	}

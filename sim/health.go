@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/codec"
 	"sqsd/node/controller"
@@ -331,7 +332,7 @@ func (f *healthFacts) stop() { f.stopped = true }
 func (f *healthFacts) sample() {
 	now := f.defects()
 	f.lasting = slices.DeleteFunc(f.lasting, func(d defect) bool { return !slices.Contains(now, d) })
-	f.ever = append(f.ever, slices.DeleteFunc(now, func(d defect) bool { return slices.Contains(f.ever, d) })...)
+	f.ever = lists.AppendNew(f.ever, now...)
 }
 
 // defects returns the reasons why the cluster is not healthy now. A node ID is current if a machine of the cluster, running or not, has it
@@ -423,27 +424,22 @@ func (f *healthFacts) voterDefect(id node.NodeID, group int) (health.Kind, strin
 const cutNoticed = beatTimeout + 2*beatEvery
 
 // reached returns how many of ids a node may have considered reachable during the survey, including itself.
-func (f *healthFacts) reached(from node.NodeID, ids []node.NodeID) (n int) {
+func (f *healthFacts) reached(from node.NodeID, ids []node.NodeID) int {
 	w := f.world
 	isCut := func(p, q *process) bool {
 		l := w.network.link(p.id, q.id)
 		return l.Blocked && max(l.BlockedSince, l.CloggedUntil, p.resumedAt) < f.from-cutNoticed
 	}
 
-	for _, id := range ids {
-		if p, q := w.byNode(from), w.byNode(id); p == nil || q == nil || !isCut(p, q) || !isCut(q, p) {
-			n++
-		}
-	}
-	return n
+	return lists.Count(ids, func(id node.NodeID) bool {
+		p, q := w.byNode(from), w.byNode(id)
+		return p == nil || q == nil || !isCut(p, q) || !isCut(q, p)
+	})
 }
 
 // mostConnected returns the most votes that any of the voters could get from that set.
-func (f *healthFacts) mostConnected(voters []node.NodeID) (most int) {
-	for _, id := range voters {
-		most = max(most, f.reached(id, voters))
-	}
-	return most
+func (f *healthFacts) mostConnected(voters []node.NodeID) int {
+	return lists.Max(voters, func(id node.NodeID) int { return f.reached(id, voters) })
 }
 
 // afterRemoval omits a voter that has been leaving since before the survey, if no other node can take its place.

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"runtime"
@@ -14,7 +15,6 @@ import (
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
-	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
 )
 
@@ -265,10 +265,8 @@ func (h *hooks) provoke(held *hold) {
 func (h *hooks) checkedQueue(machine node.NodeID) string {
 	for _, op := range slices.Backward(h.world.clients.inFlight[machine-1]) {
 		switch r := op.Request.(type) {
-		case *wire.CreateQueueRequest:
-			return inspect.RedriveTarget(r.Attributes)
-		case *wire.SetQueueAttributesRequest:
-			return inspect.RedriveTarget(r.Attributes)
+		case *wire.CreateQueueRequest, *wire.SetQueueAttributesRequest:
+			return redriveTargetOf(r)
 		case *wire.StartMessageMoveTaskRequest:
 			return r.Destination
 		}
@@ -282,16 +280,11 @@ func (c *client) conflictInQueue(name string) wire.Request {
 		name = c.queueName()
 	}
 
-	ref := refTo(name)
-	switch a := oneOf(c.random, actDeleteQueue, actPurge, actSetAttributes); {
-	case c.weights[a] == 0:
+	a := oneOf(c.random, actDeleteQueue, actPurge, actSetAttributes)
+	if c.weights[a] == 0 {
 		return nil
-	case a == actDeleteQueue:
-		return &wire.DeleteQueueRequest{QueueRef: ref}
-	case a == actPurge:
-		return &wire.PurgeQueueRequest{QueueRef: ref}
 	}
-	return &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: c.attributes(name, true)}
+	return c.requestFor(a, name)
 }
 
 // conflictInTopic changes a filter policy of a topic, or else adds a subscription.
@@ -340,9 +333,7 @@ func siteOf(frames *runtime.Frames, depth int) (at site) {
 			continue
 		}
 		lines = append(lines, fmt.Sprintf("%s/%s:%d", path[1], path[2], f.Line))
-		if at.point == "" {
-			at.point = hook.Point("hold-" + path[1])
-		}
+		at.point = cmp.Or(at.point, hook.Point("hold-"+path[1]))
 	}
 	at.lines = strings.Join(lines, " < ")
 	return at

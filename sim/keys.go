@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
@@ -215,10 +216,7 @@ func (l *keyRotation) unlessNodeHas(version uint64, _ time.Duration, e event.Pro
 
 // rollBack forgets the changes that no survivor of a disaster has seen. The recovered shard must have all others.
 func (l *keyRotation) rollBack(e event.Rollback) {
-	seen := uint64(0)
-	for _, p := range l.world.sound() {
-		seen = max(seen, p.users.Latest().Version)
-	}
+	seen := lists.Max(l.world.sound(), func(p *process) uint64 { return p.users.Latest().Version })
 
 	l.serves[e.Shard] = false
 	l.setValid(min(l.valid, seen))
@@ -247,12 +245,6 @@ func (l *keyRotation) later(mean time.Duration, then func()) {
 			then()
 		}
 	})
-}
-
-// ask calls a shard through a random node.
-func (l *keyRotation) ask(shard int, req wire.Request, answered func(*process, node.Result)) {
-	p := oneOf(l.random, l.world.cluster()...)
-	p.submitTo(shard, req, func(r node.Result) { answered(p, r) })
 }
 
 // submitTo hands a call to a machine's replica of a shard, if that is open.
@@ -312,7 +304,9 @@ func (l *keyRotation) call() {
 		shards++
 	}
 
-	l.ask(l.random.IntN(shards), req, func(p *process, r node.Result) {
+	shard := l.random.IntN(shards)
+	p := oneOf(l.random, l.world.cluster()...)
+	p.submitTo(shard, req, func(r node.Result) {
 		l.checkResponse(p, req, arrival, r)
 		if u, ok := r.Response.(*queue.Users); ok {
 			l.checkDocument(p, *u)

@@ -7,6 +7,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/codec"
 	"sqsd/node/queue"
@@ -71,9 +72,7 @@ func (a *availability) checkMemory() {
 			allowance = 2 * largestResponse // how far a leader's window for a peer may exceed its size
 		}
 		total := p.transport.owedBytes(allowance)
-		for _, op := range w.clients.inFlight[p.id-1] {
-			total += held[op]
-		}
+		total += lists.Sum(w.clients.inFlight[p.id-1], func(op *operation) int { return held[op] })
 
 		// A window admits one response of any size, and each leader has a window for the node.
 		if ceiling := w.plan.cluster.budget + min(w.shards(), len(w.cluster()))*largestResponse; total > ceiling {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/codec"
 	"sqsd/sim/internal/check"
@@ -27,7 +28,6 @@ var faultJoin = &faultKind{
 	name: "join", about: "the node joins the cluster",
 	ownDraw: true, disconnects: true, admin: true,
 	draw: func(f *faults, e *FaultEvent) {
-		e.Duration = 0
 		e.Node = f.world.operator.spare()
 	},
 	check:  func(e *FaultEvent, p *Plan) error { return p.checkSpare(e.Node) },
@@ -38,7 +38,6 @@ var faultRemove = &faultKind{
 	name: "remove", about: "the node is removed from the cluster",
 	fields: []string{"lost"}, ownDraw: true, disconnects: true, admin: true,
 	draw: func(f *faults, e *FaultEvent) {
-		e.Duration = 0
 		if lost := oneOf(f.random, f.world.cluster()...).id; lost != e.Node && f.random.Chance(30) && !f.world.plan.faultFree {
 			e.Side = []node.NodeID{lost}
 		}
@@ -62,7 +61,6 @@ var faultReplace = &faultKind{
 	name: "replace", about: "the node is permanently lost and replaced by a new one",
 	fields: []string{"by"}, ownDraw: true, disconnects: true, betweenNodes: true,
 	draw: func(f *faults, e *FaultEvent) {
-		e.Duration = 0
 		e.Peer = f.world.operator.spare()
 		if e.Peer == 0 {
 			e.Node = 0
@@ -78,7 +76,6 @@ var faultWipe = &faultKind{
 	name: "wipe", about: "a node that has joined loses its disk and its ID, and joins again at the same address",
 	ownDraw: true, disconnects: true, betweenNodes: true,
 	draw: func(f *faults, e *FaultEvent) {
-		e.Duration = 0
 		f.aimAt(e, func(p *process) bool { return f.world.plan.joins(p.id) })
 	},
 	inject: func(f *faults, e FaultEvent) {
@@ -99,7 +96,6 @@ var faultWipe = &faultKind{
 var faultRejoin = &faultKind{
 	name: "rejoin", formerly: "return", about: "the node is emptied, and then gets its share of the replicas again",
 	admin: true, ownDraw: true, disconnects: true, betweenNodes: true,
-	draw:   func(_ *faults, e *FaultEvent) { e.Duration = 0 },
 	inject: func(f *faults, e FaultEvent) { f.world.operator.add(memberTask{back: e.Node, fault: &e}) },
 }
 
@@ -256,16 +252,10 @@ func checkRemovals(w *World) {
 
 // checkRemoval checks that the shard keeps a quorum without the voter that its leader is about to remove.
 func checkRemoval(w *World, leader *process, s *node.Status, id node.NodeID) {
-	var stay, alive []node.NodeID
-	for _, v := range s.Members.Voters {
-		if v == id {
-			continue
-		}
-		stay = append(stay, v)
-		if v == leader.marker.Node || w.Now()-w.network.lastContact(leader, w.byNode(v)) <= w.noticeTime() {
-			alive = append(alive, v)
-		}
-	}
+	stay := lists.Filter(s.Members.Voters, func(v node.NodeID) bool { return v != id })
+	alive := lists.Filter(stay, func(v node.NodeID) bool {
+		return v == leader.marker.Node || w.Now()-w.network.lastContact(leader, w.byNode(v)) <= w.noticeTime()
+	})
 
 	if len(alive) < check.Quorum(len(stay)) {
 		engine.Violate(model.Live, "",

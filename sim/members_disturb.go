@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
@@ -78,16 +79,12 @@ func (f *faults) changeRequested(change node.MemberChange, voters []node.NodeID)
 		return
 	}
 
-	var members []*process
-	for _, id := range voters {
-		members = append(members, w.machineOf(id))
-	}
 	var removed node.NodeID
 	if p := w.byNode(change.Member.Node()); p != nil && change.Kind == node.RemoveMember {
 		removed = p.id
 	}
 
-	f.disturb(removed, 0, members)
+	f.disturb(removed, 0, lists.Map(voters, w.machineOf))
 }
 
 // disturb draws how a change is disturbed.
@@ -95,12 +92,8 @@ func (f *faults) disturb(removed, lost node.NodeID, members []*process) {
 	r := f.triggers.random
 	f.memberChange = disturbedChange{how: disturbance(r.IntN(int(disturbances))), removed: removed, members: members}
 
-	var others []node.NodeID
-	for _, i := range r.Perm(len(members)) {
-		if id := members[i].id; id != removed && id != lost {
-			others = append(others, id)
-		}
-	}
+	shuffled := lists.Map(r.Perm(len(members)), func(i int) node.NodeID { return members[i].id })
+	others := lists.Filter(shuffled, func(id node.NodeID) bool { return id != removed && id != lost })
 
 	switch f.memberChange.how {
 	case othersDown:

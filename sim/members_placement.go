@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/codec"
 	"sqsd/node/controller"
@@ -230,23 +231,21 @@ func misplacement(w *World) string {
 
 // imbalance checks that nodes of one zone hold about equally many shards. One with more data may have fewer.
 func imbalance(w *World) string {
-	count := func(p *process) (n int) {
-		for _, m := range w.seen.Members.Of[:w.shards()] {
-			if m.IsVoter(p.marker.Node) {
-				n++
-			}
-		}
-		return n
-	}
-
 	for _, p := range w.cluster() {
 		for _, q := range w.cluster() {
-			if w.plan.Zone(p.id) == w.plan.Zone(q.id) && count(p) > count(q)+1 && (count(q) == 0 || !w.plan.cluster.placement.large) {
-				return fmt.Sprintf("node %d has %d shards, and node %d in the same zone has %d", p.id, count(p), q.id, count(q))
+			more, fewer := p.votingShards(), q.votingShards()
+			if w.plan.Zone(p.id) == w.plan.Zone(q.id) && more > fewer+1 && (fewer == 0 || !w.plan.cluster.placement.large) {
+				return fmt.Sprintf("node %d has %d shards, and node %d in the same zone has %d", p.id, more, q.id, fewer)
 			}
 		}
 	}
 	return ""
+}
+
+// votingShards returns the number of shards in which the node is a voter.
+func (p *process) votingShards() int {
+	w := p.world
+	return lists.Count(w.seen.Members.Of[:w.shards()], func(m node.Members) bool { return m.IsVoter(p.marker.Node) })
 }
 
 // Zone returns a machine's failure domain, or "" in runs without zones.
@@ -257,11 +256,8 @@ func (p *Plan) Zone(machine node.NodeID) string {
 	return ""
 }
 
-func clusterZones(w *World) (all []string) {
-	for _, p := range w.cluster() {
-		all = append(all, w.plan.Zone(p.id))
-	}
-	return all
+func clusterZones(w *World) []string {
+	return lists.Map(machineIDs(w.cluster()), w.plan.Zone)
 }
 
 func distinct(all []string) int { return len(slices.Compact(slices.Sorted(slices.Values(all)))) }

@@ -7,6 +7,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/codec"
 	"sqsd/node/link"
@@ -239,10 +240,7 @@ func (t *transport) emit(c *connection, f link.Frame) {
 func (t *transport) owedBytes(allowance int) (bytes int) {
 	for _, c := range t.outgoing {
 		if c.peer != nil {
-			owed := 0
-			for _, frame := range c.lanes.owed {
-				owed += len(frame)
-			}
+			owed := lists.Sum(c.lanes.owed, func(frame []byte) int { return len(frame) })
 			bytes += max(0, owed-allowance)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/cluster"
 	"sqsd/node/link"
@@ -100,12 +101,12 @@ func (t *transport) follow() {
 }
 
 func (t *transport) to(id node.NodeID) *connection {
-	for _, c := range t.outgoing {
-		if c.to == id {
-			return c
-		}
-	}
-	return nil
+	return lists.Find(t.outgoing, func(c *connection) bool { return c.to == id })
+}
+
+// connected returns the number of peers to which it has a connection.
+func (t *transport) connected() int {
+	return lists.Count(t.outgoing, func(c *connection) bool { return c.peer != nil })
 }
 
 func (t *transport) Reaches(id node.NodeID) bool {

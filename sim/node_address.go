@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"sqsd/model/lists"
 	"sqsd/sim/internal/engine"
 )
 
@@ -27,12 +28,7 @@ func (p *process) address() string {
 
 // byAddress returns the machine at an address, or nil if it has moved.
 func (w *World) byAddress(address string) *process {
-	for _, p := range w.processes {
-		if p.joined && p.address() == address {
-			return p
-		}
-	}
-	return nil
+	return lists.Find(w.processes, func(p *process) bool { return p.joined && p.address() == address })
 }
 
 // drawAddress may move a node that is about to start to another address.
@@ -56,12 +52,7 @@ func (w *World) allCanFind(stay []*process) bool {
 	all := w.cluster()
 	for i, p := range all {
 		for _, q := range all[:i] {
-			between := 0
-			for _, other := range stay {
-				if other != p && other != q && other.canFind(p) && other.canFind(q) {
-					between++
-				}
-			}
+			between := lists.Count(stay, func(other *process) bool { return other != p && other != q && other.canFind(p) && other.canFind(q) })
 			if !p.canFind(q) && between < 2 {
 				return false
 			}

@@ -292,9 +292,7 @@ func (o *operator) retire(p *process, then func()) {
 // empty asks for a node to be emptied, and undoes that when it is done or after a while.
 func (o *operator) empty(p *process) {
 	done := o.job(p.id)
-	o.try("empty", o.random.Spread(5*time.Second), func(ctx context.Context, at *process) error {
-		return o.change(ctx, at, "empty", p.marker.Node)
-	}, func(err error) {
+	o.try("empty", o.random.Spread(5*time.Second), o.command("empty", p), func(err error) {
 		if err != nil {
 			o.undrain(p, done)
 			return
@@ -306,9 +304,7 @@ func (o *operator) empty(p *process) {
 // drain drains a node for a while.
 func (o *operator) drain(p *process, lasts time.Duration) {
 	boot := p.boot
-	o.try("drain", lasts, func(ctx context.Context, at *process) error {
-		return o.change(ctx, at, "drain", p.marker.Node)
-	}, func(error) {})
+	o.try("drain", lasts, o.command("drain", p), func(error) {})
 
 	reset := func() {
 		if p.open && p.boot == boot {
@@ -321,9 +317,7 @@ func (o *operator) drain(p *process, lasts time.Duration) {
 			reset()
 			return
 		}
-		o.try("undrain", time.Second, func(ctx context.Context, at *process) error {
-			return o.change(ctx, at, "undrain", p.marker.Node)
-		}, func(err error) {
+		o.try("undrain", time.Second, o.command("undrain", p), func(err error) {
 			if err != nil {
 				reset()
 			}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/controller"
 	"sqsd/node/membership"
@@ -177,9 +178,12 @@ func undrainAll(w *World) {
 
 // mustChange runs a "sqsd members" command on a machine.
 func mustChange(at *process, name string, machine *process) {
-	mustSucceed(at, "members "+name, func(ctx context.Context, at *process) error {
-		return at.world.operator.change(ctx, at, name, machine.marker.Node)
-	})
+	mustSucceed(at, "members "+name, at.world.operator.command(name, machine))
+}
+
+// command returns an "sqsd members" command for the node that a machine has when the command runs.
+func (o *operator) command(name string, machine *process) adminCommand {
+	return func(ctx context.Context, at *process) error { return o.change(ctx, at, name, machine.marker.Node) }
 }
 
 // mustSucceed allows a command some retries, because leaders and replicas may still be moving.
@@ -209,14 +213,8 @@ func listMembers(_ context.Context, at *process) error {
 	}
 	for _, p := range w.cluster() {
 		want := membership.MemberStatus{ID: p.marker.Node, Address: p.daemonConfig().Address, Zone: w.plan.Zone(p.id)}
-		for shard := range w.shards() {
-			if w.seen.Members.Of[shard].IsVoter(want.ID) {
-				want.Voter++
-			}
-			if p.leads(shard) {
-				want.Leads++
-			}
-		}
+		want.Voter = p.votingShards()
+		want.Leads = lists.Count(groupsOf(w.shards(), false), p.leads)
 		if !slices.Contains(got.Nodes, want) {
 			return fmt.Errorf("it does not list %+v, but %+v", want, got.Nodes)
 		}

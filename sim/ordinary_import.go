@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/backup"
 	"sqsd/node/queue"
@@ -249,10 +250,7 @@ func (r *repeatedImport) repeat(ctx context.Context, at *process) error {
 			return err
 		}
 
-		var listed []string
-		for _, d := range got.Differences {
-			listed = append(listed, d.Setting)
-		}
+		listed := lists.Map(got.Differences, func(d backup.Difference) string { return d.Setting })
 		slices.Sort(listed)
 		if !slices.Equal(listed, want) {
 			engine.Violate(model.Durable, r.queue, "an import with %s lists the settings %q, want %q", inspect.JSON(s), listed, want)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
 	"sqsd/wire"
@@ -90,13 +91,10 @@ func awaitDeliveries(w *World) {
 
 func awaitEmpty(w *World, drainers []*drainer) {
 	within := w.emptying()
-	w.Until(w.Now()+within, func() bool {
-		return !slices.ContainsFunc(drainers, func(d *drainer) bool { return !d.empty })
-	})
-	for _, d := range drainers {
-		if !d.empty {
-			engine.Violate(model.Live, d.queue, "the queue could not be drained within %v; its counters are %s", within, d.counters)
-		}
+	hasMessages := func(d *drainer) bool { return !d.empty }
+	if !w.Until(w.Now()+within, func() bool { return !slices.ContainsFunc(drainers, hasMessages) }) {
+		d := lists.Find(drainers, hasMessages)
+		engine.Violate(model.Live, d.queue, "the queue could not be drained within %v; its counters are %s", within, d.counters)
 	}
 }
 

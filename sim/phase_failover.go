@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
@@ -63,7 +64,7 @@ func failoverPhase(w *World) {
 	}
 
 	w.phase("failover")
-	leader := voters[slices.IndexFunc(voters, leads)]
+	leader := lists.Find(voters, leads)
 	t := &failoverTrial{
 		world: w, client: newClient(w, len(w.clients.all)), queue: unusedName(w, shard),
 		faultAt: w.Now() + r.Duration(2*w.plan.cluster.tick, 6*w.plan.cluster.tick),

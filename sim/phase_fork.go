@@ -53,7 +53,7 @@ func (t *failoverTrial) forkLog(p *process, shard int) bool {
 		end = uint64(len(w.seen.Log.Terms[shard]))
 		for range 60 {
 			t.write(t.waiting[0], func() {})
-			w.Until(w.Now()+recoveryTime, func() bool { return w.clients.open == 0 })
+			w.clients.awaitResponses()
 		}
 	}
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/membership"
 	"sqsd/sim/internal/engine"
@@ -92,7 +93,7 @@ func slowAllLinksButOne(leader, near *process, shard int) {
 
 // hideRegistry checks that a node which cannot learn of a split does not claim that a key change is in effect everywhere.
 func hideRegistry(w *World) {
-	p := w.cluster()[slices.IndexFunc(w.cluster(), func(p *process) bool { return !p.leads(int(node.ControlShard)) })]
+	p := lists.Find(w.cluster(), func(p *process) bool { return !p.leads(int(node.ControlShard)) })
 	deliver := w.network.deliver
 	w.network.deliver = func(to, from node.NodeID, boot uint64, shard node.ShardID, frame []byte) {
 		if to != p.id || (shard != node.ControlShard && shard != membership.FrameShard) {

@@ -1,13 +1,13 @@
 package sim
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/sim/internal/check"
 	"sqsd/sim/internal/engine"
@@ -34,10 +34,7 @@ func drawCore(r engine.Random, nodes int) []node.NodeID {
 	if nodes < 3 || !r.Chance(corePercent) {
 		return nil
 	}
-	var core []node.NodeID
-	for _, i := range r.Perm(nodes)[:check.Quorum(nodes)] {
-		core = append(core, node.NodeID(i+1))
-	}
+	core := lists.Map(r.Perm(nodes)[:check.Quorum(nodes)], func(i int) node.NodeID { return node.NodeID(i + 1) })
 	slices.Sort(core)
 	return core
 }
@@ -95,11 +92,7 @@ func coreLed(w *World) bool {
 // demandEntries waits until all replicas of a shard in the core have applied what any of them has applied by now.
 func demandEntries(w *World, shard int) {
 	applied := func(id node.NodeID) uint64 { return w.machine(id).status(shard).Applied }
-	var most uint64
-	for _, id := range w.plan.core {
-		most = max(most, applied(id))
-	}
-
+	most := slices.Max(lists.Map(w.plan.core, applied))
 	behind := func(id node.NodeID) bool { return applied(id) < most }
 	if !w.Until(w.Now()+catchingUp, func() bool { return !slices.ContainsFunc(w.plan.core, behind) }) {
 		engine.Violate(model.Live, "", "the replicas of %v in core %s did not reach entry %d within %v", model.Shard(shard),
@@ -331,7 +324,7 @@ func crashBesideFullDisk(w *World, nodes []*process) bool {
 }
 
 func countVoters(m node.Members, among []*process) int {
-	return len(slices.DeleteFunc(slices.Clone(among), func(p *process) bool { return !m.IsVoter(p.marker.Node) }))
+	return lists.Count(among, func(p *process) bool { return m.IsVoter(p.marker.Node) })
 }
 
 // checkControlPlane runs at the end of an outage that leaves the node registry a quorum, as the loss of two nodes of five or more must. The
@@ -371,9 +364,7 @@ func checkControlPlane(w *World, r engine.Random, healthy []*process) {
 	err := errors.New("it has not finished")
 	var remove func()
 	remove = func() {
-		o.runAt(oneOf(r, healthy...), "remove", commandTimeout, func(ctx context.Context, at *process) error {
-			return o.change(ctx, at, "remove", p.marker.Node)
-		}, func(result error) {
+		o.runAt(oneOf(r, healthy...), "remove", commandTimeout, o.command("remove", p), func(result error) {
 			if err = result; err != nil {
 				w.After(time.Second, remove)
 			}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/queue"
 	"sqsd/node/roles"
@@ -73,13 +74,12 @@ func rolePhase(w *World) {
 
 	shard := r.IntN(w.shards())
 	voters := w.having(shard)
-	at := slices.IndexFunc(voters, func(p *process) bool { return p.leads(shard) })
-	if len(voters) < 3 || at < 0 {
+	leader := lists.Find(voters, func(p *process) bool { return p.leads(shard) })
+	if len(voters) < 3 || leader == nil {
 		return
 	}
 
 	w.phase("roles")
-	leader := voters[at]
 	s := &roleTrial{world: w, random: r, shard: shard, role: roles.Role{Name: "shop"}}
 	s.trust(leader, keptSubject, droppedSubject)
 	session := s.mustExchange(leader, droppedSubject)

@@ -1,10 +1,10 @@
 package sim
 
 import (
-	"slices"
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/sim/internal/engine"
 )
@@ -80,15 +80,15 @@ func (o *rolloutTrial) keepWriting(write func(*process)) {
 	if !o.writing {
 		return
 	}
-	if i := slices.IndexFunc(w.cluster(), func(p *process) bool { return p != o.absent && p.open && p.wasReady }); i >= 0 {
-		write(w.cluster()[i])
+	if p := lists.Find(w.cluster(), func(p *process) bool { return p != o.absent && p.open && p.wasReady }); p != nil {
+		write(p)
 	}
 	w.After(2*w.plan.cluster.tick, func() { o.keepWriting(write) })
 }
 
 func (o *rolloutTrial) endWrites() {
 	o.writing = false
-	o.world.Until(o.world.Now()+recoveryTime, func() bool { return o.world.clients.open == 0 })
+	o.world.clients.awaitResponses()
 }
 
 // stop shuts a node down, and lets it miss some writes.

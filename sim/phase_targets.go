@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/codec"
 	"sqsd/sim/internal/engine"
@@ -284,11 +285,8 @@ func (t *targetsTrial) checkArrivals(after time.Duration) {
 }
 
 func (t *targetsTrial) checkHolds(queue string, want []string) {
-	var got []string
 	peek := &wire.PeekRequest{QueueRef: refTo(queue), MaxResults: wire.Int(wire.MaxPeekResults)}
-	for _, m := range t.do(peek).(*wire.PeekResponse).Messages {
-		got = append(got, m.Message.Body)
-	}
+	got := lists.Map(t.do(peek).(*wire.PeekResponse).Messages, func(m wire.PeekedMessage) string { return m.Message.Body })
 
 	if !wire.IsFIFO(queue) {
 		slices.Sort(got)

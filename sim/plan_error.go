@@ -1,13 +1,15 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
-	"slices"
 	"strings"
 
 	"github.com/go-json-experiment/json"
+
+	"sqsd/model/lists"
 )
 
 // UnknownWordError reports a word in a plan file that is not among the valid choices.
@@ -18,21 +20,12 @@ type UnknownWordError struct {
 
 // Error lists the choices.
 func (e *UnknownWordError) Error() string {
-	want := strings.Join(e.Choices, ", ")
-	if want == "" {
-		want = "no further " + e.Kind
-	}
+	want := cmp.Or(strings.Join(e.Choices, ", "), "no further "+e.Kind)
 	return fmt.Sprintf("unknown %s %q: want %s", e.Kind, e.Word, want)
 }
 
 func unknownWord[E any](kind, word string, choices []E, name func(E) string) error {
-	e := &UnknownWordError{Kind: kind, Word: word}
-	for _, choice := range choices {
-		if !slices.Contains(e.Choices, name(choice)) {
-			e.Choices = append(e.Choices, name(choice))
-		}
-	}
-	return e
+	return &UnknownWordError{Kind: kind, Word: word, Choices: lists.AppendNew(nil, lists.Map(choices, name)...)}
 }
 
 // explainJSON replaces the decoder's error for an unknown name with one that has the choices.
@@ -44,10 +37,8 @@ func explainJSON(err error) error {
 
 	var names []string
 	for _, f := range reflect.VisibleFields(e.GoType) {
-		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if name == "" {
-			name = f.Name
-		}
+		tag, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		name := cmp.Or(tag, f.Name)
 		if f.IsExported() && !f.Anonymous && name != "-" {
 			names = append(names, name)
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"sqsd/model/lists"
 	"sqsd/model/spec"
 	"sqsd/node"
 	"sqsd/sim/internal/inspect"
@@ -175,10 +176,7 @@ func (s *Script) text() string {
 		text string
 	}
 
-	var lines []line
-	for i := range s.Faults {
-		lines = append(lines, line{s.Faults[i].At, s.Faults[i].line()})
-	}
+	lines := lists.Map(s.Faults, func(e FaultEvent) line { return line{e.At, e.line()} })
 	for i := range s.Steps {
 		lines = append(lines, line{s.Steps[i].At, s.Steps[i].text()})
 	}

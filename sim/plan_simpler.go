@@ -1,12 +1,14 @@
 package sim
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/go-json-experiment/json"
 
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
@@ -86,7 +88,7 @@ func (p *Plan) onlyUsedQueues() {
 	isUsed := func(name string) bool {
 		return slices.ContainsFunc(p.Script.Steps, func(s Step) bool { return s.Request.Resource().Key() == name })
 	}
-	used := slices.DeleteFunc(slices.Clone(p.work.queues), func(name string) bool { return !isUsed(name) })
+	used := lists.Filter(p.work.queues, isUsed)
 	p.work.queues = p.work.queues[:min(1, len(p.work.queues))]
 	if len(used) > 0 {
 		p.work.queues = used
@@ -102,14 +104,9 @@ func (p *Plan) onlyUsedQueues() {
 
 // EndSoon ends the chaos phase at most d after the last step or fault.
 func (p *Plan) EndSoon(d time.Duration) {
-	var last time.Duration
-	for i := range p.Script.Steps {
-		last = max(last, p.Script.Steps[i].At)
-	}
-	for i := range p.Script.Faults {
-		last = max(last, p.Script.Faults[i].At)
-	}
-	p.Chaos = min(p.Chaos, last+d)
+	lastStep := lists.Max(p.Script.Steps, func(s Step) time.Duration { return s.At })
+	lastFault := lists.Max(p.Script.Faults, func(e FaultEvent) time.Duration { return e.At })
+	p.Chaos = min(p.Chaos, max(lastStep, lastFault)+d)
 }
 
 // largeEntries leaves a run with load alone, because its links are sized for its entries.
@@ -151,10 +148,7 @@ func (p *Plan) onlyNodes(stay ...node.NodeID) {
 		if s.Node == 0 {
 			continue
 		}
-		s.Node = number(s.Node)
-		if s.Node == 0 {
-			s.Node = node.NodeID(1 + i%len(stay))
-		}
+		s.Node = cmp.Or(number(s.Node), node.NodeID(1+i%len(stay)))
 	}
 
 	var faults []FaultEvent
@@ -208,23 +202,12 @@ func (e *FaultEvent) onlyNodes(number func(node.NodeID) node.NodeID, stay []node
 
 // renumbered returns the new numbers of the remaining nodes.
 func renumbered(nodes []node.NodeID, number func(node.NodeID) node.NodeID) []node.NodeID {
-	var stay []node.NodeID
-	for _, id := range nodes {
-		if number(id) != 0 {
-			stay = append(stay, number(id))
-		}
-	}
-	return stay
+	return lists.Filter(lists.Map(nodes, number), func(id node.NodeID) bool { return id != 0 })
 }
 
 // onlyClients removes clients that do nothing.
 func (p *Plan) onlyClients() {
-	var busy []int
-	for i := range p.Script.Steps {
-		if c := p.Script.Steps[i].Client; !slices.Contains(busy, c) {
-			busy = append(busy, c)
-		}
-	}
+	busy := lists.AppendNew(nil, lists.Map(p.Script.Steps, func(s Step) int { return s.Client })...)
 
 	for i := range p.Script.Steps {
 		p.Script.Steps[i].Client = slices.Index(busy, p.Script.Steps[i].Client)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/wire"
 )
@@ -102,11 +103,7 @@ func listText[E any](list []E, text func(E) string) string {
 	if len(list) == 0 {
 		return nothing
 	}
-	var texts []string
-	for _, e := range list {
-		texts = append(texts, text(e))
-	}
-	return strings.Join(texts, ",")
+	return strings.Join(lists.Map(list, text), ",")
 }
 
 func parseNode(text string) (node.NodeID, error) {

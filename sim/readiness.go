@@ -249,13 +249,7 @@ func checkKeepsConnections(e readiness) {
 		return
 	}
 
-	reached := 1
-	for _, c := range p.transport.outgoing {
-		if c.peer != nil {
-			reached++
-		}
-	}
-
+	reached := 1 + p.transport.connected()
 	hasNoReplica := func(m *member) bool { return m.status.Members.IsEmpty() }
 	known := len(p.transport.table.Candidates()) + 1 // the transport dials a new node only once its address is durable
 	if reached >= check.Quorum(known) && slices.ContainsFunc(p.members, hasNoReplica) &&

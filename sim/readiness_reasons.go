@@ -110,12 +110,8 @@ func (r *readyRecord) noteConnections() {
 	reached := 0
 	known := 0
 	if r.open {
-		for _, c := range r.transport.outgoing {
-			known++
-			if c.peer != nil {
-				reached++
-			}
-		}
+		reached = r.transport.connected()
+		known = len(r.transport.outgoing)
 	}
 
 	if reached == 0 {

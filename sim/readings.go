@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
@@ -138,10 +139,7 @@ func gatherOverview(ctx context.Context, at *process, most int) (o overview, err
 	aged := at.id%2 == 0
 	queues, queuesErr := g.Queues(ctx, most, aged)
 	if !aged {
-		var names []string
-		for _, q := range queues {
-			names = append(names, q.Name)
-		}
+		names := lists.Map(queues, func(q node.QueueStatus) string { return q.Name })
 		var oldest []wire.Time
 		oldest, err = g.Oldest(ctx, names)
 		for i := range oldest {
@@ -159,12 +157,12 @@ func gatherOverview(ctx context.Context, at *process, most int) (o overview, err
 // have just added an entry, and a follower that has yet to apply it may serve the statistics.
 func leadersOverview(w *World) (o overview, applied []uint64) {
 	for shard := range w.shards() {
-		i := slices.IndexFunc(w.processes, func(p *process) bool { return p.leads(shard) })
-		if i < 0 {
+		at := w.leaderOf(shard)
+		if at == nil {
 			return o, nil
 		}
 
-		leader := w.processes[i].members[shard].replica
+		leader := at.members[shard].replica
 		isBehind := func(p *process) bool { return p.status(shard).Applied < leader.Status().Applied }
 		if slices.ContainsFunc(w.having(shard), isBehind) {
 			return o, nil

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/backup"
 	"sqsd/node/disk"
@@ -187,15 +188,14 @@ var bodyPattern = regexp.MustCompile(`(\{"id":")?m-\d+-\d+`)
 
 // bodies returns the body prefixes of the messages in the unreadable ranges.
 func (h *holed) bodies() (all []string) {
-	h.Tree.Scan(func(r memdisk.Record) bool {
-		if h.isLost(r.Key) {
-			for _, body := range bodyPattern.FindAll(r.Value, -1) {
-				all = append(all, string(body))
-			}
-		}
-		return true
-	})
+	for _, r := range h.lostRecords() {
+		all = append(all, bodyPattern.FindAllString(string(r.Value), -1)...)
+	}
 	return all
+}
+
+func (h *holed) lostRecords() []memdisk.Record {
+	return lists.Filter(h.Tree.Items(), func(r memdisk.Record) bool { return h.isLost(r.Key) })
 }
 
 // checkpoints reads the intact store to find where the replay of each shard starts, and which copies from topics are in the holes.
@@ -369,17 +369,14 @@ func checkBusyRepair(p *process, config node.Config, r engine.Random) {
 
 	prefix := store.GenerationPrefix(shard, meta.Generation)
 	n := old.Tree.Len()
-	i := 0
-	old.Tree.Scan(func(record memdisk.Record) bool {
+	for i, record := range old.Tree.Items() {
 		if key, ok := bytes.CutPrefix(record.Key, prefix); ok && store.IsMessageKey(key) && len(old.holes) < 3 && r.Chance(holePercent) {
 			at := min(999, (i*1000+n-1)/n)
 			if hole := simdisk.NewCorruption(old.Content, at, at); hole.Contains(record.Key) {
 				old.holes = append(old.holes, hole)
 			}
 		}
-		i++
-		return true
-	})
+	}
 
 	m, affected, err := salvage.Read(config, p.disk.Log.Visible, old)
 	if err == nil {

@@ -9,7 +9,6 @@ import (
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/node/disk"
-	"sqsd/node/disk/memdisk"
 	"sqsd/node/queue"
 	"sqsd/node/store"
 	"sqsd/sim/internal/engine"
@@ -28,14 +27,8 @@ type reportedLoss struct {
 
 func checkReportedLosses(p *process, old *holed, log disk.Reader, report []queue.Corruption) {
 	lost, unnamed := old.lostClasses(log, len(p.members))
-	others := 0
+	others := len(old.lostRecords())
 	initial := p.world.plan.cluster.first()
-	old.Tree.Scan(func(r memdisk.Record) bool {
-		if old.isLost(r.Key) {
-			others++
-		}
-		return true
-	})
 	for name, classes := range lost { // order: a sum
 		if slices.ContainsFunc(report, func(d queue.Corruption) bool { return d.Queue == name }) {
 			others -= len(classes) - strings.Count(classes, shardRecords) - strings.Count(classes, changeLog)

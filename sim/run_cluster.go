@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/sim/internal/check"
 	"sqsd/sim/internal/engine"
@@ -61,26 +62,19 @@ func (w *World) anyLeader(r engine.Random) node.NodeID {
 
 // cluster returns the cluster's members, whether or not they are up.
 func (w *World) cluster() []*process {
-	var list []*process
-	for _, p := range w.processes {
-		if p.inCluster() {
-			list = append(list, p)
-		}
-	}
-	return list
+	return lists.Filter(w.processes, (*process).inCluster)
 }
 
 // machine returns the machine with a number.
 func (w *World) machine(number node.NodeID) *process { return w.processes[number-1] }
 
+func machineIDs(all []*process) []node.NodeID {
+	return lists.Map(all, func(p *process) node.NodeID { return p.id })
+}
+
 // byNode returns the machine that has or had a node ID, or nil if the ID has not reached any.
 func (w *World) byNode(id node.NodeID) *process {
-	for _, p := range w.processes {
-		if slices.Contains(p.ids, id) {
-			return p
-		}
-	}
-	return nil
+	return lists.Find(w.processes, func(p *process) bool { return slices.Contains(p.ids, id) })
 }
 
 // machineOf is byNode for a bootstrap member that may not have started yet.
@@ -103,23 +97,22 @@ func (w *World) having(shard int) []*process {
 }
 
 // sound returns the nodes that are up and have intact disks.
-func (w *World) sound() (some []*process) {
-	for _, p := range w.cluster() {
-		if p.open && !p.disk.IsCorrupt() && !p.hasLostData() && !p.sawDeviceError && p.failure == nil {
-			some = append(some, p)
-		}
-	}
-	return some
+func (w *World) sound() []*process {
+	return lists.Filter(w.cluster(), (*process).isSound)
+}
+
+func (p *process) isSound() bool {
+	return p.open && !p.disk.IsCorrupt() && !p.hasLostData() && !p.sawDeviceError && p.failure == nil
 }
 
 // led reports whether every shard has a leader.
 func (w *World) led() bool {
-	for g := range w.shards() {
-		if !slices.ContainsFunc(w.processes, func(p *process) bool { return p.leads(g) }) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(groupsOf(w.shards(), false), func(shard int) bool { return w.leaderOf(shard) == nil })
+}
+
+// leaderOf returns the first machine that believes that it leads a group, or nil.
+func (w *World) leaderOf(group int) *process {
+	return lists.Find(w.processes, func(p *process) bool { return p.leads(group) })
 }
 
 // noticeTime is how long a leader may consider a silent node alive.

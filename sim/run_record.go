@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/sim/internal/event"
 	"sqsd/wire"
@@ -93,24 +94,19 @@ func recordEvents(w *World) {
 }
 
 func membersText(w *World, now node.Members) string {
-	machines := func(ids []node.NodeID) string {
-		var names []string
-		for _, id := range ids {
-			switch p := w.machineOf(id); {
-			case p == nil:
-				names = append(names, fmt.Sprintf("ID %d", id))
-			case p.id != id:
-				names = append(names, fmt.Sprintf("n%d (ID %d)", p.id, id))
-			default:
-				names = append(names, nodeText(id))
-			}
+	name := func(id node.NodeID) string {
+		switch p := w.machineOf(id); {
+		case p == nil:
+			return fmt.Sprintf("ID %d", id)
+		case p.id != id:
+			return fmt.Sprintf("n%d (ID %d)", p.id, id)
 		}
-		return strings.Join(names, ", ")
+		return nodeText(id)
 	}
 
-	text := "voters " + machines(now.Voters)
+	text := "voters " + strings.Join(lists.Map(now.Voters, name), ", ")
 	if len(now.Learners) > 0 {
-		text += "; learners " + machines(now.Learners)
+		text += "; learners " + strings.Join(lists.Map(now.Learners, name), ", ")
 	}
 	return text
 }

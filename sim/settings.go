@@ -407,11 +407,7 @@ func staleFilesPhase(w *World) {
 
 // startPartitioned starts nodes with stale files, and lets them reach only each other for a while.
 func startPartitioned(w *World, stale []*process) {
-	e := FaultEvent{Kind: faultPartition, Node: stale[0].id, Duration: 2 * voteTime}
-	for _, p := range stale[1:] {
-		e.Side = append(e.Side, p.id)
-	}
-	w.injectTrial(e)
+	w.injectTrial(FaultEvent{Kind: faultPartition, Node: stale[0].id, Side: machineIDs(stale[1:]), Duration: 2 * voteTime})
 	for _, p := range stale {
 		p.start()
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
@@ -65,12 +66,7 @@ var faultDowngrade = &faultKind{
 
 // aimAt draws a victim among the nodes that match fits, if any, and returns how many others match.
 func (f *faults) aimAt(e *FaultEvent, fits func(*process) bool) (others int) {
-	var list []*process
-	for _, p := range f.world.cluster() {
-		if fits(p) {
-			list = append(list, p)
-		}
-	}
+	list := lists.Filter(f.world.cluster(), fits)
 	if len(list) == 0 {
 		return 0
 	}
@@ -118,11 +114,7 @@ func (p *Plan) drawUpgrade(r engine.Random) {
 
 	some := p.Profile != Upgrade && r.Chance(mixedPercent)
 	p.cluster.oldFormat = oneOf(r, oldest, node.NewestFormat-1, node.Format(r.Between(1, int(node.NewestFormat)-1)))
-	for i := range p.cluster.nodes {
-		if !some || r.Chance(oldNodePercent) {
-			p.cluster.old = append(p.cluster.old, node.NodeID(i+1))
-		}
-	}
+	p.cluster.old = lists.Filter(p.nodes(), func(node.NodeID) bool { return !some || r.Chance(oldNodePercent) })
 
 	p.faults.dropRare() // drawUpgradeLoss schedules data loss instead
 	others := p.faults.totalWeight()

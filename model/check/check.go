@@ -5,6 +5,7 @@ import (
 	"sqsd/model"
 	"sqsd/model/invariants"
 	"sqsd/model/linearize"
+	"sqsd/model/lists"
 	"sqsd/model/spec"
 )
 
@@ -32,19 +33,14 @@ func Run(h *model.History) *Report {
 		r.checkClients(&e)
 	}
 
-	for _, p := range r.Offending {
-		r.Violations = append(r.Violations, p.Violation())
-	}
+	r.Violations = append(r.Violations, lists.Map(r.Offending, (*linearize.Partition).Violation)...)
 	return r
 }
 
 // checkClients runs the checkers that use only what clients observed.
 func (r *Report) checkClients(e *era) {
-	for _, v := range invariants.Check(&e.History) {
-		if !e.forked[v.Queue] { // a subscription may still refer to a forked queue
-			r.Violations = append(r.Violations, v)
-		}
-	}
+	isChecked := func(v *model.Violation) bool { return !e.forked[v.Queue] } // a subscription may still refer to a forked queue
+	r.Violations = append(r.Violations, lists.Filter(invariants.Check(&e.History), isChecked)...)
 	for _, p := range linearize.Check(&e.History, linearize.DefaultSteps()) {
 		r.Partitions++
 		switch p.Verdict {

@@ -37,9 +37,7 @@ func checkCounters(s *index) (vs []*model.Violation) {
 		c.addUnseenCopies(s, q)
 		c.sort()
 		for _, o := range q.reads {
-			if v := c.check(q, s.isTarget(q.name), o, c.lateExpiries(s, q, o)); v != nil {
-				vs = append(vs, v.By(o.ID))
-			}
+			vs = collect(vs, c.check(q, s.isTarget(q.name), o, c.lateExpiries(s, q, o)), o.ID)
 		}
 	}
 

@@ -23,9 +23,7 @@ func checkDedup(s *index) (vs []*model.Violation) {
 			if m.queue != q.name || m.sends == nil || m.id == "" {
 				continue
 			}
-			if v := s.lateDuplicate(m); v != nil {
-				vs = append(vs, v)
-			}
+			vs = collect(vs, s.lateDuplicate(m))
 
 			name := m.dedupName()
 			for _, other := range byName[name] {
@@ -52,7 +50,7 @@ func (m *seenMessage) stored() (from, by int64) {
 // storedTwice reports two messages with the same deduplication ID that were certainly stored within one window,
 // with no purge or queue deletion in between.
 func (s *index) storedTwice(q *queueIndex, a, b *seenMessage) *model.Violation {
-	if q.scopes.perGroup && (a.ambiguous || b.ambiguous || a.group() != b.group()) {
+	if q.mayDedupPerGroup && (a.ambiguous || b.ambiguous || a.group() != b.group()) {
 		return nil
 	}
 
@@ -110,9 +108,7 @@ func checkAttempts(s *index) (vs []*model.Violation) {
 			continue // concurrent receives may take effect in either order
 		}
 
-		if v := s.retryDiffers(req.Name, before, o); v != nil {
-			vs = append(vs, v)
-		}
+		vs = collect(vs, s.retryDiffers(req.Name, before, o))
 	}
 	return vs
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/wire"
 )
 
@@ -26,9 +27,7 @@ func checkDeletes(s *index) (vs []*model.Violation) {
 	}
 
 	for _, q := range s.queues {
-		if v := q.unexplained(anomalies[q.name]); v != nil {
-			vs = append(vs, v)
-		}
+		vs = collect(vs, q.unexplained(anomalies[q.name]))
 	}
 	return vs
 }
@@ -51,12 +50,7 @@ func (s *index) deletedAndReceived(r *receipt, rest []*receipt) *model.Violation
 
 // deleted returns the first successful delete with the receipt's handle, or nil.
 func (r *receipt) deleted() *handleUse {
-	for _, u := range r.uses {
-		if u.deleting && u.result == Succeeded {
-			return u
-		}
-	}
-	return nil
+	return lists.Find(r.uses, func(u *handleUse) bool { return u.deleting && u.result == Succeeded })
 }
 
 // wasCurrent reports whether a handle was certainly current when it was used. A later receipt proves that if it has the next receive count,
@@ -80,9 +74,7 @@ func checkStale(s *index) (vs []*model.Violation) {
 	for _, m := range s.messages {
 		for _, r := range m.receipts {
 			for _, u := range r.uses {
-				if v := s.staleUse(r, u); v != nil {
-					vs = append(vs, v.By(r.op.ID, u.op.ID))
-				}
+				vs = collect(vs, s.staleUse(r, u), r.op.ID, u.op.ID)
 			}
 			for _, u := range r.usesElsewhere {
 				if u.result == Succeeded {

@@ -11,14 +11,10 @@ import (
 func checkDeliveryLimits(s *index) (vs []*model.Violation) {
 	for _, q := range s.queues {
 		for _, p := range q.periodsWith(wire.DeliveryRateTag) {
-			if v := s.exceedsRate(q, p); v != nil {
-				vs = append(vs, v.By(p.op.ID))
-			}
+			vs = collect(vs, s.exceedsRate(q, p), p.op.ID)
 		}
 		for _, p := range q.inFlightLimits {
-			if v := s.exceedsInFlight(q, p); v != nil {
-				vs = append(vs, v.By(p.op.ID))
-			}
+			vs = collect(vs, s.exceedsInFlight(q, p), p.op.ID)
 		}
 	}
 	return vs

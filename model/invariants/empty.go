@@ -33,15 +33,11 @@ func checkEmpty(s *index) (vs []*model.Violation) {
 			if mayBeFull(o) {
 				continue
 			}
-			if v := s.shortPoll(q, o); v != nil {
-				vs = append(vs, v)
-			}
+			vs = collect(vs, s.shortPoll(q, o))
 			if moves.between(s.lookedAt(q, o), o.Return) >= spec.MaxDeadLetters {
 				continue // the moves may have ended the receive
 			}
-			if v := s.falselyEmpty(q, o, all, longest); v != nil {
-				vs = append(vs, v)
-			}
+			vs = collect(vs, s.falselyEmpty(q, o, all, longest))
 		}
 
 		for _, p := range all {
@@ -159,7 +155,7 @@ func (s *index) findVisible() {
 
 	unclear := map[groupName]bool{} // groups whose order is unknown
 	for _, m := range s.messages {
-		if _, known := s.hasPosition(m); m.id != "" && wire.IsFIFO(m.queue) && !known {
+		if m.id != "" && wire.IsFIFO(m.queue) && !s.hasPosition(m) {
 			for _, group := range m.groups() {
 				unclear[groupName{m.queue, group}] = true
 			}

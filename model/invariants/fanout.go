@@ -14,14 +14,10 @@ import (
 // in a queue that it can have reached.
 func checkFanOut(s *index) (vs []*model.Violation) {
 	for _, p := range s.publishes {
-		if v := cmp.Or(s.extraCopy(p), s.missingCopy(p)); v != nil {
-			vs = append(vs, v.By(p.publish.ID))
-		}
+		vs = collect(vs, cmp.Or(s.extraCopy(p), s.missingCopy(p)), p.publish.ID)
 	}
 	for _, b := range s.subscribers {
-		if v := s.copiesOutOfOrder(b); v != nil {
-			vs = append(vs, v)
-		}
+		vs = collect(vs, s.copiesOutOfOrder(b))
 	}
 	return vs
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/model/spec"
 	"sqsd/wire"
 )
@@ -29,36 +30,23 @@ func checkGroups(s *index) (vs []*model.Violation) {
 	return vs
 }
 
-// hasPosition reports whether a message's position in its group is known, and returns the incarnation of its queue.
-func (s *index) hasPosition(m *seenMessage) (incarnation int, ok bool) {
-	incarnation, ok = s.incarnation(m)
-	return incarnation, ok && m.sequence != "" && !m.ambiguous && !s.mayReturn(m) // a message that returns gets a new position
+// hasPosition reports whether a message's position in its group is known.
+func (s *index) hasPosition(m *seenMessage) bool {
+	_, ok := s.incarnation(m)
+	return ok && m.sequence != "" && !m.ambiguous && !s.mayReturn(m) // a message that returns gets a new position
 }
 
 // groups returns the messages of each group in order, omitting those whose position is unknown.
 func (s *index) groups() [][]*seenMessage {
-	var all [][]*seenMessage
 	type key struct {
 		groupName
 		incarnation int
 	}
-	places := map[key]int{}
-
-	for _, m := range s.messages {
-		incarnation, known := s.hasPosition(m)
-		if !known {
-			continue
-		}
-
-		name := key{groupName{m.queue, m.group()}, incarnation}
-		i, ok := places[name]
-		if !ok {
-			i = len(all)
-			places[name] = i
-			all = append(all, nil)
-		}
-		all[i] = append(all[i], m)
-	}
+	placed := lists.Filter(s.messages, s.hasPosition)
+	all := lists.GroupBy(placed, func(m *seenMessage) key {
+		incarnation, _ := s.incarnation(m)
+		return key{groupName{m.queue, m.group()}, incarnation}
+	})
 
 	for _, group := range all {
 		slices.SortStableFunc(group, func(a, b *seenMessage) int { return cmp.Compare(a.sequence, b.sequence) })
@@ -148,30 +136,26 @@ func checkSequence(s *index) (vs []*model.Violation) {
 		queue       string
 		incarnation int
 	}
-	byIncarnation := map[key][]*seenMessage{}
-	var incarnations []key // in order of appearance
+	incarnationOf := func(m *seenMessage) key {
+		incarnation, _ := s.incarnation(m)
+		return key{m.queue, incarnation}
+	}
 
+	var numbered []*seenMessage
 	for _, m := range s.messages {
 		if !wire.IsFIFO(m.queue) {
 			continue
 		}
-		if v := m.oneSequence(); v != nil && !s.mayReturn(m) {
-			vs = append(vs, v)
+		if !s.mayReturn(m) {
+			vs = collect(vs, m.oneSequence())
 		}
-
-		incarnation, known := s.incarnation(m)
-		if m.sequence == "" || !known {
-			continue
+		if _, known := s.incarnation(m); known && m.sequence != "" {
+			numbered = append(numbered, m)
 		}
-		k := key{m.queue, incarnation}
-		if byIncarnation[k] == nil {
-			incarnations = append(incarnations, k)
-		}
-		byIncarnation[k] = append(byIncarnation[k], m)
 	}
 
-	for _, k := range incarnations {
-		vs = append(vs, sequenceOrder(byIncarnation[k])...)
+	for _, messages := range lists.GroupBy(numbered, incarnationOf) {
+		vs = append(vs, sequenceOrder(messages)...)
 	}
 	return vs
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/wire"
 )
 
@@ -99,12 +100,9 @@ func (s *index) mostHeld(q *queueIndex, from, to int64) int {
 		return r.op.Call <= to && !isOver
 	}
 
-	for _, m := range s.messages {
-		if m.queue == q.name && s.removedBy(m) >= from && slices.ContainsFunc(m.receipts, mayHold) {
-			n++
-		}
-	}
-	return n
+	return n + lists.Count(s.messages, func(m *seenMessage) bool {
+		return m.queue == q.name && s.removedBy(m) >= from && slices.ContainsFunc(m.receipts, mayHold)
+	})
 }
 
 // wasGivenUp reports whether a delivery's backoff certainly began before an interval, and no heartbeat can have followed until its end.

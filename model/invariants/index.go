@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/wire"
 )
 
@@ -178,28 +179,24 @@ func newIndex(h *model.History) *index {
 func (s *index) addUses(o *model.Operation) {
 	switch r := o.Request.(type) {
 	case *wire.DeleteMessageRequest:
-		s.addUse(r.ReceiptHandle, &handleUse{op: o, deleting: true, result: outcomeOf(o), code: codeOf(o)})
+		s.addUse(&handleUse{op: o, deleting: true}, "", r.ReceiptHandle)
 	case *wire.ChangeMessageVisibilityRequest:
-		u := s.newChange(o, "", r.VisibilityTimeout)
-		u.result, u.code = outcomeOf(o), codeOf(o)
-		s.addUse(r.ReceiptHandle, u)
+		s.addUse(s.newChange(o, "", r.VisibilityTimeout), "", r.ReceiptHandle)
 	case *wire.DeleteMessageBatchRequest:
-		for i := range r.Entries {
-			u := &handleUse{op: o, deleting: true}
-			u.result, u.code = entryOutcome(o, r.Entries[i].ID)
-			s.addUse(r.Entries[i].ReceiptHandle, u)
+		for _, e := range r.Entries {
+			s.addUse(&handleUse{op: o, deleting: true}, e.ID, e.ReceiptHandle)
 		}
 	case *wire.ChangeMessageVisibilityBatchRequest:
-		for i := range r.Entries {
-			u := s.newChange(o, r.Mode, r.Entries[i].VisibilityTimeout)
-			u.result, u.code = entryOutcome(o, r.Entries[i].ID)
-			s.addUse(r.Entries[i].ReceiptHandle, u)
+		for _, e := range r.Entries {
+			s.addUse(s.newChange(o, r.Mode, e.VisibilityTimeout), e.ID, e.ReceiptHandle)
 		}
 	}
 }
 
-func (s *index) addUse(handle string, u *handleUse) {
+// addUse records the use of a handle. The entry is empty unless the request is a batch.
+func (s *index) addUse(u *handleUse, entry, handle string) {
 	u.handle = handle
+	u.result, u.code = entryOutcome(u.op, entry)
 	r := s.receipts[handle]
 	switch {
 	case r == nil:
@@ -220,13 +217,6 @@ func outcomeOf(o *model.Operation) Outcome {
 	return Succeeded
 }
 
-func codeOf(o *model.Operation) string {
-	if o.Err == nil {
-		return ""
-	}
-	return o.Err.Code.Query()
-}
-
 // entryOutcome returns the outcome and error code of a batch entry. In a batch, a FIFO queue returns the same code for an expired handle
 // and for another queue's handle. entryOutcome assumes an expired handle, which is the weaker claim.
 func entryOutcome(o *model.Operation, entry string) (Outcome, string) {
@@ -241,7 +231,10 @@ func entryOutcome(o *model.Operation, entry string) (Outcome, string) {
 			}
 		}
 	}
-	return outcomeOf(o), codeOf(o)
+	if o.Err != nil {
+		return outcomeOf(o), o.Err.Code.Query()
+	}
+	return outcomeOf(o), ""
 }
 
 // before reports whether the receipt certainly precedes another receipt of the same message.
@@ -254,20 +247,10 @@ func (r *receipt) before(other *receipt) bool {
 
 // replacedBy returns a later receipt that had certainly made this handle stale before the given time, or nil.
 func (r *receipt) replacedBy(at int64) *receipt {
-	for _, later := range r.of.receipts {
-		if later != r && r.before(later) && later.op.Return < at {
-			return later
-		}
-	}
-	return nil
+	return lists.Find(r.of.receipts, func(later *receipt) bool { return later != r && r.before(later) && later.op.Return < at })
 }
 
 // mayReplace reports whether another receipt may have made this handle stale by the given time.
 func (r *receipt) mayReplace(at int64) bool {
-	for _, other := range r.of.receipts {
-		if other != r && !other.before(r) && other.op.Call <= at {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.of.receipts, func(other *receipt) bool { return other != r && !other.before(r) && other.op.Call <= at })
 }

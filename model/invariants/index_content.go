@@ -1,14 +1,17 @@
 package invariants
 
-import "sqsd/wire"
+import (
+	"cmp"
+	"slices"
+
+	"sqsd/model/lists"
+	"sqsd/wire"
+)
 
 // Sends with the same deduplication ID may differ in content, and clients cannot tell which one was stored.
 
 func (s *index) addContent(m *seenMessage, out *wire.NewMessage) {
-	known := false
-	for _, c := range m.contents {
-		known = known || c.MessageBody == out.MessageBody
-	}
+	known := slices.ContainsFunc(m.contents, func(c *wire.NewMessage) bool { return c.MessageBody == out.MessageBody })
 	m.contents = append(m.contents, out)
 	if known {
 		return
@@ -34,12 +37,8 @@ func (s *index) closeContents() {
 
 func (m *seenMessage) resolveContent(got *wire.Message) {
 	group, _ := got.Attributes.Get("MessageGroupId")
-	for _, c := range m.contents {
-		if c.MessageBody == got.Body && c.MessageGroupID == group {
-			m.content = c
-			return
-		}
-	}
+	isReceived := func(c *wire.NewMessage) bool { return c.MessageBody == got.Body && c.MessageGroupID == group }
+	m.content = cmp.Or(lists.Find(m.contents, isReceived), m.content)
 }
 
 // bodies returns the bodies that the message may have.
@@ -47,11 +46,7 @@ func (m *seenMessage) bodies() []string {
 	if !m.ambiguous {
 		return []string{m.content.MessageBody}
 	}
-	var all []string
-	for _, c := range m.contents {
-		all = append(all, c.MessageBody)
-	}
-	return all
+	return lists.Map(m.contents, func(c *wire.NewMessage) string { return c.MessageBody })
 }
 
 // groups returns the message groups that the message may belong to.
@@ -59,11 +54,7 @@ func (m *seenMessage) groups() []string {
 	if !m.ambiguous {
 		return []string{m.group()}
 	}
-	var all []string
-	for _, c := range m.contents {
-		all = append(all, c.MessageGroupID)
-	}
-	return all
+	return lists.Map(m.contents, func(c *wire.NewMessage) string { return c.MessageGroupID })
 }
 
 // incarnation returns how many times the queue had been deleted before the message arrived; ok is false if that is uncertain. Sequence

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/wire"
 )
 
@@ -168,10 +169,7 @@ func sortReceipts(all []*receipt) {
 	}
 
 	for _, at := range places { // order: messages are sorted independently
-		own := make([]*receipt, len(at))
-		for i, place := range at {
-			own[i] = all[place]
-		}
+		own := lists.Map(at, func(place int) *receipt { return all[place] })
 		slices.SortStableFunc(own, compareCounts)
 		for i, place := range at {
 			all[place] = own[i]

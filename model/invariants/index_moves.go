@@ -1,9 +1,12 @@
 package invariants
 
 import (
+	"cmp"
 	"slices"
 
 	"sqsd/model"
+	"sqsd/model/lists"
+	"sqsd/model/spec"
 	"sqsd/wire"
 )
 
@@ -18,22 +21,14 @@ func (s *index) addRoutes(o *model.Operation) {
 	if outcomeOf(o) == Rejected {
 		return
 	}
-	switch r := o.Request.(type) {
-	case *wire.CreateQueueRequest:
-		s.addPolicy(o, r.QueueName, r.Attributes)
-	case *wire.SetQueueAttributesRequest:
-		s.addPolicy(o, r.Name, r.Attributes)
-	case *wire.StartMessageMoveTaskRequest:
+	from := o.Request.Resource().Name
+	if r, ok := o.Request.(*wire.StartMessageMoveTaskRequest); ok {
 		s.routes = append(s.routes, route{from: r.Source, to: r.Destination, since: o.Call})
-	}
-}
-
-func (s *index) addPolicy(o *model.Operation, queue string, attributes wire.Pairs) {
-	text, _ := attributes.Get(wire.AttrRedrivePolicy)
-	policy, err := wire.ParseRedrivePolicy(text)
-	_, _, to, ok := wire.ParseARN(policy.TargetARN)
-	if err == nil && ok && to != queue {
-		s.routes = append(s.routes, route{queue, to, o.Call, policy.MaxReceiveCount})
+	} else if text, ok := attributeIn(o.Request, wire.AttrRedrivePolicy); ok {
+		policy, err := wire.ParseRedrivePolicy(text)
+		if to := spec.QueueOf(policy.TargetARN); err == nil && to != from {
+			s.routes = append(s.routes, route{from, to, o.Call, policy.MaxReceiveCount})
+		}
 	}
 }
 
@@ -50,9 +45,7 @@ func (s *index) mayMove(from, to string, tasks bool) bool {
 				if next == to {
 					return true
 				}
-				if !slices.Contains(seen, next) {
-					seen = append(seen, next)
-				}
+				seen = lists.AppendNew(seen, next)
 			}
 		}
 	}
@@ -65,10 +58,8 @@ func (s *index) mayChange(from, to string) bool {
 		if r.receives > 0 || (r.from != from && !s.mayMove(from, r.from, true)) {
 			continue
 		}
-		for _, end := range s.ends(r) {
-			if end == to || s.mayMove(end, to, true) {
-				return true
-			}
+		if slices.ContainsFunc(s.ends(r), func(end string) bool { return end == to || s.mayMove(end, to, true) }) {
+			return true
 		}
 	}
 	return false
@@ -142,11 +133,7 @@ func (s *index) movableFrom(m *seenMessage) int64 {
 
 // receivedBy returns the earliest time at which a message may have reached a receive count, or Never.
 func (s *index) receivedBy(m *seenMessage, times int) int64 {
-	calls := make([]int64, 0, len(m.receipts))
-	for _, r := range m.receipts {
-		calls = append(calls, r.op.Call)
-	}
-
+	calls := lists.Map(m.receipts, func(r *receipt) int64 { return r.op.Call })
 	slices.Sort(calls)
 	unseen := s.byQueue[m.queue].unknownReceives
 	at := int64(model.Never)
@@ -215,10 +202,8 @@ func (s *index) movedTo(queue string, got *wire.Message, count int) *seenMessage
 		}
 	}
 
-	past := s.redrivenFrom(queue, got)
-	if past == nil { // no client may have seen the message before the move task
-		past = s.unseenRedrivenFrom(queue, got)
-	}
+	// No client may have seen the message before the move task.
+	past := cmp.Or(s.redrivenFrom(queue, got), s.unseenRedrivenFrom(queue, got))
 	needsTask := past != nil && s.isTooFewReceives(queue, count)
 	for _, m := range s.withBody[got.Body] {
 		// A send to this queue is no evidence of a move, even if redrive policies form a cycle.
@@ -237,22 +222,14 @@ func (s *index) movedTo(queue string, got *wire.Message, count int) *seenMessage
 
 // redrivenFrom returns a message that a move task may have moved to a queue under the received message's ID, or nil.
 func (s *index) redrivenFrom(queue string, got *wire.Message) *seenMessage {
-	for _, m := range s.withBody[got.Body] {
-		if m.id != "" && m.id != got.MessageID && s.mayChange(m.queue, queue) {
-			return m
-		}
-	}
-	return nil
+	return lists.Find(s.withBody[got.Body], func(m *seenMessage) bool {
+		return m.id != "" && m.id != got.MessageID && s.mayChange(m.queue, queue)
+	})
 }
 
 // unseenRedrivenFrom is like redrivenFrom for messages whose send has an unknown outcome.
 func (s *index) unseenRedrivenFrom(queue string, got *wire.Message) *seenMessage {
-	for _, m := range s.withBody[got.Body] {
-		if m.id == "" && s.mayChange(m.queue, queue) {
-			return m
-		}
-	}
-	return nil
+	return lists.Find(s.withBody[got.Body], func(m *seenMessage) bool { return m.id == "" && s.mayChange(m.queue, queue) })
 }
 
 func (s *index) arrive(m *seenMessage) *seenMessage {
@@ -296,11 +273,7 @@ func (s *index) closeArrivals() {
 // root returns the message as it was originally sent.
 func (m *seenMessage) root() *seenMessage {
 	for m.movedFrom != nil || m.redrivenFrom != nil {
-		if m.movedFrom != nil {
-			m = m.movedFrom
-		} else {
-			m = m.redrivenFrom
-		}
+		m = cmp.Or(m.movedFrom, m.redrivenFrom)
 	}
 	return m
 }

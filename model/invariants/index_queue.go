@@ -26,7 +26,7 @@ type queueIndex struct {
 	sent, sentBytes int                // number of messages, and total size of their bodies
 	// Bounds of the attributes over the whole history, in ns.
 	visibility, delay, retention, wait bounds
-	scopes                             scopes
+	mayDedupPerGroup                   bool
 	policies                           []string // "" means no policy
 	longestBackoff                     int64
 	pauses                             []model.Span // when the queue may have been paused or rate-limited
@@ -35,18 +35,15 @@ type queueIndex struct {
 	allows map[[2]string]bool // by policy and topic
 }
 
-// scopes records which deduplication scopes a FIFO queue may have had.
-type scopes struct{ whole, perGroup bool }
-
 // bounds are the minimum and maximum that a value may have had.
 type bounds struct {
 	least, most int64
 	known       bool
 }
 
-func (b *bounds) add(seconds string) {
+func (b *bounds) add(seconds string, isSet bool) {
 	n, err := strconv.ParseInt(seconds, 10, 64)
-	if err != nil {
+	if !isSet || err != nil {
 		return
 	}
 	n *= second
@@ -125,21 +122,13 @@ func (q *queueIndex) addReceive(o *model.Operation) {
 }
 
 func (q *queueIndex) addAttributes(attributes wire.Pairs) {
-	for _, each := range []struct {
-		name string
-		b    *bounds
-	}{
-		{wire.AttrVisibilityTimeout, &q.visibility}, {wire.AttrDelaySeconds, &q.delay},
-		{wire.AttrMessageRetentionPeriod, &q.retention}, {wire.AttrReceiveMessageWaitTime, &q.wait},
-	} {
-		if value, ok := attributes.Get(each.name); ok {
-			each.b.add(value)
-		}
-	}
+	q.visibility.add(attributes.Get(wire.AttrVisibilityTimeout))
+	q.delay.add(attributes.Get(wire.AttrDelaySeconds))
+	q.retention.add(attributes.Get(wire.AttrMessageRetentionPeriod))
+	q.wait.add(attributes.Get(wire.AttrReceiveMessageWaitTime))
 
-	scope, ok := attributes.Get(wire.AttrDedupScope)
-	q.scopes.perGroup = q.scopes.perGroup || scope == "messageGroup"
-	q.scopes.whole = q.scopes.whole || (ok && scope != "messageGroup")
+	scope, _ := attributes.Get(wire.AttrDedupScope)
+	q.mayDedupPerGroup = q.mayDedupPerGroup || scope == "messageGroup"
 }
 
 // finish completes the index of a queue. A queue that predates the history may have had any attributes.
@@ -149,7 +138,7 @@ func (q *queueIndex) finish() {
 		q.delay = bounds{0, wire.MaxDelaySeconds * second, true}
 		q.retention = bounds{wire.MinRetentionSeconds * second, wire.MaxRetentionSeconds * second, true}
 		q.wait = bounds{0, wire.MaxWaitTimeSeconds * second, true}
-		q.scopes = scopes{true, true}
+		q.mayDedupPerGroup = true
 	}
 
 	for _, ops := range [][]*model.Operation{q.clears, q.unknownReceives} {

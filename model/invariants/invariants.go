@@ -51,3 +51,11 @@ func Check(h *model.History) []*model.Violation {
 func violated(p model.Guarantee, queue, message, words string, values ...any) *model.Violation {
 	return model.NewViolation(model.ByInvariants, p, queue, message, words, values...)
 }
+
+// collect appends the violation, if there is one, with the operations that are its evidence.
+func collect(vs []*model.Violation, v *model.Violation, evidence ...int) []*model.Violation {
+	if v == nil {
+		return vs
+	}
+	return append(vs, v.By(evidence...))
+}

@@ -34,9 +34,7 @@ func checkListings(s *index) (vs []*model.Violation) {
 			})
 		}
 
-		if v != nil {
-			vs = append(vs, v.By(o.ID))
-		}
+		vs = collect(vs, v, o.ID)
 	}
 	return vs
 }

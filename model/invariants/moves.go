@@ -9,15 +9,11 @@ func checkMoves(s *index) (vs []*model.Violation) {
 		if len(m.receipts) == 0 {
 			continue
 		}
-		var v *model.Violation
 		switch {
 		case m.movedFrom != nil:
-			v = s.wrongMove(m)
+			vs = collect(vs, s.wrongMove(m))
 		case m.redrivenFrom != nil:
-			v = s.wrongReturn(m)
-		}
-		if v != nil {
-			vs = append(vs, v)
+			vs = collect(vs, s.wrongReturn(m))
 		}
 	}
 	return vs

@@ -31,12 +31,12 @@ func TestRedrivenMessages(t *testing.T) {
 	asC := func(m *wire.Message) { m.Body, m.MD5OfBody = "c", wire.BodyMD5("c") }
 	runCases(t, []Case{
 		{Name: "message is still in its source queue",
-			Calls:    raced(Completed(3, 3.1, Receive(d).Moved("b", "n1#1")), Completed(4, 4.1, Receive(FIFOQueue).Got("m1#1"))),
+			Calls:    raced(Completed(3, 3.1, receiveMoved(d, "b", "n1#1")), Completed(4, 4.1, Receive(FIFOQueue).Got("m1#1"))),
 			Violates: model.AtomicMoves},
 
 		{Name: "message had the other body, and the moved one came from another queue", Calls: raced(
 			Completed(2.2, 2.3, to(p, SendDedup("a", "b", "y")).Sent("m2")), Completed(2.6, 2.7, task(p, d).Task("1")),
-			Completed(3, 3.1, Receive(d).Moved("b", "n1#1")), Completed(4, 4.1, Receive(FIFOQueue).GotWith("m1#1", asC)))},
+			Completed(3, 3.1, receiveMoved(d, "b", "n1#1")), Completed(4, 4.1, Receive(FIFOQueue).GotWith("m1#1", asC)))},
 	})
 }
 
@@ -46,7 +46,7 @@ func TestDuplicateSendIsNotMistakenForDeadLetter(t *testing.T) {
 		Completed(0, 0.1, Created("q")), Completed(0.2, 0.3, Created("d", Redrive("q", "1")...)),
 		Lost(0.4, Create("q", Redrive("d", "1")...)), Lost(0.5, task("q", "d")),
 		Lost(1, Send("q", "a")), Completed(2, 2.1, Send("q", "a").Sent("m1")),
-		Completed(3, 3.1, Receive("q").Moved("a", "n1#1")),
+		Completed(3, 3.1, receiveMoved("q", "a", "n1#1")),
 	}}})
 }
 
@@ -54,7 +54,7 @@ func TestMovedMessageIsNotMistakenForDeadLetterOfLostSend(t *testing.T) {
 	runCases(t, []Case{{Name: "moved message has receive count 1", Calls: []Timed{
 		Completed(0, 0.1, Created("d")), Completed(0.2, 0.3, Created("q", Redrive("d", "1")...)),
 		Lost(1, Send("q", "a")), Completed(2, 2.1, Send("q", "a").Sent("m1")), Lost(2.5, task("q", "d")),
-		Completed(3, 3.1, Receive("d").Moved("a", "n1#1")),
+		Completed(3, 3.1, receiveMoved("d", "a", "n1#1")),
 	}}})
 }
 
@@ -77,5 +77,14 @@ func TestDeadLetterMayBeReorderedOnlyIfItsNextMoveCanBeRejected(t *testing.T) {
 		{Name: "the next queue cannot reject it", Calls: overtakes(Redrive("open", "1")...), Violates: model.Linearizable},
 		{Name: "it arrives below the receive limit", Calls: overtakes(Redrive("gone", "2")...), Violates: model.Linearizable},
 		{Name: "its queue has no redrive policy", Calls: overtakes(), Violates: model.Linearizable},
+	})
+}
+
+// receiveMoved receives one message that a move task brought to a FIFO queue under a new ID.
+func receiveMoved(queue, body, handle string) Exchange {
+	return Receive(queue).GotWith(handle, func(m *wire.Message) {
+		m.Body = body
+		m.MD5OfBody = ""
+		m.Attributes = m.Attributes.With("SequenceNumber", "10000000000000000007").With("MessageGroupId", "a")
 	})
 }

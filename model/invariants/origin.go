@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/model/spec"
 	"sqsd/wire"
 )
@@ -73,9 +74,7 @@ func checkOneEffect(s *index) (vs []*model.Violation) {
 // checkReceipts checks that receive counts increase, and count only receives that clients observed or may have missed.
 func checkReceipts(s *index) (vs []*model.Violation) {
 	for _, m := range s.messages {
-		if v := s.receiveCounts(m); v != nil {
-			vs = append(vs, v)
-		}
+		vs = collect(vs, s.receiveCounts(m))
 	}
 	return vs
 }
@@ -141,10 +140,8 @@ func (s *index) allReceipts(all []*seenMessage) (receipts []*receipt, unseenBefo
 	}
 	slices.SortStableFunc(receipts, byCount)
 
-	return receipts, func(at int64) (n int) {
-		for _, q := range s.queues {
-			n += q.unknownReceivesBefore(at) // the message may have passed through any queue
-		}
-		return n
+	return receipts, func(at int64) int {
+		// The message may have passed through any queue.
+		return lists.Sum(s.queues, func(q *queueIndex) int { return q.unknownReceivesBefore(at) })
 	}
 }

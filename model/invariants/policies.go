@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/model/spec"
 	"sqsd/wire"
 )
 
@@ -83,12 +84,8 @@ func (s *index) invalidTarget(q *queueIndex, target string, o *model.Operation) 
 
 // targetOf returns the name of the dead-letter queue in a redrive policy, or "".
 func targetOf(text string) string {
-	policy, err := wire.ParseRedrivePolicy(text)
-	if err != nil {
-		return ""
-	}
-	_, _, name, _ := wire.ParseARN(policy.TargetARN)
-	return name
+	policy, _ := wire.ParseRedrivePolicy(text) // an invalid one has no target
+	return spec.QueueOf(policy.TargetARN)
 }
 
 // existsFor reports whether the queue certainly existed throughout an operation.

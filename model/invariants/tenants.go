@@ -55,9 +55,7 @@ func checkTenants(s *index) (vs []*model.Violation) {
 		if wire.IsFIFO(q.name) || slices.ContainsFunc(s.routes, func(r route) bool { return r.from == q.name }) {
 			continue
 		}
-		if v := s.checkTurns(q, hasWaits); v != nil {
-			vs = append(vs, v)
-		}
+		vs = collect(vs, s.checkTurns(q, hasWaits))
 	}
 	return vs
 }

@@ -1,7 +1,10 @@
 package invariants
 
 import (
+	"slices"
+
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/wire"
 )
 
@@ -57,12 +60,7 @@ func checkClears(s *index) (vs []*model.Violation) {
 
 // clearBetween returns a purge or queue deletion that certainly took effect between two operations, or nil.
 func (q *queueIndex) clearBetween(first, second *model.Operation) *model.Operation {
-	for _, b := range q.clears {
-		if !b.Unknown && first.End() < b.Call && b.Return < second.Call {
-			return b
-		}
-	}
-	return nil
+	return lists.Find(q.clears, func(b *model.Operation) bool { return !b.Unknown && first.End() < b.Call && b.Return < second.Call })
 }
 
 // checkDeletedName checks that no request to a deleted queue succeeds, and that the queue is not recreated too soon.
@@ -103,10 +101,7 @@ func (q *queueIndex) removedFor(o *model.Operation) *model.Operation {
 			continue
 		}
 
-		again := false
-		for _, c := range q.creates {
-			again = again || (c.End() >= removal.Call && c.Call <= o.Return)
-		}
+		again := slices.ContainsFunc(q.creates, func(c *model.Operation) bool { return c.End() >= removal.Call && c.Call <= o.Return })
 		if !again {
 			return removal
 		}

@@ -8,6 +8,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/model/invariants"
+	"sqsd/model/lists"
 	"sqsd/model/spec"
 )
 
@@ -145,13 +146,8 @@ func (p *Partition) guarantee() model.Guarantee {
 		return model.Linearizable
 	}
 
-	undeleted := Partition{model: p.model}
-	for _, op := range p.operations {
-		if op.Input.(invariants.Event).Kind != invariants.Delete {
-			undeleted.operations = append(undeleted.operations, op)
-		}
-	}
-
+	isKept := func(op porcupine.Operation) bool { return op.Input.(invariants.Event).Kind != invariants.Delete }
+	undeleted := Partition{model: p.model, operations: lists.Filter(p.operations, isKept)}
 	undeleted.search(DefaultSteps().Partition)
 	if undeleted.Verdict == Legal {
 		return model.FinalDelete

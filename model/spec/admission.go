@@ -89,10 +89,7 @@ func (a *admission) check() (vs []*model.Violation) {
 	first(len(a.h.Commits), a.checkAccepted)
 	first(len(a.h.Admission.Rejections), func(i int) *model.Violation { return a.checkRejected(&a.h.Admission.Rejections[i]) })
 	first(len(a.h.Operations), func(i int) *model.Violation { return a.checkGathered(&a.h.Operations[i]) })
-	if v := a.checkPollOrder(); v != nil {
-		vs = append(vs, v)
-	}
-	return vs
+	return appendFound(vs, a.checkPollOrder())
 }
 
 // checkAccepted checks a command that a client's request has put into the log, whether or not the client got the response.

@@ -58,7 +58,7 @@ func (s *Spec) hasFullOutbox(t *topicState) bool {
 			continue
 		}
 		for _, b := range t.subscriptions { // order: any match gives the same result
-			if s.mayVisit(to, QueueOf(b.endpoint)) || s.mayVisit(to, QueueOf(wire.DeadLetterARN(b.Attributes))) {
+			if s.mayVisit(to, QueueOf(b.endpoint)) || s.mayVisit(to, b.deadLetterQueue()) {
 				return true
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/wire"
 )
 
@@ -37,9 +38,7 @@ func (a *admission) recordDefinition(s *Spec, c *model.Commit, at int) {
 		*wire.SetSubscriptionAttributesRequest:
 		if t := s.topics[c.Request.Resource().Name]; t != nil {
 			d = definition{exists: true, subscriptions: t.subscriptionKeys(), filters: t.filters()}
-			for _, b := range t.sorted() {
-				d.deadLetterQueues = append(d.deadLetterQueues, QueueOf(wire.DeadLetterARN(b.Attributes)))
-			}
+			d.deadLetterQueues = lists.Map(t.sorted(), (*subscription).deadLetterQueue)
 		}
 	default:
 		return

@@ -5,6 +5,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/model/internal/describe"
+	"sqsd/model/lists"
 	"sqsd/wire"
 )
 
@@ -23,11 +24,8 @@ func (q *queueState) attempt(req *wire.ReceiveMessageRequest, taken []*message, 
 		return
 	}
 
-	a := &attempt{at: now}
-	for _, m := range taken {
-		a.deliveries = append(a.deliveries, m.current)
-	}
-	q.fifo.attempts[req.ReceiveRequestAttemptID] = a
+	deliveries := lists.Map(taken, func(m *message) *delivery { return m.current })
+	q.fifo.attempts[req.ReceiveRequestAttemptID] = &attempt{at: now, deliveries: deliveries}
 }
 
 // attempted returns the receive that a request retries. It returns nil if one of its messages has timed out or was received again,

@@ -86,8 +86,7 @@ func (s *Spec) getAttributes(q *queueState, a reply) *model.Violation {
 
 func sumOfCounters(attributes wire.Pairs) (sum int) {
 	for _, name := range []string{wire.AttrMessages, wire.AttrMessagesNotVisible, wire.AttrMessagesDelayed} {
-		value, _ := attributes.Get(name)
-		n, _ := strconv.Atoi(value)
+		n, _ := Counter(attributes, name)
 		sum += n
 	}
 	return sum

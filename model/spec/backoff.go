@@ -65,8 +65,7 @@ func (q *queueState) retryNow() {
 func (m *message) backoff() wire.Time {
 	q := m.queue
 	policy, redrives := q.redrivePolicy()
-	_, _, target, _ := wire.ParseARN(policy.TargetARN)
-	if redrives && target != q.name && m.receives == policy.MaxReceiveCount {
+	if redrives && QueueOf(policy.TargetARN) != q.name && m.receives == policy.MaxReceiveCount {
 		return 0
 	}
 

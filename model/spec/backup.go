@@ -169,13 +169,6 @@ func (s *Spec) moving(to *Spec, backup *model.Backup) (all []*outboxEntry) {
 	return all
 }
 
-// eachMoving calls f for each message in transfer to another shard that will accept it.
-func (s *Spec) eachMoving(to *Spec, backup *model.Backup, f func(*Spec, *message, model.BackupMessage)) {
-	for _, p := range s.moving(to, backup) {
-		f(s, p.message, s.inTransfer(p))
-	}
-}
-
 // inTransfer is like inBackup for a message in transfer to another shard.
 func (s *Spec) inTransfer(p *outboxEntry) model.BackupMessage {
 	a := s.inBackup(p.message, p.target)

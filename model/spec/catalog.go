@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/wire"
 )
 
@@ -88,19 +89,19 @@ func (s *Spec) getQueueURL(req *wire.GetQueueURLRequest, a reply) *model.Violati
 }
 
 func (s *Spec) listQueues(req *wire.ListQueuesRequest, a reply) *model.Violation {
-	var want []string
-	for _, q := range s.queues {
-		if strings.HasPrefix(q.name, req.QueueNamePrefix) && q.name > req.After {
-			want = append(want, q.name)
-		}
-	}
-
-	want, token := page(want, req.MaxResults)
+	hasPrefix := func(q *queueState) bool { return strings.HasPrefix(q.name, req.QueueNamePrefix) }
+	want, token := page(s.namesAfter(req.After, hasPrefix), req.MaxResults)
 	result, v := accepted[*wire.ListQueuesResponse](a, model.Linearizable, "", req.Action())
 	if v != nil {
 		return v
 	}
 	return checkPage(req.Action(), result.QueueURLs, result.NextToken, want, token)
+}
+
+// namesAfter returns the names of the selected queues that follow a name, in order.
+func (s *Spec) namesAfter(name string, selects func(*queueState) bool) []string {
+	queues := lists.Filter(s.queues, func(q *queueState) bool { return q.name > name && selects(q) })
+	return lists.Map(queues, func(q *queueState) string { return q.name })
 }
 
 // page returns the first page of a listing and the token for the next. There is no token unless the request sets a maximum.

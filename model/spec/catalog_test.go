@@ -31,7 +31,7 @@ func TestCatalog(t *testing.T) {
 			at(60_004, Create("q").Rejected(wire.QueueDeletedRecently)), at(60_005, Created("q"))), ""},
 		{"recreated queue starts empty with defaults",
 			story(at(0, Created("q", "VisibilityTimeout", "9"), Send("q", "a").Sent("m1"), DeleteQueue("q").OK()), at(60_000, Created("q"),
-				Receive("q").Got(), GetAttributes("q").All("q", "CreatedTimestamp", "60", "LastModifiedTimestamp", "60"))), ""},
+				Receive("q").Got(), allAttributes("q", "CreatedTimestamp", "60", "LastModifiedTimestamp", "60"))), ""},
 		{"every action fails on a missing queue",
 			at(0, DeleteQueue("q").Rejected(wire.QueueDoesNotExist), Purge("q").Rejected(wire.QueueDoesNotExist),
 				GetURL("q").Rejected(wire.QueueDoesNotExist), SetAttributes("q").Rejected(wire.QueueDoesNotExist),
@@ -79,7 +79,7 @@ func TestPurge(t *testing.T) {
 			model.PromptDelivery},
 		{"second purge is accepted too soon", story(three, at(1, Purge("q").OK()), at(60_000, Purge("q").OK())), model.Linearizable},
 
-		{"purge removes visible, delayed and in-flight messages", story(three, at(1, Purge("q").OK(), GetAttributes("q").All("q"))), ""},
+		{"purge removes visible, delayed and in-flight messages", story(three, at(1, Purge("q").OK(), allAttributes("q"))), ""},
 		{"later send survives", story(three, at(1, Purge("q").OK(), Send("q", "d").Sent("m4"), Receive("q").Got("m4#1"))), ""},
 		{"second purge is rejected for a minute", story(three, at(1, Purge("q").OK()), at(60_000, Purge("q").Rejected(wire.PurgeQueueInProgress)),
 			at(60_001, Purge("q").OK())), ""},

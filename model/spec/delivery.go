@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/wire"
 )
 
@@ -148,10 +149,7 @@ func (s *Spec) settleDeliveries(req *model.Settle) *model.Violation {
 	first := inEpoch(req.First)
 	end := first + len(req.Accepted)
 
-	var want []bool
-	for _, o := range h.outcomes[first:end] {
-		want = append(want, o == taken)
-	}
+	want := lists.Map(h.outcomes[first:end], func(o outcome) bool { return o == taken })
 	if first > h.settled || !slices.Equal(req.Accepted, want) {
 		return violated(model.FanOut, "", "",
 			"the deliveries to %v were settled from number %d as %v, but %d were settled and the outcomes are %v",

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/wire"
 )
 
@@ -71,11 +72,8 @@ func (q *queueState) open(now wire.Time) [][]*message {
 	return all
 }
 
-func firstOf(walks [][]*message) (first []*message) {
-	for _, walk := range walks {
-		first = append(first, walk[0])
-	}
-	return first
+func firstOf(walks [][]*message) []*message {
+	return lists.Map(walks, func(walk []*message) *message { return walk[0] })
 }
 
 // line returns the messages that hold a position in a message group, stored or in transfer, in send order.

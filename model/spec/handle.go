@@ -79,9 +79,7 @@ func (s *Spec) changeBatch(q *queueState, req *wire.ChangeMessageVisibilityBatch
 		e := &req.Entries[i]
 		if e.Err != nil {
 			b.reject(e.ID, e.Err.Code, model.Linearizable)
-			continue
-		}
-		if _, code, p := s.change(q, e.ReceiptHandle, e.VisibilityTimeout, req.Mode, wire.ReceiptHandleIsInvalid); code != 0 {
+		} else if _, code, p := s.change(q, e.ReceiptHandle, e.VisibilityTimeout, req.Mode, wire.ReceiptHandleIsInvalid); code != 0 {
 			b.reject(e.ID, code, p)
 		} else {
 			b.accept(e.ID, entryOf)

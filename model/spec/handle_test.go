@@ -54,6 +54,6 @@ func TestHandles(t *testing.T) {
 			release("q", "m1#2"), Receive("q").Got("m1#3"))), ""},
 		{"release does not hide a visible message", story(held, at(40_000, release("q", "m1#1"), Receive("q").Got("m1#2"))), ""},
 		{"release on a deleted queue has no effect", story(held, at(1, DeleteQueue("q").OK(), release("q", "m1#1"))), ""},
-		{"tick advances time", story(held, at(30_000, tick(), GetAttributes("q").All("q", "ApproximateNumberOfMessages", "1"))), ""},
+		{"tick advances time", story(held, at(30_000, tick(), allAttributes("q", "ApproximateNumberOfMessages", "1"))), ""},
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/wire"
 )
 
@@ -63,13 +64,10 @@ func (b *subscription) filter() wire.Filter {
 	return wire.Filter{Policy: b.attribute(wire.AttrFilterPolicy), OnBody: b.attribute(wire.AttrFilterPolicyScope) != ""}
 }
 
-func (t *topicState) filters() (all []wire.Filter) {
-	for _, b := range t.sorted() {
-		if f := b.filter(); f.Policy != "" {
-			all = append(all, f)
-		}
-	}
-	return all
+func (b *subscription) deadLetterQueue() string { return QueueOf(wire.DeadLetterARN(b.Attributes)) }
+
+func (t *topicState) filters() []wire.Filter {
+	return lists.Filter(lists.Map(t.sorted(), (*subscription).filter), func(f wire.Filter) bool { return f.Policy != "" })
 }
 
 // checkFilters checks the response to a Publish that had no effect because its node had evaluated stale filters.
@@ -122,7 +120,7 @@ func (s *Spec) record(t *topicState, p *publication) (isNew bool, v *model.Viola
 func (s *Spec) fanOut(t *topicState, p *publication, envelopeOnly bool) {
 	s.fanOutCounts.Published++
 	for _, b := range t.sorted() {
-		c := &topicCopy{publication: p, serial: s.serials, queue: QueueOf(b.endpoint), deadLetterQueue: QueueOf(wire.DeadLetterARN(b.Attributes))}
+		c := &topicCopy{publication: p, serial: s.serials, queue: QueueOf(b.endpoint), deadLetterQueue: b.deadLetterQueue()}
 		isRaw := b.attribute(wire.AttrRawDelivery) != ""
 		if !isRaw {
 			c.subscriptionID = b.id

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/wire"
 )
 
@@ -55,9 +56,7 @@ func (s *Spec) checkReading(r *model.Reading) *model.Violation {
 		sum.Delayed += want.Delayed
 		sum.InBackoff += want.InBackoff
 		sum.Add(&want.Statistics)
-		for _, t := range q.tasks {
-			tasks = append(tasks, t.result())
-		}
+		tasks = append(tasks, lists.Map(q.tasks, (*moveTask).result)...)
 		want.Bytes = r.Queues[i].Bytes
 		if !q.mayHold(want.Bytes) {
 			return wrong(q.name, "the size", want.Bytes, fmt.Sprintf("%d to %d bytes", q.bytes().least, q.bytes().most))

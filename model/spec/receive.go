@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/wire"
 )
 
@@ -96,13 +97,7 @@ func (s *Spec) choose(q *queueState, limit int, timeout wire.Time) (want, dead [
 
 // available returns the visible messages in send order.
 func (q *queueState) available(now wire.Time) []*message {
-	all := make([]*message, 0, len(q.messages))
-	for _, m := range q.messages {
-		if now >= m.hiddenUntil() {
-			all = append(all, m)
-		}
-	}
-	return all
+	return lists.Filter(q.messages, func(m *message) bool { return now >= m.hiddenUntil() })
 }
 
 // hiddenUntil returns when a message becomes visible. In a FIFO queue, a change of the delay also affects messages not yet received there.

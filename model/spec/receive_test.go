@@ -72,7 +72,7 @@ func TestReceiveRules(t *testing.T) {
 		{"request's timeout overrides the queue's", story(three[:2], at(0, receiveFor("q", 5).Got("m1#1")),
 			at(5000, Receive("q").Got("m1#2"))), ""},
 		{"message expires after its retention period, even in flight", story(at(0, Created("q", "MessageRetentionPeriod", "60"),
-			Send("q", "a").Sent("m1")), at(59_999, Receive("q").Got("m1#1")), at(60_000, GetAttributes("q").Counters("q", 0, 0, 0))), ""},
+			Send("q", "a").Sent("m1")), at(59_999, Receive("q").Got("m1#1")), at(60_000, counterAttributes("q", 0, 0, 0))), ""},
 		{"lowering the retention applies to stored messages at once",
 			story(three[:2], at(60_000, SetAttributes("q", "MessageRetentionPeriod", "60").OK(), Receive("q").Got())), ""},
 	})

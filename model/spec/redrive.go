@@ -86,15 +86,11 @@ func (s *Spec) listSources(req *wire.ListDeadLetterSourceQueuesRequest, a reply)
 		return nil
 	}
 
-	var want []string
-	for _, q := range s.queues {
+	isSource := func(q *queueState) bool {
 		policy, ok := q.redrivePolicy()
-		if _, _, name, _ := wire.ParseARN(policy.TargetARN); ok && name == req.Name && q.name > req.After {
-			want = append(want, q.name)
-		}
+		return ok && QueueOf(policy.TargetARN) == req.Name
 	}
-
-	want, token := page(want, req.MaxResults)
+	want, token := page(s.namesAfter(req.After, isSource), req.MaxResults)
 	result, v := accepted[*wire.ListDeadLetterSourceQueuesResponse](a, model.Linearizable, req.Name, req.Action())
 	if v != nil {
 		return v

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/wire"
 )
 
@@ -17,15 +18,12 @@ func (g *cluster) checkRepair(r *model.Repair, log []model.Commit) *model.Violat
 		mayBeGone bool
 	}
 
-	aside := map[string]bool{}
-	for _, m := range r.SetAside {
-		aside[m.Body] = true
-	}
+	aside := lists.Map(r.SetAside, func(m model.BackupMessage) string { return m.Body })
 
 	want := map[string][]expected{} // by body; messages that may be lost come last
 	g.eachAtBarrier(&r.Backup, func(s *Spec, m *message) {
 		same := want[m.content.MessageBody]
-		isAside := limits.maySetAside[m.queue.name] && aside[m.content.MessageBody]
+		isAside := limits.maySetAside[m.queue.name] && slices.Contains(aside, m.content.MessageBody)
 		if isAside || mayHaveLost(r, m, s.now) || s.hasLostRecipient(r, m) {
 			same = append(same, expected{m, true})
 		} else {
@@ -104,7 +102,9 @@ func (g *cluster) eachAtBarrier(a *model.Backup, f func(*Spec, *message)) {
 			}
 		}
 		for to := range a.Barrier {
-			s.eachMoving(g.Spec(uint32(to)), a, func(s *Spec, m *message, _ model.BackupMessage) { f(s, m) })
+			for _, p := range s.moving(g.Spec(uint32(to)), a) {
+				f(s, p.message)
+			}
 		}
 	}
 }

@@ -137,8 +137,7 @@ func moveLinks(log []model.Commit) (links [][2]string) {
 	addPolicy := func(queue string, attributes wire.Pairs) {
 		text, _ := attributes.Get(wire.AttrRedrivePolicy)
 		if policy, err := wire.ParseRedrivePolicy(text); text != "" && err == nil {
-			_, _, target, _ := wire.ParseARN(policy.TargetARN)
-			links = append(links, [2]string{queue, target})
+			links = append(links, [2]string{queue, QueueOf(policy.TargetARN)})
 		}
 	}
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/wire"
 )
 
@@ -33,10 +34,9 @@ func replay(h *model.History, m *matching, builder *storyBuilder) []*model.Viola
 		specs.postponed = h.Postponed
 	}
 
-	var all []*shardReplay
-	for _, shard := range m.shards {
-		all = append(all, &shardReplay{h: h, m: m, story: builder, admission: admitted, spec: specs.Spec(shard.id), shardLog: *shard, last: -1})
-	}
+	all := lists.Map(m.shards, func(shard *shardLog) *shardReplay {
+		return &shardReplay{h: h, m: m, story: builder, admission: admitted, spec: specs.Spec(shard.id), shardLog: *shard, last: -1}
+	})
 
 	wrong, blocked := replayBarriers(h, all)
 	replayTo(all, nil)
@@ -49,11 +49,7 @@ func replay(h *model.History, m *matching, builder *storyBuilder) []*model.Viola
 	}
 
 	for _, r := range all {
-		for _, v := range []*model.Violation{r.wrongRead, r.violation} {
-			if v != nil {
-				vs = append(vs, v)
-			}
-		}
+		vs = appendFound(vs, r.wrongRead, r.violation)
 	}
 
 	if stopped {
@@ -65,9 +61,7 @@ func replay(h *model.History, m *matching, builder *storyBuilder) []*model.Viola
 		all = []*shardReplay{slices.MinFunc(waiting, func(a, b *shardReplay) int { return a.commits[0] - b.commits[0] })}
 	}
 	for _, r := range all {
-		if v := r.unfinished(); v != nil {
-			vs = append(vs, v)
-		}
+		vs = appendFound(vs, r.unfinished())
 	}
 
 	return append(vs, wrong...)
@@ -403,4 +397,9 @@ func IsEmpty(resp wire.Response) bool {
 
 func printed(resp wire.Response) string {
 	return fmt.Sprintf("%+v", reflect.Indirect(reflect.ValueOf(resp)).Interface())
+}
+
+// appendFound appends the results of checks that have found a violation.
+func appendFound(vs []*model.Violation, results ...*model.Violation) []*model.Violation {
+	return append(vs, lists.Filter(results, func(v *model.Violation) bool { return v != nil })...)
 }

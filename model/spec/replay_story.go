@@ -161,9 +161,7 @@ func (t *storyBuilder) addUnplaced(m *matching) {
 	}
 
 	for _, s := range t.steps {
-		if s.Operation >= 0 {
-			placed[s.Operation] = true
-		}
+		placed[s.Operation] = true
 	}
 
 	for i := range t.h.Operations {

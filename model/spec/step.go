@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/wire"
 )
 
@@ -44,10 +45,7 @@ func (s *Spec) stepSize() int {
 
 // maxStepOf returns how many messages a queue expires or delays in one step under the given configuration.
 func maxStepOf(c *model.Config) int {
-	if c.DueBatch == 0 {
-		return maxStep
-	}
-	return min(maxStep, c.DueBatch)
+	return min(maxStep, cmp.Or(c.DueBatch, defaultDueBatch))
 }
 
 // FitsOneStep reports whether a queue can expire or delay that many messages, with bodies of that total size, in one step.
@@ -104,12 +102,9 @@ func (q *queueState) setTimers() {
 
 // stepBehind runs the step of the queues that are behind. The time selects one of them, and then others while the step has room.
 func (s *Spec) stepBehind() {
-	var behind []*queueState
-	for _, q := range s.queues {
-		if q.behind {
-			behind = append(behind, q)
-			s.notePostponed(q)
-		}
+	behind := lists.Filter(s.queues, func(q *queueState) bool { return q.behind })
+	for _, q := range behind {
+		s.notePostponed(q)
 	}
 
 	slices.SortFunc(behind, func(a, b *queueState) int { return a.serial - b.serial })
@@ -279,13 +274,8 @@ func (m *message) isOutOfOrder() bool { return m.sentAt < m.cameAt && m.position
 // expire removes messages whose retention period has ended. Those that are out of order expire first, oldest first. A step removes up to
 // maxStepBytes of bodies; its last message may exceed that. The cost is maxStep if it reaches either cap.
 func (s *Spec) expire(q *queueState, limit int) (cost int) {
-	var over []*message
 	retention := q.seconds(wire.AttrMessageRetentionPeriod)
-	for _, m := range q.messages {
-		if s.now >= m.sentAt+retention && !m.isScheduled() {
-			over = append(over, m)
-		}
-	}
+	over := lists.Filter(q.messages, func(m *message) bool { return s.now >= m.sentAt+retention && !m.isScheduled() })
 
 	slices.SortStableFunc(over, func(a, b *message) int {
 		switch {

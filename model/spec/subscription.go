@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/wire"
 )
 
@@ -27,28 +28,17 @@ func QueueOf(arn string) string {
 }
 
 // sorted returns the subscriptions by ID, which is the order of a message's copies.
-func (t *topicState) sorted() (all []*subscription) {
-	for _, id := range slices.Sorted(maps.Keys(t.subscriptions)) {
-		all = append(all, t.subscriptions[id])
-	}
-	return all
+func (t *topicState) sorted() []*subscription {
+	return lists.Map(slices.Sorted(maps.Keys(t.subscriptions)), func(id string) *subscription { return t.subscriptions[id] })
 }
 
 // subscriptionOf returns a queue's subscription, or nil.
 func (t *topicState) subscriptionOf(queue string) *subscription {
-	for _, b := range t.subscriptions { // order: a queue has at most one
-		if QueueOf(b.endpoint) == queue {
-			return b
-		}
-	}
-	return nil
+	return lists.Find(t.sorted(), func(b *subscription) bool { return QueueOf(b.endpoint) == queue })
 }
 
-func (t *topicState) subscriptionKeys() (keys []string) {
-	for _, b := range t.sorted() {
-		keys = append(keys, wire.SubscriptionKey(t.name, b.id, b.endpoint))
-	}
-	return keys
+func (t *topicState) subscriptionKeys() []string {
+	return lists.Map(t.sorted(), func(b *subscription) string { return wire.SubscriptionKey(t.name, b.id, b.endpoint) })
 }
 
 // subscribe adds a subscription, or finds the queue's. A request of an import names the ID, and replaces the queue's subscription.

@@ -29,8 +29,8 @@ func TestPermissions(t *testing.T) {
 	runScenarios(t, []scenario{
 		{"label is used twice", at(0, Created("q"), Grant("x").OK(), Grant("x").OK()), model.Linearizable},
 		{"unknown label is removed", at(0, Created("q"), Revoke("x").OK()), model.Linearizable},
-		{"permission is lost", at(0, Created("q"), Grant("x").OK(), GetAttributes("q").All("q")), model.Linearizable},
+		{"permission is lost", at(0, Created("q"), Grant("x").OK(), allAttributes("q")), model.Linearizable},
 		{"permissions are added and removed", at(0, Created("q"), Grant("x").OK(), Grant("x").Rejected(wire.InvalidParameterValue),
-			GetAttributes("q").All("q", "Policy", PolicyOf("x")), Revoke("x").OK(), GetAttributes("q").All("q")), ""},
+			allAttributes("q", "Policy", PolicyOf("x")), Revoke("x").OK(), allAttributes("q")), ""},
 	})
 }

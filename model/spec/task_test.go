@@ -51,9 +51,9 @@ func TestMoveTaskViolations(t *testing.T) {
 		{"task handle is reused", story(running, at(4000, StartTask("", 1).Task("1"))), model.Linearizable},
 		{"task overcounts moved messages", story(running, at(1010, listedTask(wire.MoveTaskRunning, 2, 3, rate))), model.AtomicMoves},
 		{"cancelled task continues",
-			story(running, at(1010, cancelTask("1").MovedSoFar(1)), at(3010, listedTask(wire.MoveTaskCancelled, 2, 3, rate))), model.AtomicMoves},
-		{"completed task is cancelled", story(running, at(4010, cancelTask("1").MovedSoFar(3))), model.Linearizable},
-		{"nonexistent task is cancelled", story(running, at(11, cancelTask("7").MovedSoFar(0))), model.Linearizable},
+			story(running, at(1010, cancelledTask("1", 1)), at(3010, listedTask(wire.MoveTaskCancelled, 2, 3, rate))), model.AtomicMoves},
+		{"completed task is cancelled", story(running, at(4010, cancelledTask("1", 3))), model.Linearizable},
+		{"nonexistent task is cancelled", story(running, at(11, cancelledTask("7", 0))), model.Linearizable},
 		{"deleted queue has tasks", story(running, at(11, DeleteQueue("d").OK(), listedTask(wire.MoveTaskRunning, 0, 3, rate))),
 			model.Linearizable},
 	})
@@ -78,14 +78,14 @@ func TestMoveTasks(t *testing.T) {
 				return both, nil
 			}), Receive("d").Got())), ""},
 		{"task without a rate completes in one step", story(dead(), at(0, Created("p")), at(10, StartTask("p", 0).Task("1")),
-			at(109, GetAttributes("p").All("p")), at(110, GetAttributes("p").All("p", "ApproximateNumberOfMessages", "3"),
+			at(109, allAttributes("p")), at(110, allAttributes("p", "ApproximateNumberOfMessages", "3"),
 				listedTask(wire.MoveTaskCompleted, 3, 3, to))), ""},
 		{"moved messages may move again", story(back, at(1010, receiveFor("q", 0).Redriven("a", "n1#1", 1010), Receive("q").Got()),
 			at(3010, listedTask(wire.MoveTaskCompleted, 3, 3, rate), ReceiveMax("d", 1).From("q", "n1#2"))), ""},
 		{"in-flight and later messages are not moved",
 			story(dead(), at(1, ReceiveMax("d", 1).From("q", "m1#2")), at(10, StartTask("", 0).Task("1"), Send("d", "z").Sent("m9")),
 				at(110, listedTask(wire.MoveTaskCompleted, 2, 2, nil), Receive("d").Got("m9#1"))), ""},
-		{"cancelled task stops", story(back, at(1010, cancelTask("1").MovedSoFar(1)), at(9000, listedTask(wire.MoveTaskCancelled, 1, 3, rate),
+		{"cancelled task stops", story(back, at(1010, cancelledTask("1", 1)), at(9000, listedTask(wire.MoveTaskCancelled, 1, 3, rate),
 			cancelTask("1").Rejected(wire.UnsupportedOperation), StartTask("", 0).Task("2"))), ""},
 		{"task fails if a message's source is unknown", story(at(0, Created("d"), Send("d", "z").Sent("m9")),
 			at(10, StartTask("", 0).Task("1")), at(110, listedTask(wire.MoveTaskFailed, 0, 1, failed(noSource)),
@@ -122,7 +122,7 @@ func TestMoveTasksBetweenShards(t *testing.T) {
 		{"rejected message returns and the task fails",
 			story(sentAway, at(0, Exchange{Req: move(0, "m1", "m2")}.Result(outcomes(0, false, false))),
 				in1(at(120, back(false, false), listedTask(wire.MoveTaskFailed, 0, 2, to(noDestination)), Receive("d").Got("m1#1", "m2#1"))...)), ""},
-		{"cancelled task waits for its transfers", story(sentAway, in1(at(111, cancelTask("1").MovedSoFar(0),
+		{"cancelled task waits for its transfers", story(sentAway, in1(at(111, cancelledTask("1", 0),
 			listedTask(wire.MoveTaskCancelling, 0, 2, to("")))...), at(0, Created("s"),
 			Exchange{Req: move(0, "m1", "m2")}.Result(outcomes(0, true, true))),
 			in1(at(120, back(true, true), listedTask(wire.MoveTaskCancelled, 2, 2, to("")))...)), ""},
@@ -199,4 +199,8 @@ func TestTaskStepSkipsBoundedNumberOfMessages(t *testing.T) {
 			}
 		}
 	}
+}
+
+func cancelledTask(digit string, moved int64) Exchange {
+	return cancelTask(digit).Result(&wire.CancelMessageMoveTaskResponse{ApproximateNumberOfMessagesMoved: moved})
 }

@@ -75,7 +75,7 @@ func TestTransferViolations(t *testing.T) {
 			receiveFor("q", 0).Got("m1#2"), Receive("q").Got("m1#3"))), model.Linearizable},
 		{"purged message returns", story(refused, at(2, Purge("q").OK(), settled(0, false),
 			Receive("q").Got("m1#2"))), model.AtomicPurge},
-		{"message in transfer is counted in its source", story(inTransfer(), at(2, GetAttributes("q").All("q", "ApproximateNumberOfMessages", "1",
+		{"message in transfer is counted in its source", story(inTransfer(), at(2, allAttributes("q", "ApproximateNumberOfMessages", "1",
 			"ApproximateNumberOfMessagesNotVisible", "1", Redrive("d", "1")[0], Redrive("d", "1")[1]))), model.Linearizable},
 	})
 }

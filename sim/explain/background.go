@@ -160,8 +160,8 @@ func (f *failure) isStall() bool {
 // their time. It is never after lastFault.
 func (f *failure) began() time.Duration {
 	at := f.brokenAt
-	for _, id := range f.violation.Operations {
-		if o := f.operation(id); o != nil && f.isAvailability() {
+	for _, o := range f.namedOperations() {
+		if f.isAvailability() {
 			at = min(at, time.Duration(o.Call))
 		}
 	}

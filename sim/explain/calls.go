@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsd/model/lists"
 	"sqsd/sim"
 	"sqsd/sim/calls"
 )
@@ -67,27 +68,21 @@ func Calls(plan func() sim.Plan, q CallQuery) (lines []TraceLine, hash uint64, e
 // match returns the latest outcomes of the functions that match a pattern, grouped by function. If there are too many, each function has
 // an equal share.
 func (q *CallQuery) match(all []*calls.Outcome, pattern *regexp.Regexp) (shown []*calls.Outcome, note string) {
-	matching := map[*calls.Function][]*calls.Outcome{}
-	total := 0
-	var functions []*calls.Function
-	for _, o := range all {
-		if (pattern.MatchString(o.Name) || pattern.MatchString(o.File)) && isAmong(q.Machines, o.Machine, 0) && isAmong(q.Shards, o.Shard, -1) {
-			if matching[o.Function] == nil {
-				functions = append(functions, o.Function)
-			}
-			matching[o.Function] = append(matching[o.Function], o)
-			total++
-		}
-	}
-	if total == 0 {
+	matching := lists.Filter(all, func(o *calls.Outcome) bool {
+		isNamed := pattern.MatchString(o.Name) || pattern.MatchString(o.File)
+		return isNamed && isAmong(q.Machines, o.Machine, 0) && isAmong(q.Shards, o.Shard, -1)
+	})
+	if len(matching) == 0 {
 		return nil, "No matching function was called."
 	}
 
-	for _, f := range functions[:min(len(functions), matchedOutcomes)] {
-		shown = append(shown, matching[f][:min(len(matching[f]), max(1, matchedOutcomes/len(functions)), matchedOutcomes/3)]...)
+	functions := lists.GroupBy(matching, func(o *calls.Outcome) *calls.Function { return o.Function })
+	each := min(max(1, matchedOutcomes/len(functions)), matchedOutcomes/3)
+	for _, outcomes := range functions[:min(len(functions), matchedOutcomes)] {
+		shown = append(shown, outcomes[:min(len(outcomes), each)]...)
 	}
 	return shown, fmt.Sprintf("These are the latest %d of %d different calls. Select others with --node, --shard, --from and --to.",
-		len(shown), total)
+		len(shown), len(matching))
 }
 
 // isAmong reports whether a machine or shard is selected. An empty selection and an unknown value always match.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/sim"
 	"sqsd/sim/internal/follow"
@@ -36,7 +37,7 @@ func topicOf(s *follow.Step) string {
 }
 
 // decisionsOf returns the latest decision of a running node on each selected topic, up to an instant.
-func (r *Recording) decisionsOf(machine node.NodeID, at time.Duration, selects func(topic string) bool) (facts []Fact) {
+func (r *Recording) decisionsOf(machine node.NodeID, at time.Duration, selects func(topic string) bool) []Fact {
 	var all []follow.Step
 	for _, step := range r.log.Steps {
 		switch {
@@ -48,10 +49,7 @@ func (r *Recording) decisionsOf(machine node.NodeID, at time.Duration, selects f
 		}
 	}
 
-	for _, step := range latestOfEach(all, topicOf) {
-		facts = append(facts, factOf("Decision", step, ""))
-	}
-	return facts
+	return lists.Map(latestOfEach(all, topicOf), func(step follow.Step) Fact { return factOf("Decision", step, "") })
 }
 
 // readiness returns the state and the decisions of the nodes that were not ready at the violation, and of those that it names.
@@ -87,23 +85,21 @@ func isAboutReadiness(topic string) bool { return topic != routing }
 var nodeNumber = regexp.MustCompile(`\bnode (\d+)`)
 
 // namedMachines returns the machines that the violation names.
-func (f *failure) namedMachines() (machines []int) {
+func (f *failure) namedMachines() []int { return f.numbersInText(nodeNumber) }
+
+// numbersInText returns the numbers that a pattern captures in the first line of the violation.
+func (f *failure) numbersInText(pattern *regexp.Regexp) []int {
 	text, _, _ := strings.Cut(f.violation.Text.String(), "\n")
-	for _, m := range nodeNumber.FindAllStringSubmatch(text, -1) {
-		id, _ := strconv.Atoi(m[1]) // digits
-		machines = append(machines, id)
-	}
-	return machines
+	return lists.Map(pattern.FindAllStringSubmatch(text, -1), func(m []string) int {
+		n, _ := strconv.Atoi(m[1]) // digits
+		return n
+	})
 }
 
 // otherRoutes returns the routes of the violation's operations other than the followed one, such as a retry that took another route.
 func (f *failure) otherRoutes(r *Recording) (facts []Fact) {
 	for _, id := range f.evidence()[1:] {
-		for _, fact := range r.Waits(id) {
-			if strings.Contains(fact.Text, ": is routed") {
-				facts = append(facts, fact)
-			}
-		}
+		facts = append(facts, lists.Filter(r.Waits(id), func(fact Fact) bool { return strings.Contains(fact.Text, ": is routed") })...)
 	}
 	return facts
 }
@@ -116,10 +112,7 @@ func (f *failure) evidence() []int {
 	}
 
 	for _, id := range f.violation.Operations {
-		id = sim.ClientOperation(id)
-		if !slices.Contains(ids, id) {
-			ids = append(ids, id)
-		}
+		ids = lists.AppendNew(ids, sim.ClientOperation(id))
 	}
 	return ids
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -35,15 +36,12 @@ func (f *failure) excerpt(trace []byte) []TraceLine {
 	names := f.names()
 	var subject []int
 	for i := range lines {
-		if namesAny(lines[i], names) {
+		if slices.ContainsFunc(names, func(name []byte) bool { return bytes.Contains(lines[i], name) }) {
 			subject = append(subject, i)
 		}
 	}
 
-	last := 0 // the number of subject lines up to the end of the excerpt
-	for last < len(subject) && subject[last] < broke+linesAfter {
-		last++
-	}
+	last, _ := slices.BinarySearch(subject, broke+linesAfter) // the number of subject lines up to the end of the excerpt
 	wanted := map[int]bool{}
 	for _, i := range subject[max(0, last-linesSubject):last] {
 		wanted[i] = true
@@ -94,15 +92,6 @@ func (f *failure) names() [][]byte {
 		}
 	}
 	return names
-}
-
-func namesAny(line []byte, names [][]byte) bool {
-	for _, n := range names {
-		if bytes.Contains(line, n) {
-			return true
-		}
-	}
-	return false
 }
 
 // timeOfLine parses the time at the start of a line. Continuation lines have none.

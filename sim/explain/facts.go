@@ -21,8 +21,8 @@ func (f *failure) facts() []Fact {
 		facts = append(facts, Fact{"Where", where})
 	}
 
-	for _, id := range f.violation.Operations {
-		if o := f.operation(id); o != nil && len(facts) < maxFacts {
+	for _, o := range f.namedOperations() {
+		if len(facts) < maxFacts {
 			facts = append(facts, Fact{"Evidence", f.describe(o)})
 		}
 	}

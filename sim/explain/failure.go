@@ -1,15 +1,15 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"regexp"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/sim"
 )
@@ -108,31 +108,21 @@ var shardName = regexp.MustCompile(`\bshard (\d+)`)
 
 // findShards finds the shards that the violation names, or else the one that had its queue at that time.
 func (f *failure) findShards() {
-	add := func(shard int) {
-		if !slices.Contains(f.shards, shard) {
-			f.shards = append(f.shards, shard)
-		}
-	}
-
 	if at := f.violation.Location; at != nil {
-		add(int(at.Shard))
+		f.shards = []int{int(at.Shard)}
 	}
-	text, _, _ := strings.Cut(f.violation.Text.String(), "\n")
-	for _, m := range shardName.FindAllStringSubmatch(text, -1) {
-		shard, _ := strconv.Atoi(m[1]) // digits
-		add(shard)
-	}
+	f.shards = lists.AppendNew(f.shards, f.numbersInText(shardName)...)
 
 	if len(f.shards) > 0 || f.violation.Queue == "" {
 		return
 	}
 	for _, s := range slices.Backward(f.steps[:f.lastStep()+1]) {
 		if at := s.position(); at != nil {
-			add(int(at.Shard))
+			f.shards = []int{int(at.Shard)}
 			return
 		}
 	}
-	add(int(f.history.Config.Sharding.First(f.violation.Queue)))
+	f.shards = []int{int(f.history.Config.Sharding.First(f.violation.Queue))}
 }
 
 // concerns reports whether the page shows a shard in detail.
@@ -168,16 +158,10 @@ func (f *failure) findBroken() {
 		f.brokenAt = f.appliedAt(*at)
 	}
 	// The client history check names operations. The last one to get a response exposed the violation.
-	for _, id := range f.violation.Operations {
-		if o := f.operation(id); o != nil {
-			f.brokenAt = max(f.brokenAt, seen(o))
-		}
-	}
+	f.brokenAt = max(f.brokenAt, lists.Max(f.namedOperations(), seen))
 
 	f.findBrokenStep()
-	if f.brokenAt == 0 { // it concerns the run as a whole
-		f.brokenAt = f.end
-	}
+	f.brokenAt = cmp.Or(f.brokenAt, f.end) // without a time, it concerns the run as a whole
 }
 
 // appliedAt returns when a shard's log had reached a position; 0 if it has no command up to there.
@@ -215,12 +199,14 @@ func (f *failure) findBrokenStep() {
 	}
 }
 
-// operation returns the operation with an ID, or nil.
-func (f *failure) operation(id int) *model.Operation {
-	if i, ok := f.byID[id]; ok {
-		return &f.history.Operations[i]
+// namedOperations returns the operations of the violation that the history has.
+func (f *failure) namedOperations() (all []*model.Operation) {
+	for _, id := range f.violation.Operations {
+		if i, ok := f.byID[id]; ok {
+			all = append(all, &f.history.Operations[i])
+		}
 	}
-	return nil
+	return all
 }
 
 // isEvidence reports whether the violation names an operation.
@@ -260,10 +246,8 @@ func (f *failure) findClients() {
 		}
 	}
 
-	for _, id := range f.violation.Operations {
-		if o := f.operation(id); o != nil {
-			add(o.Client)
-		}
+	for _, o := range f.namedOperations() {
+		add(o.Client)
 	}
 	if f.isStall() || (f.isAvailability() && len(f.clients) > 0) {
 		return // the other clients got responses

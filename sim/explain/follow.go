@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/sim"
 	"sqsd/sim/internal/follow"
@@ -70,9 +71,7 @@ func (r *Recording) Follow(s Selection) (lines []TraceLine, err error) {
 		}
 		s.From, s.To = cmp.Or(s.From, own[0].At), cmp.Or(s.To, r.endOf(own))
 		if s.Shards == nil {
-			for _, step := range own {
-				s.Shards = append(s.Shards, step.Shard)
-			}
+			s.Shards = lists.Map(own, func(step follow.Step) int { return step.Shard })
 		}
 	}
 
@@ -189,13 +188,8 @@ func (r *Recording) decode(step *follow.Step, operation int) {
 
 func elapsed(d time.Duration) string { return d.Round(10 * time.Microsecond).String() }
 
-func (r *Recording) stepsOf(operation int) (own []follow.Step) {
-	for _, step := range r.log.Steps {
-		if step.Operation == operation && operation != NoOperation {
-			own = append(own, step)
-		}
-	}
-	return own
+func (r *Recording) stepsOf(operation int) []follow.Step {
+	return lists.Filter(r.log.Steps, func(step follow.Step) bool { return step.Operation == operation && operation != NoOperation })
 }
 
 // endedAt returns when the client of an operation stopped waiting, or else when the run ended.

@@ -6,6 +6,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/model/linearize"
+	"sqsd/model/lists"
 	"sqsd/sim"
 )
 
@@ -37,19 +38,18 @@ func (f *failure) addPorcupine(page *Page) error {
 
 // partition returns the history partition to draw, or nil.
 func (f *failure) partition() *linearize.Partition {
-	for _, p := range f.report.Offending {
-		if p.Queue == f.violation.Queue && p.Message == f.violation.Message {
-			return p
-		}
+	isSubject := func(p *linearize.Partition) bool {
+		return p.Queue == f.violation.Queue && p.Message == f.violation.Message
+	}
+	if p := lists.Find(f.report.Offending, isSubject); p != nil {
+		return p
 	}
 
 	if g := f.violation.Guarantee; f.isAvailability() || g == model.PromptDelivery || g == model.FanOut { // porcupine checks none of them
 		return nil
 	}
-	for _, p := range linearize.Check(f.history, linearize.DefaultSteps()) {
-		if p.Queue == f.violation.Queue && p.Message == f.violation.Message {
-			return p
-		}
+	if p := lists.Find(linearize.Check(f.history, linearize.DefaultSteps()), isSubject); p != nil {
+		return p
 	}
 
 	if len(f.report.Offending) > 0 {

@@ -3,11 +3,13 @@ package explain
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"sqsd/model"
 	"sqsd/model/spec"
+	"sqsd/wire"
 )
 
 // longest is the maximum length of a value in the sentence. Full requests and responses are longer.
@@ -42,13 +44,11 @@ func (f *failure) sentence() (sentence, details string) {
 	}
 	text = fmt.Sprintf("%s: %s", upper(f.subject()), text)
 
-	if f.broken < 0 || f.steps[f.broken].Violation == nil {
+	if f.broken < 0 || f.steps[f.broken].Violation == nil || f.steps[f.broken].operation == nil {
 		return text + ".", details
 	}
+
 	s := &f.steps[f.broken]
-	if s.operation == nil {
-		return text + ".", details
-	}
 	return fmt.Sprintf("%s. This showed in the response to the %s that %s sent at %s.", text, s.request().Action(), f.who(s),
 		since(f.called(s))), details
 }
@@ -60,10 +60,7 @@ func (f *failure) wrongDelivery() string {
 	}
 
 	s := &f.steps[f.broken]
-	given := false
-	for _, m := range s.received() {
-		given = given || m.MessageID == f.violation.Message
-	}
+	given := slices.ContainsFunc(s.received(), func(m wire.Message) bool { return m.MessageID == f.violation.Message })
 	if !given || !s.Before.Known || s.Violation == nil {
 		return ""
 	}

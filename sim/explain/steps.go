@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/model/spec"
 	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
@@ -99,16 +100,12 @@ func (s *step) position() *model.Position {
 
 // addEvidence adds the operations that the violation names and that are not part of the story.
 func (f *failure) addEvidence() {
-	told := map[int]bool{}
-	for i := range f.steps {
-		told[f.steps[i].Operation] = true
-	}
-
+	told := lists.Map(f.steps, func(s step) int { return s.Operation })
 	if f.violation.Check == model.BySearch || f.violation.Queue == "" { // porcupine names all operations of its partition
 		return
 	}
 	for _, id := range f.violation.Operations {
-		if i, ok := f.byID[id]; ok && !told[i] {
+		if i, ok := f.byID[id]; ok && !slices.Contains(told, i) {
 			o := &f.history.Operations[i]
 			f.steps = append(f.steps, step{Step: spec.StepOf(f.history, i), at: seen(o), operation: o})
 		}

@@ -2,10 +2,12 @@ package explain
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/model/spec"
 	"sqsd/sim"
 )
@@ -30,15 +32,8 @@ func (f *failure) timeline() Timeline {
 	t.End = max(seconds(f.end), t.Broken+span/20)
 	t.To = min(t.End, t.To)
 
-	if lane, ok := f.subjectLane(); ok {
-		t.Lanes = append(t.Lanes, lane)
-	}
-	if lane, ok := f.networkLane(); ok {
-		t.Lanes = append(t.Lanes, lane)
-	}
-	t.Lanes = append(t.Lanes, f.loadLanes()...)
-	t.Lanes = append(t.Lanes, f.nodeLanes()...)
-	t.Lanes = append(t.Lanes, f.clientLanes()...)
+	hasBars := func(l Lane) bool { return len(l.Rows[0].Bars) > 0 }
+	t.Lanes = slices.Concat(lists.Filter([]Lane{f.subjectLane(), f.networkLane()}, hasBars), f.loadLanes(), f.nodeLanes(), f.clientLanes())
 	return t
 }
 
@@ -59,11 +54,11 @@ func (f *failure) focus() float64 {
 	if pending, suspect := f.pendingLoad(); suspect && len(pending) > 0 {
 		from = min(from, time.Duration(pending[len(pending)/2].operation.Call))
 	}
-	for _, id := range f.violation.Operations {
-		if o := f.operation(id); o != nil && actionClass(o.Request.Action()) != "receive" { // a long poll may have started much earlier
+	for _, o := range f.namedOperations() {
+		if actionClass(o.Request.Action()) != "receive" { // a long poll may have started much earlier
 			from = min(from, time.Duration(o.Call))
 		}
-		if o := f.operation(id); o != nil && o.Unknown && f.isAvailability() {
+		if o.Unknown && f.isAvailability() {
 			return 1.1 * seconds(f.brokenAt-time.Duration(o.Call)) // its whole wait
 		}
 	}
@@ -84,7 +79,7 @@ func (f *failure) phases() []Bar {
 }
 
 // subjectLane shows the specification's state of the message or queue over time.
-func (f *failure) subjectLane() (Lane, bool) {
+func (f *failure) subjectLane() Lane {
 	lane := Lane{Label: f.subject(), Note: "visible / in flight / delayed", Kind: "message", Rows: make([]Band, 1)}
 	if f.violation.Message != "" {
 		lane.Label = "message " + short(f.violation.Message)
@@ -116,7 +111,7 @@ func (f *failure) subjectLane() (Lane, bool) {
 
 		band.Bars = append(band.Bars, f.stateBars(s, i+1, end)...)
 	}
-	return lane, len(band.Bars) > 0
+	return lane
 }
 
 // stateBars shows the subject's states from one step to the next. A hidden message may become visible in between.
@@ -146,7 +141,7 @@ func (f *failure) stateBars(s *step, row int, end time.Duration) []Bar {
 }
 
 // networkLane shows when the network was partitioned.
-func (f *failure) networkLane() (Lane, bool) {
+func (f *failure) networkLane() Lane {
 	lane := Lane{Label: "network", Kind: "network", Rows: make([]Band, 1)}
 	band := &lane.Rows[0]
 	open := -1
@@ -166,16 +161,14 @@ func (f *failure) networkLane() (Lane, bool) {
 				Title: "links blocked: " + e.Text})
 		}
 	}
-	return lane, len(band.Bars) > 0
+	return lane
 }
 
 // clientLanes shows the operations of the clients involved.
 func (f *failure) clientLanes() []Lane {
 	rows := map[int]int{} // lifecycle row IDs, by index of the operation
 	for i := range f.steps {
-		if f.steps[i].Operation >= 0 {
-			rows[f.steps[i].Operation] = i + 1
-		}
+		rows[f.steps[i].Operation] = i + 1
 	}
 
 	lanes := make([]Lane, len(f.clients))

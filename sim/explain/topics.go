@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/model/spec"
 	"sqsd/wire"
 )
@@ -76,9 +77,7 @@ func findPublication(h *model.History, id string) *publication {
 					byBody[body] = &publication{topic: req.Resource(), body: body}
 				}
 				byBody[body].ids = append(byBody[body].ids, given)
-				if bodies[given] == "" { // a FIFO topic gives a duplicate the original's ID
-					bodies[given] = body
-				}
+				bodies[given] = cmp.Or(bodies[given], body) // a FIFO topic gives a duplicate the original's ID
 			}
 		}
 	}
@@ -176,10 +175,7 @@ type copyNumber struct {
 
 func (p *publication) publishes(r *wire.PublishRequest) string {
 	if p.body == "" && p.covers(r) {
-		var messages []string
-		for i := range r.Entries {
-			messages = append(messages, content(&r.Entries[i].NewMessage))
-		}
+		messages := lists.Map(r.Entries, func(e wire.PublishEntry) string { return content(&e.NewMessage) })
 		return fmt.Sprintf("publishes to %v: %s", r.Resource(), strings.Join(messages, "; "))
 	}
 

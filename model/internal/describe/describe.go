@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/wire"
 )
 
@@ -108,20 +109,14 @@ func topicParameters(req wire.Request) string {
 	case *wire.SetSubscriptionAttributesRequest:
 		return ", " + r.ID + Pairs(r.Attributes)
 	case *wire.PublishRequest:
-		all := make([]string, len(r.Entries))
-		for i := range r.Entries {
-			all[i] = message(&r.Entries[i].NewMessage)
-		}
+		all := lists.Map(r.Entries, func(e wire.PublishEntry) string { return message(&e.NewMessage) })
 		return ", " + strings.Join(all, "; ")
 	}
 	return ""
 }
 
 func entries[E any](req wire.QueueRequest, entries []E, describe func(*E) string) string {
-	all := make([]string, len(entries))
-	for i := range entries {
-		all[i] = describe(&entries[i])
-	}
+	all := lists.Map(entries, func(e E) string { return describe(&e) })
 	return fmt.Sprintf("%s(%s, [%s])", req.Action(), req.Ref().Name, strings.Join(all, "; "))
 }
 
@@ -166,10 +161,7 @@ func Response(resp wire.Response) string {
 	case *wire.SendMessageResponse:
 		return "sent " + r.MessageID
 	case *wire.ReceiveMessageResponse:
-		all := make([]string, len(r.Messages))
-		for i := range r.Messages {
-			all[i] = r.Messages[i].MessageID + " with handle " + Handle(r.Messages[i].ReceiptHandle)
-		}
+		all := lists.Map(r.Messages, func(m wire.Message) string { return m.MessageID + " with handle " + Handle(m.ReceiptHandle) })
 		return fmt.Sprintf("received [%s]", strings.Join(all, ", "))
 	case *wire.SendMessageBatchResponse:
 		return fmt.Sprintf("%d sent, %d failed", len(r.Successful), len(r.Failed))
@@ -182,16 +174,10 @@ func Response(resp wire.Response) string {
 	case *wire.ListQueuesResponse:
 		return fmt.Sprintf("listed %q", r.QueueURLs)
 	case *wire.PeekResponse:
-		all := make([]string, len(r.Messages))
-		for i := range r.Messages {
-			all[i] = fmt.Sprintf("%s %v", r.Messages[i].Message.MessageID, r.Messages[i].State)
-		}
+		all := lists.Map(r.Messages, func(m wire.PeekedMessage) string { return fmt.Sprintf("%s %v", m.Message.MessageID, m.State) })
 		return fmt.Sprintf("peeked [%s]", strings.Join(all, ", "))
 	case *wire.PublishResponse:
-		all := make([]string, len(r.Messages))
-		for i := range r.Messages {
-			all[i] = r.Messages[i].MessageID
-		}
+		all := lists.Map(r.Messages, func(m wire.SendMessageResponse) string { return m.MessageID })
 		return "published " + strings.Join(all, ", ")
 	case *wire.FiltersResponse:
 		return "the current filters"

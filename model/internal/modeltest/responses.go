@@ -5,53 +5,9 @@ import (
 	"strconv"
 	"strings"
 
+	"sqsd/model/lists"
 	"sqsd/wire"
 )
-
-// Moved delivers one message that a move task brought to a FIFO queue under a new ID.
-func (st Exchange) Moved(body, handle string) Exchange {
-	return st.GotWith(handle, func(m *wire.Message) {
-		m.Body = body
-		m.MD5OfBody = ""
-		m.Attributes = m.Attributes.With("SequenceNumber", "10000000000000000007").With("MessageGroupId", "a")
-	})
-}
-
-// All responds with all attributes of a queue created at time 0 with defaults, except for the given changes.
-func (st Exchange) All(queue string, changes ...string) Exchange {
-	set := wire.Pairs{
-		{Name: "ApproximateNumberOfMessages", Value: "0"},
-		{Name: "ApproximateNumberOfMessagesDelayed", Value: "0"},
-		{Name: "ApproximateNumberOfMessagesNotVisible", Value: "0"},
-		{Name: "CreatedTimestamp", Value: "0"},
-		{Name: "DelaySeconds", Value: "0"},
-		{Name: "LastModifiedTimestamp", Value: "0"},
-		{Name: "MaximumMessageSize", Value: "1048576"},
-		{Name: "MessageRetentionPeriod", Value: "345600"},
-		{Name: "QueueArn", Value: "arn:aws:sqs:here:1:" + queue},
-		{Name: "ReceiveMessageWaitTimeSeconds", Value: "0"},
-		{Name: "SqsManagedSseEnabled", Value: "true"},
-		{Name: "VisibilityTimeout", Value: "30"},
-	}
-	for i := 0; i < len(changes); i += 2 {
-		set = set.With(changes[i], changes[i+1])
-	}
-	return st.Result(&wire.GetQueueAttributesResponse{Attributes: set})
-}
-
-// Counters is All with a retention period of one minute and the given counters.
-func (st Exchange) Counters(queue string, visible, inFlight, delayed int) Exchange {
-	return st.All(queue, "MessageRetentionPeriod", "60",
-		"ApproximateNumberOfMessages", strconv.Itoa(visible),
-		"ApproximateNumberOfMessagesNotVisible", strconv.Itoa(inFlight),
-		"ApproximateNumberOfMessagesDelayed", strconv.Itoa(delayed))
-}
-
-// AllFIFO is All for [FIFOQueue].
-func (st Exchange) AllFIFO(changes ...string) Exchange {
-	return st.All(FIFOQueue, append([]string{"FifoQueue", "true", "ContentBasedDeduplication", "false", "DeduplicationScope", "queue",
-		"FifoThroughputLimit", "perQueue"}, changes...)...)
-}
 
 // Same responds to a retried receive with earlier deliveries.
 func (st Exchange) Same(handles ...string) Exchange {
@@ -126,11 +82,8 @@ func (st Exchange) Sent(id string) Exchange {
 // Got responds to a receive with one delivery per receipt handle. A handle is the message ID, "#" and any text.
 func (st Exchange) Got(handles ...string) Exchange {
 	return st.To(func(b *Ledger, at wire.Time) (wire.Response, *wire.Error) {
-		resp := &wire.ReceiveMessageResponse{}
-		for _, handle := range handles {
-			resp.Messages = append(resp.Messages, b.deliver(handle, at))
-		}
-		return resp, nil
+		messages := lists.Map(handles, func(handle string) wire.Message { return b.deliver(handle, at) })
+		return &wire.ReceiveMessageResponse{Messages: messages}, nil
 	})
 }
 
@@ -171,11 +124,6 @@ func (st Exchange) Results(results ...string) Exchange {
 // Task responds to StartTask with [TaskHandle].
 func (st Exchange) Task(digit string) Exchange {
 	return st.Result(&wire.StartMessageMoveTaskResponse{TaskHandle: TaskHandle(digit).Encode()})
-}
-
-// MovedSoFar responds to the cancellation of a move task.
-func (st Exchange) MovedSoFar(n int64) Exchange {
-	return st.Result(&wire.CancelMessageMoveTaskResponse{ApproximateNumberOfMessagesMoved: n})
 }
 
 // Redriven delivers one message that a move task moved at sentAt: it has a new ID and has never been received.

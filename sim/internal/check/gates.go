@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
@@ -29,9 +30,7 @@ func checkGates(env *env) {
 func newestRecord(req wire.Request) (format byte) {
 	switch r := req.(type) {
 	case *queue.AcceptCommand:
-		for i := range r.Transfers {
-			format = max(format, byte(r.Transfers[i].Format()))
-		}
+		format = lists.Max(r.Transfers, func(t queue.Transfer) byte { return byte(t.Format()) })
 	case *queue.IngestCommand:
 		records := []string{r.Catalog, r.Counts}
 		for _, k := range r.Keys {

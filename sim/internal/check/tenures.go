@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
@@ -47,12 +48,7 @@ func followTenures(env *env, log *Log) *Tenures {
 }
 
 func (t *Tenures) open(r event.Replica) *tenure {
-	for _, l := range t.all[r.Shard] {
-		if l.machine == r.Machine && l.end == engine.Forever {
-			return l
-		}
-	}
-	return nil
+	return lists.Find(t.all[r.Shard], func(l *tenure) bool { return l.machine == r.Machine && l.end == engine.Forever })
 }
 
 func (t *Tenures) follow(e event.Progress) {

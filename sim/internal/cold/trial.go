@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/simdisk"
@@ -111,10 +112,7 @@ func (t *trial) start() {
 		Engine: t.Engine, Seed: t.Seed, Device: t.Device, Misused: func(err error) { t.violate(model.NoSilentCorruption, "%v", err) },
 	}
 	peers := []node.NodeID{1, 2, 3}
-	for _, id := range peers {
-		t.machines = append(t.machines, t.newMachine(disks, id, peers))
-	}
-
+	t.machines = lists.Map(peers, func(id node.NodeID) *machine { return t.newMachine(disks, id, peers) })
 	t.sleep(2 * electionTime) // the preferred leaders take over, and upgrade the format
 }
 

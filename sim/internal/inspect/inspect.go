@@ -7,6 +7,8 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"sqsd/model/lists"
+	"sqsd/model/spec"
 	"sqsd/wire"
 )
 
@@ -103,12 +105,8 @@ func Attribute(pairs wire.Pairs, name string) string {
 // RedriveTarget returns the dead-letter queue that some attributes name, or "".
 func RedriveTarget(settings wire.Pairs) string {
 	text, _ := settings.Get(wire.AttrRedrivePolicy)
-	policy, err := wire.ParseRedrivePolicy(text)
-	if err != nil {
-		return ""
-	}
-	_, _, name, _ := wire.ParseARN(policy.TargetARN)
-	return name
+	policy, _ := wire.ParseRedrivePolicy(text) // an invalid one has no target
+	return spec.QueueOf(policy.TargetARN)
 }
 
 // DeletedHandles returns the receipt handles of a delete, or nil for other requests.
@@ -117,9 +115,7 @@ func DeletedHandles(req wire.Request) (handles []string) {
 	case *wire.DeleteMessageRequest:
 		return []string{r.ReceiptHandle}
 	case *wire.DeleteMessageBatchRequest:
-		for i := range r.Entries {
-			handles = append(handles, r.Entries[i].ReceiptHandle)
-		}
+		return lists.Map(r.Entries, func(e wire.DeleteMessageBatchEntry) string { return e.ReceiptHandle })
 	}
 	return handles
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/queue"
 	"sqsd/wire"
@@ -34,11 +35,8 @@ func ModelCommand(cmd wire.Request, restored func(*queue.Transfer) *model.Backup
 	case *queue.ResetImportCommand:
 		return &model.ResetImport{}
 	case *queue.RememberCommand:
-		remember := &model.Remember{QueueName: c.QueueName}
-		for _, s := range c.Sends() {
-			remember.Sends = append(remember.Sends, ModelSend(&s))
-		}
-		return remember
+		sends := lists.Map(c.Sends(), func(s queue.BackupSend) model.BackupSend { return ModelSend(&s) })
+		return &model.Remember{QueueName: c.QueueName, Sends: sends}
 	case *queue.ReleaseCommand:
 		return &model.Release{QueueName: c.QueueName, Handles: c.Handles}
 	case *queue.AcceptCommand:
@@ -101,18 +99,12 @@ func ModelResponse(resp wire.Response) wire.Response {
 }
 
 func accepted(outcomes []queue.Outcome) []bool {
-	var list []bool
-	for _, o := range outcomes {
-		list = append(list, o == queue.Accepted)
-	}
-	return list
+	return lists.Map(outcomes, func(o queue.Outcome) bool { return o == queue.Accepted })
 }
 
 func causes(outcomes []queue.Outcome) (list []model.Cause) {
 	if slices.ContainsFunc(outcomes, func(o queue.Outcome) bool { return o.IsRejected() && o != queue.Rejected }) {
-		for _, o := range outcomes {
-			list = append(list, modelCause(o.Cause()))
-		}
+		list = lists.Map(outcomes, func(o queue.Outcome) model.Cause { return modelCause(o.Cause()) })
 	}
 	return list
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"sqsd/model/lists"
 	"sqsd/wire"
 )
 
@@ -30,13 +31,9 @@ func SentBytes(req wire.Request) (bytes int) {
 
 // ReturnedBytes returns the size of the message bodies in a response.
 func ReturnedBytes(resp wire.Response) (bytes int) {
-	for _, m := range Received(resp) {
-		bytes += len(m.Body)
-	}
+	bytes = lists.Sum(Received(resp), func(m wire.Message) int { return len(m.Body) })
 	if page, ok := resp.(*wire.PeekResponse); ok {
-		for i := range page.Messages {
-			bytes += len(page.Messages[i].Message.Body)
-		}
+		bytes += lists.Sum(page.Messages, func(m wire.PeekedMessage) int { return len(m.Message.Body) })
 	}
 	return bytes
 }

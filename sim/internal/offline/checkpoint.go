@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/disk/memdisk"
 	"sqsd/node/queue"
@@ -174,10 +175,7 @@ func checkLosses(
 			lost: drawLoss(records, r), messages: messages, want: want, returning: returning, isRouted: isRouted, isImported: run.IsImported,
 		}
 		if err := c.run(config.Machine(nil), open); err != nil {
-			var classes []byte
-			for _, record := range c.lost {
-				classes = append(classes, record.Key[classOffset])
-			}
+			classes := lists.Map(c.lost, func(record memdisk.Record) byte { return record.Key[classOffset] })
 			engine.Violate(model.NoSilentCorruption, "", "the repair of a checkpoint of %v that has lost keys of the classes %q is wrong: %v",
 				model.Shard(config.Shard), string(slices.Compact(classes)), err)
 		}

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/node/codec"
 	"sqsd/node/disk"
@@ -235,16 +236,12 @@ func (c *exportCopies) checkRedundantGaps() {
 // withoutIncomingQueue removes the messages of a queue that a split is still copying into the intact replica. A damaged log may have lost
 // the end of that split, so its export has them, under a placeholder name.
 func (c *exportCopies) withoutIncomingQueue(e exported) exported {
-	all := e.stored
-	e.stored = nil
-	for _, m := range all {
+	e.stored = lists.Filter(e.stored, func(m queue.BackupMessage) bool {
 		var shard node.ShardID
 		var migration uint64
 		_, err := fmt.Sscanf(m.Queue, "recovered-split-%d-%d", &shard, &migration)
-		if err != nil || shard != c.config.Shard || migration <= c.want.ingested {
-			e.stored = append(e.stored, m)
-		}
-	}
+		return err != nil || shard != c.config.Shard || migration <= c.want.ingested
+	})
 	return e
 }
 

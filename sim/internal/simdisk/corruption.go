@@ -70,20 +70,6 @@ func (r corruptReader) Scan(lo, hi []byte, f func(key, value []byte) bool) error
 	return errCorrupt
 }
 
-// corruptSnapshot is a snapshot whose reads see later corruption too.
-type corruptSnapshot struct {
-	disk.Snapshot
-	store *Store
-}
-
-func (s corruptSnapshot) Get(key []byte) ([]byte, error) {
-	return s.store.withCorruption(s.Snapshot).Get(key)
-}
-
-func (s corruptSnapshot) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
-	return s.store.withCorruption(s.Snapshot).Scan(lo, hi, f)
-}
-
 // withCorruption returns a reader that counts its work, and fails on the keys that are corrupt now.
 func (s *Store) withCorruption(r disk.Reader) disk.Reader {
 	d := s.volume.disk

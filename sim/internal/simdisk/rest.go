@@ -10,7 +10,7 @@ import (
 	"sqsd/sim/internal/engine"
 )
 
-// countedSnapshot is in Disk.snapshots until it is closed.
+// countedSnapshot is in Disk.snapshots until it is closed. Its reads see later corruption too.
 type countedSnapshot struct {
 	disk.Snapshot
 	store *Store
@@ -40,7 +40,7 @@ func (c *countedSnapshot) open() disk.Reader {
 	if v := c.store.volume; !v.disk.snapshots[c] && !c.store.owner.Crashed() {
 		engine.Violate(model.NoSilentCorruption, "", "a snapshot of the %s was read after it was closed", v.name)
 	}
-	return c.Snapshot
+	return c.store.withCorruption(c.Snapshot)
 }
 
 func (c *countedSnapshot) Close() error {

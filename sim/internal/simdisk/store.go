@@ -125,9 +125,9 @@ func (s *Store) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 // Snapshot implements disk.Store.
 func (s *Store) Snapshot() disk.Snapshot {
 	if s.volume.mirror != nil {
-		return s.count(corruptSnapshot{s.volume.mirror.snapshot(), s})
+		return s.count(s.volume.mirror.snapshot())
 	}
-	return s.count(corruptSnapshot{s.volume.Visible.Clone(), s})
+	return s.count(s.volume.Visible.Clone())
 }
 
 // digest hashes a batch's writes.

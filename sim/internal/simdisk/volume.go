@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"sqsd/model/lists"
 	"sqsd/node/disk"
 	"sqsd/node/disk/memdisk"
 	"sqsd/node/disk/pebbledisk"
@@ -129,10 +130,7 @@ func (v *Volume) stalled(took time.Duration) time.Duration {
 
 // makeDurable makes the writes up to number durable.
 func (v *Volume) makeDurable(number uint64) {
-	n := 0
-	for n < len(v.pending) && v.pending[n].number <= number {
-		n++
-	}
+	n := lists.Count(v.pending, func(w write) bool { return w.number <= number })
 
 	if v.segments != nil {
 		v.segments.must(v.segments.commit(v.pending[:n]))

@@ -7,6 +7,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/inspect"
@@ -59,14 +60,10 @@ func newClient(t Trial) *client {
 	c.queue = c.name(fmt.Sprint("timed-", r.IntN(10)))
 	c.other = c.name("timed-other")
 
-	for _, f := range commonFeatures {
-		c.weights = append(c.weights, f.weight*engine.OneOf(r, 1, 2, 6))
-	}
+	c.weights = lists.Map(commonFeatures, func(f feature) int { return f.weight * engine.OneOf(r, 1, 2, 6) })
 	c.hasLimits = engine.NewRandom(t.Seed, "timed limits").Chance(limitsPercent)
 	if c.hasLimits {
-		for _, f := range limitFeatures {
-			c.weights = append(c.weights, f.weight)
-		}
+		c.weights = append(c.weights, lists.Map(limitFeatures, func(f feature) int { return f.weight })...)
 	}
 	return c
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/inspect"
@@ -66,13 +67,10 @@ func (o *call) isRecognized() bool {
 }
 
 // firstAttempts returns the recent calls of a kind that took effect. In a FIFO queue, a late retry begins a new period.
-func (c *client) firstAttempts(kind retryKind, within wire.Time) (all []*call) {
-	for _, o := range c.recent(within) {
-		if o.retryKind() == kind && !o.repeats() && (kind != byInvocationID || o.first == nil) {
-			all = append(all, o)
-		}
-	}
-	return all
+func (c *client) firstAttempts(kind retryKind, within wire.Time) []*call {
+	return lists.Filter(c.recent(within), func(o *call) bool {
+		return o.retryKind() == kind && !o.repeats() && (kind != byInvocationID || o.first == nil)
+	})
 }
 
 // retryAny retries one of the latest calls.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"sqsd/model/lists"
 	"sqsd/model/spec"
 	"sqsd/node"
 	"sqsd/sim/internal/engine"
@@ -202,11 +203,8 @@ func (v view) pauseEnd() []end {
 	return []end{{at, func() *call { return v.touch("") }}}
 }
 
-func (v view) pollEnds() (all []end) {
-	for _, o := range v.open {
-		all = append(all, end{o.sentAt + o.wait(), v.send})
-	}
-	return all
+func (v view) pollEnds() []end {
+	return lists.Map(v.open, func(o *call) end { return end{o.sentAt + o.wait(), v.send} })
 }
 
 func (v view) taskSteps() (all []end) {
@@ -244,13 +242,8 @@ func (v view) windows(action string, period int64, blocked func() *call) (all []
 }
 
 // recent returns the calls that were stored within a period before now.
-func (c *client) recent(period wire.Time) (all []*call) {
-	for _, o := range c.calls {
-		if o.isStored() && o.At.Time+period >= c.now {
-			all = append(all, o)
-		}
-	}
-	return all
+func (c *client) recent(period wire.Time) []*call {
+	return lists.Filter(c.calls, func(o *call) bool { return o.isStored() && o.At.Time+period >= c.now })
 }
 
 // touch sends a request whose result depends on whether a message is hidden, visible or gone. The message may have no receipt handle.

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/model/spec"
 	"sqsd/node"
 	"sqsd/sim/internal/engine"
@@ -78,9 +79,7 @@ func (c *client) verdict(stopped *model.Violation) *model.Violation {
 // Probes lists the coverage probes: each instant around the end of each state, and each kind of retry after each feature.
 func Probes() (all []node.Probe) {
 	for _, s := range states {
-		for _, i := range instants {
-			all = append(all, s.probe(i))
-		}
+		all = append(all, lists.Map(instants, s.probe)...)
 	}
 
 	for _, kind := range retryKinds {
