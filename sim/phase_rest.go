@@ -119,14 +119,19 @@ func checkIdle(w *World) {
 	const most = 10 // events per pair of nodes, shard and tick; a healthy cluster has fewer than three
 	c := &w.plan.cluster
 	w.Until(w.Now()+ticks*c.tick, nil)
-	before := w.Events()
-	w.Until(w.Now()+ticks*c.tick, nil)
 
 	nodes := len(w.cluster())
 	absent := len(w.processes) - nodes // each node keeps probing the addresses in its settings, whatever the number of shards
-	if n := int(w.Events() - before); n > ticks*nodes*(most*nodes*len(w.groups())+2*absent) {
-		engine.Violate(model.Live, "", "%d idle nodes processed %d events in %d ticks: the cluster never becomes idle", nodes, n, ticks)
+	var events int
+	for range 3 { // unlike a wakeup loop, due work ends, such as the expiry of a queue's last messages
+		before := w.Events()
+		w.Until(w.Now()+ticks*c.tick, nil)
+		events = int(w.Events() - before)
+		if events <= ticks*nodes*(most*nodes*len(w.groups())+2*absent) {
+			return
+		}
 	}
+	engine.Violate(model.Live, "", "%d idle nodes processed %d events in %d ticks: the cluster never becomes idle", nodes, events, ticks)
 }
 
 // checkCallsForgotten checks that nodes forget a call some time after its client has given up.
