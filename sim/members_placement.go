@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -27,7 +28,8 @@ func checkVoters(w *World) {
 	})
 }
 
-// checkZonesKept checks that a rebalance never loses a zone. Only a node that leaves or fails may cost one.
+// checkZonesKept checks that a rebalance never loses a zone that the replication factor can cover. Only a node that leaves or fails may
+// cost one.
 func checkZonesKept(w *World, e event.Members) {
 	if w.plan.cluster.placement.zones == 0 || len(e.After.Voters) >= len(e.Before.Voters) {
 		return
@@ -48,7 +50,8 @@ func checkZonesKept(w *World, e event.Members) {
 		}
 	}
 
-	if distinct(after) < min(len(after), distinct(before)) && !isExcused(w, lostZone{dropped, e}) {
+	needed := min(len(after), distinct(before), cmp.Or(w.replicationFactor(), len(after)))
+	if distinct(after) < needed && !isExcused(w, lostZone{dropped, e}) {
 		engine.Violate(model.Live, "", "a rebalance left %v in zones %v of %v", model.Shard(e.Shard), after, before)
 	}
 }
