@@ -368,13 +368,15 @@ func (a *availability) checkElections() {
 	const first, perChange = 3, 8 // leaders per shard: the first, the preferred one and a margin; and for each node that joins or leaves
 	keepsLeaders := func(e FaultEvent) bool { return e.Kind == faultBackup || e.Kind == faultImport }
 	changes := len(slices.DeleteFunc(slices.Clone(w.faults.script), keepsLeaders))
-	upgrades := 2 * len(w.plan.cluster.old) // the run ends with a graceful restart of each old node, which gives up and regains its shards
+	most := first + perChange*changes + 2*len(w.plan.cluster.old) // the run ends with a restart of each old node, which regains its shards
+	if len(w.plan.cluster.leaderZones) > 0 && (w.plan.hasFarLinks() || w.plan.hasLoad()) {
+		most++ // the move into the zones uses up the margin, and a voter there may stand in for one that lags
+	}
 
 	n := w.seen.Leaders.Elections
-	shards := len(w.plan.groups())
 	skewed := slices.ContainsFunc(w.causes.all, func(c *cause) bool { return c.kind() == slow })
-	if w.plan.faultFree && !skewed && n > (first+perChange*changes+upgrades)*shards {
-		w.findings.Tolerable(model.Live, "", "%d leaders were elected in %d shards during a fault-free run", n, shards)
+	if w.plan.faultFree && !skewed && n > most*len(w.plan.groups()) {
+		w.findings.Tolerable(model.Live, "", "%d leaders were elected in %d shards during a fault-free run", n, len(w.plan.groups()))
 	}
 }
 

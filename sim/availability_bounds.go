@@ -53,34 +53,26 @@ func (c *causes) mayLag(p *process, shard int) bool {
 		(c.follows(w.plan.failover()) || slices.ContainsFunc(c.lasting, lags))
 }
 
-// mayTakeOver reports whether a machine has a reason to become a shard's leader now. The preferred voter may return at any time.
+// mayTakeOver reports whether a machine has a reason to become a shard's leader now.
 func (c *causes) mayTakeOver(p *process, shard int) bool {
 	w := c.world
 	s := &c.shards[shard]
-	switch {
-	case len(s.leaders) == 0: // the first election
-		return true
-	case c.follows(settling), w.plan.hasUnevenLinks(): // a fault, a command or a slow link may move the leader
-		return true
-	case len(s.voters) == 0, w.Now() <= c.votersSince(node.ShardID(shard))+settling: // the voters are new
+	if len(s.leaders) == 0 || len(s.voters) == 0 || w.plan.link.Bandwidth > 0 { // a saturated link may move the leader
 		return true
 	}
 
 	previous := s.leaders[len(s.leaders)-1].at
-	return previous.stopping || (previous != p && mayBePreferred(p, shard)) || relieves(p, previous, shard)
-}
+	settled := max(c.disturbedAt, c.votersSince(node.ShardID(shard))) + settling
+	hasLost := func(l leadership) bool { return l.at == p && l.to > max(settled, w.operator.undrainedAt[p]) }
+	switch {
+	case w.Now() <= settled, previous.stopping, previous.status(shard).Drained && !p.status(shard).Drained:
+		return true
+	case slices.ContainsFunc(s.leaders, hasLost): // a return without a new cause is flapping
+		return false
+	}
 
-// mayBePreferred reports whether a fit leader may hand a shard to a machine. Leader zones apply only once the cluster has the format and
-// the node registry, and any voter in them may stand in for the preferred one.
-func mayBePreferred(p *process, shard int) bool {
-	voters := p.world.seen.Members.Of[shard].Voters
-	return p == p.world.byNode(voters[shard%len(voters)]) || slices.Contains(votersInZone(p.world, shard), p.marker.Node)
-}
-
-// relieves reports whether a machine's drain has just ended, while that of the shard's previous leader continues.
-func relieves(p, previous *process, shard int) bool {
-	at, wasUndrained := p.world.operator.undrainedAt[p]
-	return wasUndrained && p.world.Now() <= at+settling && previous.status(shard).Drained
+	// A probation can postpone these moves. Leader zones need the newest format.
+	return isTooFar(w, previous) || slices.Contains(dueLeaders(w, shard), p) || (p == voterInTurn(w, shard) && c.mayHaveOldFormat())
 }
 
 // mayHaveOldFormat reports whether an old binary or a fault can have kept the shards from upgrading their format.

@@ -1,38 +1,35 @@
 package sim
 
 import (
+	"fmt"
+	"math"
 	"slices"
-	"time"
 
 	"sqsd/model"
 	"sqsd/node"
 	"sqsd/sim/internal/engine"
-	"sqsd/sim/internal/event"
 )
 
 // Some runs have --leader-zone, so the rest phase expects their leaders there. A trial then changes the setting node by node, perhaps while
 // one node is down. After each step, leaders must go where the majority's value puts them, and stay there.
 //
-// Blind spots: the edit restarts no node, and the chaos phase has only a wrong value on one node.
+// Blind spots: the edit restarts no node, and the chaos phase has only a wrong value on one node. Only scenario tests require a busy shard
+// to return to a far leader zone, or to promote a far learner. Only unit tests need the order by zone for an even spread.
 
 var leaderZoneWorkload = workload{
-	stream: "leader zones", draw: (*Plan).drawLeaderZones, setUp: watchLeaderZones, end: editLeaderZones,
-	probes: rarities{probeLeaderZonesEdited: {Default: 60}, probeLeaderZoneStandIn: {Default: 400}},
+	stream: "leader zones", draw: (*Plan).drawLeaderZones, end: editLeaderZones, probes: rarities{probeLeaderZonesEdited: {Default: 60}},
+	setUp: func(w *World) { w.settings.zones.agreed = w.plan.cluster.leaderZones },
 }
 
-const (
-	probeLeaderZonesEdited node.Probe = "trial: rolling edit of the leader zones"
-	probeLeaderZoneStandIn node.Probe = "trial: leader zones change while the preferred leader is down"
-)
+const probeLeaderZonesEdited node.Probe = "trial: rolling edit of the leader zones"
 
 // leaderZoneChoices are values of the setting. No node is in zone z.
 var leaderZoneChoices = [][]string{{"a"}, {"b"}, {"a", "b"}, {"a", "c"}, {"b", "c"}, {"b", "z"}}
 
 // leaderZones is the state of the setting.
 type leaderZones struct {
-	agreed  []string              // the latest value that a majority had
-	flags   map[*process][]string // each node's own value during the edit
-	settled bool                  // the leaders are where they belong
+	agreed []string              // the latest value that a majority had
+	flags  map[*process][]string // each node's own value during the edit
 }
 
 func (z *leaderZones) flagOf(p *process) []string {
@@ -55,31 +52,58 @@ func (p *Plan) drawLeaderZones(r engine.Random) {
 	p.cluster.leaderZones = oneOf(r, leaderZoneChoices...)
 }
 
-// watchLeaderZones checks that a fit leader keeps a shard that prefers it.
-func watchLeaderZones(w *World) {
-	w.settings.zones.agreed = w.plan.cluster.leaderZones
-	w.on.Balancing.Subscribe(func(e event.Transfer) {
-		p := w.machine(e.Machine)
-		g := int(e.Shard)
-		if w.settings.zones.settled && p == preferredLeader(w, g) && !p.mayAvoidLeading(e.Shard) {
-			engine.Violate(model.Live, "", "node %d hands %v to node %d, although the leader zones %v prefer it", p.id, model.Shard(g), e.To,
-				w.settings.zones.agreed)
-		}
-	})
+func inLeaderZone(p *process) bool {
+	return slices.Contains(p.world.settings.zones.agreed, p.world.plan.Zone(p.id))
 }
 
-// votersInZone returns the voters of a shard in the leader zones.
-func votersInZone(w *World, shard int) []node.NodeID {
-	return slices.DeleteFunc(slices.Clone(w.seen.Members.Of[shard].Voters), func(id node.NodeID) bool {
-		p := w.byNode(id)
-		return p == nil || !slices.Contains(w.settings.zones.agreed, w.plan.Zone(p.id))
-	})
+// dueLeaders returns the voters of which one should lead a shard: those in the leader zones, if there are any.
+func dueLeaders(w *World, shard int) []*process {
+	if inZone := slices.DeleteFunc(w.having(shard), func(p *process) bool { return !inLeaderZone(p) }); len(inZone) > 0 {
+		return inZone
+	}
+	return []*process{voterInTurn(w, shard)}
+}
+
+// misplacedLeader describes a group that none of its due leaders leads although one is fit, or a node that is far from its share of the
+// shards. The due leaders of a shard have equal shares of it.
+func misplacedLeader(w *World) string {
+	excess := map[*process]float64{}
+	tolerance := 0.99 // rounding
+	for _, g := range w.groups() {
+		due := dueLeaders(w, g)
+		fit := slices.DeleteFunc(slices.Clone(due), func(p *process) bool { return !p.alive || hasWrongClock(w, p, g) || isTooFar(w, p) })
+		leader := slices.IndexFunc(due, func(p *process) bool { return p.leads(g) })
+		switch {
+		case leader < 0 && len(fit) > 0:
+			return fmt.Sprintf("%v is not led by a preferred node, such as node %d", model.Shard(g), fit[0].id)
+		case len(fit) < len(due): // any of the others may stand in
+			tolerance = math.Inf(1)
+		case g != controlGroup:
+			excess[due[leader]]++
+			for _, p := range due {
+				excess[p] -= 1 / float64(len(due))
+			}
+			if !slices.Equal(due, dueLeaders(w, 0)) { // a shard knows only its own voters
+				tolerance = max(tolerance, 2.01)
+			}
+		}
+	}
+
+	for _, p := range w.cluster() {
+		if math.Abs(excess[p]) > tolerance {
+			return fmt.Sprintf("node %d is %+.1f shards off its share of the leaders", p.id, excess[p])
+		}
+	}
+	return ""
 }
 
 func editLeaderZones(w *World) {
 	const nodeDownPercent = 50
 	z := &w.settings.zones
 	nodes := w.cluster()
+	if len(z.agreed) > 0 {
+		checkLeadersSettle(w)
+	}
 	if !w.plan.trials || len(z.agreed) == 0 || !w.operator.isRedundant() {
 		return
 	}
@@ -109,6 +133,7 @@ func editLeaderZones(w *World) {
 			z.agreed = next
 		}
 		p.daemon.Settings.Configure(p.loadSettings)
+		w.causes.disturbedAt = max(w.causes.disturbedAt, w.Now())
 		checkLeadersSettle(w)
 	}
 
@@ -116,23 +141,16 @@ func editLeaderZones(w *World) {
 	w.probe(probeLeaderZonesEdited)
 }
 
-// checkLeadersSettle waits until the leaders are where they belong, and then for longer than a leader waits before a transfer.
+// checkLeadersSettle checks that the leaders go where they belong, and then watches them for longer than two transfers take.
 func checkLeadersSettle(w *World) {
-	w.Until(w.Now()+voteTime, nil)
-	checkPreferredLeaders(w)
+	w.Until(w.causes.disturbedAt+settling, nil)
+	checkLeadersPlaced(w)
 
-	w.settings.zones.settled = true
-	w.Until(w.Now()+4*time.Duration(w.plan.cluster.electionTicks)*w.plan.cluster.tick, nil)
-	w.settings.zones.settled = false
-}
-
-// hasStandIn reports whether a shard whose preferred leader is down is led from the leader zones, or cannot be.
-func hasStandIn(w *World, shard int) bool {
-	voters := votersInZone(w, shard)
-	isFit := func(id node.NodeID) bool { return w.byNode(id).alive && !mayNotLead(w.byNode(id), shard) }
-	if !slices.ContainsFunc(voters, isFit) {
-		return true
+	from := w.Now()
+	w.Until(from+4*w.plan.electionRound(), nil)
+	for _, g := range w.groups() {
+		if slices.ContainsFunc(w.causes.shards[g].leaders, func(l leadership) bool { return l.from > from && !l.expected }) {
+			engine.Violate(model.Live, "", "%v changes its leader at rest, with the leader zones %v", model.Shard(g), w.settings.zones.agreed)
+		}
 	}
-	w.probe(probeLeaderZoneStandIn)
-	return slices.ContainsFunc(voters, func(id node.NodeID) bool { return w.byNode(id).leads(shard) })
 }

@@ -32,6 +32,9 @@ type memberCommand struct {
 func (c memberCommand) observe(run func() error) error {
 	w := c.machine.world
 	c.since = w.Now()
+	if c.name == "drain" { // those of trials are not in the plan
+		w.causes.disturbedAt = max(w.causes.disturbedAt, w.Now())
+	}
 	w.on.memberCommand.Publish(c)
 	c.ended, c.err = true, errReset
 	defer func() { w.on.memberCommand.Publish(c) }()

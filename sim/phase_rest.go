@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -16,7 +15,7 @@ import (
 func restPhase(w *World) {
 	undrainAll(w) // a drain request may have arrived after the operator gave up on it
 	checkCommandsSucceed(w)
-	checkPreferredLeaders(w)
+	checkLeadersPlaced(w)
 	checkLogsTrimmed(w)
 
 	waits := func(op *operation) bool { return !op.ended } // its response was lost
@@ -25,7 +24,7 @@ func restPhase(w *World) {
 
 	checkIdle(w)
 	checkContacts(w)
-	checkLegacyMarker(preferredLeader(w, 0))
+	checkLegacyMarker(voterInTurn(w, 0))
 	awaitQuarantinesReviewed(w)
 	checkLeaks(w)
 	checkCreditReturned(w)
@@ -64,32 +63,17 @@ func checkContacts(w *World) {
 	}
 }
 
-// checkPreferredLeaders waits until every shard is led by its preferred node, which spreads the load.
-func checkPreferredLeaders(w *World) {
+// checkLeadersPlaced waits until the leaders are where they belong.
+func checkLeadersPlaced(w *World) {
 	// A probation doubles with each relapse, up to five minutes, so it can last as long as the faults did.
 	timeout := catchingUp
 	if !w.plan.faultFree {
 		timeout = max(timeout, min(w.plan.Chaos, 5*time.Minute))
 	}
 
-	for _, g := range w.groups() {
-		settled := func() bool {
-			p := preferredLeader(w, g)
-			if !p.alive && w.settings.zones.flags != nil {
-				return hasStandIn(w, g)
-			}
-			return p.leads(g) || mayNotLead(p, g)
-		}
-		if !w.Until(w.Now()+timeout, settled) {
-			engine.Violate(model.Live, "", "%v is not led by its preferred node %d, %v after all faults ended",
-				model.Shard(g), preferredLeader(w, g).id, timeout)
-		}
+	if !w.Until(w.Now()+timeout, func() bool { return misplacedLeader(w) == "" }) {
+		engine.Violate(model.Live, "", "%s, %v after all faults ended", misplacedLeader(w), timeout)
 	}
-}
-
-// mayNotLead reports whether a machine has a lasting reason not to lead a shard.
-func mayNotLead(p *process, shard int) bool {
-	return hasWrongClock(p.world, p, shard) || (isRemote(p.world, p) && p.daemon.Fitness.IsSlow(p.marker.Node))
 }
 
 // hasWrongClock reports whether a machine's clock is far from those of most voters of a shard, so that it must not lead. Fault-free runs
@@ -100,14 +84,8 @@ func hasWrongClock(w *World, p *process, shard int) bool {
 	return len(near) < check.Quorum(len(voters))
 }
 
-func preferredLeader(w *World, shard int) *process {
-	if inZone := votersInZone(w, shard); len(inZone) > 0 {
-		zoneOf := func(id node.NodeID) string { return w.plan.Zone(w.byNode(id).id) }
-		slices.SortStableFunc(inZone, func(a, b node.NodeID) int { return cmp.Compare(zoneOf(a), zoneOf(b)) })
-		round := shard / len(inZone)
-		return w.byNode(inZone[(shard+round)%len(inZone)])
-	}
-
+// voterInTurn returns the voter that should lead a shard without leader zones.
+func voterInTurn(w *World, shard int) *process {
 	voters := w.seen.Members.Of[shard].Voters
 	return w.byNode(voters[shard%len(voters)])
 }

@@ -228,20 +228,28 @@ func (p *Plan) hasUnevenLinks() bool {
 
 func (p *Plan) hasFarLinks() bool { return p.link.FarLatency > 0 }
 
-// isRemote reports whether a machine is so far from most of its groups' other members that it may count as slow permanently.
-func isRemote(w *World, p *process) bool {
-	const margin = 40 * time.Millisecond
-	peers, near := 0, 0
+// isTooFar reports whether the links of a machine may keep it from leading permanently, by "Slow nodes" of docs/monitoring.md.
+func isTooFar(w *World, p *process) bool {
+	exceeds := func(trip, usual time.Duration) bool { return trip+2*w.plan.link.Jitter > 4*usual+40*time.Millisecond }
+	return w.plan.hasFarLinks() && slices.ContainsFunc(w.cluster(), func(q *process) bool {
+		hasBadLink := w.plan.Zone(q.id) == w.plan.Zone(p.id) && exceeds(w.network.trip(p.id, q.id), 0)
+		return q.alive && (hasBadLink || !inLeaderZone(p)) && exceeds(w.majorityTrip(p), w.majorityTrip(q))
+	})
+}
+
+// majorityTrip returns a machine's round trip to a majority of the running voters in its groups.
+func (w *World) majorityTrip(p *process) time.Duration {
+	trips := []time.Duration{0}
 	for _, q := range w.cluster() {
 		hasBoth := func(g int) bool { return slices.Contains(w.having(g), p) && slices.Contains(w.having(g), q) }
-		if q == p || !slices.ContainsFunc(w.groups(), hasBoth) {
-			continue
-		}
-		peers++
-		if w.network.link(p.id, q.id).Latency+w.network.link(q.id, p.id).Latency+2*w.plan.link.Jitter < margin {
-			near++
+		if q != p && q.alive && slices.ContainsFunc(w.groups(), hasBoth) {
+			trips = append(trips, w.network.trip(p.id, q.id))
 		}
 	}
+	slices.Sort(trips)
+	return trips[len(trips)/2]
+}
 
-	return w.plan.hasFarLinks() && 2*near < peers
+func (n *network) trip(a, b node.NodeID) time.Duration {
+	return n.link(a, b).Latency + n.link(b, a).Latency
 }
