@@ -13,8 +13,7 @@ import (
 // Some runs have --leader-zone, so the rest phase expects their leaders there. A trial then changes the setting node by node, perhaps while
 // one node is down. After each step, leaders must go where the majority's value puts them, and stay there.
 //
-// Blind spots: the edit restarts no node, and the chaos phase has only a wrong value on one node. Only scenario tests require a busy shard
-// to return to a far leader zone, or to promote a far learner. Only unit tests need the order by zone for an even spread.
+// Blind spots: the edit restarts no node, and the chaos phase has only a wrong value on one node.
 
 var leaderZoneWorkload = workload{
 	stream: "leader zones", draw: (*Plan).drawLeaderZones, end: editLeaderZones, probes: rarities{probeLeaderZonesEdited: {Default: 60}},
