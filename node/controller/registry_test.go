@@ -226,3 +226,11 @@ func TestSurplusReplicaIsDroppedFromUnknownZoneFirst(t *testing.T) {
 		t.Errorf("got %+v, want the removal of node 4", next)
 	}
 }
+
+// The controller was paused after it had gathered its view, and its successor has added two shards.
+func TestOutdatedViewAddsNoShard(t *testing.T) {
+	r := &Registry{Shards: 4, Settled: 3, AddedShards: [][]node.NodeID{{1}, {1}}}
+	if r.AddShard(NewClusterView(1), 1) {
+		t.Error("a shard was added")
+	}
+}

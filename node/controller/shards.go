@@ -24,9 +24,13 @@ func (r *Registry) NextParentIsReceiving(first int) bool {
 // AddShard registers the next shard on its parent's voters, if all of them are reachable and active. It reports whether it did.
 func (r *Registry) AddShard(now *ClusterView, first int) bool {
 	next := node.ShardID(first + len(r.AddedShards))
+	if !r.MayAddShard(first) || int(next) != len(now.Shards) { // an outdated view may not even have the parent
+		return false
+	}
+
 	parent := now.Shards[node.ParentOf(next, first)]
 	unfit := func(id node.NodeID) bool { return now.Nodes[id] == nil || !r.Is(id, Active) }
-	if !r.MayAddShard(first) || int(next) != len(now.Shards) || !parent.byLeader() || slices.ContainsFunc(parent.Voters, unfit) {
+	if !parent.byLeader() || slices.ContainsFunc(parent.Voters, unfit) {
 		return false
 	}
 	r.AddedShards = append(r.AddedShards, parent.Voters)
