@@ -8,6 +8,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/cluster"
 	"sqsd/node/controller"
+	"sqsd/node/host"
 )
 
 // ClusterStatus is one node's view of the cluster's membership.
@@ -116,7 +117,8 @@ func (r *Reconciler) buildStatus(all []node.Status, views []controller.ShardView
 		at(id).Gone = left
 	}
 
-	if recorded && r.HasLeft(all) {
+	// A shard may still need a removed node: one that has returned with its old disk, or from which the shard was recovered.
+	if recorded && r.HasLeft(all) && !slices.ContainsFunc(all, host.IsMember) {
 		now.Removed = len(all)
 	}
 

@@ -66,3 +66,15 @@ func TestNodeWithoutReplicasAsksAPeerBeforeItReportsItsRemoval(t *testing.T) {
 		}
 	}
 }
+
+// Its replica may be the shard's last one, so the operator must not be told to delete it.
+func TestRemovedNodeReportsItsRemovalOnlyWithoutReplicas(t *testing.T) {
+	r := newWorld(t, 1).reconcilers[3]
+	r.hear(&controller.Registry{Version: 1, Nodes: []controller.Node{{ID: 3, State: controller.Removed}}})
+	for _, replicaRemoved := range []bool{false, true} {
+		all := []node.Status{{Member: 3, Members: node.Members{Voters: []node.NodeID{1, 3}}, Removed: replicaRemoved}}
+		if got := r.LocalStatus(all).Removed > 0; got != replicaRemoved {
+			t.Errorf("the replica is removed: %t, and the status reports a removal: %t", replicaRemoved, got)
+		}
+	}
+}

@@ -239,8 +239,11 @@ func (v *view) live(ids []node.NodeID) int { return count(v.all(ids), (*member).
 
 func (v *view) majority(nodes []*member) bool { return topology.HasQuorum(nodes, (*member).live) }
 
-// canChange reports whether a shard can commit a membership change.
-func (v *view) canChange(s Shard) bool { return !s.Busy && v.majority(v.all(s.Voters)) }
+// canChange reports whether a shard can commit a membership change. A removed node votes for as long as it runs, and the shard may need
+// that vote in order to leave it.
+func (v *view) canChange(s Shard) bool {
+	return !s.Busy && topology.HasQuorum(v.all(s.Voters), func(m *member) bool { return m.Unreachable == 0 })
+}
 
 // repair returns the change that a shard needs, regardless of the other shards.
 func (v *view) repair(s Shard) (Change, bool) {

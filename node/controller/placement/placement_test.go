@@ -56,8 +56,11 @@ func (w *world) live(ids []node.NodeID) (n int) {
 	return n
 }
 
-// majority reports whether a shard has a live quorum.
-func (w *world) majority(s Shard) bool { return w.live(s.Voters) > len(s.Voters)/2 }
+// majority reports whether a shard has a reachable quorum.
+func (w *world) majority(s Shard) bool {
+	reachable := slices.DeleteFunc(slices.Clone(s.Voters), func(id node.NodeID) bool { return w.node(id).Unreachable > 0 })
+	return len(reachable) > len(s.Voters)/2
+}
 
 // settle applies and checks changes until none is left or the limit is reached.
 func (w *world) settle(t rapid.TB, limit int) {
@@ -474,6 +477,20 @@ func TestPlacementPriorities(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%s: %s, want %s", c.name, got, c.want)
 		}
+	}
+}
+
+// The nodes had started on empty disks, which removed their IDs, and have returned with their old ones.
+func TestShardLeavesRemovedNodesThatAreItsQuorum(t *testing.T) {
+	for _, c := range []struct{ replicas, removed int }{{1, 1}, {3, 2}, {3, 3}} {
+		w := newWorld(c.replicas, 1, make([]string, 6)...)
+		w.found(c.replicas)
+		for i := range c.removed {
+			w.Nodes[i].Removed = true
+		}
+
+		w.settle(t, 1<<30)
+		w.check(t)
 	}
 }
 
