@@ -18,11 +18,11 @@ import (
 
 // On a long link, a few entries would leave together, and later commands would wait a whole round trip. Further entries may therefore
 // follow at even intervals, but only while distance explains why the oldest one is still in flight. A deep pipeline would not help a slow
-// disk or CPU. For example, with a round trip of 40 ms, three entries leave at once, and then one every 4 ms until the oldest is 60 ms old.
+// disk or CPU. For example, with a round trip of 40 ms, three entries leave at once, and then one every 2 ms until the oldest is 60 ms old.
 const (
 	minPipelineDepth = 3
 	maxPipelineDepth = 32
-	minEntrySpacing  = 4 * time.Millisecond
+	minEntrySpacing  = 2 * time.Millisecond
 )
 
 // nextPacedEntry returns when an entry may follow minPipelineDepth or more in flight. ok is false if it must wait for a commit.
@@ -107,7 +107,7 @@ func (l *commitLatency) sample(took, now time.Duration) {
 	l.sampledAt = now
 }
 
-func (l *commitLatency) isCongested() bool { return l.mean > l.least*3/2 }
+func (l *commitLatency) isCongested() bool { return l.mean > l.least*5/2 }
 
 // isInterimCommit reports whether a message only announces a new commit index, while its receiver has later entries whose commit will be
 // announced too. Omitting it saves up to half of a busy pipeline's messages. Heartbeats carry the index in any case.

@@ -112,7 +112,7 @@ func TestPipelineCongestionDetection(t *testing.T) {
 	if run(time.Second, 3*ms, 4*ms) {
 		t.Error("a steady latency counts as congestion")
 	}
-	if !run(time.Minute, 3*ms, 8*ms, 9*ms, 10*ms) {
+	if !run(time.Minute, 3*ms, 10*ms, 12*ms, 14*ms) {
 		t.Error("queueing does not count as congestion")
 	}
 	if run(time.Minute, 60*ms, 70*ms) {
