@@ -21,6 +21,10 @@ import (
 // maxLine bounds a line. A message has at most 1 MiB, and JSON escaping expands it.
 const maxLine = 8 << 20
 
+// maxSealedBytes bounds an encrypted body. A topic's copy can have ten times the attributes of a send, and their encoded lengths take up to
+// 8 bytes each.
+const maxSealedBytes = wire.MaxEncryptedBytes + 8*wire.MaxPublishAttributes
+
 // errIncomplete means that a backup is truncated.
 var errIncomplete = errors.New("the backup is incomplete")
 
@@ -205,7 +209,7 @@ func (v *Visitor) visit(l *line, counted *Summary) error {
 func check(a *queue.BackupMessage) error {
 	send := sendRequest(a)
 	if a.Sealed != nil {
-		if _, _, ok := wire.ParseEncryptedHeader(string(a.Sealed)); !ok || len(a.Sealed) > wire.MaxEncryptedBytes {
+		if _, _, ok := wire.ParseEncryptedHeader(string(a.Sealed)); !ok || len(a.Sealed) > maxSealedBytes {
 			return fmt.Errorf("message %s: the encrypted body is malformed", a.ID)
 		}
 		send.MessageBody = "sealed" // the plaintext was validated when it was sent

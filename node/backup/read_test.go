@@ -23,7 +23,7 @@ func TestReadRejectsInvalidMessages(t *testing.T) {
 		`"body":""`:                         "MessageBody",
 		sealed("text"):                      "the encrypted body is malformed",
 		sealed(""):                          "the encrypted body is malformed",
-		sealed(string(head) + strings.Repeat("x", wire.MaxEncryptedBytes)): "the encrypted body is malformed",
+		sealed(string(head) + strings.Repeat("x", maxSealedBytes)): "the encrypted body is malformed",
 	} {
 		text := fmt.Sprintf("{\"archive\":{\"format\":%d}}\n{\"message\":{\"queue\":\"q\",%s}}\n", firstFormat, content)
 		_, err := Read(strings.NewReader(text), Visitor{})

@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"strings"
 	"testing"
 
+	"sqsd/node/codec"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -33,5 +35,30 @@ func TestTopicMessageKeepsAttributes(t *testing.T) {
 	_, err := Read(&file, Visitor{Message: func(m *queue.BackupMessage) error { got = m; return nil }})
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
+	}
+}
+
+// encodedAttributes has the layout of the attributes in an encrypted body.
+type encodedAttributes wire.MessageAttributes
+
+func (a *encodedAttributes) Code(c *codec.Coder) { c.Attributes((*wire.MessageAttributes)(a)) }
+
+func TestLargestEncryptedCopyIsRestorable(t *testing.T) {
+	long := strings.Repeat("x", 200)
+	published := wire.NewMessage{MessageAttributes: wire.MessageAttributes{
+		{Name: "AWS.Subject", DataType: "String", StringValue: strings.Repeat("\U0001F600", wire.MaxSubjectLength)},
+	}}
+	for i := range wire.MaxPublishAttributes {
+		a := wire.MessageAttribute{Name: fmt.Sprintf("%s%02d", long, i), DataType: "String." + long, StringValue: long}
+		published.MessageAttributes = append(published.MessageAttributes, a)
+	}
+
+	const saltAndTag = 32
+	sealed := wire.EncryptedHeader{Size: wire.MaxMessageBytes}.Append(nil)
+	sealed = codec.Append(sealed, (*encodedAttributes)(&published.MessageAttributes))
+	sealed = append(sealed, make([]byte, wire.KeyIDLength+saltAndTag+wire.MaxMessageBytes-wire.ContentSize(&published))...)
+
+	if err := check(&queue.BackupMessage{Queue: "jobs", ID: "id", Sealed: sealed}); err != nil {
+		t.Errorf("%d bytes: %v", len(sealed), err)
 	}
 }
