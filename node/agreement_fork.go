@@ -39,6 +39,18 @@ func (r *Replica) rejectsFork(from NodeID, m *raftpb.Message) bool {
 	return false
 }
 
+// isOutdatedProbe reports whether m is an empty append from before the last applied entry, as repeatsLargeProbe sends them. Raft would
+// acknowledge the commit index, although m has nothing to compare with the entries in between.
+func (r *Replica) isOutdatedProbe(m *raftpb.Message) bool {
+	return m.GetType() == raftpb.MsgApp && len(m.Entries) == 0 && m.GetTerm() == r.lead.term && m.GetIndex() < r.applied.Index
+}
+
+// acknowledgeProbe acknowledges only the entry that an empty append names, once the term is durable. The leader then sends the next ones.
+func (r *Replica) acknowledgeProbe(m *raftpb.Message) {
+	ack := &raftpb.Message{Type: raftpb.MsgAppResp.Enum(), From: m.To, To: m.From, Term: m.Term, Index: m.Index}
+	r.persist(&raftpb.Message{Responses: []*raftpb.Message{ack}})
+}
+
 // rejectsForkedSnapshot reports whether a received snapshot must not be installed, because it lacks this replica's last applied entry.
 func (r *Replica) rejectsForkedSnapshot(in *incomingSnapshot, m *raftpb.Message) bool {
 	snapshot := store.NewState(r.env.Disk.State, r.cfg.Shard, in.generation)

@@ -157,6 +157,24 @@ func TestForkIsNoticedBetweenTheBatchesOfAReplay(t *testing.T) {
 	}
 }
 
+// The leader has probed node 1 in vain, and omits large entries when it repeats that probe.
+func TestForkIsNoticedAfterAnEmptyProbe(t *testing.T) {
+	for _, sameTerm := range []bool{false, true} {
+		t.Run(fmt.Sprintf("sameTerm=%t", sameTerm), func(t *testing.T) {
+			w := forkedWorld(t, 2*forgottenSends, false, sameTerm)
+			w.do(w.leader(), sendTo("q", strings.Repeat("x", 100<<10)))
+			w.do(w.leader(), &wire.DeleteQueueRequest{QueueRef: refTo("q")})
+
+			w.reconnect()
+			r := w.replicas[0]
+			if match := w.leader().progressOf(r.member).Match; match >= w.leader().lead.first {
+				t.Errorf("the leader counts the forked log up to entry %d", match)
+			}
+			wantForgottenSends(t, r)
+		})
+	}
+}
+
 func wantForgottenSends(t *testing.T, r *Replica) {
 	t.Helper()
 	if total, _ := r.Total(); !r.Status().Forked || total.Visible != forgottenSends {

@@ -49,7 +49,8 @@ func (t *failoverTrial) forkLog(p *process, shard int) bool {
 	}
 
 	end := uint64(len(w.seen.Log.Terms[shard]) + r.Between(20, 50))
-	if truncates { // the replica will be offered a snapshot
+	keepsLog := returns && w.plan.cluster.checkpoint >= 1<<20
+	if truncates || keepsLog { // the leader passes the forgotten entries, and offers the replica a snapshot or its own entries
 		end = uint64(len(w.seen.Log.Terms[shard]))
 		for range 60 {
 			t.write(t.waiting[0], func() {})
