@@ -284,19 +284,32 @@ func (d *draft) rotateKey(c *Change) error {
 	}
 
 	d.add(u, c, 0)
-	k.Ends = d.now.Add(keep)
-	if keep == 0 {
-		k.revoke(d.now)
-	}
+	d.endKey(k.ID, keep)
 	return nil
 }
 
 func (d *draft) revokeKey(c *Change) error {
 	_, k, err := d.key(c)
 	if err == nil {
-		k.revoke(d.now)
+		d.endKey(k.ID, 0)
 	}
 	return err
+}
+
+// endKey makes a key expire after keep, or revokes it if that is 0. An import can have given the key to several users.
+func (d *draft) endKey(id string, keep time.Duration) {
+	ends := d.now.Add(keep)
+	for _, u := range d.Users {
+		for _, k := range u.Keys {
+			switch {
+			case k.ID != id:
+			case keep == 0:
+				k.revoke(d.now)
+			case !k.Ended(ends):
+				k.Ends = ends
+			}
+		}
+	}
 }
 
 // life returns the requested lifetime of a key, or 0 if there is none.

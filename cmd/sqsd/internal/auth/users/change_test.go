@@ -95,3 +95,22 @@ func TestInvalidChangeIsRejected(t *testing.T) {
 		}
 	})
 }
+
+// An export that is edited to rename a user gives its keys a second holder.
+func TestKeyEndsForAllItsHolders(t *testing.T) {
+	for _, end := range []Change{{Do: "RevokeKey"}, {Do: "RotateKey"}, {Do: "RotateKey", For: "1h"}} {
+		run(t, func(t *testing.T, ctx context.Context, c *cluster) {
+			r := c.node(ctx)
+			change(t, r, Change{Do: "AddUser", User: "shop"})
+			k := change(t, r, Change{Do: "CreateKey", User: "shop"})
+			change(t, r, Change{Do: "ImportUsers", Users: []*User{{Name: "store", Keys: []*Key{k}}}})
+
+			end.Key = k.ID
+			change(t, r, end)
+			time.Sleep(time.Hour)
+			if user, err := r.Resolve(k.ID); err == nil {
+				t.Errorf("after %s for %q, the key still works as %s", end.Do, end.For, user.Name())
+			}
+		})
+	}
+}
