@@ -1,6 +1,9 @@
 package wire
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+)
 
 // These limits apply to JSON that the server interprets, such as a request body, a policy or a token. They do not apply to message bodies.
 const (
@@ -83,6 +86,9 @@ func checkDocuments(req Request) *Error {
 			err = MeasureJSON(a.Value).check(MaxJSONDepth, maxPolicyValues)
 		case AttrFilterPolicy: // its lists may be long
 			err = MeasureJSON(a.Value).check(maxFilterDepth, len(a.Value))
+		}
+		if a.Name == AttrRedriveAllowPolicy && len(a.Value) > MaxPolicyBytes { // it is stored with its unknown members
+			err = cmp.Or(err, fmt.Errorf("it has %d bytes, and can have at most %d", len(a.Value), MaxPolicyBytes))
 		}
 
 		switch {

@@ -95,11 +95,16 @@ func (m *NewMessage) expandExponents() {
 	}
 }
 
-// dropBadTrace silently removes a malformed trace header, as SQS does (sqs-semantics 3.3).
+// dropBadTrace silently removes a malformed trace header, as SQS does (sqs-semantics 3.3). It also removes the binary value of a valid
+// one, which no receive returns and no size limit counts.
 func (m *NewMessage) dropBadTrace() {
-	if all := m.MessageSystemAttributes; len(all) > 0 && (all[0].DataType != "String" || !IsTraceHeader(all[0].StringValue)) {
+	switch all := m.MessageSystemAttributes; {
+	case len(all) == 0:
+	case all[0].DataType != "String" || !IsTraceHeader(all[0].StringValue):
 		m.systemMD5 = AttributesMD5(all)
 		m.MessageSystemAttributes = nil
+	case len(all[0].BinaryValue) > 0:
+		m.MessageSystemAttributes = MessageAttributes{}.with(AttrTraceHeader, all[0].StringValue)
 	}
 }
 

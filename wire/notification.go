@@ -119,9 +119,9 @@ func (n *Notification) envelope(subject, body string, attributes MessageAttribut
 	return string(append(b, "\n}"...))
 }
 
-// checkDelivered validates and removes the attributes that only a copy from a topic may have, so that the rest of the message can be
-// validated as a SendMessage.
-func (m *NewMessage) checkDelivered() *Error {
+// checkStored checks the size of a stored message, whose numbers may have exponents that a SendMessage would expand. It also validates and
+// removes the attributes that only a copy from a topic may have, so that the rest of the message can be validated as a SendMessage.
+func (m *NewMessage) checkStored() *Error {
 	attributes, subject := m.MessageAttributes.cut(subjectAttribute)
 	system, notification := m.MessageSystemAttributes.cut(notificationAttribute)
 	m.MessageAttributes = attributes
@@ -129,6 +129,9 @@ func (m *NewMessage) checkDelivered() *Error {
 
 	if !isSubject(subject) {
 		return badAttribute(subjectAttribute, "It is not a subject.")
+	}
+	if err := CheckMessageSize(m, MaxMessageBytes); err != nil {
+		return err
 	}
 
 	if notification == "" {

@@ -32,7 +32,10 @@ func topicPolicy(value string) (canonical, why string) {
 	if len(value) > MaxTopicPolicyBytes {
 		return "", "It can have at most " + strconv.Itoa(MaxTopicPolicyBytes) + " bytes."
 	}
+	return topicPolicyOfAnySize(value)
+}
 
+func topicPolicyOfAnySize(value string) (canonical, why string) {
 	p, err := ReadPolicy(value)
 	if err != nil {
 		return "", "It is not a policy: " + err.Error() + "."

@@ -184,13 +184,18 @@ func (r *PurgeQueueRequest) content() *Error  { return nil }
 func (r *SendMessageRequest) required() *Error { return requireText("MessageBody", r.MessageBody) }
 
 func (r *SendMessageRequest) content() *Error {
-	if IsFIFO(r.Name) && r.MessageGroupID == "" && !r.emptyGroupID {
-		return Missing("MessageGroupId")
-	}
-	if err := r.check(IsFIFO(r.Name)); err != nil {
+	if err := r.checkMessage(); err != nil {
 		return err
 	}
 	return CheckMessageSize(&r.NewMessage, MaxMessageBytes)
+}
+
+// checkMessage validates and normalizes the message, except for its size.
+func (r *SendMessageRequest) checkMessage() *Error {
+	if IsFIFO(r.Name) && r.MessageGroupID == "" && !r.emptyGroupID {
+		return Missing("MessageGroupId")
+	}
+	return r.check(IsFIFO(r.Name))
 }
 
 func (r *ReceiveMessageRequest) required() *Error { return nil }

@@ -1,13 +1,31 @@
 package wire
 
-import "cmp"
+import (
+	"cmp"
+	"slices"
 
-// ValidateStored is [Validate] for the content of a backup. It accepts a message from a topic, a policy that version 0.1.0 accepted, the
-// attributes that only the server sets, JSON of any shape, and [SettingTags] from before those had a meaning.
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+// ValidateStored is [Validate] for the content of a backup, and accepts whatever a cluster can have stored.
+//
+// A policy must only be well-formed. The limits of requests do not apply to it, because they differ between releases, and because
+// AddPermission and the rewriting of ARNs change it after its validation. A message is measured as it is stored, and may be a topic's copy.
+// A queue may have the attributes that only the server sets, and [SettingTags] from before those had a meaning.
 func ValidateStored(req Request) *Error {
-	if req, ok := req.(*SendMessageRequest); ok {
+	switch req := req.(type) {
+	case *SendMessageRequest:
 		send := *req
-		return cmp.Or(send.checkDelivered(), Validate(&send))
+		return cmp.Or(send.required(), send.checkStored(), send.checkMessage())
+	case *SetTopicAttributesRequest:
+		if req.Attribute.Name == AttrPolicy && isTopicPolicy(req.Attribute.Value) {
+			return nil
+		}
+	case *CreateTopicRequest:
+		defer exemptIf(isTopicPolicy, &req.Attributes, AttrPolicy)()
+	case *SubscribeRequest:
+		defer exemptIf(namesDeadLetterQueue, &req.Attributes, AttrRedrivePolicy)()
 	}
 
 	attributes, tags := queueDefinition(req)
@@ -15,9 +33,7 @@ func ValidateStored(req Request) *Error {
 		if err := checkExtensions(*attributes); err != nil {
 			return err
 		}
-		if text, _ := attributes.Get(AttrPolicy); IsStoredPolicy(text) {
-			defer exempt(attributes, AttrPolicy)()
-		}
+		defer exemptIf(isQueuePolicy, attributes, AttrPolicy)()
 		defer setAside(attributes, AttrPaused)()
 	}
 
@@ -25,8 +41,8 @@ func ValidateStored(req Request) *Error {
 		if attributes != nil {
 			defer setAside(attributes, name)()
 		}
-		if text, found := TagIn(req, name); found && isTagValue(text) {
-			defer exempt(tags, name)()
+		if tags != nil {
+			defer exemptIf(isTagValue, tags, name)()
 		}
 	}
 
@@ -34,6 +50,26 @@ func ValidateStored(req Request) *Error {
 		return err
 	}
 	return ValidateContent(req)
+}
+
+// isQueuePolicy reports whether text has the form that every release has required: JSON with statements that each allow or deny.
+func isQueuePolicy(text string) bool {
+	lacksEffect := func(statement jsontext.Value) bool {
+		var s struct{ Effect string }
+		return json.Unmarshal(statement, &s) != nil || !slices.Contains([]string{"Allow", "Deny"}, s.Effect)
+	}
+
+	p, err := parsePolicy(text)
+	return err == nil && jsontext.Value(text).IsValid() && len(p.statements) > 0 && !slices.ContainsFunc(p.statements, lacksEffect)
+}
+
+func isTopicPolicy(text string) bool {
+	_, why := topicPolicyOfAnySize(text)
+	return why == ""
+}
+
+func namesDeadLetterQueue(redrivePolicy string) bool {
+	return isQueueARN(DeadLetterARN(Pairs{{AttrRedrivePolicy, redrivePolicy}}))
 }
 
 // setAside removes a pair, if it exists, until restore is called.
@@ -46,9 +82,12 @@ func setAside(pairs *Pairs, name string) (restore func()) {
 	return func() { *pairs = pairs.With(name, value) }
 }
 
-// exempt gives an existing pair the empty value, which is valid, until restore is called.
-func exempt(pairs *Pairs, name string) (restore func()) {
-	restore = setAside(pairs, name)
+// exemptIf gives a well-formed pair the empty value, which is valid, until restore is called. Validation explains any other value.
+func exemptIf(isWellFormed func(string) bool, pairs *Pairs, name string) (restore func()) {
+	value, found := pairs.Get(name)
+	if !found || !isWellFormed(value) {
+		return func() {}
+	}
 	*pairs = pairs.With(name, "")
-	return restore
+	return func() { *pairs = pairs.With(name, value) }
 }

@@ -18,8 +18,9 @@ import (
 	"sqsd/wire"
 )
 
-// maxLine bounds a line. A message has at most 1 MiB, and JSON escaping expands it.
-const maxLine = 8 << 20
+// maxLine bounds a line, so that its record fits into a frame between nodes. JSON escaping expands a record, and releases up to 0.7.0
+// stored some values that only the size of a request limited.
+const maxLine = 14 << 20
 
 // maxSealedBytes bounds an encrypted body. A topic's copy can have ten times the attributes of a send, and their encoded lengths take up to
 // 8 bytes each.

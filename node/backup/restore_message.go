@@ -115,6 +115,10 @@ func (r *restorer) transfer(q *target, a *queue.BackupMessage) (queue.Transfer, 
 		}
 	}
 
+	for i := range a.System { // releases up to 0.7.0 stored this unused value with a trace header, and no bound on a batch counts it
+		a.System[i].BinaryValue = nil
+	}
+
 	switch {
 	case r.Keys == nil:
 	case a.Sealed == nil:

@@ -188,10 +188,11 @@ func (r *restorer) reconcileTopic(t *restoredTopic) error {
 	return r.compareSubscriptions(t, keep)
 }
 
-// withClusterARNs rewrites the ARNs in attributes. A filter policy describes messages, which are not rewritten, so it stays as it is.
+// withClusterARNs rewrites the ARNs in the attributes that refer to queues and topics. A filter policy describes messages, which are not
+// rewritten, and other text could outgrow its limit.
 func (r *restorer) withClusterARNs(attributes wire.Pairs) (all wire.Pairs) {
 	for _, a := range attributes {
-		if a.Name != wire.AttrFilterPolicy {
+		if a.Name == wire.AttrPolicy || a.Name == wire.AttrRedrivePolicy || a.Name == wire.AttrRedriveAllowPolicy {
 			a.Value = r.arns.Replace(a.Value)
 		}
 		all = append(all, a)

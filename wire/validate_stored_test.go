@@ -1,0 +1,43 @@
+package wire
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestBackupWithMalformedPolicyIsRejected(t *testing.T) {
+	const valid = `{"Statement":{"Effect":"Allow"}}`
+	for _, text := range []string{valid + "}", valid[:20], `[]`, `{"Statement":[1]}`, `{"Statement":{"Effect":"Permit"}}`} {
+		subscribe := &SubscribeRequest{Protocol: "sqs", Endpoint: QueueARN("r", DefaultAccount, "q")}
+		subscribe.Attributes = Pairs{{AttrRedrivePolicy, text}}
+		for _, req := range []Request{
+			&CreateQueueRequest{QueueName: "q", Attributes: Pairs{{AttrPolicy, text}}},
+			&CreateTopicRequest{Name: "t", Attributes: Pairs{{AttrPolicy, text}}},
+			&SetTopicAttributesRequest{Attribute: Pair{AttrPolicy, text}}, subscribe,
+		} {
+			if err := ValidateStored(req); err == nil || !strings.Contains(err.Text, "Policy") {
+				t.Errorf("%s with %s: got %v", req.Action(), text, err)
+			}
+		}
+	}
+}
+
+func TestRedriveAllowPolicyHasASizeLimit(t *testing.T) {
+	text := `{"redrivePermission":"allowAll","x":"` + strings.Repeat("x", MaxPolicyBytes) + `"}`
+	err := Validate(&CreateQueueRequest{QueueName: "q", Attributes: Pairs{{AttrRedriveAllowPolicy, text}}})
+	if err == nil || !strings.Contains(err.Text, "at most 8192") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestTraceHeaderIsStoredWithoutBinaryValue(t *testing.T) {
+	const trace = "Root=1-5759e988-bd862e3fe1be46a994272793"
+	req := &SendMessageRequest{NewMessage: NewMessage{MessageBody: "text"}}
+	req.MessageSystemAttributes = MessageAttributes{{Name: AttrTraceHeader, DataType: "String", StringValue: trace, BinaryValue: []byte{1}}}
+	if err := Validate(req); err != nil {
+		t.Fatal(err)
+	}
+	if got := req.MessageSystemAttributes[0]; got.StringValue != trace || got.BinaryValue != nil {
+		t.Errorf("got %+v", got)
+	}
+}
