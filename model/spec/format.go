@@ -50,4 +50,5 @@ const (
 	formatEqualSettings = 9 // CreateQueue accepts another spelling of a setting that is in effect
 	formatFairShare     = 9 // a tag makes the tenants of a fair queue share deliveries instead of consumers
 	formatExactSizes    = 9 // a removed message counts with its own size, unless it is deleted with the handle of an earlier format
+	formatMigratedTasks = 9 // a move task stops waiting for transfers when its queue arrives in a new shard
 )

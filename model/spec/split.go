@@ -197,6 +197,9 @@ func (s *Spec) ingest(r *model.Ingest, a reply) *model.Violation {
 
 	s.adopt(from, q)
 	s.advance(s.now) // apply what became due while the queue was frozen
+	if s.format >= formatMigratedTasks {
+		s.resumeTasks()
+	}
 	return nil
 }
 

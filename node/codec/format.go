@@ -209,6 +209,8 @@ const (
 	FormatSyncNotices = Format9
 	// FormatLeaderZones keeps a shard's leader in the leader zones. An older voter would keep handing leadership back.
 	FormatLeaderZones = Format9
+	// FormatMigratedTasks resumes a move task that was waiting for room in the outboxes of the shard that its queue has left.
+	FormatMigratedTasks = Format9
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.

@@ -74,8 +74,12 @@ func (m *Machine) prefetchOutbox(to uint32, limit readLimit, now wire.Time) []Re
 
 // prefetchMoves precedes hasTransfers, which only a shard that is splitting calls.
 func (m *Machine) prefetchMoves(now wire.Time) (reads []Read) {
+	if m.indexes.toMigrate.Len() == 0 || !m.canScanTransfers() {
+		return nil
+	}
+
 	for _, b := range m.outboxes.boxes {
-		if !b.hasDeliveries() && m.indexes.toMigrate.Len() > 0 {
+		if !b.hasDeliveries() {
 			reads = append(reads, m.prefetchOutbox(b.to, readLimit{math.MaxInt, math.MaxInt}, now)...)
 		}
 	}

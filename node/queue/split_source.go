@@ -30,7 +30,7 @@ func (m *Machine) QueuesToMigrate() (n int) {
 
 // PendingMigrations is like QueuesToMigrate, and also returns the first queue whose copy can start now; next is empty if there is none.
 func (m *Machine) PendingMigrations() (n int, next string) {
-	if m.split.keyspace == 0 {
+	if m.split.keyspace == 0 && m.canScanTransfers() {
 		m.indexes.toMigrate.Scan(func(name string, q *queue) bool {
 			if !m.hasTransfers(q) {
 				next = name
@@ -71,6 +71,13 @@ func (m *Machine) SplitDone() uint32 {
 	}
 	return m.split.migrateBelow
 }
+
+// maxScannedTransfers is the number of unsettled transfers above which migrations wait. Move tasks alone never reach it, but dead letters
+// for an unavailable shard pile up without limit.
+const maxScannedTransfers = 2 * maxPending
+
+// canScanTransfers reports whether the leader may call hasTransfers, which reads every outbox entry, at each step of a split.
+func (m *Machine) canScanTransfers() bool { return m.outboxes.pending() <= maxScannedTransfers }
 
 // hasTransfers reports whether messages of a queue are in transfer to other shards.
 func (m *Machine) hasTransfers(q *queue) (found bool) {
@@ -132,14 +139,16 @@ func (*FreezeCommand) Action() string { return "Leave" }
 // Resource implements wire.Request.
 func (*FreezeCommand) Resource() wire.Resource { return wire.Resource{} }
 
-// CanFreeze reports whether a [FreezeCommand] would succeed.
-func (m *Machine) CanFreeze() bool {
+// CanFreeze reports whether a [FreezeCommand] would succeed, and take little time.
+func (m *Machine) CanFreeze() bool { return m.canScanTransfers() && m.isReadyToFreeze() }
+
+func (m *Machine) isReadyToFreeze() bool {
 	q := m.migrating()
 	return q != nil && !m.isFrozen(q) && !m.hasTransfers(q)
 }
 
 func (m *Machine) freezeMigrating(*FreezeCommand) Result {
-	if !m.CanFreeze() {
+	if !m.isReadyToFreeze() {
 		return rejected(wire.Errorf(wire.UnsupportedOperation, "No queue is ready for a cutover."))
 	}
 	q := m.migrating()
