@@ -52,6 +52,7 @@ type teamsTrial struct {
 	deadLetters string // the dead-letter queue of failingQueue
 	large       int    // the size of a message that no small queue holds
 	serial      int    // makes bodies unique
+	elections   int    // their number at the latest startMeasuring, or 0 before the first
 	// isInDoubt is set once a request has failed for another reason. The queues' sizes are then unknown, and the trial demands nothing.
 	isInDoubt bool
 }
@@ -247,6 +248,7 @@ func (s *teamsTrial) sendWithinQuota() {
 
 // startMeasuring ends an idle period, during which nodes without quotas do not measure. The requests may be accepted.
 func (s *teamsTrial) startMeasuring() {
+	s.elections = s.world.seen.Leaders.Elections
 	s.do(s.send(failingQueue, tinyMessage))
 	s.do(s.publish(failingTopic))
 	s.pause()
@@ -329,7 +331,13 @@ func (s *teamsTrial) accept(req wire.Request) *operation {
 }
 
 func (s *teamsTrial) reject(req wire.Request, want phrase) {
-	if op := s.do(req); !want.matches(op.unavailable) && !s.isInDoubt {
+	op := s.do(req)
+
+	// A tolerance: the node of a new leader may have been idle too, so the limit lags by one more measurement.
+	hasNewLeader := s.elections > 0 && s.world.seen.Leaders.Elections > s.elections
+	s.isInDoubt = s.isInDoubt || (op.Succeeded() && hasNewLeader)
+
+	if !want.matches(op.unavailable) && !s.isInDoubt {
 		engine.Violate(model.NoSilentCorruption, req.Resource().Key(), "%s, operation %d, was not rejected with %q", req.Action(),
 			model.OperationID(op.ID), string(want))
 	}
