@@ -22,8 +22,7 @@ func checkRebuilds(w *World) {
 		}
 	})
 	w.on.Probed.Subscribe(func(e event.Probe) {
-		// A forked replica is ahead of the others, so the record has its outdated membership.
-		if e.Name != node.ProbeRejoined || w.disaster.running || w.machine(e.Machine).hasForked(e.Shard) {
+		if e.Name != node.ProbeRejoined || w.disaster.running {
 			return
 		}
 		if s := w.machine(e.Machine).status(int(e.Shard)); s.Applied > 0 && w.seen.Members.Of[e.Shard].Has(s.Member) {

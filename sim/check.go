@@ -30,9 +30,12 @@ type clusterView struct{ world *World }
 func (v clusterView) Now() time.Duration                   { return v.world.Now() }
 func (v clusterView) MachineOf(id node.NodeID) node.NodeID { return v.world.machineOf(id).id }
 func (v clusterView) HasLostData(m node.NodeID) bool       { return v.world.machine(m).hasLostData() }
-func (v clusterView) IsRecovering() bool                   { return v.world.disaster.running }
-func (v clusterView) ClockError() time.Duration            { return v.world.faults.clockError(v.Now()) }
-func (v clusterView) Probe(p node.Probe)                   { v.world.probe(p) }
+func (v clusterView) HasForked(r event.Replica) bool {
+	return v.world.machine(r.Machine).hasForked(r.Shard)
+}
+func (v clusterView) IsRecovering() bool        { return v.world.disaster.running }
+func (v clusterView) ClockError() time.Duration { return v.world.faults.clockError(v.Now()) }
+func (v clusterView) Probe(p node.Probe)        { v.world.probe(p) }
 
 // checkEffectTimes checks that the replicated time of a call is near the true time between request and response: a node with a wrong clock
 // must not lead. A read does not advance the time, so its time may be earlier.

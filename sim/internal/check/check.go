@@ -49,6 +49,8 @@ type Cluster interface {
 	MachineOf(id node.NodeID) node.NodeID
 	// HasLostData reports whether a fault has made a machine forget synced writes, or a recovery has declared it lost.
 	HasLostData(machine node.NodeID) bool
+	// HasForked reports whether a replica has committed entries that the simulator has made its peers forget.
+	HasForked(r event.Replica) bool
 	// IsRecovering reports whether the operator is running sqsd recover.
 	IsRecovering() bool
 	// ClockError bounds how wrong a leader's clock may be now.

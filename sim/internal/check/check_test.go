@@ -29,6 +29,7 @@ var voters = []node.NodeID{1, 2, 3}
 func (r *testRun) Now() time.Duration                 { return r.now }
 func (*testRun) MachineOf(id node.NodeID) node.NodeID { return id }
 func (*testRun) HasLostData(node.NodeID) bool         { return false }
+func (*testRun) HasForked(event.Replica) bool         { return false }
 func (*testRun) IsRecovering() bool                   { return false }
 func (*testRun) ClockError() time.Duration            { return 0 }
 func (*testRun) Probe(node.Probe)                     {}

@@ -43,7 +43,7 @@ func checkMembers(env *env) *Members {
 
 func (m *Members) follow(e event.Progress) {
 	s := e.Status
-	if s.Applied <= m.Applied[e.Shard] || s.Failed != nil || m.env.HasLostData(e.Machine) {
+	if s.Applied <= m.Applied[e.Shard] || s.Failed != nil || m.env.HasLostData(e.Machine) || m.env.HasForked(e.Replica) {
 		return
 	}
 
