@@ -309,3 +309,37 @@ func TestRetryGetsResponseIfDedupRecordExpiresDuringLookup(t *testing.T) {
 		}
 	}
 }
+
+// The same bytes decode differently with another method or protocol, so requests with the same Call can differ.
+func TestRetryWithMoreMessagesIsStored(t *testing.T) {
+	batch := func(ids ...string) wire.Request {
+		req := &wire.SendMessageBatchRequest{QueueRef: refTo("q")}
+		for _, id := range ids {
+			req.Entries = append(req.Entries, wire.SendMessageBatchEntry{ID: id, NewMessage: wire.NewMessage{MessageBody: id}})
+		}
+		return req
+	}
+
+	w := newDedupWorld(t, "q")
+	w.do(w.leader(), attempt(1, batch("a")))
+	w.do(w.leader(), attempt(2, batch("a", "b")))
+	if n := w.stored("q"); n != "3" {
+		t.Errorf("the queue has %s messages, want 3", n)
+	}
+}
+
+func TestRetryOfPublishWithMoreMessagesIsPublished(t *testing.T) {
+	publish := func(messages int) wire.Request {
+		entry := wire.PublishEntry{NewMessage: wire.NewMessage{MessageBody: "a"}}
+		return &wire.PublishRequest{TopicRef: wire.TopicRef{Name: "t"}, Entries: slices.Repeat([]wire.PublishEntry{entry}, messages)}
+	}
+
+	w := newDedupWorld(t, "q")
+	w.do(w.leader(), &wire.CreateTopicRequest{Name: "t"})
+	w.do(w.leader(), attempt(1, publish(1)))
+	second := submit(w.leader(), attempt(2, publish(10)))
+	w.settle()
+	if resp, ok := second.res.Response.(*wire.PublishResponse); !ok || len(resp.Messages) != 10 {
+		t.Errorf("the second request returned %+v, want ten message IDs", second.res)
+	}
+}

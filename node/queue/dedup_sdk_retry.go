@@ -166,11 +166,15 @@ func (m *Machine) AcknowledgeRetry(a wire.Attempt) {
 	}
 }
 
-// response rebuilds the original response. It returns nil if req is a different action with the same body.
+// response rebuilds the original response. It returns nil if req is a different action with the same body, or has more messages than there
+// are IDs: a client can make different requests share a Call.
 func (s *recentSend) response(req wire.Request, ids []messageID) wire.Response {
 	batch, ok := req.(*wire.SendMessageBatchRequest)
 	publish, isPublish := req.(*wire.PublishRequest)
 	if ok != s.isBatch || isPublish != s.isPublish {
+		return nil
+	}
+	if isPublish && len(publish.Entries) > len(ids) {
 		return nil
 	}
 
@@ -196,6 +200,9 @@ func (s *recentSend) response(req wire.Request, ids []messageID) wire.Response {
 		if err != nil {
 			resp.Failed = append(resp.Failed, failed(e.ID, err))
 			continue
+		}
+		if len(ids) == 0 {
+			return nil
 		}
 		resp.Successful = append(resp.Successful, wire.SendMessageBatchResult{
 			ID: e.ID, SendMessageResponse: wire.SendMessageResponse{MessageID: ids[0].String()},
