@@ -27,6 +27,22 @@ func (s *service) authorize(q *request) *wire.Error {
 	return s.cfg.Authorize(q.req, s.machine.Policy(q.req.Resource()))
 }
 
+// authorizedPrefix returns how many leading commands can share an entry. They are authorized by the applied state, so none may follow a
+// command that can change its policy: a caller could otherwise undo its own revocation.
+func authorizedPrefix(commands []pending) int {
+	changed := map[wire.Resource]bool{}
+	for i, c := range commands {
+		req := c.q.base().req
+		if req.By().Access != nil && changed[req.Resource()] {
+			return i
+		}
+		if c.stallsPipeline() {
+			changed[req.Resource()] = true
+		}
+	}
+	return len(commands)
+}
+
 // authorizeDelivery reports whether the applied state lets a queue accept a topic's copy.
 func (s *service) authorizeDelivery(topic, queueName string) bool {
 	if s.cfg.AuthorizeDelivery == nil {

@@ -145,3 +145,19 @@ func TestPolicyOfDeposedLeaderIsIgnored(t *testing.T) {
 		t.Errorf("send: ended %t with %v, want success", call.ended, call.res.Err)
 	}
 }
+
+func TestPolicyAppliesToCallsThatArriveWithIt(t *testing.T) {
+	w := newWorld(t, 3)
+	w.setAuthorizer(denyIfPolicySet)
+	w.do(w.replicas[0], &wire.CreateQueueRequest{QueueName: "q"})
+
+	revocation := submit(w.replicas[0], setPolicy("q", "no"))
+	undo := submit(w.replicas[0], asGuest(setPolicy("q", "")))
+	w.settle()
+	if !revocation.ended || revocation.res.Err != nil {
+		t.Fatalf("the revocation returned %+v", revocation.res)
+	}
+	if policy := w.leader().machine.Policy(wire.Queue("q")); policy != "no" {
+		t.Errorf("the guest has undone its revocation: the policy is %q, and its call returned %v", policy, undo.res.Err)
+	}
+}
