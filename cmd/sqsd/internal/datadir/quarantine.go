@@ -21,7 +21,15 @@ const (
 	nextName = "next.json"
 	// QuarantineDir is the subdirectory that holds quarantined data.
 	QuarantineDir = "set-aside"
+	// NewStateDir is the subdirectory in which a repair builds the next state store.
+	NewStateDir = "state.new"
+	// KeyUsesName is the file that records when access keys were last used.
+	KeyUsesName = "key-uses.json"
 )
+
+// quarantinedNames are the entries that belong to one node ID. All others stay where they are, because the quarantine is deleted once the
+// cluster has its messages, and an operator may keep backups or keys in the directory.
+var quarantinedNames = []string{markerName, logDir, stateDir, NewStateDir, KeyUsesName, lastBackupName, lastRepairName}
 
 // StageMarker stages a new marker, which takes effect at [Dir.CommitMarker] or the next [Open].
 func (d *Dir) StageMarker(m Marker) error {
@@ -83,7 +91,7 @@ func (d *Dir) checkStaged(e daemon.MarkerEvidence) bool {
 	return err == nil
 }
 
-// CommitMarker quarantines the directory's content and installs the staged marker, if there is one. The stores must be closed. It is
+// CommitMarker quarantines the node's data and installs the staged marker, if there is one. The stores must be closed. It is
 // idempotent, so it can be retried after a crash.
 func (d *Dir) CommitMarker() error {
 	next := filepath.Join(d.path, nextName)
@@ -96,9 +104,8 @@ func (d *Dir) CommitMarker() error {
 		err = pebbledisk.MakeDir(vfs.Default, d.quarantineDir())
 	}
 
-	stay := []string{nextName, QuarantineDir, lockName, SocketName, ballastName}
 	for _, e := range entries {
-		if err == nil && !slices.Contains(stay, e.Name()) && !isKept(e.Name()) && !isSystemFile(e.Name()) {
+		if err == nil && slices.Contains(quarantinedNames, e.Name()) {
 			err = os.Rename(filepath.Join(d.path, e.Name()), filepath.Join(d.quarantineDir(), e.Name()))
 		}
 	}

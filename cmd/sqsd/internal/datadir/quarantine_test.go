@@ -3,6 +3,7 @@ package datadir
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"sqsd/node"
@@ -57,6 +58,27 @@ func TestQuarantineIsReadableWithAnyFileDamaged(t *testing.T) {
 				}
 				must(t, d.DropQuarantine())
 			}
+		}
+	}
+}
+
+// The quarantine is deleted as soon as the cluster has its messages, which says nothing about an operator's files.
+func TestRejoinQuarantinesOnlyTheFilesOfTheNode(t *testing.T) {
+	d := openDir(t)
+	must(t, d.Claim(Claim{Shards: 1}))
+	own := []string{"log", "state", "state.new", "key-uses.json", "last-backup", "last-repair"}
+	foreign := []string{"backups", "encryption.keys", "saved-1.jsonl"}
+	for _, name := range slices.Concat(own, foreign) {
+		must(t, os.WriteFile(filepath.Join(d.path, name), nil, 0o600))
+	}
+
+	must(t, d.StageMarker(d.Marker))
+	must(t, d.CommitMarker())
+	must(t, d.DropQuarantine())
+
+	for _, name := range slices.Concat(own, foreign) {
+		if _, err := os.Stat(filepath.Join(d.path, name)); (err == nil) != slices.Contains(foreign, name) {
+			t.Errorf("%s exists after a rejoin: %t", name, err == nil)
 		}
 	}
 }

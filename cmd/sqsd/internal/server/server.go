@@ -233,7 +233,7 @@ func (v *Server) openReplicas(ctx context.Context) error {
 
 	v.peers = v.newTransport()
 	v.users.OpenUsage(users.UsageConfig{
-		File: filepath.Join(v.cfg.DataDir, "key-uses.json"), New: d.Peers.Incarnation().Number == 1, Unsigned: !v.cfg.Signed(),
+		File: filepath.Join(v.cfg.DataDir, datadir.KeyUsesName), New: d.Peers.Incarnation().Number == 1, Unsigned: !v.cfg.Signed(),
 		Others: v.askForUses,
 	})
 

@@ -21,7 +21,7 @@ import (
 const (
 	logDir     = "log"
 	stateDir   = "state"
-	newDir     = "state.new"
+	newDir     = datadir.NewStateDir
 	damagedDir = datadir.DamagedPrefix
 )
 
