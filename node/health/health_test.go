@@ -100,6 +100,21 @@ func TestVerdictReportsEachProblemKind(t *testing.T) {
 	}
 }
 
+// Doctor advises stopping a node that is reported as removed, which would cost a shard its quorum here.
+func TestRemovedNodeWithAReplicaCountsAsRebalancing(t *testing.T) {
+	c := newCluster()
+	c.Node(2).State = controller.Removed
+	c.Node(3).State = controller.Removed
+
+	v := c.survey().Verdict()
+	if got := v.Of(Removed); len(got) > 0 {
+		t.Errorf("voters are reported as removed: %+v", got)
+	}
+	if !slices.ContainsFunc(v.Of(Rebalancing), func(p Problem) bool { return slices.Equal(p.Nodes, ids{3}) }) {
+		t.Errorf("no problem names node 3: %+v", v)
+	}
+}
+
 func TestRepairReportsWhatItWaitsFor(t *testing.T) {
 	for want, change := range map[string]func(*cluster){
 		"grace-period: node 3 is replaced in 9m0s": func(*cluster) {},

@@ -56,7 +56,7 @@ const (
 	Joining      Kind = "joining"
 	Rejoining    Kind = "rejoining"
 	Leaving      Kind = "leaving"
-	Removed      Kind = "removed" // a removed node still runs
+	Removed      Kind = "removed" // a removed node still runs, and no group has it
 	Drained      Kind = "drained"
 	Stopping     Kind = "stopping"
 	KeepsData    Kind = "keeps-data" // see Report.Kept
@@ -156,11 +156,14 @@ func (s *Survey) checkReports(v *Verdict) {
 func (s *Survey) checkRegistry(v *Verdict) {
 	r := s.view.Registry
 	for _, n := range r.Nodes {
+		left := s.placement.ReplicaCount(n.ID)
 		switch {
+		case n.State == controller.Removed && left > 0: // a group may need its vote in order to leave it
+			v.addIf(s.view.Responds(n.ID), Rebalancing, fmt.Sprintf("it was removed, but keep it running; replicas left: %d", left), n.ID)
 		case n.State == controller.Removed:
 			v.addIf(s.view.Responds(n.ID), Removed, "", n.ID)
 		case n.State == controller.Leaving:
-			v.addIf(true, Leaving, fmt.Sprintf("replicas left: %d", s.placement.ReplicaCount(n.ID)), n.ID)
+			v.addIf(true, Leaving, fmt.Sprintf("replicas left: %d", left), n.ID)
 		case !n.Started && !s.view.Responds(n.ID):
 			v.addIf(true, Joining, "it has an ID, but has not started at "+n.Address, n.ID)
 		case s.view.Responds(n.ID): // else it is unreachable, and waiting would not help

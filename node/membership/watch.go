@@ -70,7 +70,7 @@ func (r *Reconciler) logChanges(before, now ClusterStatus) {
 	switch {
 	case now.Removed == now.Shards && before.Removed < now.Shards:
 		r.cfg.Logger.Warn("this node has been removed from the cluster: stop it; its data directory is no longer needed, " +
-			"except for any set-aside directory in it")
+			"except for anything in it named set-aside*, diverged-* or state.damaged*")
 	case !now.joins && before.joins && now.Removed == 0:
 		r.cfg.Logger.Info("joined the cluster", "node", now.Node)
 	case now.Waiting > 0 && before.Shards == 0:

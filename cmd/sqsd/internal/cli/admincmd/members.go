@@ -210,14 +210,15 @@ func printMembers(w io.Writer, now *membership.ClusterStatus) {
 	}
 
 	for _, n := range now.Nodes {
+		left := n.Voter + n.Learner
+		if now.ControlGroup.Has(n.ID) {
+			left++
+		}
+
 		if n.Problem != "" {
 			fmt.Fprintf(w, "\nnode %d is unreachable: %s\n", n.ID, n.Problem)
 		}
 		if n.Leaves {
-			left := n.Voter + n.Learner
-			if now.ControlGroup.Has(n.ID) {
-				left++
-			}
 			fmt.Fprintf(w, "\nnode %d is moving its replicas to other nodes; %d left\n", n.ID, left)
 		}
 		if n.FormerID {
@@ -225,7 +226,9 @@ func printMembers(w io.Writer, now *membership.ClusterStatus) {
 		} else if n.Replaced {
 			fmt.Fprintf(w, "\nnode %d was replaced: other nodes have its replicas; restart it, or run sqsd members remove %[1]d\n", n.ID)
 		}
-		if n.Gone {
+		if n.Gone && left > 0 { // a shard may need its vote in order to leave it
+			fmt.Fprintf(w, "\nnode %d was removed but still has %s: keep it running for now\n", n.ID, plural.Count(left, "replica"))
+		} else if n.Gone {
 			fmt.Fprintf(w, "\nnode %d was removed but is still running: stop it\n", n.ID)
 		}
 	}

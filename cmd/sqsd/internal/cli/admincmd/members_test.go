@@ -82,3 +82,25 @@ func TestMembersSaysWhyANodeNoLongerCounts(t *testing.T) {
 		}
 	}
 }
+
+func TestMembersAdvisesStoppingARemovedNodeOnlyWithoutReplicas(t *testing.T) {
+	for _, c := range []struct {
+		voter, learner int
+		control        []node.NodeID
+		want           string
+	}{
+		{want: "stop it"},
+		{voter: 1, want: "keep it running"},
+		{learner: 1, want: "keep it running"},
+		{control: []node.NodeID{4}, want: "keep it running"},
+	} {
+		var out strings.Builder
+		printMembers(&out, &membership.ClusterStatus{
+			Cluster: cluster.ID{1}, ControlGroup: &membership.ControlGroup{Voters: c.control},
+			Nodes: []membership.MemberStatus{{ID: 4, Gone: true, Voter: c.voter, Learner: c.learner}},
+		})
+		if !strings.Contains(out.String(), c.want) {
+			t.Errorf("want %q in:\n%s", c.want, &out)
+		}
+	}
+}
