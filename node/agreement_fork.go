@@ -16,10 +16,10 @@ import (
 // the returning peer holds the only copy of the forgotten entries. It must not count toward the leader's quorums, and must not be
 // overwritten or deleted before package daemon has saved it.
 
-// isReplaying reports whether committed entries from before the start wait for the disk or for the next Advance. The checks below cover
-// only applied entries, so they cannot rule out a fork yet.
+// isReplaying reports whether committed entries from before the start have yet to be applied. The checks below rely on applied entries,
+// so they cannot rule out a fork yet.
 func (r *Replica) isReplaying() bool {
-	return (r.committed.next != nil || r.yielded) && r.applied.Index < r.lastAtOpen
+	return r.applied.Index < r.lastAtOpen && r.applied.Index < r.raft.BasicStatus().GetCommit()
 }
 
 // rejectsFork reports whether a message must be dropped because the logs of its sender and this replica have forked, or may have.
@@ -28,7 +28,7 @@ func (r *Replica) rejectsFork(from NodeID, m *raftpb.Message) bool {
 	case m.GetType() == raftpb.MsgApp && r.isReplaying() && m.GetIndex() < r.raft.BasicStatus().GetCommit():
 		return true
 	case m.GetType() == raftpb.MsgApp:
-		if r.contradictsApplied(m) {
+		if r.contradictsApplied(m) || r.continuesOtherLeader(m) {
 			r.markForked(m)
 		}
 		return r.checksums.forked
@@ -39,17 +39,19 @@ func (r *Replica) rejectsFork(from NodeID, m *raftpb.Message) bool {
 	return false
 }
 
-// isOutdatedProbe reports whether m is an empty append from before the last applied entry, as repeatsLargeProbe sends them. Raft would
-// acknowledge the commit index, although m has nothing to compare with the entries in between.
-func (r *Replica) isOutdatedProbe(m *raftpb.Message) bool {
-	return m.GetType() == raftpb.MsgApp && len(m.Entries) == 0 && m.GetTerm() == r.lead.term && m.GetIndex() < r.applied.Index
+// isOutdatedAppend reports whether m is an append that ends before the last applied entry. Raft would acknowledge the commit index,
+// although m has nothing to compare with the entries in between.
+func (r *Replica) isOutdatedAppend(m *raftpb.Message) bool {
+	return m.GetType() == raftpb.MsgApp && m.GetTerm() == r.lead.term && endOfAppend(m) < r.applied.Index
 }
 
-// acknowledgeProbe acknowledges only the entry that an empty append names, once the term is durable. The leader then sends the next ones.
-func (r *Replica) acknowledgeProbe(m *raftpb.Message) {
-	ack := &raftpb.Message{Type: raftpb.MsgAppResp.Enum(), From: m.To, To: m.From, Term: m.Term, Index: m.Index}
+// acknowledgeCompared acknowledges an outdated append only up to its end, once the term is durable. The leader then sends the next entries.
+func (r *Replica) acknowledgeCompared(m *raftpb.Message) {
+	ack := &raftpb.Message{Type: raftpb.MsgAppResp.Enum(), From: m.To, To: m.From, Term: m.Term, Index: new(endOfAppend(m))}
 	r.persist(&raftpb.Message{Responses: []*raftpb.Message{ack}})
 }
+
+func endOfAppend(m *raftpb.Message) uint64 { return m.GetIndex() + uint64(len(m.Entries)) }
 
 // rejectsForkedSnapshot reports whether a received snapshot must not be installed, because it lacks this replica's last applied entry.
 func (r *Replica) rejectsForkedSnapshot(in *incomingSnapshot, m *raftpb.Message) bool {
@@ -156,4 +158,33 @@ func (r *Replica) contradictsApplied(m *raftpb.Message) bool {
 	// A forgotten vote can elect a second leader in one term, so equal terms prove nothing.
 	own, err := r.log.Entries(index, index+1, 0)
 	return err == nil && (own[0].GetTerm() != term || !bytes.Equal(own[0].GetData(), m.Entries[overlap-1].GetData()))
+}
+
+// continuesOtherLeader reports whether an append continues an earlier term of this log with an entry of another leader. Raft matches logs
+// by their terms, so it sends no entry that both have. It sends those of its own term from the first, and contradictsApplied compares them.
+func (r *Replica) continuesOtherLeader(m *raftpb.Message) bool {
+	if len(m.Entries) == 0 || m.Entries[0].GetTerm() == m.GetTerm() {
+		return false
+	}
+	if len(r.unsynced.writes) > 0 { // a write may be replacing the end of the log
+		return false
+	}
+
+	own, err := r.log.Entries(m.GetIndex(), m.GetIndex()+1, 0)
+	if err != nil || own[0].GetTerm() != m.Entries[0].GetTerm() {
+		return false
+	}
+
+	ours, hasOurs := r.proposerBoot(own[0])
+	theirs, hasTheirs := r.proposerBoot(m.Entries[0])
+	return hasOurs && hasTheirs && ours != theirs
+}
+
+// proposerBoot returns the boot nonce of the leader that has proposed an entry. Raft's own entries have none.
+func (r *Replica) proposerBoot(e *raftpb.Entry) (boot uint64, ok bool) {
+	if store.EntryFormat(e) == 0 {
+		return 0, false
+	}
+	header, _, err := store.ReadEntry(e.GetData(), r.cfg.Format)
+	return header.Boot, err == nil
 }

@@ -175,6 +175,59 @@ func TestForkIsNoticedAfterAnEmptyProbe(t *testing.T) {
 	}
 }
 
+// The frame is meant for node 1's previous process, and reaches the next one before its first Advance.
+func TestForkIsNoticedBeforeTheReplayBegins(t *testing.T) {
+	for _, removed := range []bool{false, true} {
+		t.Run(fmt.Sprintf("removed=%t", removed), func(t *testing.T) {
+			w := forkedWorld(t, 2*forgottenSends, true, false)
+			if removed {
+				w.changeMembers(RemoveMember, 1)
+			}
+			deliver := w.hold(func(p packet) bool { return p.to == 1 && (removed || p.kind() == frameChunk) })
+			w.leader().service.announceLeader(1)
+			w.run(time.Second)
+			deliver()
+
+			w.replicas[0].env.Disk.State = openTestStore(t, pebbledisk.State)
+			r := w.reconfigure(1, func(*Config) {})
+			reads := &heldReads{}
+			r.background.disk = reads
+			for _, p := range w.inFlight {
+				r.Deliver(p.from, p.frame)
+			}
+			w.settle()
+
+			r.background.disk = nil
+			reads.release()
+			w.run(5 * time.Second)
+			wantForgottenSends(t, r)
+		})
+	}
+}
+
+// Both logs begin the term with raft's empty entry, and the leader's next one is too large for the same append.
+func TestForkIsNoticedAfterAnAppendOfIdenticalEntries(t *testing.T) {
+	w := forkedWorld(t, 0, false, true)
+	w.do(w.leader(), sendTo("q", strings.Repeat("x", wire.MaxMessageBytes)))
+	for range 2 * forgottenSends {
+		w.do(w.leader(), sendTo("q", "other"))
+	}
+	w.do(w.leader(), &wire.DeleteQueueRequest{QueueRef: refTo("q")})
+
+	w.reconnect()
+	wantForgottenSends(t, w.replicas[0])
+}
+
+// The leader of a later term finds that node 1's last entry has the same term as its own, and sends only the entries after it.
+func TestForkIsNoticedInAnEarlierTermWithTwoLeaders(t *testing.T) {
+	w := forkedWorld(t, 2*forgottenSends, false, true)
+	w.elect(w.restartOn(2, w.replicas[1].env.Disk))
+	w.do(w.leader(), &wire.DeleteQueueRequest{QueueRef: refTo("q")})
+
+	w.reconnect()
+	wantForgottenSends(t, w.replicas[0])
+}
+
 func wantForgottenSends(t *testing.T, r *Replica) {
 	t.Helper()
 	if total, _ := r.Total(); !r.Status().Forked || total.Visible != forgottenSends {

@@ -186,8 +186,8 @@ func (r *Replica) dispatchRaft(from NodeID, m *raftpb.Message) {
 		r.receiveTimeoutNow(m)
 	case m.GetType() == raftpb.MsgHeartbeatResp && m.GetReject():
 		r.receiveDecline(m)
-	case r.isOutdatedProbe(m):
-		r.acknowledgeProbe(m)
+	case r.isOutdatedAppend(m):
+		r.acknowledgeCompared(m)
 	case r.isStaleAck(from, m): // dropped
 	case r.holdsAck(from, m): // stepped later, by continueReplays
 	default:
