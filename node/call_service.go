@@ -51,6 +51,8 @@ type service struct {
 	stalledLines map[line]bool
 	// unread has the receives of the current entry whose messages must still be read from the disk. It is empty between entries.
 	unread unreadBatch
+	// reading counts the batches of earlier entries that have yet to respond.
+	reading int
 	// held has the responses to receives whose dead letters have yet to arrive in another shard.
 	held []heldResponse
 	// publishes has the responses to Publish calls whose copies have yet to arrive.
@@ -110,7 +112,7 @@ func (s *service) endLeadership() {
 	s.dropTransfers()
 	s.sendHeldResponses()
 	s.endRoomWaits()
-	s.leaveReadWindow()
+	s.leaveWindows()
 
 	all := append(s.takeWaiting(), s.dropSplit()...)
 	all = append(all, s.confirmations.takeAll()...)

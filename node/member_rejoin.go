@@ -37,7 +37,7 @@ func (r *Replica) rejoin(id MemberID, m *raftpb.Message) {
 
 	r.probe(ProbeRejoined)
 	r.env.Host.Logf(r.cfg.Shard, "this node was removed from the shard; deleting its replica")
-	// A former leader may never apply another entry, so its proposals would hold their share of the node's windows forever.
+	// A former leader may never apply another entry, so its proposals would hold their share of the node's budget forever.
 	r.service.abandonInFlight(func(q operation) {
 		r.service.finish(q.base(), Result{Err: wire.ReasonReplicaRemoved.Err()})
 	})

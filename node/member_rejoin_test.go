@@ -136,12 +136,12 @@ func TestRemovedLeaderReleasesItsProposals(t *testing.T) {
 	w.elect(next)
 	w.run(3 * old.electionTimeout())
 	w.changeMembers(RemoveMember, old.member)
-	if old.cfg.Flow.Stats().WindowBytes == 0 {
-		t.Fatal("the proposed receive holds no room")
+	if old.service.proposer.bytes == 0 {
+		t.Fatal("the proposed receive is not pending")
 	}
 	w.lose = func(packet) bool { return false }
 	w.run(2 * old.cfg.CallTimeout)
-	if held := old.cfg.Flow.Stats().WindowBytes; held != 0 {
-		t.Errorf("the removed node still holds %d bytes of its windows", held)
+	if held := old.service.proposer.bytes + old.cfg.Flow.Stats().WindowBytes; held != 0 {
+		t.Errorf("the removed node still holds %d bytes of its budget and windows", held)
 	}
 }

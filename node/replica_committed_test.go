@@ -1,6 +1,7 @@
 package node
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -64,5 +65,45 @@ func TestSnapshotReplacesEntriesThatWaitForAPrefetch(t *testing.T) {
 			t.Errorf("%s the prefetch ends, the follower has applied entry %d, want %d", when, got, want)
 		}
 		reads.release()
+	}
+}
+
+// fallBehindPrefetch commits an entry that needs a prefetch, and so many others that a follower whose reads are held lags behind its disk.
+func (w *world) fallBehindPrefetch(leader *Replica) {
+	w.do(leader, &wire.DiscardRequest{QueueRef: refTo("q"), Messages: []wire.MessageRef{{Position: 1000}}})
+	for range 4 * minPipelineDepth {
+		w.do(leader, sendTo("q", strings.Repeat("x", 3<<10)))
+	}
+}
+
+func TestShutdownWaitsForADeferredResponse(t *testing.T) {
+	w, r := newQueueWorld(t, func(*Config) {})
+	w.do(r, sendTo("q", "cold"))
+	w.run(3 * time.Second)
+	bodies := &heldReads{}
+	r.background.disk = bodies
+	if err := r.openMachine(); err != nil {
+		t.Fatal(err)
+	}
+	c := submit(r, receiveAll("q"))
+	for w.settle(); len(r.service.proposer.inFlight) > 0; w.settle() {
+		bodies.release() // the prefetch
+	}
+
+	stopped := false
+	r.PrepareStop(func() { stopped = true })
+	w.run(3 * r.cfg.Tick)
+	prefetches := &heldReads{}
+	r.background.disk = prefetches
+	w.fallBehindPrefetch(w.leader())
+	bodies.release()
+	if w.run(2 * r.cfg.Tick); stopped && !c.ended {
+		t.Fatal("the replica has stopped before its response")
+	}
+
+	r.background.disk = nil
+	prefetches.release()
+	if w.run(3 * time.Second); !stopped || len(c.bodies(t)) != 1 {
+		t.Errorf("stopped: %t, received %q", stopped, c.bodies(t))
 	}
 }

@@ -29,15 +29,6 @@ func (s *service) readWindow(id queue.ID) (window *flow.Pool, cost int) {
 	return s.cfg.Flow.ReadWindow(), cost
 }
 
-// leaveReadWindow returns the room of the receives in flight. A shard without a quorum would otherwise keep it from the other shards.
-func (s *service) leaveReadWindow() {
-	for _, e := range s.proposer.inFlight {
-		for _, c := range e.commands {
-			c.tickets.reads.Release()
-		}
-	}
-}
-
 // complete passes the result of a command to its operation, as soon as it has all its messages.
 func (s *service) complete(c pending, res queue.Result, at Position) {
 	tickets := c.tickets // others get the room only after the result has been charged in its place
@@ -72,13 +63,15 @@ func (s *service) readUnread() {
 		return
 	}
 	s.unread = unreadBatch{}
-	s.awaitReads(b.snapshot, disk.Ordinary, queue.ReadMessages(b.messages), func(bool) { s.completions = append(s.completions, b.respond...) })
+	s.reading++
+	s.awaitReads(b.snapshot, disk.Ordinary, queue.ReadMessages(b.messages), func(bool) {
+		s.completions = append(s.completions, b.respond...)
+		s.completions = append(s.completions, func() { s.reading-- })
+	})
 }
 
-// owesResponses reports whether committed commands of this replica still wait for its disk.
+// owesResponses reports whether commands of this replica that may be committed still wait to be applied, or for their messages.
 func (s *service) owesResponses() bool {
-	if s.committed.next == nil || !s.committed.next.reading {
-		return len(s.background.awaited) > 0
-	}
-	return len(s.background.awaited) > 1 || len(s.proposer.inFlight) > 0
+	mayBeCommitted := len(s.proposer.inFlight) > 0 && s.applied.Index < s.raft.BasicStatus().GetCommit()
+	return mayBeCommitted || s.reading > 0
 }

@@ -143,6 +143,16 @@ func (s *service) endRoomWaits() {
 	}
 }
 
+// leaveWindows returns the room of the commands in flight. A shard without a quorum would otherwise keep it from the node's other shards.
+// If such a command commits after all, its result is charged without a reservation.
+func (s *service) leaveWindows() {
+	for _, e := range s.proposer.inFlight {
+		for _, c := range e.commands {
+			c.tickets.release()
+		}
+	}
+}
+
 func (s *service) endRoomWait(w *roomWait) (q operation) {
 	q = w.q
 	w.q = nil

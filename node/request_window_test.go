@@ -209,3 +209,20 @@ func TestShardWithoutQuorumLeavesTheReadWindowToOthers(t *testing.T) {
 		t.Error("the former leader still holds its room")
 	}
 }
+
+func TestShardWithoutQuorumLeavesTheResponseWindowToOthers(t *testing.T) {
+	w, leader, _ := newBacklogWorld(t)
+	w.do(leader, &wire.CreateQueueRequest{QueueName: "second"})
+	w.do(leader, sendTo("second", strings.Repeat("x", 48<<10)))
+	window := leader.cfg.Flow.ResponseWindow(leader.cfg.Node)
+	w.isolate(leader.cfg.Node)
+	submit(leader, receiveAll("q"))
+	submit(leader, receiveAll("second"))
+	if w.settle(); window.Try("in another shard", 12<<10) != nil {
+		t.Fatal("the receives do not fill the window")
+	}
+
+	if w.run(time.Minute); window.Try("in another shard", 12<<10) == nil {
+		t.Error("the former leader still holds its room")
+	}
+}
