@@ -45,3 +45,23 @@ func TestDiskStallBlocksIncomingLeadership(t *testing.T) {
 		}
 	}
 }
+
+// The follower defers the completions of its log writes, first during a prefetch, and then between the batches of its backlog.
+func TestBacklogIsNoDiskStall(t *testing.T) {
+	w, leader := newQueueWorld(t, func(c *Config) { c.MaxEntryBytes = 16 << 10 })
+	follower := w.replicas[2]
+	reads := &heldReads{}
+	follower.background.disk = reads
+	w.fallBehindPrefetch(leader)
+	w.run(3 * leader.electionTimeout())
+
+	follower.background.disk = nil
+	reads.release()
+	for follower.applied.Index < leader.applied.Index {
+		w.now += leader.cfg.Tick
+		w.round()
+		if follower.nodeStalled() {
+			t.Fatalf("the follower reports a stall at entry %d", follower.applied.Index)
+		}
+	}
+}

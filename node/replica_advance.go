@@ -242,9 +242,10 @@ func (r *Replica) hasUnsavedVote() bool {
 func (r *Replica) writeLog(b *disk.Batch, then func()) {
 	w := &r.unsynced
 	began := r.elapsed()
-	if len(w.writes) == 0 {
+	if w.onDisk == 0 {
 		w.since = began
 	}
+	w.onDisk++
 	w.writes = append(w.writes, []func(){then})
 
 	r.cfg.Fitness.NoteLoad(fitness.Disk, b.Size())
@@ -254,10 +255,12 @@ func (r *Replica) writeLog(b *disk.Batch, then func()) {
 			return
 		}
 		r.cfg.Fitness.NoteDelay(fitness.Disk, r.elapsed()-began)
+		w.onDisk--
+		w.since = r.elapsed()
+
 		r.completions = append(r.completions, func() {
 			waited := w.writes[0]
 			w.writes = slices.Delete(w.writes, 0, 1)
-			w.since = r.elapsed()
 			r.runAll(waited)
 		})
 	})
@@ -275,13 +278,14 @@ func (r *Replica) afterWrites(then func()) {
 // logWrites tracks the log writes in flight. The disk completes them in order.
 type logWrites struct {
 	writes [][]func()    // the callbacks of each unsynced write, oldest write first
-	since  time.Duration // when the oldest write was issued or its predecessor completed, whichever is later
+	onDisk int           // how many of them the disk has yet to complete; the others wait in Replica.completions
+	since  time.Duration // when the oldest of those was issued or its predecessor completed, whichever is later
 }
 
 // diskStalled reports whether the disk has not responded for so long that another node should lead. Heartbeats do not touch the disk, so
 // followers would otherwise keep a leader that cannot complete any call.
 func (r *Replica) diskStalled() bool {
-	writeStalled := len(r.unsynced.writes) > 0 && r.elapsed()-r.unsynced.since > 2*r.electionTimeout() && !r.lagsBehindDisk()
+	writeStalled := r.unsynced.onDisk > 0 && r.elapsed()-r.unsynced.since > 2*r.electionTimeout()
 	return writeStalled || r.readsAwaitedFor() > r.cfg.CallTimeout
 }
 
