@@ -18,7 +18,7 @@ import (
 // The trial of access sets queue policies, and sends the requests of various callers through every node. Its oracle parses nothing: each
 // element of a policy is listed with its meaning according to docs/policies.md.
 //
-// Blind spots: topics have no policies, no policy changes during a request, and a user's own policies are only their verdict.
+// Blind spots: topics have no policies, only sends race with a change of the policy, and a user's own policies are only their verdict.
 
 // The coverage probes of the trial of access.
 const (
@@ -39,6 +39,8 @@ type clause struct {
 	text   string
 	covers func(wire.Request) bool
 }
+
+type policy struct{ allow, deny clause }
 
 var (
 	principalClauses = []clause{
@@ -92,15 +94,20 @@ func (t Trial) CheckAccess(policies int) {
 	c.awaitLeaders()
 	c.create()
 
+	none := clause{"no statement", sentBy()}
+	after := policy{none, none}
 	for range policies {
-		allow := c.statement("Allow")
-		deny := c.statement("Deny")
-		c.set(wire.AttrPolicy, `{"Version":"2012-10-17","Statement":[`+allow.text+","+deny.text+`]}`)
+		before := after
+		after = policy{c.statement("Allow"), c.statement("Deny")}
+		text := `{"Version":"2012-10-17","Statement":[` + after.allow.text + "," + after.deny.text + `]}`
+		set := &wire.SetQueueAttributesRequest{QueueRef: c.ref(), Attributes: wire.Pairs{}.With(wire.AttrPolicy, text)}
+		mustValidate(set)
+		change := c.begin(set, nil)
 		if r.Chance(restartPercent) {
 			c.restart()
 		}
 		for range requestsPerPolicy {
-			c.checkDecision(c.requestOfAnyCaller(), allow, deny)
+			c.checkDecision(c.requestOfAnyCaller(), change, before, after)
 		}
 	}
 }
@@ -130,20 +137,32 @@ func (c *client) requestOfAnyCaller() wire.Request {
 	return req
 }
 
-// checkDecision checks that a request is served if it has an Allow and no Deny, and that it otherwise stays out of the log.
-func (c *client) checkDecision(req wire.Request, allow, deny clause) {
+// checkDecision checks that a request is served if it has an Allow and no Deny, and that it otherwise stays out of the log. A send does
+// not wait for the change of the policy, so their order in the log decides which policy applies.
+func (c *client) checkDecision(req wire.Request, change *call, before, after policy) {
+	if !wire.IsSend(req) { // a read may be authorized before the position that it reports
+		c.awaitPolls()
+	}
+
 	caller := *req.By().Access
 	logged := len(c.history.Commits)
-	hasAllow := caller.Allowed || allow.covers(req)
-	mustServe := hasAllow && !deny.covers(req)
-
+	isRacing := change.Unknown
 	o := c.do(req)
+	c.awaitPolls()
+
+	p := after
+	if isRacing && inspect.ComparePositions(*o.At, *change.At) < 0 {
+		p = before
+	}
+	hasAllow := caller.Allowed || p.allow.covers(req)
+	mustServe := hasAllow && !p.deny.covers(req)
+
 	isDenied := o.Err != nil && o.Err.Code == wire.AccessDenied
 	isLogged := slices.ContainsFunc(c.history.Commits[logged:], func(e model.Commit) bool { return e.Request.Action() == req.Action() })
 
 	fail := func(what string) {
 		engine.Violate(model.Linearizable, c.queue, "%s "+what+" (request %d of the trial of access): the caller is %s, under %s and %s",
-			req.Action(), o.ID, inspect.JSON(caller), allow.text, deny.text)
+			req.Action(), o.ID, inspect.JSON(caller), p.allow.text, p.deny.text)
 	}
 	switch {
 	case isDenied && mustServe:

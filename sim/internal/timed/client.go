@@ -79,11 +79,15 @@ func (o *call) wait() wire.Time {
 // isStored reports whether the call has succeeded through a command in the log.
 func (o *call) isStored() bool { return o.Succeeded() && o.At != nil && !o.At.Read }
 
-// do sends a new request.
-func (c *client) do(req wire.Request) *call {
+func mustValidate(req wire.Request) {
 	if err := wire.Validate(req); err != nil {
 		panic(fmt.Sprintf("invalid request %s: %v", inspect.Request(req), err))
 	}
+}
+
+// do sends a new request.
+func (c *client) do(req wire.Request) *call {
+	mustValidate(req)
 	if wire.IsSend(req) { // with number 2, the first attempt was lost on its way
 		id := len(c.calls) + 1
 		req.By().Attempt = wire.Attempt{Call: uint64(id), Number: engine.OneOf[uint8](c.random, 1, 1, 2), Via: uint32(id)}
@@ -91,8 +95,15 @@ func (c *client) do(req wire.Request) *call {
 	return c.submit(req, nil)
 }
 
-// submit hands a request to any node, and waits for the response unless it is a long poll.
+// submit begins a call, and waits for the response unless it is a long poll.
 func (c *client) submit(req wire.Request, first *call) *call {
+	o := c.begin(req, first)
+	c.await("a request has no response", func() bool { return o.wait() > 0 || !o.Unknown })
+	return o
+}
+
+// begin hands a request to any node.
+func (c *client) begin(req wire.Request, first *call) *call {
 	o := &call{sentAt: c.now, first: first}
 	o.Operation = model.Operation{ID: len(c.calls), Call: int64(elapsed(c.now)), Return: model.Never, Request: req, Unknown: true}
 	c.calls = append(c.calls, o)
@@ -103,7 +114,6 @@ func (c *client) submit(req wire.Request, first *call) *call {
 		c.printf("request %d to node %d: %s", o.ID, n.config.Node, inspect.Request(req))
 	}
 	n.post(func() { n.Submit(&node.Call{Request: req, Done: func(r node.Result) { c.finish(o, r) }}) })
-	c.await("a request has no response", func() bool { return o.wait() > 0 || !o.Unknown })
 	return o
 }
 
