@@ -93,7 +93,7 @@ func (s *service) enqueueReceive(q *receive, n, incoming int) int {
 	before := s.polls.reservedOf(q.queueID)
 	reserve := func() reservation { return s.polls.reserve(q.queueID, n) }
 	since := s.elapsed()
-	reached := min(stored, max(n, s.machine.ExpectedMoves(q.queueID)))
+	reached := min(stored, max(n, s.machine.ExpectedMoves(q.queueID, s.now())))
 	s.withRoom(window, q, max(s.expectedBytes(q.queueID, n), n*incoming), reserve, func(room *flow.Ticket) {
 		w := s.withRoom(readWindow, q, reached*readCost, reserve, func(reads *flow.Ticket) {
 			s.enqueue(pending{q: q, raw: raw, reserved: reserve(), tickets: ticketPair{room, reads}})

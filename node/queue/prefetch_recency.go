@@ -77,10 +77,18 @@ func (m *Machine) ReadCost(id ID, now wire.Time) int {
 	return max(mean, scatteredReadCost)
 }
 
-// ExpectedMoves estimates how many dead letters a receive from a queue will read, however few messages it asks for.
-func (m *Machine) ExpectedMoves(id ID) int {
-	if q := m.queues[id]; q != nil {
-		return q.latestMoves
+// movesPredictFor is how long the dead letters of one receive predict those of the next.
+const movesPredictFor = second
+
+// ExpectedMoves estimates how many dead letters a receive from a queue will read at some time, however few messages it asks for. After a
+// pause it assumes the worst, because all returning consumers are charged before the first of them has moved anything.
+func (m *Machine) ExpectedMoves(id ID, now wire.Time) int {
+	q := m.queues[id]
+	switch {
+	case q == nil || q.redrive.target == "":
+		return 0
+	case now > q.latestMovesAt+movesPredictFor:
+		return maxMovesPerReceive
 	}
-	return 0
+	return q.latestMoves
 }

@@ -67,6 +67,8 @@ type queue struct {
 	recency recency
 	// latestMoves is how many dead letters the latest receive has moved, at most maxMovesPerReceive; see Machine.ExpectedMoves.
 	latestMoves int
+	// latestMovesAt is the time of that receive.
+	latestMovesAt wire.Time
 	// indexCachedUntil is the time until which a [Prefetch] assumes that the store has the groups cached, and skips them.
 	indexCachedUntil wire.Time
 

@@ -95,6 +95,7 @@ func (m *Machine) take(q *queue, limit int, until wire.Time) (taken []*state) {
 	}
 
 	q.latestMoves = moves
+	q.latestMovesAt = m.now
 	if moves == maxMovesPerReceive && q.ready > 0 {
 		m.probe(ProbeMovesEndReceive)
 	}
