@@ -107,7 +107,7 @@ func (l *commitLatency) sample(took, now time.Duration) {
 	l.sampledAt = now
 }
 
-func (l *commitLatency) isCongested() bool { return l.mean > l.least*5/2 }
+func (l *commitLatency) isCongested() bool { return l.mean > l.least*3/2 }
 
 // isInterimCommit reports whether a message only announces a new commit index, while its receiver has later entries whose commit will be
 // announced too. Omitting it saves up to half of a busy pipeline's messages. Heartbeats carry the index in any case.
