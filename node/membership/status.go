@@ -76,6 +76,12 @@ func (r *Reconciler) Status() (ClusterStatus, error) {
 // replicas.
 func (r *Reconciler) LocalStatus(all []node.Status) ClusterStatus { return r.buildStatus(all, nil) }
 
+func (r *Reconciler) mayBeControlMember() bool {
+	groups, err := r.cfg.Replicas.GroupStatus()
+	control, isOpen := statusOf(groups, node.ControlShard)
+	return err != nil || (isOpen && host.IsMember(control))
+}
+
 // buildStatus builds the status from the local replicas and from views of all shards, which may be nil.
 func (r *Reconciler) buildStatus(all []node.Status, views []controller.ShardView) ClusterStatus {
 	now := ClusterStatus{Cluster: r.cfg.CurrentCluster(), Node: r.cfg.Self, Shards: len(all), Missing: r.cfg.Missing()}
@@ -117,8 +123,8 @@ func (r *Reconciler) buildStatus(all []node.Status, views []controller.ShardView
 		at(id).Gone = left
 	}
 
-	// A shard may still need a removed node: one that has returned with its old disk, or from which the shard was recovered.
-	if recorded && r.HasLeft(all) && !slices.ContainsFunc(all, host.IsMember) {
+	// A group may still need a removed node: one that has returned with its old disk, or from which a shard was recovered.
+	if recorded && r.HasLeft(all) && !slices.ContainsFunc(all, host.IsMember) && !r.mayBeControlMember() {
 		now.Removed = len(all)
 	}
 

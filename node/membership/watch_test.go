@@ -78,3 +78,19 @@ func TestRemovedNodeReportsItsRemovalOnlyWithoutReplicas(t *testing.T) {
 		}
 	}
 }
+
+// controlVoter is a node that still votes in the control group.
+type controlVoter struct{ Replicas }
+
+func (controlVoter) GroupStatus() ([]node.Status, error) {
+	return []node.Status{{Shard: node.ControlShard, Member: 3, Members: node.Members{Voters: []node.NodeID{1, 3}}}}, nil
+}
+
+func TestRemovedNodeReportsNoRemovalWhileItVotesInTheControlGroup(t *testing.T) {
+	r := newWorld(t, 1).reconcilers[3]
+	r.hear(&controller.Registry{Version: 1, Nodes: []controller.Node{{ID: 3, State: controller.Removed}}})
+	r.cfg.Replicas = controlVoter{r.cfg.Replicas}
+	if r.LocalStatus([]node.Status{{Member: 3, Removed: true}}).Removed > 0 {
+		t.Error("the status reports a removal")
+	}
+}
