@@ -29,18 +29,34 @@ func (s *service) authorize(q *request) *wire.Error {
 
 // authorizedPrefix returns how many leading commands can share an entry. They are authorized by the applied state, so none may follow a
 // command that can change its policy: a caller could otherwise undo its own revocation.
-func authorizedPrefix(commands []pending) int {
+func (s *service) authorizedPrefix(commands []pending) int {
 	changed := map[wire.Resource]bool{}
 	for i, c := range commands {
 		req := c.q.base().req
 		if req.By().Access != nil && changed[req.Resource()] {
 			return i
 		}
-		if c.stallsPipeline() {
+		if s.mayChangePolicy(req) {
 			changed[req.Resource()] = true
 		}
 	}
 	return len(commands)
+}
+
+// mayChangePolicy reports whether a command can change the applied policy of its queue or topic. Hundreds of workers may declare the same
+// queue as they start, and must not need an entry each.
+func (s *service) mayChangePolicy(req wire.Request) bool {
+	switch req := req.(type) {
+	case *wire.CreateQueueRequest, *wire.CreateTopicRequest:
+		_, exists := s.machine.SizeOf(req.Resource())
+		return !exists
+	case *wire.SetQueueAttributesRequest:
+		policy, isSet := req.Attributes.Get(wire.AttrPolicy)
+		return isSet && policy != s.machine.Policy(req.Resource())
+	case *wire.TagQueueRequest, *wire.TagTopicRequest, *wire.SubscribeRequest, *wire.SetSubscriptionAttributesRequest:
+		return false
+	}
+	return !queue.Pipelines(req)
 }
 
 // authorizeDelivery reports whether the applied state lets a queue accept a topic's copy.

@@ -161,3 +161,20 @@ func TestPolicyAppliesToCallsThatArriveWithIt(t *testing.T) {
 		t.Errorf("the guest has undone its revocation: the policy is %q, and its call returned %v", policy, undo.res.Err)
 	}
 }
+
+func TestDeclarationsOfAnExistingQueueShareAnEntry(t *testing.T) {
+	w := newWorld(t, 3)
+	w.setAuthorizer(denyIfPolicySet)
+	leader := w.replicas[0]
+	w.do(leader, &wire.CreateQueueRequest{QueueName: "q"})
+
+	before := leader.log.Last()
+	for range 10 {
+		submit(leader, asGuest(&wire.CreateQueueRequest{QueueName: "q"}))
+		submit(leader, asGuest(setPolicy("q", "")))
+	}
+	w.settle()
+	if entries := leader.log.Last() - before; entries != 1 {
+		t.Errorf("the declarations took %d entries, want 1", entries)
+	}
+}

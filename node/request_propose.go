@@ -253,7 +253,7 @@ func (s *service) chooseBatch() int {
 
 	// End the batch before a command that the leader can check only once an earlier one is applied.
 	n = admissiblePrefix(p.waiting[:n])
-	n = authorizedPrefix(p.waiting[:n])
+	n = s.authorizedPrefix(p.waiting[:n])
 	n = proposablePrefix(p.inFlight, p.waiting[:n])
 	return s.env.Hooks.Limit(hook.ShortEntry, n)
 }
