@@ -37,17 +37,27 @@ func TestLong(t *testing.T) {
 	if *long == 0 {
 		t.Skip("takes -long, such as 60m")
 	}
-	if inside, err := Sandboxed(t.Output()); err != nil || !inside {
-		if err != nil {
-			t.Fatal(err)
-		}
-		return
-	}
 	if *seed == 0 {
 		*seed = rand.Uint64()
 	}
+
+	// The sandbox has no network, and a build may have to download modules.
+	binary := buildUnless(t, *program, func(dir string) (string, error) { return BuildFaulty(dir, *bug) })
+	first := buildUnless(t, *release, func(dir string) (string, error) {
+		r := harness.Releases[*seed%uint64(len(harness.Releases))]
+		t.Logf("upgrading from release %s", r.Version)
+		return buildAs(r.Build, dir, programName)
+	})
+	inside, err := Sandboxed(t.Output(), "-seed", fmt.Sprint(*seed), "-sqsd", binary, "-release", first)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !inside {
+		return
+	}
+
 	t.Logf("-seed %d", *seed)
-	l := newLongRun(t)
+	l := newLongRun(t, first, binary)
 	ctx, stop := context.WithCancel(t.Context()) // cancelled at the first failure
 	defer stop()
 	check := func(err error) {
@@ -100,13 +110,8 @@ type longRun struct {
 	page *Page
 }
 
-func newLongRun(t *testing.T) *longRun {
-	binary := buildUnless(t, *program, func(dir string) (string, error) { return BuildFaulty(dir, *bug) })
-	first := buildUnless(t, *release, func(dir string) (string, error) {
-		r := harness.Releases[*seed%uint64(len(harness.Releases))]
-		t.Logf("upgrading from release %s", r.Version)
-		return buildAs(r.Build, dir, programName)
-	})
+// newLongRun starts a cluster on the binary first, which the nemesis later upgrades to binary.
+func newLongRun(t *testing.T, first, binary string) *longRun {
 	network, err := NewNetwork(longHosts)
 	if err != nil {
 		t.Fatal(err)
