@@ -66,7 +66,12 @@ func (c *quorumCheck) followLeader(w *World, e event.Progress) {
 		return
 	}
 
-	c.lastFormer = lists.Max(w.processes, func(p *process) uint64 { return p.status(int(e.Shard)).Last })
+	c.lastFormer = w.lastEntry(int(e.Shard))
+}
+
+// lastEntry returns the highest index in the logs of a group's running replicas.
+func (w *World) lastEntry(group int) uint64 {
+	return lists.Max(w.processes, func(p *process) uint64 { return p.status(group).Last })
 }
 
 // quorumHasSynced counts a voter whose log has been truncated behind the entry, lost or damaged as if it had the entry.

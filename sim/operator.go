@@ -40,6 +40,9 @@ type operator struct {
 	tooFewUntil time.Duration // see keepsTooFew
 	retrying    string        // the latest failure of a command that is still being retried
 
+	// unsettled has, for each group, the last entry that may be a change that an abandoned emptying has proposed.
+	unsettled [groupIDs]uint64
+
 	began        event.Feed[*process] // a command has reached this machine
 	failingQuery map[*process]int     // which of a machine's next queries of its replicas times out; 0 if none does
 
@@ -150,7 +153,11 @@ func (o *operator) isPossible(t memberTask) bool {
 // space.
 func (o *operator) isRedundant() bool {
 	w := o.world
-	for _, m := range w.seen.Members.Of[:] {
+	for group, m := range w.seen.Members.Of[:] {
+		if w.seen.Members.Applied[group] < o.unsettled[group] {
+			return false
+		}
+
 		gone := func(id node.NodeID) bool {
 			return !w.isCurrent(id) || w.byNode(id).isRejoining() || w.byNode(id).disk.Space() == node.SpaceFull
 		}
@@ -293,11 +300,17 @@ func (o *operator) retire(p *process, then func()) {
 func (o *operator) empty(p *process) {
 	done := o.job(p.id)
 	o.try("empty", o.random.Spread(5*time.Second), o.command("empty", p), func(err error) {
-		if err != nil {
-			o.undrain(p, done)
+		if err == nil {
+			o.linger(func() { o.undrain(p, done) })
 			return
 		}
-		o.linger(func() { o.undrain(p, done) })
+
+		o.undrain(p, func() {
+			for group := range o.unsettled {
+				o.unsettled[group] = o.world.lastEntry(group)
+			}
+			done()
+		})
 	})
 }
 
