@@ -263,7 +263,7 @@ func (h *Host) cancel(ctx context.Context, c *call) node.Result {
 		return node.Result{Err: wire.ReasonRequestTimeout.Err()}
 	case cause != nil:
 		return node.Result{Err: wire.ReasonDisconnected.Err()}
-	case h.wait(h.running, c.responded) != nil:
+	case !mayPoll(c.Request), h.wait(h.running, c.responded) != nil: // only a long poll is canceled while the node still runs
 		return node.Result{Err: wire.ReasonNodeStopped.Err()}
 	case node.IsRedirect(c.result), c.result.Err != nil && c.result.Err.Code == wire.ServiceUnavailable:
 		return node.Result{Response: &wire.ReceiveMessageResponse{}} // EndPolls interrupted the long poll

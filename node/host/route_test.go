@@ -94,3 +94,25 @@ func TestRejectedRetryDoesNotHideAnUnknownOutcome(t *testing.T) {
 		}
 	})
 }
+
+// backloggedLoops rejects each call at once.
+type backloggedLoops struct{ Loops }
+
+func (backloggedLoops) Submit(_ node.ShardID, c *node.Call) {
+	c.Done(node.Result{Err: wire.ReasonLogBacklog.Err()})
+}
+
+func (backloggedLoops) Cancel(node.ShardID, *node.Call) {}
+
+func TestRejectedSendFailsWhileItsNodeStops(t *testing.T) {
+	running, stop := context.WithCancel(t.Context())
+	stop()
+	h := &Host{cfg: Config{Loops: backloggedLoops{}, Replica: node.Config{Shards: 1}}, rt: bubbleRuntime{start: time.Now()}, running: running}
+	h.settled.Store(&settlement{shards: 1})
+
+	for range 100 { // a wait chooses at random between a signal and an ended context
+		if resp, err := h.Do(t.Context(), &wire.SendMessageRequest{}); err == nil {
+			t.Fatalf("the send was acknowledged with %T", resp)
+		}
+	}
+}
