@@ -313,6 +313,9 @@ func (r *Replica) checkStartState(sender MemberID, incarnation uint64, opened st
 	p.incarnation = incarnation
 	r.restartSnapshot(from)
 	r.wake() // the restarted peer knows no leader, and may have been the leader
+
+	// The new incarnation has forwarded no poll yet, because it learns of this leader only from now on.
+	r.service.declinePollsOf(from)
 }
 
 // incarnationsMatch reports whether a raft message is from the peer's accepted incarnation, and addressed to this node's current one. If

@@ -24,6 +24,7 @@ func (r *Replica) noteExited(id NodeID) {
 	clock.exited = true // cleared by the peer's next pong
 	r.env.Clocks.SetClock(id, clock)
 	r.service.recallForwarded(0, func(f *sentCall) bool { return f.to == id })
+	r.service.declinePollsOf(id)
 
 	if s := r.raft.BasicStatus(); MemberID(s.Lead).Node() != id || s.RaftState != raft.StateFollower {
 		return

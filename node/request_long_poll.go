@@ -199,6 +199,18 @@ func (s *service) serveWaiting(id queue.ID, expected, size int) {
 	}
 }
 
+// declinePollsOf ends the long polls that a node had forwarded before its process ended. They would otherwise take messages for clients
+// that have gone. If the process is running after all, it forwards them again.
+func (s *service) declinePollsOf(node NodeID) {
+	for _, q := range slices.Clone(s.polls.ends) {
+		if f, ok := q.from.(*forwardedCall); ok && f.node == node {
+			s.probe(ProbeOrphanedPollEnded)
+			s.stopWaiting(q)
+			s.decline(q)
+		}
+	}
+}
+
 // expirePolls completes the receives whose wait time has elapsed.
 func (s *service) expirePolls() {
 	now := s.elapsed()

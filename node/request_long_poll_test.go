@@ -139,3 +139,31 @@ func TestLongPollKeepsItsTurnAfterSkippedEntry(t *testing.T) {
 		t.Errorf("the first poll received %q, want [only]", got)
 	}
 }
+
+// The polls of a crashed node are the oldest, so each would take a message and hide it for its visibility timeout.
+func TestLongPollOfCrashedNodeTakesNoMessage(t *testing.T) {
+	for name, crash := range map[string]func(*world){
+		"exited": func(w *world) {
+			w.isolate(2)
+			w.leader().PeerExited(2)
+		},
+		"restarted": func(w *world) { w.reconfigure(2, func(*Config) {}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, 3)
+			leader := w.leader()
+			w.do(leader, &wire.CreateQueueRequest{QueueName: "q"})
+			submit(w.replicas[1], longPoll("q"))
+			w.settle()
+			live := submit(w.replicas[2], longPoll("q"))
+			w.settle()
+
+			crash(w)
+			w.run(2 * leader.cfg.Tick)
+			w.do(leader, sendTo("q", "m"))
+			if got := live.bodies(t); !slices.Equal(got, []string{"m"}) {
+				t.Errorf("the poll at a running node received %q, want [m]", got)
+			}
+		})
+	}
+}
