@@ -59,7 +59,9 @@ func Examine(f *Facts) []Finding {
 	f.targets = map[string]bool{}
 	for _, q := range f.QueueList {
 		f.exists[q.Name] = true
-		f.targets[q.DeadLetterQueue] = true
+		if q.DeadLetterQueue != q.Name { // else the policy has no effect
+			f.targets[q.DeadLetterQueue] = true
+		}
 	}
 	for _, t := range f.TopicList {
 		for _, s := range t.Subscriptions {

@@ -47,3 +47,13 @@ func TestSoleBootstrapMemberIsANoticeOnceItHasPeers(t *testing.T) {
 		t.Errorf("without peers: got %q", found)
 	}
 }
+
+// Its messages are ordinary work, which nobody should be advised to purge.
+func TestQueueIsNotItsOwnDeadLetterQueue(t *testing.T) {
+	found := Examine(&Facts{
+		QueueList: []admin.Queue{{Name: "jobs", DeadLetterQueue: "jobs", Visible: 1, Retention: 60}}, Idle: map[string]bool{"jobs": true},
+	})
+	if len(found) != 1 || found[0].Advice != "start consumers" {
+		t.Errorf("got %+v, want only the advice to start consumers", found)
+	}
+}
