@@ -160,8 +160,9 @@ func (s *session) confirmLoss(cmd *cobra.Command, id node.NodeID) error {
 		return nil // the server rejects the removal
 	}
 
+	voters := min(stay, cmp.Or(now.Replicas, stay)) // of each shard
 	return cmdkit.Confirm(cmd, fmt.Sprint(id), fmt.Sprintf("Node %d will be removed from the cluster permanently. Remaining nodes: %d. "+
-		"The cluster will then lose quorum if %d of them fail.", id, stay, topology.FaultTolerance(stay)+1))
+		"A shard can then lose quorum if %d of them fail.", id, stay, topology.FaultTolerance(voters)+1))
 }
 
 // follow prints progress updates until the change has ended.

@@ -12,6 +12,7 @@ import (
 	"testing/iotest"
 
 	"github.com/go-json-experiment/json"
+	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/cli/adminclient"
 	"sqsd/node"
@@ -101,6 +102,28 @@ func TestMembersAdvisesStoppingARemovedNodeOnlyWithoutReplicas(t *testing.T) {
 		})
 		if !strings.Contains(out.String(), c.want) {
 			t.Errorf("want %q in:\n%s", c.want, &out)
+		}
+	}
+}
+
+func TestRemovalPromptCountsTheVotersOfOneShard(t *testing.T) {
+	for replicas, want := range map[int]string{0: "if 3 of them fail", 3: "if 2 of them fail", 7: "if 3 of them fail"} {
+		now := membership.ClusterStatus{Replicas: replicas}
+		for id := range node.NodeID(7) {
+			now.Nodes = append(now.Nodes, membership.MemberStatus{ID: id + 1, Voter: 1})
+		}
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { json.MarshalWrite(w, now) }))
+		t.Cleanup(server.Close)
+
+		var out strings.Builder
+		cmd := &cobra.Command{}
+		cmd.SetContext(t.Context())
+		cmd.SetIn(strings.NewReader("7\n"))
+		cmd.SetOut(&out)
+
+		s := session{admin: adminclient.Client{URL: server.URL, Target: &adminclient.Target{}}}
+		if err := s.confirmLoss(cmd, 7); err != nil || !strings.Contains(out.String(), want) {
+			t.Errorf("%d replicas: got %q and %v, want %q", replicas, &out, err, want)
 		}
 	}
 }
