@@ -75,7 +75,7 @@ func (c *Client) connect(ctx context.Context) (aws.HTTPClient, error) {
 		return c.Reach(&c.URL)
 	case elsewhere != nil && os.Getenv(dataVariable) == "": // a configuration file does not override an endpoint
 		return c.reachTestServer(ctx, elsewhere)
-	case c.Route != Route{}: // the node that is checked must be the one that is used
+	default: // the node that is checked or shows a plan must be the one that is changed, even if it stops in between
 		c.DataDir = c.FindNode(ctx)
 		if c.DataDir != "" {
 			dirs = []string{c.DataDir}

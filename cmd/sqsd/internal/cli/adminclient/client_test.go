@@ -1,0 +1,60 @@
+package adminclient
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"testing"
+
+	"sqsd/cmd/sqsd/internal/admin"
+)
+
+// serveAtSocket starts a fake node, and returns its data directory.
+func serveAtSocket(t *testing.T, handler http.HandlerFunc) (dir string, stop func()) {
+	dir, err := os.MkdirTemp("", "node") // the path of a socket must be short
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+
+	l, err := admin.ListenAtSocket(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	server := &http.Server{Handler: handler}
+	go server.Serve(l)
+	stop = func() { server.Close() }
+	t.Cleanup(stop)
+	return dir, stop
+}
+
+// An import or a recovery that was planned on one server must not be carried out on another.
+func TestCommandStaysWithTheNodeThatItHasFound(t *testing.T) {
+	for _, name := range []string{dataVariable, configVariable, "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_SQS"} {
+		t.Setenv(name, "")
+	}
+
+	other := func(_ http.ResponseWriter, r *http.Request) { t.Errorf("another server got %s %s", r.Method, r.URL) }
+	otherDir, _ := serveAtSocket(t, other)
+	otherEndpoint := httptest.NewServer(http.HandlerFunc(other))
+	defer otherEndpoint.Close()
+
+	for _, laterDirs := range [][]string{{otherDir}, nil} {
+		dir, stop := serveAtSocket(t, func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte("{}")) })
+		c := New(&Target{}, otherEndpoint.Listener.Addr().String())
+		c.Usual = Places{DataDirs: append([]string{dir}, laterDirs...)}
+		if err := c.GetJSON(t.Context(), "/recovery", &struct{}{}); err != nil {
+			t.Fatal(err)
+		}
+
+		stop()
+		resp, err := c.Change(t.Context(), "/recovery", nil, "")
+		if err == nil {
+			resp.Body.Close()
+		} else if want := "no node is running on " + dir; !strings.Contains(err.Error(), want) {
+			t.Errorf("got %q, want %q", err, want)
+		}
+	}
+}
