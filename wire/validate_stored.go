@@ -52,6 +52,14 @@ func ValidateStored(req Request) *Error {
 	return ValidateContent(req)
 }
 
+// ValidateExceptPolicy is [ValidateContent] for a request that repeats its queue's stored policy, which must only be well-formed.
+func ValidateExceptPolicy(req Request) *Error {
+	if attributes, _ := queueDefinition(req); attributes != nil {
+		defer exemptIf(isQueuePolicy, attributes, AttrPolicy)()
+	}
+	return ValidateContent(req)
+}
+
 // isQueuePolicy reports whether text has the form that every release has required: JSON with statements that each allow or deny.
 func isQueuePolicy(text string) bool {
 	lacksEffect := func(statement jsontext.Value) bool {

@@ -52,7 +52,7 @@ func (h *Handler) admit(r *http.Request, req wire.Request) *wire.Error {
 
 	err := wire.ValidateContent(req)
 	if err != nil && h.keepsPolicy(r.Context(), req) {
-		err = wire.ValidateStored(req)
+		err = wire.ValidateExceptPolicy(req)
 	}
 	if err != nil && queue != nil && !h.autoCreates(r, req) && !h.exists(r.Context(), queue) {
 		return wire.NoSuchQueue()

@@ -90,3 +90,25 @@ func TestStoredPolicyCanBeSetAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestUnchangedPolicyExemptsNothingElseFromValidation(t *testing.T) {
+	const stored = `{"Statement":{"Effect":"Allow","Principal":"*","Action":"sqs:SendMessage"}}`
+	h := newTestHandler(t, backendFunc(func(req wire.Request) (wire.Response, *wire.Error) {
+		if _, reads := req.(*wire.GetQueueAttributesRequest); reads {
+			return &wire.GetQueueAttributesResponse{Attributes: wire.Pairs{{Name: wire.AttrPolicy, Value: stored}}}, nil
+		}
+		return emptyResponse(req), nil
+	}), Config{})
+
+	policy := `"Attributes":{"Policy":` + strconv.Quote(stored)
+	for _, c := range []struct{ action, body string }{
+		{"SetQueueAttributes", `{"QueueUrl":"http://localhost/000000000000/q",` + policy + `,"sqsd:max-in-flight":"1"}}`},
+		{"CreateQueue", create(policy + `,"sqsd:max-in-flight":"1"}`)},
+		{"CreateQueue", create(policy + `,"sqsd:paused":"true"}`)},
+		{"CreateQueue", create(policy + `},"tags":{"sqsd:max-in-flight":"many"}`)},
+	} {
+		if w := post(h, c.action, c.body); w.Code != 400 || !strings.Contains(w.Body.String(), "sqsd:") {
+			t.Errorf("%s %s: got %d %s", c.action, c.body, w.Code, w.Body)
+		}
+	}
+}
