@@ -76,7 +76,7 @@ func (r *restorer) restoreGrant(g *grantee) error {
 		}
 	}
 
-	if merged, invalid := wire.GrantTopics(policy, ns.ARN(g.Queue), arns); len(added) > 0 && invalid == nil && wire.IsStoredPolicy(merged) {
+	if merged, invalid := wire.GrantTopics(policy, ns.ARN(g.Queue), arns); len(added) > 0 && invalid == nil {
 		ref := wire.QueueRef{QueueURL: g.Queue, Name: g.Queue}
 		if err := r.change(&wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: wire.Pairs{}.With(wire.AttrPolicy, merged)}); err != nil {
 			return err

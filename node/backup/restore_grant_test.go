@@ -3,6 +3,7 @@ package backup
 import (
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"sqsd/wire"
@@ -141,5 +142,38 @@ func TestNamedTopicRestoresGrantAfterWholeImport(t *testing.T) {
 	c.restore(file, Selection{})
 	if got := c.restore(file, onlyNews); len(got.Granted) != 1 || c.policy(failed) != want {
 		t.Errorf("got %+v and the policy %q", got, c.policy(failed))
+	}
+}
+
+// addStatements extends a queue's policy with statements that each have a condition. Release 0.1.0 allowed ten in a policy.
+func (c *testCluster) addStatements(name string, n int) {
+	const statement = `{"Effect":"Deny","Principal":"*","Action":"sqs:PurgeQueue","Condition":{"Bool":{"aws:SecureTransport":"false"}}},`
+	policy := strings.Replace(c.policy(name), `"Statement":[`, `"Statement":[`+strings.Repeat(statement, n), 1)
+	c.do(&wire.SetQueueAttributesRequest{QueueRef: wire.QueueRef{Name: name}, Attributes: wire.Pairs{{Name: wire.AttrPolicy, Value: policy}}})
+}
+
+func TestTopicRestoreAddsGrantToLargePolicy(t *testing.T) {
+	c := linkedShards(t)
+	c.grant(failed, news)
+	file := c.backup(whole, 0, 1)
+	c.deleteNews()
+	c.grant(failed, "newer")
+	c.addStatements(failed, 10)
+
+	if got := c.restore(file, onlyNews); !grants(wire.GrantedTopics(c.policy(failed)), news) {
+		t.Errorf("got %+v and the policy %s", got, c.policy(failed))
+	}
+}
+
+func TestLargeRestoredPolicyKeepsNewerGrants(t *testing.T) {
+	c := linkedShards(t)
+	c.grant(failed, news)
+	c.addStatements(failed, 10)
+	file := c.backup(whole, 0, 1)
+	c.grant(failed, news, "newer")
+
+	c.restore(file, Selection{OverwriteSettings: true})
+	if got := c.policy(failed); !strings.Contains(got, "sqs:PurgeQueue") || !grants(wire.GrantedTopics(got), "newer") {
+		t.Errorf("the policy has become %s", got)
 	}
 }

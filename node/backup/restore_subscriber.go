@@ -118,7 +118,7 @@ func (r *restorer) keepGrants(q *target) {
 	restored, _ := q.Attributes.Get(wire.AttrPolicy)
 	if granted := wire.GrantedTopics(current); len(granted) > 0 && q.changes(wire.AttrPolicy) {
 		merged, err := wire.GrantTopics(restored, r.namespace().ARN(q.Name), append(granted, wire.GrantedTopics(restored)...))
-		if err == nil && wire.IsStoredPolicy(merged) {
+		if err == nil {
 			q.Attributes = q.Attributes.With(wire.AttrPolicy, merged)
 		}
 	}
