@@ -40,7 +40,7 @@ type Options struct {
 	Origin   Origin
 	// Missing lists the shards that no part covers.
 	Missing []MissingShard
-	// RejectEmptied fails the backup if a shard that is not in Missing waits for an import.
+	// RejectEmptied fails the backup if a shard that is not in Missing waits for an import, or is in no part.
 	RejectEmptied bool
 	// Lost lists messages that are known to be missing.
 	Lost []Lost
@@ -66,7 +66,9 @@ func Write(out io.Writer, h Header, parts []Part, o Options) (Summary, error) {
 	arrivals := make([][]queue.ShardSummary, len(parts))
 	for i, p := range parts {
 		arrivals[i] = p.queues(w)
-		w.fail(o.checkEmptied(arrivals[i]))
+	}
+	if o.RejectEmptied {
+		w.fail(o.checkShards(slices.Concat(arrivals...)))
 	}
 
 	if !o.QueuesOnly {
@@ -124,12 +126,24 @@ func (w *writer) inTransfer(parts []Part, sources []partSource) {
 	}
 }
 
-func (o *Options) checkEmptied(shards []queue.ShardSummary) error {
+// checkShards fails if the backup would lack a shard's queues without saying so. The shards may know of one that this node does not.
+func (o *Options) checkShards(shards []queue.ShardSummary) error {
+	covered := map[uint32]bool{}
+	for _, m := range o.Missing {
+		covered[uint32(m.Shard)] = true
+	}
+
+	var count uint32
 	for _, s := range shards {
-		isListed := slices.ContainsFunc(o.Missing, func(m MissingShard) bool { return uint32(m.Shard) == s.Shard })
-		if o.RejectEmptied && s.AwaitsImport && !isListed {
+		if s.AwaitsImport && !covered[s.Shard] {
 			return fmt.Errorf("shard %d was restarted empty during this backup, which would lack its queues", s.Shard)
 		}
+		covered[s.Shard] = true
+		count = max(count, s.Shards)
+	}
+
+	if int(count) > len(covered) {
+		return fmt.Errorf("%w: the cluster has %d shards, but only %d were read", queue.ErrBarrierMismatch, count, len(covered))
 	}
 	return nil
 }

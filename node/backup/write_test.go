@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"errors"
 	"io"
 	"testing"
 
@@ -19,6 +20,20 @@ func TestWriteRejectsEmptiedShard(t *testing.T) {
 		_, err := Write(io.Discard, Header{}, []Part{emptied{}}, Options{QueuesOnly: true, Missing: missing, RejectEmptied: true})
 		if (err == nil) != (missing != nil) {
 			t.Errorf("with the missing shards %v, the error is %v", missing, err)
+		}
+	}
+}
+
+func TestBackupFailsIfItMissesAnAddedShard(t *testing.T) {
+	c := newTestCluster(t, 3)
+	c.apply(0, &queue.SplitCommand{Shards: 3, Migrate: true})
+	for _, queuesOnly := range []bool{false, true} {
+		for _, missing := range [][]MissingShard{nil, {{Shard: 1}}, {{Shard: 2}}} { // a waiting shard is both read and missing
+			o := Options{QueuesOnly: queuesOnly, RejectEmptied: true, Missing: missing}
+			_, err := Write(io.Discard, Header{}, []Part{Local(c.machines[:2], nil)}, o)
+			if isListed := missing != nil && missing[0].Shard == 2; errors.Is(err, queue.ErrBarrierMismatch) == isListed {
+				t.Errorf("%+v: got %v", o, err)
+			}
 		}
 	}
 }
