@@ -18,6 +18,8 @@ type Backup struct {
 	HasTopicSends bool
 	// Missing are the shards that a partial backup omits.
 	Missing []uint32
+	// IsOnline means that a running cluster wrote the backup, so its queues' policies decide where pending copies go.
+	IsOnline bool
 }
 
 // BackupSend is a deduplication ID in a backup.

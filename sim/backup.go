@@ -191,6 +191,7 @@ func (b *backups) check(by *process, barrier uint64, file []byte, began time.Dur
 
 	a, err := readBackup(file)
 	a.Name = fmt.Sprintf("backup %d", barrier)
+	a.IsOnline = true
 	if err != nil {
 		engine.Violate(model.NoSilentCorruption, "", "cannot read %s: %v", a.Name, err)
 	}

@@ -189,20 +189,23 @@ func (s *Spec) undelivered() *model.Violation {
 // pendingCopies returns the copies that a backup lists although they have not arrived, in publishing order. A copy that its queue has
 // rejected, or whose queue is not in the backup, belongs to its dead-letter queue.
 func (s *Spec) pendingCopies(a *model.Backup) (all []topicCopy) {
-	has := func(name string) bool { // a partial backup keeps the copies for a queue that may be in a missing shard
-		return slices.ContainsFunc(a.Missing, func(shard uint32) bool { return s.mayHold(shard, name) }) ||
-			slices.ContainsFunc(a.Queues, func(q model.BackupQueue) bool { return q.Name == name })
+	takes := func(name, topic string) bool { // a partial backup keeps the copies for a queue that may be in a missing shard
+		if i := slices.IndexFunc(a.Queues, func(q model.BackupQueue) bool { return q.Name == name }); i >= 0 {
+			policy, _ := a.Queues[i].Attributes.Get(wire.AttrPolicy)
+			return !a.IsOnline || AllowsTopic(&s.config, policy, name, topic)
+		}
+		return slices.ContainsFunc(a.Missing, func(shard uint32) bool { return s.mayHold(shard, name) })
 	}
 
 	for to, h := range s.deliveries { // order: sorted below
 		for number := h.settled; number < len(h.copies); number++ {
 			c := *h.copies[number]
 			hasOutcome := number < s.shards.Spec(to).arrived(&h.handover) && !slices.Contains(a.Missing, to)
-			if (hasOutcome && h.outcomes[number] != forwarded) || !has(c.queue) {
+			if (hasOutcome && h.outcomes[number] != forwarded) || !takes(c.queue, c.topic) {
 				c.refusedBy = c.queue
 				c.queue = c.deadLetterQueue
 			}
-			if has(c.queue) && !(hasOutcome && h.outcomes[number] == taken) {
+			if takes(c.queue, c.topic) && !(hasOutcome && h.outcomes[number] == taken) {
 				all = append(all, c)
 			}
 		}

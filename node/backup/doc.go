@@ -26,7 +26,7 @@
 //   - restore_settings.go has the rule for existing queues and topics. restore_queue_settings.go, restore_topic.go,
 //     restore_subscription.go and restore_tags.go apply it.
 //   - restore_queue.go finds out what the cluster has of each queue, and restore_subscriber.go adds those that surviving topics need.
-//   - restore_grant.go lets a topic that is restored alone deliver to its queues again.
+//   - restore_grant.go lets a topic that is restored alone deliver to its queues again, and reports copies that a policy denies.
 //   - restore_replace.go discards an unfinished import, and restore_checksum.go verifies the backup.
 //   - restore_message.go sends messages, and restore_stream.go numbers them, so that each arrives once. restore_age.go has their retention.
 //   - compat.go adapts the Go API of release 0.3.0.

@@ -93,6 +93,30 @@ func (r *restorer) restoreGrant(g *grantee) error {
 	return nil
 }
 
+// reviewCopies reports the pending copies that a queue's policy denies, in the backup and in the cluster. A backup has them if it could not
+// judge them. Only the operator can tell whether their cluster would have delivered them.
+func (r *restorer) reviewCopies(q *target) {
+	if r.AuthorizeDelivery == nil || q.counts.Messages == 0 || (!q.listed && !q.current.exists()) {
+		return
+	}
+
+	for _, s := range q.streams {
+		from := wire.ResourceOf(s.source)
+		if from.Kind != wire.TopicKind || s.length == begun {
+			continue
+		}
+
+		allows := func(attributes wire.Pairs) bool {
+			policy, _ := attributes.Get(wire.AttrPolicy)
+			return r.AuthorizeDelivery(from.Name, q.Name, policy)
+		}
+		if !allows(q.Attributes) && !allows(q.current.attributes) {
+			r.problem("the policy of queue %s does not allow topic %s, but the backup has copies that were on their way to it: "+
+				"select other queues with --queue, or add --force to deliver them", q.Name, from.Name)
+		}
+	}
+}
+
 // grants reports whether the ARNs of a grant include a topic. The region does not matter; see [wire.PolicyStatement.LocalizeGrant].
 func grants(arns []string, topic string) bool {
 	return slices.ContainsFunc(arns, func(arn string) bool {

@@ -184,6 +184,7 @@ func (r *restorer) reviewQueue(q *target) {
 			"raise its MessageRetentionPeriod, or add --restart-retention or --overwrite-settings",
 			q.Name, plural.Count(q.cutShort, "message"), q.retention()/time.Second, q.savedRetention()/time.Second)
 	}
+	r.reviewCopies(q)
 
 	switch held := q.current.messages(); {
 	case q.survived:

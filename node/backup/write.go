@@ -27,6 +27,8 @@ type writer struct {
 	base     *Base // see Options.Base
 	err      error
 
+	authorize func(topic, queue, policy string) bool // see Options.AuthorizeDelivery
+
 	record line // reused for each record, because an argument would escape to the heap
 }
 
@@ -46,11 +48,13 @@ type Options struct {
 	Lost []Lost
 	// Base, if set, makes the output an increment for package repository, which omits what the base has.
 	Base *Base
+	// AuthorizeDelivery, if set, decides by its queue's policy where a topic's pending copy goes. See [queue.Backup.Enforce].
+	AuthorizeDelivery func(topic, queue, policy string) bool
 }
 
 // Write writes a backup from parts that together cover all shards at one barrier, except the missing ones.
 func Write(out io.Writer, h Header, parts []Part, o Options) (Summary, error) {
-	w := &writer{sum: sha256.New(), sends: o.Sends && !o.QueuesOnly, extended: o.Extended, base: o.Base}
+	w := &writer{sum: sha256.New(), sends: o.Sends && !o.QueuesOnly, extended: o.Extended, base: o.Base, authorize: o.AuthorizeDelivery}
 	if o.Sends || len(o.Missing) > 0 { // a cluster that has topics also saves deduplication IDs
 		h.Format = topicsFormat
 	}
@@ -196,7 +200,7 @@ type Part interface {
 // local is a part whose shards are on this node.
 type local struct {
 	all        []*queue.Machine
-	names      [][]string
+	summaries  []queue.ShardSummary
 	archive    *queue.Backup
 	onMismatch func(error)
 }
@@ -207,7 +211,7 @@ func Local(all []*queue.Machine, onMismatch func(error)) Part {
 	return &local{all: all, onMismatch: onMismatch}
 }
 
-func (p *local) queues(w *writer) (arrivals []queue.ShardSummary) {
+func (p *local) queues(w *writer) []queue.ShardSummary {
 	record := line{Queue: &queue.BackupQueue{}}
 	for _, m := range p.all {
 		m.BackupQueues(func(q queue.BackupQueue) {
@@ -228,11 +232,13 @@ func (p *local) queues(w *writer) (arrivals []queue.ShardSummary) {
 		})
 
 		a := m.Summary()
-		p.names = append(p.names, a.Queues)
-		arrivals = append(arrivals, a)
+		if w.authorize != nil {
+			a.Policies = m.Policies()
+		}
+		p.summaries = append(p.summaries, a)
 		w.fail(m.Err())
 	}
-	return arrivals
+	return p.summaries
 }
 
 func (p *local) messages(w *writer, otherShards []queue.ShardSummary) []queue.TransferSource {
@@ -243,6 +249,9 @@ func (p *local) messages(w *writer, otherShards []queue.ShardSummary) []queue.Tr
 	} else {
 		w.fail(err)
 	}
+	if w.authorize != nil {
+		p.archive.Enforce(slices.Concat(p.summaries, otherShards), w.authorize)
+	}
 
 	for i, m := range p.all {
 		if w.base != nil {
@@ -252,7 +261,7 @@ func (p *local) messages(w *writer, otherShards []queue.ShardSummary) []queue.Tr
 			p.archive.TopicSendBlocks(m, w.sendBlock)
 		}
 
-		for _, name := range p.names[i] {
+		for _, name := range p.summaries[i].Queues {
 			if w.sends {
 				p.archive.SendBlocks(m, name, w.sendBlock)
 			}

@@ -43,6 +43,7 @@ func (d *Daemon) Backup(ctx context.Context, out io.Writer, r BackupRequest) (ba
 		o.Sends = at.Scope.Sends
 		o.Extended = at.Scope.Extended
 		o.Origin = d.origin()
+		o.AuthorizeDelivery = d.Host.DeliveryAuthorizer()
 		ns := cmp.Or(at.Namespace, queue.Namespace{Account: d.Settings.View().Account, Region: d.Settings.View().Region})
 		_, err := backup.Write(out, backup.NewHeader(d.rt, ns.Account, ns.Region), at.Parts, o)
 		return err

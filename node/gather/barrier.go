@@ -277,7 +277,8 @@ func (s *Gatherer) serveBarrier(ctx context.Context, rawQuery string, body io.Re
 
 	fmt.Fprintln(w, barrierReached)
 	defer view.ReportCorruption(all)
-	return backup.SendPart(flushed{w}, body, all, backup.Options{Sends: query.Has("sends"), Extended: query.Has("extended")})
+	o := backup.Options{Sends: query.Has("sends"), Extended: query.Has("extended"), AuthorizeDelivery: s.host.DeliveryAuthorizer()}
+	return backup.SendPart(flushed{w}, body, all, o)
 }
 
 // flushed flushes after every write.

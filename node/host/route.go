@@ -63,6 +63,16 @@ func (h *Host) AuthorizeDelivery(topic, queueName, policy string) bool {
 	return c.AuthorizeDelivery == nil || c.AcceptDenied || c.AuthorizeDelivery(topic, queueName, policy)
 }
 
+// DeliveryAuthorizer returns the function by which queues refuse topics' copies, or nil unless the cluster is known to enforce policies.
+func (h *Host) DeliveryAuthorizer() func(topic, queueName, policy string) bool {
+	c := h.cfg.Replica.Effective()
+	isConfirmed := c.Settings == nil || c.Settings.View().Confirmed
+	if !isConfirmed || c.AcceptDenied {
+		return nil
+	}
+	return c.AuthorizeDelivery
+}
+
 // forRetries returns the count of one retry window ago. Each split has its own window, which later splits do not prolong.
 // Only the registry knows the age of the splits that a node learns at startup. Their window still ends on the monotonic clock at the
 // latest, so that a wrong time of day cannot keep it open.

@@ -140,6 +140,9 @@ type Backup struct {
 	deliveries []pendingDelivery
 	others     []ShardSummary // summaries of all shards in the backup
 	missing    []uint32       // the shards that it lacks
+
+	policies  []ShardSummary // see Enforce
+	authorize func(topic, queue, policy string) bool
 }
 
 // transferKey identifies an outbox entry.
@@ -164,6 +167,8 @@ type ShardSummary struct {
 	AwaitsImport bool `json:"awaitsImport,omitzero"`
 	// Missing means that a partial backup leaves the shard out.
 	Missing bool `json:"missing,omitzero"`
+	// Policies has the policy of each of Queues. It is empty unless the node enforces policies, and in releases up to 0.7.0.
+	Policies []string `json:"policies,omitempty"`
 }
 
 // InboxSummary has the outcomes of the latest transfers from one shard, numbered from First. Earlier transfers are settled.
@@ -317,7 +322,7 @@ func (a *Backup) addEntries(m *Machine, b outbox, in inbox, failing map[uint64]b
 
 		key := transferKey{m, b.to, n, o.ordinal, o.serial}
 		if o.Reason == Delivery {
-			a.addDelivery(key, &o, outcome)
+			a.deliveries = append(a.deliveries, pendingDelivery{key, outcome})
 			continue
 		}
 

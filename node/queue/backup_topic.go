@@ -49,22 +49,52 @@ func (m *Machine) BackupTopics(f func(*BackupTopic)) {
 	}
 }
 
-// pendingDelivery is a copy in transfer that a backup lists as a message of a queue.
+// pendingDelivery is a copy in transfer that no queue has accepted.
 type pendingDelivery struct {
 	transferKey
-	queue  string
-	source string // the subscribed queue, if the message is its dead letter
+	outcome Outcome // zero if it has not arrived
 }
 
-// addDelivery assigns a copy that has not arrived to its queue or, if that will not accept it, to its dead-letter queue.
-func (a *Backup) addDelivery(key transferKey, o *outboxEntry, outcome Outcome) {
-	target, source := o.Target, o.record.source
-	if outcome.IsRejected() || !a.mayExist(key.from, target) {
-		target, source = o.deadLetterQueue, o.Target
+// Policies returns the value of [ShardSummary.Policies].
+func (m *Machine) Policies() (all []string) {
+	m.BackupQueues(func(q BackupQueue) {
+		policy, _ := q.Attributes.Get(wire.AttrPolicy)
+		all = append(all, policy)
+	})
+	return all
+}
+
+// Enforce makes the backup treat a copy as refused if its queue's policy, as some summaries have it, does not allow its topic.
+func (a *Backup) Enforce(shards []ShardSummary, authorize func(topic, queue, policy string) bool) {
+	a.policies = shards
+	a.authorize = authorize
+}
+
+// denies reports whether a queue is known to refuse a topic's copies. A queue that a split is moving has a policy in two shards.
+func (a *Backup) denies(topic, queueName string) (isDenied bool) {
+	for _, s := range a.policies {
+		i, found := slices.BinarySearch(s.Queues, queueName)
+		if !found {
+			continue
+		}
+		if i >= len(s.Policies) || s.AwaitsImport || a.authorize(topic, queueName, s.Policies[i]) {
+			return false
+		}
+		isDenied = true
 	}
-	if a.mayExist(key.from, target) {
-		a.deliveries = append(a.deliveries, pendingDelivery{key, target, source})
+	return isDenied
+}
+
+// destination returns the queue that gets a copy, or "" if it is dropped. If the copy is a dead letter, source is its subscribed queue.
+func (a *Backup) destination(d pendingDelivery, o *outboxEntry) (queueName, source string) {
+	accepts := func(name string) bool { return a.mayExist(d.from, name) && !a.denies(o.Source, name) }
+	switch {
+	case !d.outcome.IsRejected() && accepts(o.Target):
+		return o.Target, o.record.source
+	case accepts(o.deadLetterQueue):
+		return o.deadLetterQueue, o.Target
 	}
+	return "", ""
 }
 
 // mayExist reports whether a queue is in the backup, or may be in a shard that the backup lacks.
@@ -81,15 +111,22 @@ func (a *Backup) mayExist(m *Machine, queueName string) bool {
 func (a *Backup) pendingDeliveries(f func(*BackupMessage)) {
 	slices.SortStableFunc(a.deliveries, func(a, b pendingDelivery) int { return cmp.Compare(a.serial, b.serial) })
 	for _, d := range a.deliveries {
-		if o, ok := d.from.outboxEntry(d.to, d.number); ok {
-			o.record.source = d.source
-			r := o.deliveredTo(d.queue)
-			// Give each copy a distinct message ID.
-			r.id = newUUID(deriveToken(&[32]byte{}, 0, d.serial)^lastNumber(r.id[:8]), lastNumber(r.id[:]))
-
-			got := r.toBackup(d.queue, 0, 0, d.from.now)
-			got.From = wire.Topic(o.Source).Key()
-			f(got)
+		o, ok := d.from.outboxEntry(d.to, d.number)
+		if !ok {
+			continue
 		}
+		target, source := a.destination(d, &o)
+		if target == "" {
+			continue
+		}
+
+		o.record.source = source
+		r := o.deliveredTo(target)
+		// Give each copy a distinct message ID.
+		r.id = newUUID(deriveToken(&[32]byte{}, 0, d.serial)^lastNumber(r.id[:8]), lastNumber(r.id[:]))
+
+		got := r.toBackup(target, 0, 0, d.from.now)
+		got.From = wire.Topic(o.Source).Key()
+		f(got)
 	}
 }

@@ -67,7 +67,8 @@ var notQueries = []string{
 	"Begin", "Apply", "Flush", "Changed", "Read", // part of every row
 	"Code",                                             // promoted from the shard's record
 	"SaveSends", "RestoreSends", "SetDefaultNamespace", // start and shutdown
-	"Check", "AlignTransfers", "BackupQueues", "HasScheduled", "BackupTopics", "Summary", // repairs and backups, which open their own machine
+	// repairs and backups, which open their own machine
+	"Check", "AlignTransfers", "BackupQueues", "HasScheduled", "BackupTopics", "Summary", "Policies",
 }
 
 // mayGrow lists the exceptions.

@@ -1,0 +1,105 @@
+package backup
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// pendingCopy returns a cluster in which a copy is on its way to the queue failed, with jobs as its dead-letter queue. Only the given
+// queues allow the topic.
+func pendingCopy(t *testing.T, allowing ...string) *testCluster {
+	c := newTestCluster(t, 2)
+	c.fill(failed, 0)
+	c.fill(jobs, 0)
+	c.grant(failed, "other")
+	for _, name := range allowing {
+		c.grant(name, news)
+	}
+
+	redrive := fmt.Sprintf(`{"deadLetterTargetArn":%q}`, wire.QueueARN("r", wire.DefaultAccount, jobs))
+	c.do(&wire.CreateTopicRequest{Name: news})
+	c.do(&wire.SubscribeRequest{
+		TopicRef: wire.TopicRef{Name: news}, Protocol: "sqs", Endpoint: wire.QueueARN("r", wire.DefaultAccount, failed),
+		SubscriptionChange: wire.SubscriptionChange{Attributes: wire.Pairs{{Name: wire.AttrRedrivePolicy, Value: redrive}}},
+	})
+	c.publish("a")
+	return c
+}
+
+// wantCopies compares the queue of each message in a backup, followed by its source if it is a dead letter.
+func wantCopies(t *testing.T, file []byte, want ...string) {
+	t.Helper()
+	var got []string
+	_, err := Read(bytes.NewReader(file), Visitor{Message: func(m *queue.BackupMessage) error {
+		got = append(got, strings.TrimSpace(m.Queue+" "+m.DeadLetterOf))
+		return nil
+	}})
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %q, %v; want %q", got, err, want)
+	}
+}
+
+func TestBackupSavesPendingCopyWhereThePoliciesSendIt(t *testing.T) {
+	for _, test := range []struct{ allowing, want []string }{
+		{[]string{failed, jobs}, []string{failed}},
+		{[]string{jobs}, []string{jobs + " " + failed}},
+		{nil, nil},
+	} {
+		c, o := pendingCopy(t, test.allowing...), whole
+		o.AuthorizeDelivery = c.authorize
+		wantCopies(t, c.backup(o, 0, 1), test.want...)
+
+		streamed, _, _ := c.streamed(o)
+		wantCopies(t, []byte(streamed), test.want...)
+	}
+}
+
+func TestBackupKeepsCopyThatItCannotJudge(t *testing.T) {
+	c, o := pendingCopy(t), whole
+	wantCopies(t, c.backup(o, 0, 1), failed)
+
+	o.AuthorizeDelivery = c.authorize
+	o.Missing = []MissingShard{{Shard: 1}}
+	wantCopies(t, c.backup(o, 0), failed)
+
+	var stream, file bytes.Buffer // from a node that reports no policies
+	if err := SendPart(&stream, strings.NewReader("[]"), c.machines[1:], whole); err != nil {
+		t.Fatal(err)
+	}
+	o.Missing = nil
+	if _, err := Write(&file, Header{}, []Part{Local(c.machines[:1], nil), Remote(&stream, &replyBuffer{})}, o); err != nil {
+		t.Fatal(err)
+	}
+	wantCopies(t, file.Bytes(), failed)
+}
+
+func TestImportReportsCopiesThatTheirQueueDenies(t *testing.T) {
+	c, partial, dryRun := pendingCopy(t), whole, Selection{DryRun: true}
+	partial.Missing = []MissingShard{{Shard: 1}}
+	files := [][]byte{c.backup(whole, 0, 1), c.backup(partial, 0)}
+	for _, file := range files {
+		wantNote(t, c.restore(file, dryRun).Problems, "queue "+failed+" does not allow topic "+news)
+	}
+
+	c.grant(failed, news)
+	for _, file := range files {
+		if got := c.restore(file, dryRun); got.Problems != nil || got.Messages != 1 {
+			t.Errorf("with a grant: %+v", got)
+		}
+	}
+}
+
+func TestImportRestoresCopyWhoseGrantWasRevokedLater(t *testing.T) {
+	c := pendingCopy(t, failed)
+	file := c.backup(whole, 0, 1)
+	c.grant(failed)
+	if got := c.restore(file, Selection{}); got.Problems != nil || got.Messages != 1 {
+		t.Errorf("got %+v", got)
+	}
+}
