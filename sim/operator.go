@@ -221,7 +221,7 @@ func (o *operator) join(p *process) {
 	done := o.job(0)
 	p.joined = true
 	p.start()
-	o.await(func() bool { return p.retired || o.world.balancer.isUp(p) }, func() {
+	o.await(func() bool { return p.retired || (p.wasReady && o.world.balancer.isUp(p)) }, func() {
 		if !p.retired {
 			p.acknowledge("the join", unlessJoined)
 		}
