@@ -331,6 +331,8 @@ func (r *Replica) noteRemoved() {
 //
 // The index travels in a synthetic, empty MsgApp. This is safe by log matching: raft accepts the message only if its log contains the entry
 // that the message names, and hence all earlier ones. The recipient then campaigns with the updated membership.
+//
+// The term travels with the index. A leader of an earlier term may lack the committed entries, and its appends would look like a fork.
 func (r *Replica) shareCommitted(m *raftpb.Message) {
 	if m.GetType() != raftpb.MsgPreVote || m.GetIndex() > r.log.Last() {
 		return
@@ -339,21 +341,23 @@ func (r *Replica) shareCommitted(m *raftpb.Message) {
 		return // raft would reject the append, but still reset its election timer
 	}
 
-	switch own := r.raft.BasicStatus(); {
+	own := r.raft.BasicStatus()
+	latestTerm := max(own.GetTerm(), m.GetTerm()-1) // a pre-vote has the term after its sender's
+	switch {
 	case r.members.WasRemoved(r.cfg.Node):
 		committed := min(m.GetIndex(), r.applied.Index)
 		term, err := r.log.Term(committed)
 		if err == nil && m.GetIndex() < r.log.Last() { // this node must deny its vote, yet never campaigns itself
 			r.probe(ProbeCommitSentByRemoved)
 			r.sendRaft(&raftpb.Message{
-				Type: raftpb.MsgApp.Enum(), From: m.To, To: m.From, Term: new(m.GetTerm() - 1),
+				Type: raftpb.MsgApp.Enum(), From: m.To, To: m.From, Term: &latestTerm,
 				Index: &committed, LogTerm: &term, Commit: &committed,
 			})
 		}
 	case own.Lead == raft.None && m.GetCommit() > own.GetCommit():
 		r.probe(ProbeCommitLearnedFromVote)
 		r.step(&raftpb.Message{
-			Type: raftpb.MsgApp.Enum(), From: m.From, To: m.To, Term: new(own.GetTerm()),
+			Type: raftpb.MsgApp.Enum(), From: m.From, To: m.To, Term: &latestTerm,
 			Index: m.Index, LogTerm: m.LogTerm, Commit: m.Commit,
 		})
 		_ = r.raft.ForgetLeader() // the MsgApp made raft treat its sender as the leader

@@ -1,9 +1,13 @@
 package node
 
 import (
+	"strings"
 	"testing"
+	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
+
+	"sqsd/wire"
 )
 
 // Node 2 was removed. Node 1 requests its vote, as it would after restarting without knowing that the removal is committed.
@@ -87,5 +91,57 @@ func TestShareCommittedRequiresMatchingLog(t *testing.T) {
 	})
 	if committed := member.raft.BasicStatus().GetCommit(); committed != last {
 		t.Errorf("commit index of node 3 = %d, want %d", committed, last)
+	}
+}
+
+// Node 5 learns from a pre-vote that an entry is committed. A deposed leader's append, which lacks that entry, arrives afterwards.
+func TestSharedCommitIndexCausesNoFork(t *testing.T) {
+	w := newWorld(t, 5)
+	w.run(2 * time.Second) // for the format upgrade
+	first, deposed, candidate, witness := w.replicas[0], w.replicas[1], w.replicas[3], w.replicas[4]
+	w.do(first, &wire.CreateQueueRequest{QueueName: "q"})
+	isAppend := func(p packet) bool { return raftMessage(p.frame).GetType() == raftpb.MsgApp }
+
+	// Only node 5 gets the entry, which is too large to share an append.
+	w.lose = func(p packet) bool { return p.to != 5 }
+	submit(first, sendTo("q", strings.Repeat("x", wire.MaxMessageBytes)))
+	w.settle()
+	index := witness.log.Last()
+
+	// Node 2 is elected without it.
+	var delayed []packet
+	w.lose = func(p packet) bool {
+		if p.from == 2 && p.to == 5 && isAppend(p) {
+			delayed = append(delayed, p)
+		}
+		return p.from == 1 || p.to == 5 || isAppend(p)
+	}
+	for _, r := range w.replicas {
+		_ = r.raft.ForgetLeader()
+	}
+	_ = deposed.raft.Campaign()
+	w.run(2 * first.cfg.Tick)
+
+	// Node 1 commits the entry in its next term. Node 4 learns that, but gets no entry of that term.
+	w.lose = func(p packet) bool {
+		if p.to == 4 && isAppend(p) {
+			return first.applied.Index < index || candidate.log.Last() == index
+		}
+		return p.to == 5 || (p.from == 2 && deposed.lead.leading)
+	}
+	w.elect(first)
+	w.run(5 * first.cfg.Tick)
+
+	w.lose = func(p packet) bool { return p.from != 4 || p.to != 5 }
+	_ = candidate.raft.Campaign()
+	w.settle()
+	if witness.applied.Index != index || len(delayed) == 0 {
+		t.Fatalf("node 5 has applied entry %d, want %d; %d appends are delayed", witness.applied.Index, index, len(delayed))
+	}
+
+	witness.Deliver(2, delayed[0].frame)
+	w.settle()
+	if witness.Status().Forked {
+		t.Error("node 5 takes a deposed leader's entry for a fork")
 	}
 }
