@@ -36,25 +36,35 @@ func (d *Daemon) rebuildDiverged(ctx context.Context) {
 				continue
 			}
 
-			if err := d.dir.KeepDiverged(s.Shard, s.Applied, func(out io.Writer) error { return d.export(ctx, s, out) }); err != nil {
-				d.cfg.Logger.Error("cannot save the diverged replica", "shard", s.Shard, "reason", err)
-				if s.Forked {
-					d.diverged.Notify()
-					d.awaitNextExport(ctx, s.Shard)
-					continue
-				}
+			if err := d.rebuild(ctx, s); err != nil {
+				d.diverged.Notify()
+				d.awaitNextExport(ctx, s.Shard)
+				continue
 			}
-
-			if s.Forked {
-				d.Host.MarkSaved(s.Shard)
-			}
-			if err := d.Members.DropReplica(ctx, s.Shard, s.Member); err == nil {
-				dropped[s.Shard] = divergence{s.Member, s.Forked}
-			} else if ctx.Err() == nil {
-				d.cfg.Logger.Error("cannot remove the diverged replica", "shard", s.Shard, "reason", err)
-			}
+			dropped[s.Shard] = divergence{s.Member, s.Forked}
 		}
 	}
+}
+
+// rebuild saves a diverged replica, and starts its removal. It fails if the replica must stay, because it is forked and was not saved.
+func (d *Daemon) rebuild(ctx context.Context, s node.Status) error {
+	if err := d.dir.KeepDiverged(s.Shard, s.Applied, func(out io.Writer) error { return d.export(ctx, s, out) }); err != nil {
+		d.cfg.Logger.Error("cannot save the diverged replica", "shard", s.Shard, "reason", err)
+		if s.Forked {
+			return err
+		}
+	}
+	if s.Forked {
+		d.Host.MarkSaved(s.Shard)
+	}
+
+	// The removal waits until the shard has a quorum without this replica, which must not delay the other shards.
+	d.rt.Go(func() {
+		if err := d.Members.DropReplica(ctx, s.Shard, s.Member); err != nil && ctx.Err() == nil {
+			d.cfg.Logger.Error("cannot remove the diverged replica", "shard", s.Shard, "reason", err)
+		}
+	})
+	return nil
 }
 
 // awaitNextExport waits after a failed export, until the space that it lacked is free. Only another attempt, which is expensive, can show

@@ -1,0 +1,50 @@
+package daemon
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"sqsd/node"
+	"sqsd/node/internal/survey"
+	"sqsd/node/membership"
+	"sqsd/node/task/goroutine"
+)
+
+// savedReplicas is a directory that records which replicas it was asked to save.
+type savedReplicas struct {
+	Directory
+	shards []node.ShardID
+}
+
+func (s *savedReplicas) KeepDiverged(shard node.ShardID, _ uint64, _ func(io.Writer) error) error {
+	s.shards = append(s.shards, shard)
+	return nil
+}
+
+// The node knows no registry, so its removals wait indefinitely.
+func TestWaitingRemovalDelaysNoOtherDivergedReplica(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		dir := &savedReplicas{}
+		d := New(Config{Runtime: goroutine.Runtime{}, Logger: slog.New(slog.DiscardHandler)})
+		d.dir = dir
+		d.Members = membership.New(membership.Config{Self: 1, Runtime: d.rt, Parts: &survey.Parts{}})
+
+		shards := []node.ShardID{0, 1}
+		go func() {
+			for _, shard := range shards {
+				_ = d.rebuild(ctx, node.Status{Shard: shard, Member: 1, Diverged: true})
+			}
+		}()
+
+		synctest.Wait()
+		if !slices.Equal(dir.shards, shards) {
+			t.Errorf("saved the replicas of shards %v, want %v", dir.shards, shards)
+		}
+	})
+}
