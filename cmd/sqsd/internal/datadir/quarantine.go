@@ -21,15 +21,16 @@ const (
 	nextName = "next.json"
 	// QuarantineDir is the subdirectory that holds quarantined data.
 	QuarantineDir = "set-aside"
-	// NewStateDir is the subdirectory in which a repair builds the next state store.
-	NewStateDir = "state.new"
+	// PartialStateDir is the subdirectory in which a repair builds the next state store, and NewStateDir its name once it is complete.
+	PartialStateDir = "state.partial"
+	NewStateDir     = "state.new"
 	// KeyUsesName is the file that records when access keys were last used.
 	KeyUsesName = "key-uses.json"
 )
 
 // quarantinedNames are the entries that belong to one node ID. All others stay where they are, because the quarantine is deleted once the
 // cluster has its messages, and an operator may keep backups or keys in the directory.
-var quarantinedNames = []string{markerName, logDir, stateDir, NewStateDir, KeyUsesName, lastBackupName, lastRepairName}
+var quarantinedNames = []string{markerName, logDir, stateDir, PartialStateDir, NewStateDir, KeyUsesName, lastBackupName, lastRepairName}
 
 // StageMarker stages a new marker, which takes effect at [Dir.CommitMarker] or the next [Open].
 func (d *Dir) StageMarker(m Marker) error {

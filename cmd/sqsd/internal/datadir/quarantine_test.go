@@ -66,7 +66,7 @@ func TestQuarantineIsReadableWithAnyFileDamaged(t *testing.T) {
 func TestRejoinQuarantinesOnlyTheFilesOfTheNode(t *testing.T) {
 	d := openDir(t)
 	must(t, d.Claim(Claim{Shards: 1}))
-	own := []string{"log", "state", "state.new", "key-uses.json", "last-backup", "last-repair"}
+	own := []string{"log", "state", "state.partial", "state.new", "key-uses.json", "last-backup", "last-repair"}
 	foreign := []string{"backups", "encryption.keys", "saved-1.jsonl"}
 	for _, name := range slices.Concat(own, foreign) {
 		must(t, os.WriteFile(filepath.Join(d.path, name), nil, 0o600))

@@ -30,7 +30,7 @@ func AsideFile(dir string) string {
 
 // rebuildInto fills the new state store, and durably saves the messages that are set aside.
 func rebuildInto(to store.Backend, dir string, cfg node.Config, log disk.Reader, from salvage.CorruptStore) ([]queue.Corruption, error) {
-	buffer, err := os.CreateTemp(filepath.Join(dir, newDir), "spool")
+	buffer, err := os.CreateTemp(filepath.Join(dir, partialDir), "spool")
 	if err != nil {
 		return nil, err
 	}

@@ -21,6 +21,7 @@ import (
 const (
 	logDir     = "log"
 	stateDir   = "state"
+	partialDir = datadir.PartialStateDir
 	newDir     = datadir.NewStateDir
 	damagedDir = datadir.DamagedPrefix
 )
@@ -29,22 +30,24 @@ const (
 // nil if no repair is needed. cfg applies to all replicas, and free is the free disk space in bytes.
 func Run(dir string, cfg node.Config, free uint64) (*Result, error) {
 	state := filepath.Join(dir, stateDir)
+	partial := filepath.Join(dir, partialDir)
 	next := filepath.Join(dir, newDir)
 	damaged := filepath.Join(dir, damagedDir)
 
 	if _, err := os.Stat(state); errors.Is(err, fs.ErrNotExist) && exists(next) {
-		if err := move(dir, next, state); err != nil { // the process exited between the two moves below
+		if err := move(dir, next, state); err != nil { // the process exited between the last two moves below
 			return nil, err
 		}
 		return read(damaged), nil
 	}
 
+	err := errors.Join(os.RemoveAll(partial), os.RemoveAll(next))
 	r := read(state)
-	if r == nil {
-		return nil, os.RemoveAll(next)
+	if err != nil || r == nil {
+		return nil, err
 	}
 
-	err := checkSpace(state, free)
+	err = checkSpace(state, free)
 	if err == nil {
 		r.Queues, err = makeState(dir, cfg)
 	}
@@ -52,6 +55,9 @@ func Run(dir string, cfg node.Config, free uint64) (*Result, error) {
 		err = errors.Join(r.write(state), datadir.RecordRepair(dir))
 	}
 
+	if err == nil {
+		err = move(dir, partial, next)
+	}
 	if err == nil && exists(damaged) { // from an earlier repair
 		err = move(dir, damaged, unusedName(damaged))
 	}
@@ -162,7 +168,7 @@ func makeFrom(fs vfs.FS, dir string, cfg node.Config, log disk.Reader, mayBeCorr
 }
 
 func rebuild(dir string, cfg node.Config, log disk.Reader, from salvage.CorruptStore) ([]queue.Corruption, error) {
-	path := filepath.Join(dir, newDir)
+	path := filepath.Join(dir, partialDir)
 	if err := os.RemoveAll(path); err != nil {
 		return nil, err
 	}

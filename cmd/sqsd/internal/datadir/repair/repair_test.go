@@ -8,6 +8,7 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/disk"
+	"sqsd/node/disk/pebbledisk"
 )
 
 // newDataDir returns a data directory whose state store is flagged as corrupt.
@@ -53,5 +54,30 @@ func TestCorruptStoreIsKeptAtNextStart(t *testing.T) {
 	}
 	if result, err := Run(dir, node.Config{}, 0); result != nil || err != nil || !exists(damaged) {
 		t.Errorf("the start returned %+v, %v, and the corrupt store exists: %t", result, err, exists(damaged))
+	}
+}
+
+// The repair fails while it builds the new store, and the operator then moves the old one away.
+func TestIncompleteStoreIsNeverInstalled(t *testing.T) {
+	dir := newDataDir(t)
+	state := filepath.Join(dir, stateDir)
+	log, err := pebbledisk.OpenLog(pebbledisk.Options{Dir: filepath.Join(dir, logDir), MemTableBytes: 1 << 20})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	// A directory in the place of the messages that are set aside fails the last step.
+	if err := errors.Join(log.Close(), os.MkdirAll(filepath.Join(state, asideName, "obstacle"), 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Run(dir, node.Config{Shards: 1}, 1<<30); err == nil {
+		t.Fatal("the repair has succeeded")
+	}
+
+	if err := os.Rename(state, filepath.Join(dir, "moved")); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Run(dir, node.Config{Shards: 1}, 1<<30); err != nil || exists(state) {
+		t.Errorf("the start returned %v, and has installed a store: %t", err, exists(state))
 	}
 }
