@@ -41,6 +41,8 @@ type Dir struct {
 	// Defects describes what [Open] or [OpenStopped] has found wrong with the marker files. A start repairs all of it, unless
 	// Node is 0.
 	Defects []string
+	// DeletedBallast is true if [Open] has found the disk full, and has deleted the ballast file.
+	DeletedBallast bool
 
 	live    *liveFS
 	path    string
@@ -64,7 +66,11 @@ func Open(path string) (*Dir, error) {
 	}
 
 	d := &Dir{path: path, lock: lock, live: newLiveFS()}
-	if err := d.resumeCommit(); err != nil {
+	err = d.freeBallast() // first, because a rejoin and the repair of the marker need space too
+	if err == nil {
+		err = d.resumeCommit()
+	}
+	if err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
 	return d, nil

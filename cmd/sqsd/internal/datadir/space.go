@@ -53,7 +53,7 @@ type Space struct {
 	kept    uint64 // size of the ballast that exists or could not be created; only Watch uses it
 }
 
-// OpenSpace measures the file system that holds dir. If it is full, OpenSpace deletes the ballast file so that the node can start.
+// OpenSpace measures the file system that holds dir.
 func OpenSpace(dir string, logger *slog.Logger) (*Space, error) {
 	s := &Space{dir: dir, logger: logger}
 	if err := s.look(); err != nil {
@@ -61,15 +61,22 @@ func OpenSpace(dir string, logger *slog.Logger) (*Space, error) {
 	}
 
 	s.reserve = reserveOf(s.total)
-	if s.free.Load() < s.mostBallast() {
-		if err := os.Remove(filepath.Join(dir, ballastName)); err == nil {
-			logger.Warn("the disk is full; deleted the ballast file in order to start", "dir", dir)
-		} else if !errors.Is(err, os.ErrNotExist) {
-			return nil, err
-		}
-		return s, s.look()
-	}
 	return s, nil
+}
+
+// freeBallast deletes the ballast file if the disk is full, so that the node can start.
+func (d *Dir) freeBallast() error {
+	s, err := OpenSpace(d.path, nil)
+	if err != nil || s.Free() >= s.mostBallast() || !isDataDir(d.path) {
+		return err
+	}
+
+	err = os.Remove(filepath.Join(d.path, ballastName))
+	d.DeletedBallast = err == nil
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	return err
 }
 
 func reserveOf(total uint64) uint64 { return min(max(total/reservePart, minReserve), maxReserve) }

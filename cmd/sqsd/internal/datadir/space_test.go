@@ -4,9 +4,13 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"sqsd/node"
+	"sqsd/node/cluster"
 )
 
 func TestSpaceLevelFollowsFreeSpaceWithHysteresis(t *testing.T) {
@@ -52,5 +56,67 @@ func TestBallastGrowsWithStoredData(t *testing.T) {
 		if s.keepBallast(func() uint64 { return step.stored }); s.kept != step.size {
 			t.Errorf("with %d bytes stored the ballast has %d, want %d", step.stored, s.kept, step.size)
 		}
+	}
+}
+
+// fullFS is a file system that has no free space while the ballast file exists.
+type fullFS struct {
+	vfs.FS
+	ballast string
+}
+
+func (f fullFS) isFull() bool {
+	_, err := os.Stat(f.ballast)
+	return err == nil
+}
+
+func (f fullFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
+	if f.isFull() {
+		return vfs.DiskUsage{TotalBytes: 1 << 30}, nil
+	}
+	return vfs.DiskUsage{TotalBytes: 1 << 30, AvailBytes: minBallast}, nil
+}
+
+func (f fullFS) MkdirAll(dir string, perm os.FileMode) error {
+	if _, err := os.Stat(dir); err != nil && f.isFull() {
+		return syscall.ENOSPC
+	}
+	return f.FS.MkdirAll(dir, perm)
+}
+
+// fillDisk makes the file system of a directory full, and returns the path of its ballast file.
+func fillDisk(t *testing.T, dir string) string {
+	full := fullFS{vfs.Default, filepath.Join(dir, ballastName)}
+	must(t, os.WriteFile(full.ballast, nil, 0o600))
+	vfs.Default = full
+	t.Cleanup(func() { vfs.Default = full.FS })
+	return full.ballast
+}
+
+func TestRejoinIsCommittedOnAFullDisk(t *testing.T) {
+	dir := t.TempDir()
+	d, err := Open(dir)
+	must(t, err)
+	must(t, d.Claim(Claim{Shards: 1}))
+	must(t, d.StageMarker(Marker{Node: 4, Shards: 1, Cluster: cluster.ID{1, 15: 1}, Peers: cluster.Peers{2: "b:2"}}))
+	must(t, d.Close())
+
+	fillDisk(t, dir)
+	d, err = Open(dir)
+	must(t, err)
+	defer d.Close()
+	if latest, _ := d.Quarantines(); latest == "" {
+		t.Errorf("the old data is not quarantined: %v", d.Defects)
+	}
+}
+
+func TestBallastOfAnotherProgramIsKeptOnAFullDisk(t *testing.T) {
+	dir := t.TempDir()
+	ballast := fillDisk(t, dir)
+	d, err := Open(dir)
+	must(t, err)
+	defer d.Close()
+	if _, err := os.Stat(ballast); err != nil {
+		t.Error(err)
 	}
 }

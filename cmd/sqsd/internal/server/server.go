@@ -184,6 +184,9 @@ func (v *Server) openData(ctx context.Context) (err error) {
 	if v.dir, err = datadir.Open(v.cfg.DataDir); err != nil {
 		return err
 	}
+	if v.dir.DeletedBallast {
+		v.logger.Warn("the disk is full; deleted the ballast file in order to start", "dir", v.cfg.DataDir)
+	}
 	for _, defect := range v.dir.Defects {
 		v.logger.Warn("deleted a leftover file in the data directory", "reason", defect)
 	}
