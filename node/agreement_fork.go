@@ -35,6 +35,8 @@ func (r *Replica) rejectsFork(from NodeID, m *raftpb.Message) bool {
 	case m.GetType() == raftpb.MsgAppResp && !m.GetReject() && m.GetIndex() > r.log.Written():
 		r.peer(from).lastAppend = sentAppend{} // the next probe then has entries, which the follower can compare
 		return m.GetTerm() == r.lead.term
+	case m.GetType() == raftpb.MsgPreVote || m.GetType() == raftpb.MsgVote:
+		return r.checksums.forked // a leader that needs this vote could commit nothing, and would hide the loss of the quorum
 	}
 	return false
 }

@@ -366,3 +366,17 @@ func TestStoppedLogShowsForkOfItsLastSend(t *testing.T) {
 		t.Errorf("no fork up to entry %d, error %v", own.Index, err)
 	}
 }
+
+// Nodes 1 and 2 can commit nothing. A leader would hide that from the operator and from a recovery.
+func TestForkedFollowerSupportsNoLeader(t *testing.T) {
+	w := forkedWorld(t, 0, false, false)
+	w.reconnect()
+	w.isolate(3)
+	leader := w.leader()
+	term := leader.lead.term
+
+	w.run(10 * leader.electionTimeout())
+	if leader.lead.leading || leader.lead.term != term {
+		t.Errorf("node 2 leads: %t, in term %d after term %d", leader.lead.leading, leader.lead.term, term)
+	}
+}

@@ -36,6 +36,9 @@ func (r *Replica) sendRaft(m *raftpb.Message) {
 	if m.GetType() == raftpb.MsgHeartbeatResp && !m.GetReject() && (r.ignoresLeader() || r.isRemoved()) {
 		return // a response would make the leader resend entries or the removal notice
 	}
+	if m.GetType() == raftpb.MsgHeartbeatResp && !m.GetReject() && r.checksums.forked {
+		return // a leader that has no quorum without this replica must step down
+	}
 
 	if m.GetType() == raftpb.MsgPreVote {
 		m.Commit = new(r.raft.BasicStatus().GetCommit()) // see shareCommitted

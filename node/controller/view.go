@@ -18,6 +18,8 @@ type ShardView struct {
 	Moves    []node.ReplicaMove `json:"moves,omitempty"`
 	Size     uint64             `json:"size,omitzero"` // approximate, in bytes
 	Diverged bool               `json:"diverged,omitzero"`
+	// Forked is set if the replica has diverged in a way that keeps it out of all quorums. Release 0.7.0 omits it.
+	Forked bool `json:"forked,omitzero"`
 	// TakingOver is set by a new leader until it has applied all that its predecessors committed.
 	TakingOver bool `json:"takingOver,omitzero"`
 
@@ -35,7 +37,7 @@ func ShardViewOf(s node.Status, size uint64, by node.NodeID) ShardView {
 	return ShardView{
 		Shard: s.Shard, Leader: s.Leader, Applied: s.Applied, Voters: s.Members.Voters, Learners: s.Members.Learners,
 		Removed: s.Members.Removed, Moves: s.Moves(), Size: size, Diverged: s.Diverged, Format: s.Format, Reporter: by,
-		AwaitsImport: s.AwaitsImport, TakingOver: s.Leader == by && !s.Leading,
+		Forked: s.Forked, AwaitsImport: s.AwaitsImport, TakingOver: s.Leader == by && !s.Leading,
 	}
 }
 

@@ -100,6 +100,18 @@ func TestVerdictReportsEachProblemKind(t *testing.T) {
 	}
 }
 
+func TestForkedReplicaDoesNotCountTowardQuorum(t *testing.T) {
+	c := newCluster()
+	c.kill(3)
+	c.replica(1).Leader = 0
+	c.replica(2).Leader = 0
+	c.replica(2).Forked = true
+
+	if v := c.survey().Verdict(); len(v.Of(NoQuorum)) != 1 {
+		t.Errorf("got %+v, want a lost quorum", v)
+	}
+}
+
 // Doctor advises stopping a node that is reported as removed, which would cost a shard its quorum here.
 func TestRemovedNodeWithAReplicaCountsAsRebalancing(t *testing.T) {
 	c := newCluster()

@@ -36,7 +36,8 @@ func (g group) canWin(candidate replica) bool {
 	m := candidate.Members
 	votes := 0
 	for _, r := range g {
-		if m.IsVoter(r.node()) && m.Has(r.Member) && !r.Members.IsEmpty() && r.End.Compare(candidate.End) <= 0 {
+		mayVote := !r.Members.IsEmpty() && !r.Forked
+		if mayVote && m.IsVoter(r.node()) && m.Has(r.Member) && r.End.Compare(candidate.End) <= 0 {
 			votes++
 		}
 	}

@@ -12,6 +12,12 @@ func voter(id node.NodeID, index uint64, voters ...node.NodeID) replica {
 	return replica{Member: node.MemberID(id), End: node.LogEnd{Term: 2, Index: index}, Members: node.Members{Voters: voters}}
 }
 
+func forked(r replica) replica {
+	r.Diverged = true
+	r.Forked = true
+	return r
+}
+
 func outside(id node.MemberID) replica { return replica{Member: id, Removed: true} }
 
 func TestGroupIsLostUnlessASurvivorCanWinAnElection(t *testing.T) {
@@ -23,6 +29,7 @@ func TestGroupIsLostUnlessASurvivorCanWinAnElection(t *testing.T) {
 		"one of three":           {group{voter(1, 5, 1, 2, 3), outside(4)}, true},
 		"two of five":            {group{voter(1, 5, 1, 2, 3, 4, 5), voter(2, 5, 1, 2, 3, 4, 5)}, true},
 		"none":                   {group{outside(4)}, true},
+		"one of two has forked":  {group{voter(1, 9, 1, 2, 3), forked(voter(2, 5, 1, 2, 3))}, true},
 		"a voter has been reset": {group{voter(1, 5, 1, 2, 3), outside(node.MemberID(2).Next())}, true},
 		"only a lagging replica knows a membership with a quorum": {group{voter(1, 5, 1, 2, 3), voter(2, 9, 1, 2, 3, 4)}, true},
 	} {

@@ -28,6 +28,7 @@ type replica struct {
 	Leading      bool
 	Removed      bool
 	Diverged     bool
+	Forked       bool `json:",omitzero"` // release 0.7.0 omits it
 	AwaitsImport bool
 
 	// The remaining fields describe the applied state, which may lag behind the log.
@@ -43,8 +44,8 @@ func describe(r *node.Replica) replica {
 	sum, _ := r.Total()
 	return replica{
 		Shard: s.Shard, Member: s.Member, Members: s.Members, Term: s.Term, End: r.LogEnd(), Leading: s.Leading, Removed: !host.IsMember(s),
-		Diverged: s.Diverged, AwaitsImport: s.AwaitsImport, Format: s.Format, Namespace: s.Namespace, Time: s.Time, SplitDone: r.SplitDone(),
-		Messages: sum.Visible + sum.InFlight + sum.Delayed, InFlight: sum.InFlight, InTransfer: r.Transfers(),
+		Diverged: s.Diverged, Forked: s.Forked, AwaitsImport: s.AwaitsImport, Format: s.Format, Namespace: s.Namespace, Time: s.Time,
+		SplitDone: r.SplitDone(), Messages: sum.Visible + sum.InFlight + sum.Delayed, InFlight: sum.InFlight, InTransfer: r.Transfers(),
 	}
 }
 

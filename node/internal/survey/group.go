@@ -112,8 +112,10 @@ func (g *Group) Lagging() []node.NodeID {
 	return Filter(g.Voters, func(id node.NodeID) bool { return g.view.IsVerified(id) && !g.IsCaughtUp(id) })
 }
 
-// HasQuorum reports whether enough of the group's voters have responded to elect a leader.
-func (g *Group) HasQuorum() bool { return topology.HasQuorum(g.Electors(), g.view.Responds) }
+// HasQuorum reports whether enough of the group's voters have responded to elect a leader. A forked replica does not vote.
+func (g *Group) HasQuorum() bool {
+	return topology.HasQuorum(g.Electors(), func(id node.NodeID) bool { return g.view.Responds(id) && !g.Replicas[id].Forked })
+}
 
 // IsAvailable reports whether the group has a leader, or can elect one.
 func (g *Group) IsAvailable() bool { return g.Leader != 0 || g.HasQuorum() }
