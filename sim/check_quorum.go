@@ -18,7 +18,7 @@ type quorumCheck struct {
 
 	// A change takes effect when the leader applies it, so the former voters may commit the entries that exist until then.
 	former     node.Members
-	lastFormer uint64 // the last of those entries; 0 until a leader has applied the change
+	lastFormer uint64 // the last of those entries; 0 while a leader has not applied the change
 
 	// A recovery commits one replica's log without a quorum, and then two entries under the lost members. checkRecovery judges that.
 	survivor      node.NodeID
@@ -62,11 +62,13 @@ func (c *quorumCheck) check(w *World, e event.Entry) {
 }
 
 func (c *quorumCheck) followLeader(w *World, e event.Progress) {
-	if c.lastFormer != 0 || !e.Status.Leading || !slices.Equal(e.Status.Members.Voters, c.members.Voters) {
-		return
+	switch s := e.Status; {
+	case s.Leader != s.Member.Node():
+	case !slices.Equal(s.Members.Voters, c.members.Voters): // such as a successor that was elected before it had applied the change
+		c.lastFormer = 0
+	case c.lastFormer == 0:
+		c.lastFormer = w.lastEntry(int(e.Shard))
 	}
-
-	c.lastFormer = w.lastEntry(int(e.Shard))
 }
 
 // lastEntry returns the highest index in the logs of a group's running replicas.
