@@ -21,7 +21,7 @@ import (
 func (m *Monitor) judgeDistance(since time.Duration) (isFar bool, explained time.Duration) {
 	distance := m.distance()
 	isNearer := func(peer *readings) bool { return Network.exceeds(distance, peer.usual(Network)) }
-	isFar = m.mostPeers(Network, since, isNearer)
+	isFar = m.mostPeers(Network, since, isNearer) || m.staysDistant(distance, since)
 
 	zone := m.cfg.ZoneOf(m.cfg.Self)
 	if zone == "" {
@@ -34,6 +34,15 @@ func (m *Monitor) judgeDistance(since time.Duration) (isFar bool, explained time
 		}
 	}
 	return isFar, distance
+}
+
+// staysDistant applies a lower limit to a node that is distant already. Its peers' round trips vary with their load, and a node near the
+// limit would otherwise keep taking and transferring leadership.
+func (m *Monitor) staysDistant(distance, since time.Duration) bool {
+	if !m.distant.covers(m.running) || !Network.exceeds(distance, 0) {
+		return false
+	}
+	return m.mostPeers(Network, since, func(peer *readings) bool { return distance > 2*peer.usual(Network) })
 }
 
 // distance considers the voters that have responded in the current round. It is 0 if there is none.

@@ -16,7 +16,8 @@ const (
 // site is the monitor of node 1, whose two peers are near each other.
 type site struct {
 	*Monitor
-	now time.Duration
+	now      time.Duration
+	peerTrip time.Duration // what the peers report
 }
 
 // newSite takes a letter for the zone of each node, or "". Zone L is a leader zone.
@@ -27,7 +28,7 @@ func newSite(zones string) *site {
 		}
 		return zones[id-1 : id]
 	}
-	s := &site{now: time.Hour}
+	s := &site{now: time.Hour, peerTrip: near}
 	s.Monitor = New(Config{
 		Self: 1, Tick: testTick, Elapsed: func() time.Duration { return s.now }, Logger: slog.New(slog.DiscardHandler),
 		ZoneOf: zoneOf, InLeaderZone: func(id topology.NodeID) bool { return zoneOf(id) == "L" },
@@ -41,7 +42,7 @@ func (s *site) run(trip time.Duration, each func(*Monitor)) {
 		for _, id := range []topology.NodeID{2, 3} {
 			s.NoteFellowVoter(id)
 			s.NotePong(id, trip)
-			s.NoteReport(id, Report{worst: readings{Disk: {delay: near}, Network: {delay: near}}})
+			s.NoteReport(id, Report{worst: readings{Disk: {delay: near}, Network: {delay: s.peerTrip}}})
 		}
 		each(s.Monitor)
 		s.now += roundTicks * testTick
@@ -81,6 +82,30 @@ func TestDistanceIsToldFromFaults(t *testing.T) {
 		avoids, tells, fault := s.IsSlow(1), s.ReportFor(2).Slow, s.SlowNodes()[1]
 		if avoids != c.avoids || tells != c.avoids || fault != c.fault {
 			t.Errorf("%s: avoids leadership %t, tells its peers %t, fault %q; want %t and %q", c.name, avoids, tells, fault, c.avoids, c.fault)
+		}
+	}
+}
+
+func TestDistantNodeReturnsOnlyWellBelowTheLimit(t *testing.T) {
+	const ms = time.Millisecond
+	for _, c := range []struct {
+		name        string
+		trip, peers time.Duration
+		want        bool
+	}{
+		{"its peers become busy", 60 * ms, 20 * ms, true},
+		{"its peers become as far apart", 60 * ms, 50 * ms, false},
+		{"its route becomes short", 20 * ms, near, false},
+	} {
+		s := newSite("abc")
+		s.run(60*ms, func(*Monitor) {})
+		s.peerTrip = c.peers
+		for range windowRounds {
+			s.run(c.trip, func(*Monitor) {})
+		}
+
+		if got := s.IsDistant(); got != c.want {
+			t.Errorf("%s: distant: %t, want %t", c.name, got, c.want)
 		}
 	}
 }
