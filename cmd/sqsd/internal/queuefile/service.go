@@ -123,16 +123,18 @@ func (t *template) readQueueConstruct(id string, construct, functions *tree.Valu
 		q.attributes[wire.AttrContentBasedDedup] = "true"
 	}
 
-	number := func(v *tree.Value, name string, byDefault int) int {
+	// An unknown number skips its attribute: a default in its place would overwrite the value of an existing queue.
+	number := func(v *tree.Value, name string, byDefault int) (_ int, isKnown bool) {
+		if !v.IsSet() {
+			return byDefault, true
+		}
+
 		n, invalid := strconv.Atoi(v.Text())
-		if v.IsSet() && invalid != nil {
+		if invalid != nil {
 			reason := cmp.Or(v.Err(), v.Errorf("%s must be a whole number", name))
 			err = cmp.Or(err, tree.Skip(reason, name+" of queue "+q.name))
 		}
-		if invalid != nil {
-			return byDefault
-		}
-		return n
+		return n, invalid == nil
 	}
 
 	function, worker := id+"Worker", construct.Get("worker")
@@ -141,12 +143,21 @@ func (t *template) readQueueConstruct(id string, construct, functions *tree.Valu
 	}
 	t.deferTrigger(func() { t.addServiceTrigger(constructTrigger(q.name, construct), function, worker) })
 
-	timeout := 6*number(worker.Get("timeout"), "timeout", 6) + number(construct.Get("maxBatchingWindow"), "maxBatchingWindow", 0)
-	q.attributes[wire.AttrVisibilityTimeout] = strconv.Itoa(timeout)
-	if delay := construct.Get("delay"); delay.IsSet() {
-		q.attributes[wire.AttrDelaySeconds] = strconv.Itoa(number(delay, "delay", 0))
+	timeout, knowsTimeout := number(worker.Get("timeout"), "timeout", 6)
+	window, knowsWindow := number(construct.Get("maxBatchingWindow"), "maxBatchingWindow", 0)
+	if knowsTimeout && knowsWindow {
+		q.attributes[wire.AttrVisibilityTimeout] = strconv.Itoa(6*timeout + window)
 	}
-	maxRetries := strconv.Itoa(number(construct.Get("maxRetries"), "maxRetries", 3))
+
+	delay, knowsDelay := number(construct.Get("delay"), "delay", 0)
+	if knowsDelay && construct.Get("delay").IsSet() {
+		q.attributes[wire.AttrDelaySeconds] = strconv.Itoa(delay)
+	}
+
+	maxRetries, knowsRetries := number(construct.Get("maxRetries"), "maxRetries", 3)
+	if knowsRetries {
+		err = cmp.Or(err, t.redriveTo(q, construct.Pos, dlq.name, strconv.Itoa(maxRetries)))
+	}
 
 	for _, name := range []string{"encryption", "extensions", "alarm"} {
 		if v := construct.Get(name); v.IsSet() {
@@ -154,5 +165,5 @@ func (t *template) readQueueConstruct(id string, construct, functions *tree.Valu
 		}
 	}
 	warnAboutUnread(construct, "construct "+id, "worker", "batchSize", "maxConcurrency", "encryptionKey")
-	return cmp.Or(err, t.redriveTo(q, construct.Pos, dlq.name, maxRetries), t.add(dlq), t.add(q))
+	return cmp.Or(err, t.add(dlq), t.add(q))
 }
