@@ -4,11 +4,16 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/go-json-experiment/json"
 	"github.com/spf13/cobra"
 
+	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/cmd/sqsd/internal/cli/admincmd"
 )
 
@@ -52,5 +57,29 @@ func TestAdminCommandsNameTheFormThatWorks(t *testing.T) {
 		if code == 0 || !strings.Contains(out.String(), want) {
 			t.Errorf("sqsd %s: exit code %d, want %q in: %s", command, code, want, &out)
 		}
+	}
+}
+
+func TestUserImportContinuesWhileAShardIsUnreachable(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "users.json")
+	const export = `{"users": [{"name": "shop"}], "quotas": [{"prefix": "shop-", "maxQueues": 5}], "issuers": [{"name": "cluster"}]}`
+	if err := os.WriteFile(file, []byte(export), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	var changes []string
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var c users.Change
+		if json.UnmarshalRead(r.Body, &c) == nil {
+			changes = append(changes, c.Do)
+		}
+		io.WriteString(w, `{"behind": [3]}`)
+	}))
+
+	var out strings.Builder
+	code := Run(t.Context(), []string{"user", "import", file, "--admin", node.URL}, &out, &out)
+	node.Close()
+	if code == 0 || !slices.Equal(changes, []string{"ImportUsers", "ImportQuotas", "ImportRoles"}) {
+		t.Errorf("exit code %d after the changes %v: %s", code, changes, &out)
 	}
 }

@@ -119,13 +119,17 @@ func (s *session) changeUsers(cmd *cobra.Command, c users.Change) error {
 	return checkInForce(cmd, &now)
 }
 
+// notInForce is the error of a change that is stored, but has not reached all shards.
+type notInForce struct{ error }
+
 // checkInForce fails if shards still have the previous user database.
 func checkInForce(cmd *cobra.Command, now *admin.Users) error {
 	if now.Open {
 		fmt.Fprintln(cmd.ErrOrStderr(), "Authentication is off on this node: enable it with --access enforce or --credentials.")
 	}
 	if len(now.StaleShards) > 0 {
-		return fmt.Errorf("%s; shards are updated as soon as they are reachable: check with sqsd user list", users.DescribeStale(now.StaleShards))
+		stale := users.DescribeStale(now.StaleShards)
+		return notInForce{fmt.Errorf("%s; shards are updated as soon as they are reachable: check with sqsd user list", stale)}
 	}
 	return nil
 }

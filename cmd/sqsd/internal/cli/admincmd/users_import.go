@@ -54,10 +54,11 @@ func (s *session) importUsers() *cobra.Command {
 			}
 
 			printImportPlan(cmd.ErrOrStderr(), &saved.Users, &now) // scripts may parse standard output
-			if err := s.changeUsers(cmd, users.Change{Do: "ImportUsers", Users: saved.All}); err != nil {
-				return err
+			err := s.changeUsers(cmd, users.Change{Do: "ImportUsers", Users: saved.All})
+			if _, isStored := errors.AsType[notInForce](err); err == nil || isStored {
+				err = errors.Join(err, s.importQuotas(cmd, saved.Quotas), s.importRoles(cmd, &saved.Users))
 			}
-			if err := errors.Join(s.importQuotas(cmd, saved.Quotas), s.importRoles(cmd, &saved.Users)); err != nil {
+			if err != nil {
 				return err
 			}
 
