@@ -61,11 +61,30 @@ func (f *Output) Print(cmd *cobra.Command, value any, write func(w io.Writer)) e
 func Confirm(cmd *cobra.Command, name, loss string) error {
 	fmt.Fprintf(cmd.OutOrStdout(), "%s\nType %s to confirm: ", loss, name)
 	var answer string
-	fmt.Fscanln(cmd.InOrStdin(), &answer)
+	if err := AwaitInput(cmd, func(in io.Reader) { fmt.Fscanln(in, &answer) }); err != nil {
+		return err
+	}
+
 	if answer != name {
 		return errors.New("not confirmed, so nothing was changed; use --yes to skip the prompt")
 	}
 	return nil
+}
+
+// AwaitInput calls read with standard input. A signal cannot end a read, so after [ErrInterrupted] that call may still be running.
+func AwaitInput(cmd *cobra.Command, read func(io.Reader)) error {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		read(cmd.InOrStdin())
+	}()
+
+	select {
+	case <-done:
+		return nil
+	case <-cmd.Context().Done():
+		return ErrInterrupted
+	}
 }
 
 // Warn prints a warning on standard error.

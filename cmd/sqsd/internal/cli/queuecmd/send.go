@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/text"
+	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/wire"
 )
 
@@ -34,9 +35,14 @@ func bodyOf(cmd *cobra.Command, args []string) (*string, error) {
 	if len(args) == 2 {
 		return &args[1], nil
 	}
-	body, err := text.Read(cmd.InOrStdin(), wire.MaxMessageBytes)
-	if err != nil {
-		return nil, fmt.Errorf("the message %w", err)
+
+	var body string
+	var invalid error
+	if err := cmdkit.AwaitInput(cmd, func(in io.Reader) { body, invalid = text.Read(in, wire.MaxMessageBytes) }); err != nil {
+		return nil, err
+	}
+	if invalid != nil {
+		return nil, fmt.Errorf("the message %w", invalid)
 	}
 	return &body, nil
 }
