@@ -77,7 +77,7 @@ func (s *session) moveTaskInput(cmd *cobra.Command, queue string, o *redriveOpti
 		}
 		in.DestinationArn = aws.String(target["QueueArn"])
 	}
-	if o.rate > 0 {
+	if o.rate != 0 {
 		in.MaxNumberOfMessagesPerSecond = &o.rate
 	}
 	return in, nil
@@ -86,7 +86,7 @@ func (s *session) moveTaskInput(cmd *cobra.Command, queue string, o *redriveOpti
 // redriveSelected previews a redrive and starts it. The API of SQS cannot select messages.
 func (s *session) redriveSelected(cmd *cobra.Command, f triage.Filter, o *redriveOptions, in *sqs.StartMessageMoveTaskInput) error {
 	req := &wire.StartMessageMoveTaskRequest{SourceARN: *in.SourceArn, DestinationARN: aws.ToString(in.DestinationArn)}
-	if o.rate > 0 {
+	if o.rate != 0 {
 		req.MaxNumberOfMessagesPerSecond = wire.Int(o.rate)
 	}
 
