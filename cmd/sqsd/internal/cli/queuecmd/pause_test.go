@@ -44,6 +44,13 @@ func TestEmptySettingIsReported(t *testing.T) {
 	s.wantSaid(t, true, "queue set jobs --max-bytes=", "sqsd:max-bytes is empty, which restores its default")
 }
 
+func TestMaxReceivesWithoutADeadLetterQueueIsReported(t *testing.T) {
+	s := startFileServer(t)
+	s.wantSaid(t, true, "queue create mail --max-receives 3", "--max-receives has no effect")
+	s.wantSaid(t, true, "queue create jobs --max-receives 3 --dead-letter-queue failed", "!no effect")
+	s.wantSaid(t, true, "queue set jobs --max-receives 50 VisibilityTimeout=60", "--max-receives has no effect")
+}
+
 func TestMisspelledTagsAreReported(t *testing.T) {
 	s := startFileServer(t)
 	s.wantSaid(t, true, "queue create jobs --tag team=a --tag sqsd:max-bytes=1GiB", "!no effect")

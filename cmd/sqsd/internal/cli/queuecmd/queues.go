@@ -268,6 +268,9 @@ func (d *deadLetters) addFlags(s *session, flags *pflag.FlagSet) {
 // addRedrivePolicy adds the attribute that sends a queue's dead letters to its dead-letter queue.
 func (s *session) addRedrivePolicy(cmd *cobra.Command, queue string, d deadLetters, attributes map[string]string) error {
 	if d.queue == "" {
+		if cmd.Flags().Changed("max-receives") {
+			cmdkit.Warn(cmd, "--max-receives has no effect without --dead-letter-queue, even if the queue has one")
+		}
 		return nil
 	}
 	if wire.IsFIFO(queue) != wire.IsFIFO(d.queue) {
