@@ -25,9 +25,10 @@ type conn struct {
 	in   *bufio.Reader
 	busy atomic.Bool // a request is in progress, so Shutdown waits for it
 	head head
-	req  *http.Request // reused for every request
-	body body
-	out  response
+	// req is reused for every request. It starts as a copy of template, because a handler may parse a form into it or replace its body.
+	req, template http.Request
+	body          body
+	out           response
 	// cancel ends the context of the current request and all later ones.
 	cancel context.CancelFunc
 	// writableAt is when the write deadline was last set.
@@ -45,7 +46,7 @@ func newConn(accepted net.Conn, l *Listener) *conn {
 	}
 
 	ctx, cancel := context.WithCancel(l.server.ConnContext(context.Background(), accepted))
-	c.req = r.WithContext(ctx)
+	c.template = *r.WithContext(ctx)
 	c.cancel = cancel
 	return c
 }
@@ -113,7 +114,7 @@ func (c *conn) handshake() bool {
 	if secure.Handshake() != nil {
 		return false
 	}
-	c.req.TLS = new(secure.ConnectionState())
+	c.template.TLS = new(secure.ConnectionState())
 	return c.SetDeadline(time.Time{}) == nil
 }
 
@@ -162,7 +163,8 @@ func (c *conn) readHead() (simple bool) {
 // respond runs the handler and writes its response. It reports whether the connection can be reused.
 func (c *conn) respond() (keepAlive bool) {
 	defer func() { _ = recover() }() // the handler logs its own panics; the connection closes
-	r := c.req
+	c.req = c.template
+	r := &c.req
 	r.URL.Path = c.head.path
 	r.RequestURI = c.head.path
 	r.Host = c.head.host

@@ -184,6 +184,24 @@ func TestResponsesMatchNetHTTP(t *testing.T) {
 	})
 }
 
+func TestHandlersChangesDoNotReachTheNextRequest(t *testing.T) {
+	const form = "Content-Type: application/x-www-form-urlencoded\r\n"
+	for name, handler := range map[string]http.HandlerFunc{
+		"parsed form":   func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, r.FormValue("seconds")) },
+		"replaced body": limitBody,
+	} {
+		text := []byte(post("/", form, "seconds=1") + post("/", form, "seconds=2"))
+		if got, want := serve(t, true, false, handler).exchange(t, text), serve(t, false, false, handler).exchange(t, text); got != want {
+			t.Errorf("%s:\ngot  %q\nwant %q", name, got, want)
+		}
+	}
+}
+
+func limitBody(w http.ResponseWriter, r *http.Request) {
+	r.Body = http.MaxBytesReader(w, r.Body, 100)
+	echo(w, r)
+}
+
 func TestTLSPortRejectsPlainHTTP(t *testing.T) {
 	s := serve(t, true, true, echo)
 	s.tls = nil
