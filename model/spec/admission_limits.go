@@ -2,6 +2,7 @@ package spec
 
 import (
 	"slices"
+	"sort"
 
 	"sqsd/model"
 	"sqsd/wire"
@@ -70,12 +71,16 @@ func (s *Spec) hasFullOutbox(t *topicState) bool {
 func (a *admission) checkLevel(c *model.Commit, w window, during model.Span) *model.Violation {
 	resource := c.Request.Resource()
 	key := resource.Key()
+	t := a.levels[c.At.Shard][key]
+
+	// A leader must count the sends that its followers have acknowledged. It need not foresee that dead letters or moves in the entries that
+	// it has not applied will fill the queue: a limit is approximate by the commands in progress anyway.
 	sized := ""
-	if wire.IsSend(c.Request) {
+	changes := sort.SearchInts(t.since, w.from+1)
+	if wire.IsSend(c.Request) && changes > 0 && wire.IsSend(a.h.Commits[t.since[changes-1]-1].Request) {
 		sized = key
 	}
 	always := func(condition func(level) bool) bool {
-		t := a.levels[c.At.Shard][key]
 		return t.holds(w, condition).always && t.holds(a.seenByLeader(w, c.At.Shard, c.At.Proposer, sized, during), condition).always
 	}
 
