@@ -119,6 +119,7 @@ func (s *Spec) change(
 		if m := d.message; m.heldUntil > s.now {
 			d.changed = cmp.Or(d.changed, s.format)
 			s.hold(m, s.now, m.visibleAt-s.now)
+			s.noteWaiting(q)
 		}
 		return d, 0, model.Linearizable
 	case s.now-d.at+hidden > MaxHeld:
