@@ -23,7 +23,7 @@ type MemberChange struct {
 	Member MemberID // see [Members.ID]
 	By     string   // identifies the joining node in an AddMember (see [Claim]); may be empty
 	// Keep is the minimum number of voters after a removal. It guards against a decision that is stale because another voter has left
-	// since.
+	// since, or a learner has been promoted.
 	Keep int
 }
 

@@ -125,7 +125,11 @@ func (w *world) change(t rapid.TB, c Change) {
 	if !w.majority(*s) {
 		t.Fatalf("%+v leaves no majority of %+v", c, before)
 	}
-	if c.Kind == node.RemoveMember && c.Keep != len(s.Voters) {
+	keep := len(s.Voters)
+	if slices.Contains(before.Learners, c.Node) {
+		keep++ // the request must fail if the learner has become a voter
+	}
+	if c.Kind == node.RemoveMember && c.Keep != keep {
 		t.Fatalf("%+v leaves %d voters", c, len(s.Voters))
 	}
 }
