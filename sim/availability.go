@@ -67,6 +67,8 @@ func (a *availability) checkRequest(op *operation) {
 	w.causes.update()
 	// Readiness lags behind service, so the load balancer may still disconnect a node that has recovered.
 	q.resumes = !q.balanced || op.node == nil || w.balancer.servers[op.node.id-1].up
+	// A node counts as having space only once it responds to pings again, which may be later than the first write after a partition.
+	q.resumes = q.resumes && !saysLowSpace.matches(op.unavailable)
 	q.local = !a.mayAwaitTransfer(op, q)
 	excuse := a.causeOf(op, q)
 	if excuse == "" {
