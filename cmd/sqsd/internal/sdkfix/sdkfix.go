@@ -1,8 +1,4 @@
-// Package sdkfix works around a race in the AWS SDK for Go that loses the responses of a fast server.
-//
-// The SDK closes a request's body when the response headers arrive. If net/http has not yet checked that the body has ended, the body's
-// WriteTo method returns io.EOF. net/http takes that for a failed write, and closes the connection while the response is being read. The
-// messages of such a receive stay hidden for their visibility timeout.
+// Package sdkfix works around defects of the AWS SDK for Go.
 package sdkfix
 
 import (
@@ -13,7 +9,11 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 )
 
-// KeepResponses is an API option that hides the WriteTo method of request bodies. From Read, io.EOF is not a failure.
+// KeepResponses is an API option that avoids a race which loses the responses of a fast server.
+//
+// The SDK closes a request's body when the response headers arrive. If net/http has not yet checked that the body has ended, the body's
+// WriteTo method returns io.EOF. net/http takes that for a failed write, and closes the connection while the response is being read. The
+// messages of such a receive stay hidden for their visibility timeout. So the option hides that method; from Read, io.EOF is not a failure.
 func KeepResponses(stack *middleware.Stack) error {
 	return stack.Build.Add(middleware.BuildMiddlewareFunc("sqsd:KeepResponses", hideWriteTo), middleware.After)
 }

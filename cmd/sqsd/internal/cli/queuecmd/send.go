@@ -12,6 +12,7 @@ import (
 
 	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/cmd/sqsd/internal/sdkfix"
 	"sqsd/wire"
 )
 
@@ -81,7 +82,12 @@ func (s *session) send() *cobra.Command {
 				}
 			}
 
-			sent, err := s.sqs.SendMessage(cmd.Context(), in)
+			var options []func(*sqs.Options)
+			if delay == 0 && cmd.Flags().Changed("delay") {
+				options = append(options, sqs.WithAPIOptions(sdkfix.SendZeroDelay))
+			}
+
+			sent, err := s.sqs.SendMessage(cmd.Context(), in, options...)
 			if err != nil {
 				return err
 			}
