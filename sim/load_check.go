@@ -427,12 +427,13 @@ func (a *availability) offeredCommandBytes(rejected *operation) int {
 	isLoaded := a.meetsLoadedShard(rejected, since, w.Now())
 	bytes := w.seen.FanOut.PendingBytes(since) + w.imports.pendingBytes(since)
 
+	unapplied := since - w.plan.promptness() // a follower may respond before the leader has applied the command
 	for _, op := range slices.Backward(w.clients.history) {
 		sent := time.Duration(op.Call)
 		if sent < since-time.Minute {
 			break
 		}
-		if (isLoaded || op.demand() == 0) && (op.wasPending(since, w.Now()) || (op.Unknown && sent > since-c.callTimeout)) {
+		if (isLoaded || op.demand() == 0) && (op.wasPending(unapplied, w.Now()) || (op.Unknown && sent > since-c.callTimeout)) {
 			bytes += len(inspect.JSON(op.Request)) + commandOverhead
 		}
 	}
