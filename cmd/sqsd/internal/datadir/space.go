@@ -71,10 +71,14 @@ func (d *Dir) freeBallast() error {
 		return err
 	}
 
-	err = os.Remove(filepath.Join(d.path, ballastName))
+	name := filepath.Join(d.path, ballastName)
+	err = os.Remove(name)
 	d.DeletedBallast = err == nil
-	if errors.Is(err, os.ErrNotExist) {
+	switch {
+	case errors.Is(err, os.ErrNotExist):
 		return nil
+	case err == nil && !isDataDir(d.path): // a damaged directory is recognized only by that name
+		return os.WriteFile(name, nil, 0o666)
 	}
 	return err
 }

@@ -120,3 +120,22 @@ func TestBallastOfAnotherProgramIsKeptOnAFullDisk(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// Without the marker and one of the stores, the ballast file is what tells a data directory from another program's.
+func TestDamagedDirectoryIsRecognizedOnAFullDisk(t *testing.T) {
+	for _, remaining := range []string{logDir, stateDir} {
+		t.Run(remaining, func(t *testing.T) {
+			dir := t.TempDir()
+			must(t, os.Mkdir(filepath.Join(dir, remaining), 0o700))
+			must(t, os.WriteFile(filepath.Join(dir, remaining, lockName), nil, 0o600))
+			fillDisk(t, dir)
+
+			d, err := Open(dir)
+			must(t, err)
+			defer d.Close()
+			if !d.DeletedBallast || !isDataDir(dir) {
+				t.Errorf("the ballast was deleted: %t; the directory is recognized: %t", d.DeletedBallast, isDataDir(dir))
+			}
+		})
+	}
+}
