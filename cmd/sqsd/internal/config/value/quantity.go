@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	days   = regexp.MustCompile(`([0-9]+(?:\.[0-9]+)?) ?d(ays?)?`)
+	days   = regexp.MustCompile(`([0-9.]+) ?d(ays?)?`)
 	spaced = regexp.MustCompile(`^([0-9.]+ ?[a-zµ]+ ?)+$`)
 )
 
@@ -24,7 +24,10 @@ func Duration(text string) (time.Duration, error) {
 	}
 
 	hours := days.ReplaceAllStringFunc(text, func(all string) string {
-		n, _ := strconv.ParseFloat(days.FindStringSubmatch(all)[1], 64)
+		n, err := strconv.ParseFloat(days.FindStringSubmatch(all)[1], 64)
+		if err != nil {
+			return all
+		}
 		return strconv.FormatFloat(24*n, 'f', -1, 64) + "h"
 	})
 	if spaced.MatchString(hours) {

@@ -55,13 +55,13 @@ func TestDurationsHaveUnits(t *testing.T) {
 		"90s": 90 * time.Second, "1h30m": 90 * time.Minute, " 10 s ": 10 * time.Second,
 		"1h 30m": 90 * time.Minute, "0": 0, "250ms": 250 * time.Millisecond,
 		"7d": 168 * time.Hour, "1.5 d": 36 * time.Hour, "1 day": 24 * time.Hour, "1d12h": 36 * time.Hour, `"60s"`: time.Minute,
-		"5min": 5 * time.Minute, "2 Hours": 2 * time.Hour, "1w": 168 * time.Hour,
+		"5min": 5 * time.Minute, "2 Hours": 2 * time.Hour, "1w": 168 * time.Hour, ".5d": 12 * time.Hour,
 	} {
 		if got, err := Duration(text); err != nil || got != want {
 			t.Errorf("%q is read as %v, %v; want %v", text, got, err, want)
 		}
 	}
-	for _, text := range []string{"60", "1 0s", "1M", "", "s", "1,5h", "1:30", "9999999999d", "1 month", "1 h later"} {
+	for _, text := range []string{"60", "1 0s", "1M", "", "s", "1,5h", "1:30", "9999999999d", "1 month", "1 h later", "1.5.5d"} {
 		if got, err := Duration(text); err == nil || !strings.Contains(err.Error(), "must be a duration with a unit") {
 			t.Errorf("%q is read as %v, %v", text, got, err)
 		}
