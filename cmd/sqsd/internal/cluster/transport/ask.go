@@ -68,7 +68,7 @@ func (t *Transport) Ask(ctx context.Context, id node.NodeID, question []byte) (a
 		return nil, err
 	}
 	defer t.requests.Release(1)
-	return Ask(ctx, t.cfg.Dialer, t.cfg.Certificate, t.Route(t.cfg.Table.Known()[id]), question)
+	return Ask(ctx, t.cfg.Dialer, t.cfg.Certificate, t.routeTo(id), question)
 }
 
 // AskAll sends the same request to several peers concurrently, and returns the responses and the errors by peer.

@@ -85,7 +85,7 @@ func (t *Transport) dialHTTP(ctx context.Context, _, address string) (net.Conn, 
 		return nil, err
 	}
 
-	conn, answer, err := askBy(ctx, t.cfg.Dialer, t.cfg.Certificate, t.Route(t.cfg.Table.Known()[node.NodeID(id)]), []byte(httpQuestion))
+	conn, answer, err := askBy(ctx, t.cfg.Dialer, t.cfg.Certificate, t.routeTo(node.NodeID(id)), []byte(httpQuestion))
 	if err != nil {
 		return nil, err
 	}

@@ -4,8 +4,10 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -112,5 +114,36 @@ func TestRequestErrorNamesOldPeerVersion(t *testing.T) {
 		if _, err := asks.Request(t.Context(), 1, "/", nil); !errors.Is(err, errOldVersion) {
 			t.Errorf("%s: %v, want %v", name, err, errOldVersion)
 		}
+	}
+}
+
+// Node 2 announces the address of node 3, whose settings were copied. Node 1 still connects to it at the address in its own settings.
+func TestRequestsReachAPeerThatIsConnectedAtAHint(t *testing.T) {
+	listeners := map[node.NodeID]net.Listener{2: listenLocal(t), 3: listenLocal(t)}
+	hints := cluster.Peers{}
+	for id, l := range listeners {
+		hints[id] = l.Addr().String()
+		as := identity.Config{Node: id, Address: listeners[3].Addr().String()}
+		startOn(t, newDisk(t), cluster.ID{1}, as, l, nil, func(c *Config) {
+			c.Respond = func(context.Context, []byte) []byte { return fmt.Append(nil, id) }
+			c.HTTP = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, id) })
+		})
+	}
+
+	a := startEndpoint(t, cluster.ID{1}, 1, listenLocal(t), hints)
+	if !eventually(func() bool { return a.sender(2).addresses[0] == hints[3] && a.Reaches(2) }) {
+		t.Fatalf("node 1 does not reach node 2: %v", a.Failure(2))
+	}
+
+	if answer, err := a.Ask(t.Context(), 2, []byte("who")); string(answer) != "2" {
+		t.Errorf("node %q responds to a question: %v", answer, err)
+	}
+	body, err := a.Request(t.Context(), 2, "/", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer body.Close()
+	if answer, err := io.ReadAll(body); string(answer) != "2" {
+		t.Errorf("node %q responds over HTTP: %v", answer, err)
 	}
 }

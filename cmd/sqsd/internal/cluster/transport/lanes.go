@@ -51,6 +51,7 @@ func (s *sender) runLanes(ctx, attempt context.Context, address string, establis
 		address = remote(control).String()
 		defer notify(s.trail.changed)
 	}
+	s.reachedAt.Store(&address)
 	s.failure.Store(nil)
 	s.setConnected(true)
 	defer s.setConnected(false)

@@ -196,6 +196,14 @@ func (t *Transport) Route(address string) string {
 	return address
 }
 
+// routeTo returns what to dial for a request to a node. A peer may be connected at a hint, because the address that it announces is wrong.
+func (t *Transport) routeTo(id node.NodeID) string {
+	if s := t.sender(id); s != nil && s.connected.Load() {
+		return *s.reachedAt.Load()
+	}
+	return t.cfg.Table.Known()[id]
+}
+
 // Routes returns the latest routes, for [Config.Routes] at the next start.
 func (t *Transport) Routes() Routes {
 	all := Routes{}

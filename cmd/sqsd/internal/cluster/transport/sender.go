@@ -38,8 +38,9 @@ type sender struct {
 	trail     trail
 
 	connected atomic.Bool
-	failure   atomic.Pointer[error] // the error of the last failed connection
-	heard     atomic.Int64          // monotonic time of the last contact with the peer, or of this node's start
+	reachedAt atomic.Pointer[string] // the address of the latest connection; set before connected
+	failure   atomic.Pointer[error]  // the error of the last failed connection
+	heard     atomic.Int64           // monotonic time of the last contact with the peer, or of this node's start
 }
 
 // run dials and writes until ctx ends.
