@@ -169,7 +169,7 @@ func (s *Spec) moving(to *Spec, backup *model.Backup) (all []*outboxEntry) {
 	return all
 }
 
-// inTransfer is like inBackup for a message in transfer to another shard.
+// inTransfer is like inBackup for a message in transfer to another shard. If its arrival begins a retention period, that begins now.
 func (s *Spec) inTransfer(p *outboxEntry) model.BackupMessage {
 	a := s.inBackup(p.message, p.target)
 	a.DeadLetterOf = p.message.queue.name
@@ -181,10 +181,19 @@ func (s *Spec) inTransfer(p *outboxEntry) model.BackupMessage {
 			a.Due = p.restored.Due
 		}
 	}
-	if p.task != nil {
+
+	switch {
+	case p.task != nil:
+		a.Sent = s.now
+		a.FirstSent = 0
 		a.Receives = 0
 		a.FirstReceived = 0
 		a.DeadLetterOf = ""
+	case p.message.queue.fifo != nil:
+		if a.FirstSent == 0 && a.Sent < s.now {
+			a.FirstSent = a.Sent
+		}
+		a.Sent = s.now
 	}
 	return a
 }
@@ -229,8 +238,13 @@ func (c *backupCheck) next(s *Spec, m *message, want model.BackupMessage) {
 	c.left = slices.Delete(c.left, i, i+1)
 	s.learnID(m, got.ID)
 	want.ID = m.id
-	if m.moved && m.queue.fifo != nil {
+	if (m.moved || c.moving) && m.queue.fifo != nil {
 		want.DeduplicationID = m.id
+	}
+	// The entry that upgrades a shard has no command, so the shard may have a newer format than the specification has seen.
+	isDeadLetter := c.moving && want.DeadLetterOf != ""
+	if isDeadLetter && s.upgradedTo < formatSavedFirstSent && got.FirstSent == m.firstSent {
+		want.FirstSent = m.firstSent
 	}
 	if want.DeduplicationID != "" && !wire.IsFIFO(want.Queue) { // a standard subscriber's dead letter from a FIFO queue
 		want.Group, want.DeduplicationID = "", ""

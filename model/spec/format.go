@@ -18,6 +18,8 @@ const (
 
 	formatGroupedExpiryLimit = 3 // a step expires fewer messages if they have a message group
 
+	formatSavedFirstSent = 4 // a backup has the SentTimestamp of a message on its way to a FIFO dead-letter queue
+
 	formatUncountedRelease = 5 // a release undoes its receive, even after the visibility timeout
 	formatCatchUp          = 5 // the copies behind a late one are late too, and none of them counts toward a size limit
 	formatRefusalCauses    = 5 // rejections have causes, and subscriptions count their copies

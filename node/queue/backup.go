@@ -415,16 +415,36 @@ func (a *Backup) NextMoving(n int, f func(*BackupMessage)) {
 			return
 		}
 
-		got := o.record.toBackup(o.Target, o.first, o.receives, key.from.now)
-		got.From = o.Source
-		switch o.Reason {
-		case DeadLetter:
-			got.DeadLetterOf = o.Source
-		case Redrive:
-			got.Receives = 0
-			got.FirstReceived = 0
-			got.DeadLetterOf = ""
-		}
-		f(got)
+		f(key.from.onArrival(&o.Transfer))
 	}
+}
+
+// onArrival returns a moving message as its target queue would store it now; see sendAsNew and addDeadLetter. With the age that it had in
+// its source queue, an import could leave it out as expired.
+func (m *Machine) onArrival(v *Transfer) *BackupMessage {
+	a := v.record.toBackup(v.Target, v.first, v.receives, m.now)
+	a.From = v.Source
+
+	switch v.Reason {
+	case Restored:
+		return a
+	case DeadLetter:
+		a.DeadLetterOf = v.Source
+	case Redrive:
+		a.Sent = m.now
+		a.FirstSent = 0
+		a.Receives = 0
+		a.FirstReceived = 0
+		a.DeadLetterOf = ""
+	}
+
+	if wire.IsFIFO(v.Target) {
+		// Format 1 cannot store FirstSent. A machine that has applied no entry does not know its format, but has a namespace from format 4.
+		if a.Sent < m.now && !m.namespace.IsZero() {
+			a.FirstSent = cmp.Or(a.FirstSent, a.Sent)
+		}
+		a.Sent = m.now
+		a.DeduplicationID = a.ID
+	}
+	return a
 }
