@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
@@ -85,5 +86,22 @@ func TestShorterRetentionOfExistingQueueIsAProblemIfItDropsMessages(t *testing.T
 				t.Errorf("age %v, %+v: got %+v", age, s, got)
 			}
 		}
+	}
+}
+
+func TestRestoreKeepsARetentionPeriodThatAClockStepHasRestarted(t *testing.T) {
+	c := newTestCluster(t, 2)
+	c.now = c.now.Add(-7 * day)
+	c.fill(jobs, 1)
+	sent := c.machines[0].Now()
+
+	corrected := wire.Time(time.Now().UnixMilli())
+	c.machines[0].Begin(queue.Stamp{Time: corrected, Reprieve: &queue.Reprieve{RestartedAt: corrected}})
+	c.machines[0].Flush()
+
+	restored := newTestCluster(t, 2)
+	got := restored.restore(c.backup(whole, 0, 1), Selection{})
+	if got.Counts != (Counts{Messages: 1, Stored: 1}) || !strings.Contains(restored.content(0), fmt.Sprint(`"firstSent":`, sent)) {
+		t.Errorf("got %+v and %s", got.Counts, restored.content(0))
 	}
 }

@@ -60,6 +60,12 @@ func (m *Machine) backupQueue(c *catalog) BackupQueue {
 	return BackupQueue{Name: c.name, Attributes: ShiftPause(c.attributes, -m.reprieve.Lead), Tags: c.tags}
 }
 
+// withRestart returns a message with the retention period that it has in m, because a backup does not save the [Reprieve].
+func (m *Machine) withRestart(r message) *message {
+	m.reprieve.restart(&r.header)
+	return &r
+}
+
 func (r *message) toBackup(queueName string, first wire.Time, receives uint32, now wire.Time) *BackupMessage {
 	a := &BackupMessage{
 		Queue: queueName, ID: r.id.String(), Sent: r.sent, FirstSent: r.firstSent, FirstReceived: first, Receives: receives, Group: r.group,
@@ -359,7 +365,7 @@ func (a *Backup) Queue(m *Machine, name string, f func(*BackupMessage) (more boo
 	emitReturning := func(end uint64) {
 		for ; more && len(returning) > 0 && returning[0].ordinal < end; returning = returning[1:] {
 			if o, ok := m.outboxEntry(returning[0].to, returning[0].number); ok {
-				more = f(o.record.toBackup(name, o.first, o.receives, m.now))
+				more = f(m.withRestart(o.record).toBackup(name, o.first, o.receives, m.now))
 			}
 		}
 	}
@@ -371,7 +377,7 @@ func (a *Backup) Queue(m *Machine, name string, f func(*BackupMessage) (more boo
 			return false
 		}
 		s, _ := m.locate(q, at)
-		more = f(r.toBackup(name, s.first, s.receives, m.now))
+		more = f(m.withRestart(*r).toBackup(name, s.first, s.receives, m.now))
 		return more
 	})
 
@@ -422,7 +428,7 @@ func (a *Backup) NextMoving(n int, f func(*BackupMessage)) {
 // onArrival returns a moving message as its target queue would store it now; see sendAsNew and addDeadLetter. With the age that it had in
 // its source queue, an import could leave it out as expired.
 func (m *Machine) onArrival(v *Transfer) *BackupMessage {
-	a := v.record.toBackup(v.Target, v.first, v.receives, m.now)
+	a := m.withRestart(v.record).toBackup(v.Target, v.first, v.receives, m.now)
 	a.From = v.Source
 
 	switch v.Reason {

@@ -110,6 +110,9 @@ func (v *Inventory) Fingerprint(ordinal uint64) []byte {
 	}
 	sum := v.q.newFingerprint()
 	sum.Write(record)
+	if at := v.m.reprieve.RestartedAt; at != 0 { // it changes the earlier messages in a backup
+		sum.Write(binary.BigEndian.AppendUint64(nil, uint64(at)))
+	}
 	return sum.Sum(nil)
 }
 
@@ -126,7 +129,9 @@ func (v *Inventory) Read(first, end uint64, f func(*BackupMessage) (more bool)) 
 	m := v.m
 	q := v.q
 	more := true
-	emit := func(r *message) { more = more && m.err == nil && f(r.toBackup(q.name, 0, 0, r.enqueued)) }
+	emit := func(r *message) {
+		more = more && m.err == nil && f(m.withRestart(*r).toBackup(q.name, 0, 0, r.enqueued))
+	}
 	emitReturning := func(before uint64) {
 		for ; len(v.returning) > 0 && v.returning[0].ordinal < before; v.returning = v.returning[1:] {
 			if key := v.returning[0]; key.ordinal >= first {

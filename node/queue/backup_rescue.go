@@ -107,7 +107,7 @@ func (r *Rescue) addStored(from Source, other *Machine, q *queue) {
 			record := other.readMessage(q, ordinal)
 			s, _ := other.locate(q, &stored{ordinal, record.header})
 			from.Shard.check(other.err)
-			return record.toBackup(q.name, s.first, s.receives, other.now)
+			return other.withRestart(record).toBackup(q.name, s.first, s.receives, other.now)
 		}
 		r.messages[q.name] = append(r.messages[q.name], rescued{position{uint64(at.enqueued), ordinal}, record.digest(), from.Number, load})
 		return true

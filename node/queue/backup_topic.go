@@ -125,7 +125,7 @@ func (a *Backup) pendingDeliveries(f func(*BackupMessage)) {
 		// Give each copy a distinct message ID.
 		r.id = newUUID(deriveToken(&[32]byte{}, 0, d.serial)^lastNumber(r.id[:8]), lastNumber(r.id[:]))
 
-		got := r.toBackup(target, 0, 0, d.from.now)
+		got := d.from.withRestart(r).toBackup(target, 0, 0, d.from.now)
 		got.From = wire.Topic(o.Source).Key()
 		f(got)
 	}

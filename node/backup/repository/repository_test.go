@@ -70,6 +70,17 @@ func TestIncrementReusesNothingAfterARepair(t *testing.T) {
 	}
 }
 
+func TestIncrementalBackupReflectsRestartedRetention(t *testing.T) {
+	s := newShard(t, "plain")
+	s.send("plain", 3)
+	s.add()
+
+	s.now += month
+	s.m.Begin(queue.Stamp{Time: s.now, Reprieve: &queue.Reprieve{RestartedAt: s.now}})
+	s.do(&queue.TickCommand{})
+	s.wantCurrent(s.add())
+}
+
 func TestIncrementalBackupReflectsExpiredMessageDelay(t *testing.T) {
 	s := newShard(t)
 	s.do(&wire.CreateQueueRequest{QueueName: "plain", Attributes: wire.Pairs{{Name: "DelaySeconds", Value: "5"}}})
