@@ -15,6 +15,7 @@ package peers
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -48,7 +49,8 @@ type Config struct {
 // Callbacks run without its lock.
 type Table struct {
 	cfg      Config
-	admitted atomic.Bool // a copy of identity.Admitted, because the transport reads it for every batch of frames
+	admitted atomic.Bool                   // a copy of identity.Admitted, because the transport reads it for every batch of frames
+	lost     atomic.Pointer[[]node.NodeID] // a copy of identity.Lost, for the same reason
 	progress task.Signal
 
 	mu         sync.Mutex
@@ -85,6 +87,9 @@ func Open(ctx context.Context, c Config) (*Table, error) {
 	var err error
 	t.mu.Lock()
 	t.identity, err = identity.Open(own, func() { t.callbacks = append(t.callbacks, func() { opened.Put(nil) }) })
+	if err == nil {
+		t.lost.Store(new(t.identity.Lost()))
+	}
 	if err == nil && c.Provisional && t.identity.IsNew() {
 		t.cluster = c.Cluster.Provisional()
 	}
@@ -147,7 +152,11 @@ func (t *Table) DeclareLost(nodes []node.NodeID, done func(error)) {
 	t.mu.Lock()
 	defer t.unlock()
 	t.identity.DeclareLost(nodes, func(err error) { t.callbacks = append(t.callbacks, func() { done(err) }) })
+	t.lost.Store(new(t.identity.Lost()))
 }
+
+// IsLost reports whether a peer was declared lost. The transport must then end the connections that it has accepted from that peer.
+func (t *Table) IsLost(id node.NodeID) bool { return slices.Contains(*t.lost.Load(), id) }
 
 // Lost returns the peers that were declared lost, in order.
 func (t *Table) Lost() []node.NodeID {

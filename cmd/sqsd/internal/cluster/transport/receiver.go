@@ -141,6 +141,8 @@ func (t *Transport) respondToHello(conn net.Conn, h peers.Hello) error {
 	return rejected
 }
 
+var errDeclaredLost = errors.New("the peer was declared permanently lost by sqsd recover")
+
 // receive delivers frames until the connection ends; the error is nil if the peer closed it between frames.
 func (t *Transport) receive(ctx context.Context, conn net.Conn, from node.NodeID) error {
 	r := bufio.NewReaderSize(&idleReader{conn: conn}, readBytes)
@@ -152,6 +154,9 @@ func (t *Transport) receive(ctx context.Context, conn net.Conn, from node.NodeID
 		}
 		if err != nil {
 			return err
+		}
+		if t.cfg.Table.IsLost(from) { // it redials, and fences itself in the handshake
+			return errDeclaredLost
 		}
 
 		if len(f.Body) > 0 { // not a keepalive

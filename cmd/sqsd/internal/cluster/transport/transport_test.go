@@ -314,6 +314,35 @@ func TestNodeWithLostDataIsRejectedAndNotified(t *testing.T) {
 	}
 }
 
+// The survivor cannot dial the lost node, so only the connections that it has accepted remain.
+func TestConnectedPeerThatIsDeclaredLostIsRejectedAndNotified(t *testing.T) {
+	la, lb, silent := listenLocal(t), listenLocal(t), listenLocal(t)
+	defer silent.Close()
+	survivor := startEndpoint(t, cluster.ID{1}, 1, la, nil)
+	undialable := identity.Config{Node: 2, Address: silent.Addr().String()}
+	lost := startOn(t, newDisk(t), cluster.ID{1}, undialable, lb, cluster.Peers{1: la.Addr().String()})
+	lost.Send(1, []Frame{{Body: []byte("before")}})
+	survivor.expect(t, received{2, 0, "before"})
+
+	declared := make(chan error, 1)
+	survivor.cfg.Table.DeclareLost([]node.NodeID{2}, func(err error) { declared <- err })
+	if err := <-declared; err != nil {
+		t.Fatal(err)
+	}
+
+	lost.Send(1, []Frame{{Body: []byte("after")}})
+	select {
+	case got := <-survivor.got:
+		t.Errorf("its frame was delivered: %+v", got)
+	case err := <-lost.fenced:
+		if !errors.Is(err, identity.ErrDeclaredLost) {
+			t.Error(err)
+		}
+	case <-time.After(patience):
+		t.Fatal("the node is never fenced")
+	}
+}
+
 // A new node performs handshakes, so that bootstrap can complete, but does not participate yet.
 func TestUnadmittedNodeExchangesNoFrames(t *testing.T) {
 	la, lb := listenLocal(t), listenLocal(t)
