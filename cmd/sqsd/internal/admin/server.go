@@ -261,9 +261,18 @@ func (o *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) { o.route(o.s
 
 // route serves health checks at once, and other requests when the node is open.
 func (o *Server) route(routes *http.ServeMux, w http.ResponseWriter, r *http.Request) {
-	if strings.HasPrefix(r.URL.Path, "/health/") || o.gate.Admit(w, r) {
+	if strings.HasPrefix(r.URL.Path, "/health/") || o.gate.IsOpen() || o.awaitStart(w, r) {
 		routes.ServeHTTP(w, r)
 	}
+}
+
+// awaitStart holds a request at the gate, and reports whether it was admitted. The wait may outlast readTimeout, which therefore restarts.
+func (o *Server) awaitStart(w http.ResponseWriter, r *http.Request) bool {
+	admitted := o.gate.Admit(w, r)
+	if admitted && r.ContentLength != 0 { // without a body, the deadline's expiry would cancel the request
+		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(readTimeout)) // the read reports a closed connection
+	}
+	return admitted
 }
 
 // Serve serves the admin API on a TCP listener or the admin socket, until Shutdown or an error.
