@@ -46,7 +46,7 @@ type settingsPage struct {
 	DeadLetters redriveFields
 	DeadBefore  redriveFields
 	Tags        []namedValue
-	TagsBefore  []string
+	TagsBefore  []namedValue
 	ARN         string
 	current     wire.Pairs // the queue's attributes
 }
@@ -105,8 +105,8 @@ func (v *visit) readSettings(s *settingsPage) *wire.Error {
 	s.Extensions = newAttributeForm(extensionFields(s.Name, attributes, tags), tags)
 	for _, tag := range tags {
 		s.Tags = append(s.Tags, namedValue{Name: tag.Name, Value: tag.Value})
-		s.TagsBefore = append(s.TagsBefore, tag.Name)
 	}
+	s.TagsBefore = s.Tags
 	return nil
 }
 
@@ -184,27 +184,49 @@ func (v *visit) redrivePolicy(f redriveFields) (string, *wire.Error) {
 	return wire.RedrivePolicy{TargetARN: v.arn(name), MaxReceiveCount: int(receives.Value)}.String(), nil
 }
 
-// saveTags sets the tags in the form, and removes the tags that the user has cleared.
+// saveTags sets the tags that the user has changed, and removes those that the user has cleared. That preserves concurrent changes.
 func (v *visit) saveTags(s *settingsPage) *wire.Error {
 	current := s.Tags
 	s.Tags = rowsOf(v.Request, "tag")
-	s.TagsBefore = v.PostForm["had-tag"]
+	s.TagsBefore = initialTags(v.Request)
 
 	set := &wire.TagQueueRequest{QueueRef: ref(s.Name)}
 	for _, tag := range s.Tags {
+		isUnedited := slices.ContainsFunc(s.TagsBefore, func(before namedValue) bool { return asSubmitted(before) == tag })
 		// Setting an inactive tag again would activate it, which editing another tag must not do.
-		if !wire.IsSettingTag(tag.Name) || !slices.Contains(current, namedValue{Name: tag.Name, Value: tag.Value}) {
+		repeatsSetting := wire.IsSettingTag(tag.Name) && slices.Contains(current, namedValue{Name: tag.Name, Value: tag.Value})
+		if !isUnedited && !repeatsSetting {
 			set.Tags = set.Tags.With(tag.Name, tag.Value)
 		}
 	}
 
 	gone := &wire.UntagQueueRequest{QueueRef: ref(s.Name)}
-	for _, key := range s.TagsBefore {
-		if !slices.ContainsFunc(s.Tags, func(tag namedValue) bool { return tag.Name == key }) {
-			gone.TagKeys = append(gone.TagKeys, key)
+	for _, before := range s.TagsBefore {
+		if !slices.ContainsFunc(s.Tags, func(tag namedValue) bool { return tag.Name == before.Name || tag == asSubmitted(before) }) {
+			gone.TagKeys = append(gone.TagKeys, before.Name)
 		}
 	}
 	return v.changeTags(set, gone)
+}
+
+// initialTags returns the tags with which a form was filled. Unlike rowsOf, it keeps the spaces around a key, which its removal needs.
+func initialTags(r *http.Request) (tags []namedValue) {
+	values := r.PostForm["had-tag-value"]
+	for i, key := range r.PostForm["had-tag"] {
+		tag := namedValue{Name: key}
+		if i < len(values) {
+			tag.Value = values[i]
+		}
+		tags = append(tags, tag)
+	}
+	return tags
+}
+
+var lineBreaks = strings.NewReplacer("\r", "", "\n", "")
+
+// asSubmitted returns the row of a tag that the user has not edited. A browser drops the line breaks from a text input.
+func asSubmitted(tag namedValue) namedValue {
+	return namedValue{Name: strings.TrimSpace(lineBreaks.Replace(tag.Name)), Value: lineBreaks.Replace(tag.Value)}
 }
 
 // extensionFields returns a field for each of the [wire.QueueSettings] that a queue can have.
@@ -238,7 +260,7 @@ func (v *visit) saveExtensions(s *settingsPage) *wire.Error {
 	return v.changeTags(set, gone)
 }
 
-// changeTags changes nothing if a setting is invalid, even one that the API would accept.
+// changeTags changes nothing if a tag is invalid, even a setting that the API would accept.
 func (v *visit) changeTags(set *wire.TagQueueRequest, gone *wire.UntagQueueRequest) (err *wire.Error) {
 	for _, tag := range set.Tags {
 		if s, found := wire.LookupSetting(tag.Name); found {
@@ -248,6 +270,9 @@ func (v *visit) changeTags(set *wire.TagQueueRequest, gone *wire.UntagQueueReque
 		}
 	}
 	set.Tags, set.Spelling = wire.PortableTags(set.Tags)
+	if err := wire.ValidateContent(set); err != nil {
+		return err
+	}
 
 	if len(gone.TagKeys) > 0 {
 		_, err = v.do(gone)

@@ -1,0 +1,74 @@
+package e2e
+
+import (
+	"html"
+	"maps"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+)
+
+const jobsSettings = "settings?name=jobs"
+
+var tagInput = regexp.MustCompile(`<input name="(tag|tag-value)" value="([^"]*)"`)
+
+// tagsForm returns what a browser would send of the unedited Tags form of the queue jobs. Text inputs drop line breaks.
+func (g *consoleClient) tagsForm() url.Values {
+	g.t.Helper()
+	_, page, _ := strings.Cut(g.sees(jobsSettings, nil, http.StatusOK, "<h2>Tags</h2>"), "<h2>Tags</h2>")
+	form := hiddenFields(page)
+	for _, m := range tagInput.FindAllStringSubmatch(page, -1) {
+		form.Add(m[1], strings.ReplaceAll(html.UnescapeString(m[2]), "\n", ""))
+	}
+	return form
+}
+
+// startTagged starts a server with the queue jobs.
+func startTagged(t *testing.T, tags map[string]string) (*process, *consoleClient) {
+	t.Helper()
+	p := start(t, "--data-dir", shortDir(t), "--shards", "1")
+	_, err := p.client().CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: new("jobs"), Tags: tags})
+	must(t, err)
+	return p, p.consoleClient(t)
+}
+
+func (p *process) wantJobsTags(t *testing.T, want map[string]string) {
+	t.Helper()
+	listed, err := p.client().ListQueueTags(t.Context(), &sqs.ListQueueTagsInput{QueueUrl: new("jobs")})
+	must(t, err)
+	if !maps.Equal(listed.Tags, want) {
+		t.Errorf("the tags are %q, want %q", listed.Tags, want)
+	}
+}
+
+func TestStaleTagsFormKeepsTheChangesOfOthers(t *testing.T) {
+	p, g := startTagged(t, map[string]string{"cleared": "x", "edited": "x", "owner": "ann", rateTag: "1/h", "sqsd:max-bytes": "1024"})
+	form := g.tagsForm()
+	p.wantQueueOutput(t, nil, "set", "jobs", "--tag", "owner=bob,added=x", "--delivery-rate", "50/s", "--untag", "sqsd:max-bytes")
+
+	form["tag"][0] = ""
+	form["tag-value"][0] = ""
+	form["tag-value"][1] = "y"
+	g.sees(jobsSettings, form, http.StatusOK, "The changes were saved.")
+	p.wantJobsTags(t, map[string]string{"added": "x", "edited": "y", "owner": "bob", rateTag: "50/s"})
+}
+
+func TestTagsFormKeepsWhiteSpaceThatItCannotSubmit(t *testing.T) {
+	tags := map[string]string{"note": "two\nlines", "padded ": "x"}
+	p, g := startTagged(t, tags)
+	g.sees(jobsSettings, g.tagsForm(), http.StatusOK, "The changes were saved.")
+	p.wantJobsTags(t, tags)
+}
+
+func TestRejectedTagsFormRemovesNothing(t *testing.T) {
+	tags := map[string]string{"team": "shop"}
+	p, g := startTagged(t, tags)
+	form := g.tagsForm()
+	form["tag"][0] = "team?"
+	g.sees(jobsSettings, form, http.StatusBadRequest, "A key can have")
+	p.wantJobsTags(t, tags)
+}
