@@ -72,3 +72,18 @@ func TestRejectedTagsFormRemovesNothing(t *testing.T) {
 	g.sees(jobsSettings, form, http.StatusBadRequest, "A key can have")
 	p.wantJobsTags(t, tags)
 }
+
+func TestStalePoliciesFormDoesNotRestoreARevokedPolicy(t *testing.T) {
+	p := start(t, "--data-dir", shortDir(t), "--shards", "1")
+	g := p.consoleClient(t)
+	p.users(t, "user add shop")
+	p.users(t, "user policy shop admin producer")
+	_, page, _ := strings.Cut(g.sees("users", nil, http.StatusOK, "<b>admin</b>"), "<summary>Policies:")
+	page, _, _ = strings.Cut(page, "</form>")
+	p.users(t, "user policy shop producer")
+
+	form := hiddenFields(page)
+	form.Set("do", "SetPolicies")
+	form["policy"] = []string{"admin", "producer", "consumer"}
+	g.sees("users", form, http.StatusOK, "Policies: <b>producer</b> <b>consumer</b> </summary>")
+}

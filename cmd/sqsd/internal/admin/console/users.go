@@ -101,7 +101,7 @@ func (v *visit) changeUsers(u *usersPage) (err *wire.Error) {
 		if i := slices.IndexFunc(all.Users, func(u *users.User) bool { return u.Name == c.User }); i >= 0 {
 			current = all.Users[i].Policies
 		}
-		c.Policies = chosen(current, v.PostForm["policy"])
+		c.Policies = chosen(current, v.PostForm["policy"], v.PostForm["had-policy"])
 	}
 
 	if err := v.confirmChange(c, current); err != nil {
@@ -151,13 +151,14 @@ func (v *visit) confirmChange(c *users.Change, current []users.Policy) *wire.Err
 }
 
 // chosen resolves the policy names of a form. A name stands for all of the user's policies with that name, or else for a built-in policy.
-func chosen(current []users.Policy, names []string) (policies []users.Policy) {
+// before has the names that were checked when the page was loaded. One of those that has been revoked since is not granted again.
+func chosen(current []users.Policy, names, before []string) (policies []users.Policy) {
 	for i, name := range names {
 		if slices.Contains(names[:i], name) {
 			continue
 		}
 		named := slices.DeleteFunc(slices.Clone(current), func(p users.Policy) bool { return p.Name != name })
-		if len(named) == 0 {
+		if len(named) == 0 && !slices.Contains(before, name) {
 			named = []users.Policy{{Name: name}}
 		}
 		policies = append(policies, named...)
