@@ -2,8 +2,8 @@ package value
 
 import (
 	"errors"
+	"math/big"
 	"regexp"
-	"strconv"
 	"strings"
 	"time"
 	"unicode"
@@ -24,11 +24,12 @@ func Duration(text string) (time.Duration, error) {
 	}
 
 	hours := days.ReplaceAllStringFunc(text, func(all string) string {
-		n, err := strconv.ParseFloat(days.FindStringSubmatch(all)[1], 64)
-		if err != nil {
+		number := days.FindStringSubmatch(all)[1]
+		n, ok := new(big.Rat).SetString(number) // with a float64, 0.3d would be a nanosecond short
+		if !ok {
 			return all
 		}
-		return strconv.FormatFloat(24*n, 'f', -1, 64) + "h"
+		return n.Mul(n, big.NewRat(24, 1)).FloatString(len(number)) + "h"
 	})
 	if spaced.MatchString(hours) {
 		hours = strings.ReplaceAll(hours, " ", "")

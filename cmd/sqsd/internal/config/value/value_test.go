@@ -56,6 +56,7 @@ func TestDurationsHaveUnits(t *testing.T) {
 		"1h 30m": 90 * time.Minute, "0": 0, "250ms": 250 * time.Millisecond,
 		"7d": 168 * time.Hour, "1.5 d": 36 * time.Hour, "1 day": 24 * time.Hour, "1d12h": 36 * time.Hour, `"60s"`: time.Minute,
 		"5min": 5 * time.Minute, "2 Hours": 2 * time.Hour, "1w": 168 * time.Hour, ".5d": 12 * time.Hour,
+		"0.3d": 432 * time.Minute, "0.7 days": 1008 * time.Minute,
 	} {
 		if got, err := Duration(text); err != nil || got != want {
 			t.Errorf("%q is read as %v, %v; want %v", text, got, err, want)
