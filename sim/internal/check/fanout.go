@@ -37,12 +37,12 @@ type publish struct {
 
 // outboxRecord is the progress of a replica's outboxes.
 type outboxRecord struct {
-	isBusy  bool           // copies are pending
+	isBusy  bool           // copies are pending, and the replica leads
 	settled [Groups]uint64 // by target shard: the number of the next copy
 	steps   []outboxStep
 }
 
-// outboxStep is an instant at which copies to a shard were settled. If the shard is model.NoShard, all outboxes were empty until then.
+// outboxStep is an instant at which copies to a shard were settled. With model.NoShard, it is when the replica began to wait for any.
 type outboxStep struct {
 	at time.Duration
 	to uint32
@@ -188,7 +188,7 @@ func (f *FanOut) noteSettled(e event.Command) {
 func (f *FanOut) noteBacklog(e event.Progress) {
 	pending := e.Status.PendingDeliveries
 	r := f.outboxes.of(e.Replica)
-	if r.isBusy != (pending > 0) {
+	if r.isBusy != (pending > 0 && e.Status.Leading) {
 		r.isBusy = !r.isBusy
 		if r.isBusy {
 			r.steps = append(r.steps, outboxStep{f.env.Now(), model.NoShard})
