@@ -64,6 +64,8 @@ func (op *operation) awaitAbort() {
 	w.After(timeout/4, func() {
 		switch stalled := w.Now() - op.http.since; {
 		case op.settled || op.metFault():
+		case op.node.control.slowUntil > w.Now()-timeout/4: // the task that watches the bodies may be late
+			op.awaitAbort()
 		case stalled >= timeout*9/2,
 			stalled >= timeout && op.http.phase == uploading && slices.ContainsFunc(w.clients.inFlight[op.node.id-1], waits):
 			op.overloaded("the client has stalled for %v, and still holds its memory", stalled)
