@@ -59,3 +59,26 @@ func TestOnlyManagedGrantSurvivesRegionChange(t *testing.T) {
 		t.Errorf("%s applies in another region", own)
 	}
 }
+
+func TestGrantAndRevokeKeepAnEditedGrant(t *testing.T) {
+	policy, _ := wire.GrantTopics("", mailARN, []string{arnOf("a"), arnOf("b")})
+	for name, edit := range map[string]*strings.Replacer{
+		"denied":   strings.NewReplacer("Allow", "Deny"),
+		"expired":  strings.NewReplacer(`"ArnEquals"`, `"DateLessThan":{"aws:CurrentTime":"2020-01-01T00:00:00Z"},"ArnEquals"`),
+		"wildcard": strings.NewReplacer("ArnEquals", "ArnLike", arnOf("a"), arnOf("a*")),
+	} {
+		t.Run(name, func(t *testing.T) {
+			edited := edit.Replace(policy)
+			granted, err := Grant(edited, mailARN, arnOf("c"))
+			if err != nil || !allows(testPolicies, "c", "mail", granted) {
+				t.Errorf("got %s, %v", granted, err)
+			}
+
+			for _, changed := range []string{granted, Revoke(edited, mailARN, arnOf("b")), Revoke(granted, mailARN, arnOf("c"))} {
+				if allows(testPolicies, "a", "mail", changed) != allows(testPolicies, "a", "mail", edited) {
+					t.Errorf("the access of topic a differs between %s and %s", edited, changed)
+				}
+			}
+		})
+	}
+}
