@@ -31,6 +31,7 @@ func TestDestructiveConsoleActionsNeedConfirmation(t *testing.T) {
 	send(t, p.client(), queue, "poison")
 	p.runClient(t, exitOK, "topic", "create", "news")
 	p.runClient(t, exitOK, "topic", "subscribe", "news", "jobs")
+	policy := url.QueryEscape(g.uneditedForm(jobsSettings).Get("was-Policy"))
 	p.users(t, "user add shop")
 	p.users(t, "user policy shop producer sns:publisher")
 	key := regexp.MustCompile(`SQSD\w{16}`).FindString(p.users(t, "key create shop"))
@@ -46,7 +47,7 @@ func TestDestructiveConsoleActionsNeedConfirmation(t *testing.T) {
 		{"message?name=jobs&place=1", "what=delete&handle=" + handle, "jobs", "The message was deleted."},
 		{"discard?name=jobs", "find=poison", "jobs", "The selected messages were deleted."},
 		{"settings?name=jobs", "MessageRetentionPeriod=60&was-MessageRetentionPeriod=345600", "jobs", `value="60"`},
-		{"settings?name=jobs", "Policy=&was-Policy=%22%3Cb%3E", "jobs", "The changes were saved."},
+		{"settings?name=jobs", "Policy=&was-Policy=" + policy, "jobs", "The changes were saved."},
 		{"subscription?name=news&queue=jobs", "unsubscribe", "news", "The queue was unsubscribed."},
 		{"delete-topic?name=news", "", "news", "The topic was deleted."},
 		{"remove?name=jobs", "what=messages", "jobs", "The queue was purged."},

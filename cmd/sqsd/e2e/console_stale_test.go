@@ -87,3 +87,83 @@ func TestStalePoliciesFormDoesNotRestoreARevokedPolicy(t *testing.T) {
 	form["policy"] = []string{"admin", "producer", "consumer"}
 	g.sees("users", form, http.StatusOK, "Policies: <b>producer</b> <b>consumer</b> </summary>")
 }
+
+// uneditedForm returns what a browser would send of the unedited attribute fields of a page.
+func (g *consoleClient) uneditedForm(path string) url.Values {
+	g.t.Helper()
+	form := url.Values{}
+	for name, values := range hiddenFields(g.shows(path, "")) {
+		if field, isInitial := strings.CutPrefix(name, "was-"); isInitial {
+			value := strings.ReplaceAll(values[0], "\n", "\r\n")
+			form.Set(name, value)
+			form.Set(field, value)
+		}
+	}
+	return form
+}
+
+const (
+	annMaySend = `{"Statement":[{"Effect":"Allow","Principal":{"AWS":"arn:aws:iam::000000000000:user/ann"},"Action":"sqs:SendMessage"}]}`
+	staleForm  = "was changed after this page was loaded"
+)
+
+func TestStaleAttributesFormDoesNotRestoreARevokedPolicy(t *testing.T) {
+	p, g := startTagged(t, nil)
+	p.wantQueueOutput(t, nil, "set", "jobs", "Policy="+annMaySend)
+	form := g.uneditedForm(jobsSettings)
+	p.wantQueueOutput(t, nil, "set", "jobs", "Policy=")
+
+	form.Set("Policy", strings.Replace(form.Get("Policy"), "SendMessage", "*", 1))
+	g.sees(jobsSettings, form, http.StatusBadRequest, "Access policy "+staleForm)
+	g.misses(jobsSettings, "user/ann")
+}
+
+func TestAttributesFormSavesAPolicyDespiteOtherChanges(t *testing.T) {
+	p, g := startTagged(t, nil)
+	p.wantQueueOutput(t, nil, "set", "jobs", "Policy="+annMaySend)
+	form := g.uneditedForm(jobsSettings)
+	p.wantQueueOutput(t, nil, "set", "jobs", "--dead-letter-queue", "failed", `RedriveAllowPolicy={"redrivePermission":"denyAll"}`)
+
+	form.Set("Policy", strings.Replace(form.Get("Policy"), "user/ann", "user/bob", 1))
+	form.Set("typed", "jobs")
+	g.sees(jobsSettings, form, http.StatusOK, "The changes were saved.")
+	p.wantQueueOutput(t, []string{"user/bob", ":failed", "denyAll"}, "show", "jobs")
+}
+
+func TestStaleAttributesFormDoesNotRestoreADeadLetterQueue(t *testing.T) {
+	p, g := startTagged(t, nil)
+	p.wantQueueOutput(t, nil, "set", "jobs", "--dead-letter-queue", "former")
+	form := g.uneditedForm(jobsSettings)
+	p.wantQueueOutput(t, nil, "set", "jobs", "--dead-letter-queue", "failed")
+
+	form.Set("receives", "9")
+	g.sees(jobsSettings, form, http.StatusBadRequest, "Redrive policy "+staleForm)
+	p.wantQueueOutput(t, []string{":failed"}, "show", "jobs")
+}
+
+const jobsSubscription = "subscription?name=news&queue=jobs"
+
+func TestStaleSubscriptionFormDoesNotUndoAFilterChange(t *testing.T) {
+	p, g := startTagged(t, nil)
+	p.runClient(t, exitOK, "topic", "create", "news")
+	p.runClient(t, exitOK, "topic", "subscribe", "news", "jobs", "--filter", `{"kind":["paid"]}`)
+	form := g.uneditedForm(jobsSubscription)
+	p.runClient(t, exitOK, "topic", "subscribe", "news", "jobs", "--filter", `{"kind":["paid","refunded"]}`)
+
+	form.Set("FilterPolicy", `{"kind":["paid","shipped"]}`)
+	g.sees(jobsSubscription, form, http.StatusBadRequest, "Filter policy "+staleForm)
+	g.shows(jobsSubscription, "refunded")
+}
+
+func TestStaleSubscriptionFormGrantsNothingOnAFormerDeadLetterQueue(t *testing.T) {
+	p, g := startTagged(t, nil)
+	p.runClient(t, exitOK, "topic", "create", "news")
+	p.runClient(t, exitOK, "topic", "subscribe", "news", "jobs", "--dead-letter-queue", "former")
+	form := g.uneditedForm(jobsSubscription)
+	p.runClient(t, exitOK, "topic", "subscribe", "news", "jobs", "--dead-letter-queue", "failed")
+
+	form.Set("grant", "on")
+	form.Set("RawMessageDelivery", "true")
+	g.sees(jobsSubscription, form, http.StatusOK, "The changes were saved.")
+	g.misses("settings?name=former", ":000000000000:news")
+}

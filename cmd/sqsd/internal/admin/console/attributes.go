@@ -21,6 +21,7 @@ type attributeForm struct {
 	Settings []setting
 	Values   map[string]string // by attribute
 	Before   map[string]string // the initial values. Only differences are set, which preserves concurrent changes
+	stored   map[string]string // the server's values, which may have changed since the page was loaded
 }
 
 func newAttributeForm(settings []setting, current wire.Pairs) attributeForm {
@@ -33,7 +34,7 @@ func newAttributeForm(settings []setting, current wire.Pairs) attributeForm {
 		}
 		values[s.Attribute] = value
 	}
-	return attributeForm{settings, values, values}
+	return attributeForm{settings, values, values, values}
 }
 
 // read takes the submitted fields, and returns the attributes that the user has changed.
@@ -43,9 +44,31 @@ func (f *attributeForm) read(r *http.Request) (changed wire.Pairs) {
 		now := normalizeNewlines(r.PostFormValue(s.Attribute))
 		before := normalizeNewlines(r.PostFormValue("was-" + s.Attribute))
 		f.Values[s.Attribute], f.Before[s.Attribute] = now, before
-		if now != before {
+		if f.isEdited(s.Attribute) {
 			changed = changed.With(s.Attribute, strings.TrimSpace(now))
 		}
 	}
 	return changed
+}
+
+// isEdited reports whether the user has changed a field. Call it after read.
+func (f *attributeForm) isEdited(attribute string) bool {
+	return f.Values[attribute] != f.Before[attribute]
+}
+
+// checkDocuments rejects the edit of a document that has changed since the page was loaded. A document is saved whole, so that would undo
+// the other change, such as a revocation. Call it after read.
+func (f *attributeForm) checkDocuments(r *http.Request) *wire.Error {
+	for _, s := range f.Settings {
+		isStale := lineBreaks.Replace(f.Before[s.Attribute]) != lineBreaks.Replace(f.stored[s.Attribute])
+		if s.IsJSON && f.isEdited(s.Attribute) && r.PostForm.Has("was-"+s.Attribute) && isStale {
+			return staleEdit(s.Title)
+		}
+	}
+	return nil
+}
+
+func staleEdit(title string) *wire.Error {
+	return wire.Errorf(wire.InvalidParameterValue,
+		"%s was changed after this page was loaded, so nothing was saved. Open the page again, and repeat your edit.", title)
 }

@@ -115,7 +115,15 @@ func (v *visit) saveAttributes(s *settingsPage) *wire.Error {
 	req := &wire.SetQueueAttributesRequest{QueueRef: ref(s.Name), Attributes: s.read(v.Request)}
 	s.DeadLetters = redriveFields{v.PostFormValue("dead-letters"), v.PostFormValue("receives")}
 	s.DeadBefore = redriveFields{v.PostFormValue("was-dead-letters"), v.PostFormValue("was-receives")}
+	if err := s.checkDocuments(v.Request); err != nil {
+		return err
+	}
+
 	if s.DeadLetters != s.DeadBefore {
+		if v.PostForm.Has("was-dead-letters") && s.DeadBefore != redriveOf(s.current) { // its two fields are saved together
+			return staleEdit("Redrive policy")
+		}
+
 		policy, err := v.redrivePolicy(s.DeadLetters)
 		if err != nil {
 			return err

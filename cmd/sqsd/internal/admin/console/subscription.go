@@ -56,7 +56,10 @@ func (f *subscriptionPage) grants() []string {
 	if !f.Grant {
 		return nil
 	}
-	return []string{f.Queue, strings.TrimSpace(f.Values[deadLetterField])}
+	if f.isEdited(deadLetterField) {
+		return []string{f.Queue, strings.TrimSpace(f.Values[deadLetterField])}
+	}
+	return []string{f.Queue, f.stored[deadLetterField]} // the page may show one that has been replaced since
 }
 
 func subscribe(v *visit, h *topicHead) page {
@@ -128,6 +131,10 @@ func (v *visit) readSubscription(f *subscriptionPage) *wire.Error {
 // subscriptionChange returns the attributes that the user has changed in the form.
 func (v *visit) subscriptionChange(f *subscriptionPage) (c wire.SubscriptionChange, err *wire.Error) {
 	c.Attributes = f.read(v.Request)
+	if err := f.checkDocuments(v.Request); err != nil {
+		return c, err
+	}
+
 	if name, changed := c.Attributes.Get(deadLetterField); changed {
 		policy := ""
 		if name != "" && name == f.Queue {
