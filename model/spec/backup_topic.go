@@ -48,7 +48,7 @@ func (s *Spec) addPublishes(sends map[model.BackupSend]*message) {
 	}
 }
 
-// nextCopies finds a shard's pending copies in a backup, which must list those of each queue in publishing order.
+// nextCopies finds a shard's pending copies in a backup, which must list those of each queue in publishing order, as if they arrived now.
 func (c *backupCheck) nextCopies(s *Spec) {
 	type listed struct {
 		*publication
@@ -59,7 +59,7 @@ func (c *backupCheck) nextCopies(s *Spec) {
 	for _, pending := range s.pendingCopies(c.backup) {
 		content, dedupID := pending.contentIn(pending.queue)
 		want := model.BackupState{
-			Queue: pending.queue, Sent: pending.Published, Group: content.MessageGroupID, DeduplicationID: dedupID, Sender: s.config.Account,
+			Queue: pending.queue, Sent: s.now, Group: content.MessageGroupID, DeduplicationID: dedupID, Sender: s.config.Account,
 			Body: content.MessageBody, DeadLetterOf: pending.refusedBy,
 		}
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"sqsd/node/queue"
 	"sqsd/wire"
@@ -77,6 +78,26 @@ func TestBackupKeepsCopyThatItCannotJudge(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantCopies(t, file.Bytes(), failed)
+}
+
+func TestPendingCopyIsRestoredWithANewRetentionPeriod(t *testing.T) {
+	c := newTestCluster(t, 2)
+	c.now = c.now.Add(-10 * day)
+	c.fill(failed, 0)
+	c.grant(failed, news)
+	c.do(&wire.CreateTopicRequest{Name: news})
+	c.do(&wire.SubscribeRequest{
+		TopicRef: wire.TopicRef{Name: news}, Protocol: "sqs", Endpoint: wire.QueueARN("r", wire.DefaultAccount, failed),
+	})
+	c.publish("a")
+
+	c.now = time.Now()
+	c.do(&wire.GetTopicAttributesRequest{TopicRef: wire.TopicRef{Name: news}}) // any entry advances the time
+
+	got := newTestCluster(t, 2).restore(c.backup(whole, 0, 1), Selection{})
+	if got.Counts != (Counts{Messages: 1, Stored: 1}) {
+		t.Errorf("got %+v", got.Counts)
+	}
 }
 
 func TestImportReportsCopiesThatTheirQueueDenies(t *testing.T) {

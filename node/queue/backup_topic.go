@@ -122,10 +122,11 @@ func (a *Backup) pendingDeliveries(f func(*BackupMessage)) {
 
 		o.record.source = source
 		r := o.deliveredTo(target)
+		r.header = header{group: r.group, sent: d.from.now, due: d.from.now} // its retention period begins on arrival: see acceptDelivery
 		// Give each copy a distinct message ID.
 		r.id = newUUID(deriveToken(&[32]byte{}, 0, d.serial)^lastNumber(r.id[:8]), lastNumber(r.id[:]))
 
-		got := d.from.withRestart(r).toBackup(target, 0, 0, d.from.now)
+		got := r.toBackup(target, 0, 0, d.from.now)
 		got.From = wire.Topic(o.Source).Key()
 		f(got)
 	}
