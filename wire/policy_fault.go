@@ -205,6 +205,9 @@ var operatorPattern = regexp.MustCompile(`^(Null|(ForAllValues:|ForAnyValue:)?(S
 // accountKey matches the condition keys whose values are account IDs.
 var accountKey = regexp.MustCompile(`(?i)^aws:((principal|source|resource)account|sourceowner)$`)
 
+// AnonymousAccount is the aws:PrincipalAccount of an unsigned request.
+const AnonymousAccount = "anonymous"
+
 // nameKey matches the condition keys whose values have no spaces.
 var nameKey = regexp.MustCompile(`(?i)^(aws:username|aws:sourcearn|sns:endpoint|sns:protocol)$`)
 
@@ -227,6 +230,7 @@ func lintCondition(operator, key, value string) error {
 		if value != "sqs" && !slices.Contains(otherProtocols, value) {
 			return fmt.Errorf("%q is not a protocol in lower case, such as sqs", Clip(value))
 		}
+	case strings.EqualFold(key, "aws:PrincipalAccount") && value == AnonymousAccount:
 	case accountKey.MatchString(key) && operator != "Null" && !strings.ContainsAny(value, "*?$") && !IsAccount(value):
 		return fmt.Errorf("%q is not an account ID: it must have twelve digits, including leading zeros", Clip(value))
 	case strings.EqualFold(key, "aws:PrincipalArn") && operator != "Null" && !strings.ContainsAny(value, "*?$") && !isPrincipalName(value):

@@ -39,6 +39,14 @@ func TestLintIncompletePolicy(t *testing.T) {
 	}
 }
 
+func TestLintAcceptsTheAccountOfUnsignedRequests(t *testing.T) {
+	text := `{"Statement":{"Effect":"Deny","Principal":"*","Action":"sqs:*",` +
+		`"Condition":{"StringEquals":{"aws:PrincipalAccount":"anonymous"}}}}`
+	if err := LintQueuePolicy(text); err != nil {
+		t.Error(err)
+	}
+}
+
 func wantAcceptedWithWarning(t *testing.T, text, wantText string) {
 	t.Helper()
 	if _, err := policy(AttrPolicy, text); err != nil {

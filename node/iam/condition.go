@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"sqsd/wire"
 )
 
 // condition is a key of a Condition element with the values that it is compared with ("IAM JSON policy elements: Condition
@@ -29,7 +31,12 @@ func (k *condition) holds(c *Request, effect Effect) bool {
 	if v.unknown {
 		return effect == Allow
 	}
-	return slices.ContainsFunc(k.tests, func(t test) bool { return t(v) }) != k.not
+
+	matches := slices.ContainsFunc(k.tests, func(t test) bool { return t(v) }) != k.not
+	if v.mayBeAbsent && matches != k.ifAbsent {
+		return effect == Deny
+	}
+	return matches
 }
 
 // value is the value of a condition key in a request. The key's kind selects the field.
@@ -39,6 +46,8 @@ type value struct {
 	address netip.Addr
 	time    time.Time
 	unknown bool // see AnyEndpoint
+	// mayBeAbsent means that a policy may also expect the request to lack the key. The stricter result then applies.
+	mayBeAbsent bool
 }
 
 type kind string
@@ -59,19 +68,16 @@ type key struct {
 // keys has the supported condition keys in lower case, because they are case-insensitive. Only a copy from a topic has a source
 // account and ARN, and only a Subscribe has an endpoint and a protocol.
 var keys = map[string]key{
-	"aws:currenttime": {date, now},
-	"aws:epochtime":   {date, now},
-	"aws:principalaccount": {text, caller(func(arn string) string {
-		account, _, _ := strings.Cut(arn[len(userARN):], ":")
-		return account
-	})},
-	"aws:principalarn":    {text, caller(func(arn string) string { return arn })},
-	"aws:securetransport": {flag, func(c Request) (value, bool) { return value{flag: c.By.Secure}, true }},
-	"aws:sourceaccount":   {text, sourceAccount},
-	"aws:sourceowner":     {text, sourceAccount},
-	"aws:sourcearn":       {text, func(c Request) (value, bool) { return value{text: c.By.SourceARN}, c.By.SourceARN != "" }},
-	"aws:sourceip":        {address, func(c Request) (value, bool) { return value{address: c.By.Address}, c.By.Address.IsValid() }},
-	"aws:username":        {text, userName},
+	"aws:currenttime":      {date, now},
+	"aws:epochtime":        {date, now},
+	"aws:principalaccount": {text, principalAccount},
+	"aws:principalarn":     {text, func(c Request) (value, bool) { return value{text: c.By.Principal}, c.By.Principal != "" }},
+	"aws:securetransport":  {flag, func(c Request) (value, bool) { return value{flag: c.By.Secure}, true }},
+	"aws:sourceaccount":    {text, sourceAccount},
+	"aws:sourceowner":      {text, sourceAccount},
+	"aws:sourcearn":        {text, func(c Request) (value, bool) { return value{text: c.By.SourceARN}, c.By.SourceARN != "" }},
+	"aws:sourceip":         {address, func(c Request) (value, bool) { return value{address: c.By.Address}, c.By.Address.IsValid() }},
+	"aws:username":         {text, userName},
 	"sns:endpoint": {text, func(c Request) (value, bool) {
 		return value{text: c.Endpoint, unknown: c.Endpoint == AnyEndpoint}, c.Endpoint != ""
 	}},
@@ -92,14 +98,14 @@ func userName(c Request) (value, bool) {
 	return value{text: name}, isUser
 }
 
-// caller returns a key whose value is a part of the caller's ARN. The key is absent for an anonymous request.
-func caller(part func(arn string) string) func(Request) (value, bool) {
-	return func(c Request) (value, bool) {
-		if c.By.Principal == "" {
-			return value{}, false
-		}
-		return value{text: part(c.By.Principal)}, true
+// principalAccount is absent only for a copy. An unsigned request has a value as on AWS, but had none in releases up to 0.7.0, and the
+// policies that rely on that must not start to admit it.
+func principalAccount(c Request) (value, bool) {
+	if c.By.Principal == "" {
+		return value{text: wire.AnonymousAccount, mayBeAbsent: true}, c.By.SourceARN == ""
 	}
+	account, _, _ := strings.Cut(c.By.Principal[len(userARN):], ":")
+	return value{text: account}, true
 }
 
 // newCondition parses a condition. It rejects unsupported keys and operators.

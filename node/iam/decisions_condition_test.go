@@ -142,6 +142,14 @@ var conditionRules = []rule{
 	{"AWS global condition context keys: aws:PrincipalAccount", "", allowIf(`"StringEquals":{"aws:PrincipalAccount":"111122223333"}`), `
 		web SendMessage jobs allow
 		anyone SendMessage jobs none`},
+	{"AWS global condition context keys: aws:PrincipalAccount is in all requests", "",
+		allowIf(`"StringEqualsIfExists":{"aws:PrincipalAccount":"111122223333"}`), `
+		web SendMessage jobs allow
+		anyone SendMessage jobs none`},
+	{"AWS global condition context keys: aws:PrincipalAccount of an anonymous request", "",
+		allowIf(`"Bool":{"aws:SecureTransport":false}`) + "," + denyIf(`"StringEquals":{"aws:PrincipalAccount":"anonymous"}`), `
+		web SendMessage jobs allow
+		anyone SendMessage jobs deny`},
 	{"IAM JSON policy elements: Condition: in the policy of a user",
 		`{"Effect":"Allow","Action":"sqs:*","Resource":"*","Condition":{"IpAddress":{"aws:SourceIp":"203.0.113.0/24"}}}`, "", `
 		web SendMessage jobs allow

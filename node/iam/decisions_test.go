@@ -90,3 +90,18 @@ func TestDecisionsMatchAWSDocumentation(t *testing.T) {
 		t.Errorf("only %d decisions", count)
 	}
 }
+
+// Up to release 0.7.0 an unsigned request had no aws:PrincipalAccount, and a policy may rely on that.
+func TestUnsignedRequestGainsNothingFromItsAccount(t *testing.T) {
+	const open = `{"Effect":"Allow","Principal":"*","Action":"sqs:SendMessage"},`
+	c, _ := call(t, "anyone SendMessage jobs none")
+	for _, statements := range []string{
+		allowIf(`"Null":{"aws:PrincipalAccount":false}`),
+		allowIf(`"StringLike":{"aws:PrincipalAccount":"*"}`),
+		open + denyIf(`"Null":{"aws:PrincipalAccount":true}`),
+	} {
+		if policy(t, statements, home.QueuePolicy).Evaluate(c).Effect == Allow {
+			t.Errorf("%s allows it", statements)
+		}
+	}
+}
