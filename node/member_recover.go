@@ -98,6 +98,9 @@ func (r *Replica) writeRecovery(rec *Recovery, members Members, then func()) err
 		r.env.Observer.Recovering(r.cfg.Shard)
 	}
 
+	// A deposed leader may have accepted requests with a key that its successor had revoked. They must get no result.
+	r.service.failProposalsOfOldMember()
+
 	var b disk.Batch
 	r.log.Recover(&b, members.ID(r.cfg.Node), r.unusedGeneration(), rec.Term, entries)
 	r.rejoining = true

@@ -7,7 +7,6 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/node/disk"
-	"sqsd/wire"
 )
 
 // A node that was removed from a shard may rejoin it under a new member id. Its replica then discards its log, state and vote, and receives
@@ -38,9 +37,7 @@ func (r *Replica) rejoin(id MemberID, m *raftpb.Message) {
 	r.probe(ProbeRejoined)
 	r.env.Host.Logf(r.cfg.Shard, "this node was removed from the shard; deleting its replica")
 	// A former leader may never apply another entry, so its proposals would hold their share of the node's budget forever.
-	r.service.abandonInFlight(func(q operation) {
-		r.service.finish(q.base(), Result{Err: wire.ReasonReplicaRemoved.Err()})
-	})
+	r.service.failProposalsOfOldMember()
 
 	// The reset log points to a new, empty generation. The old generation is deleted only once the reset is durable.
 	var b disk.Batch

@@ -444,6 +444,13 @@ func (s *service) proposeAgain(commands []pending) {
 	p.waiting = append(p.waiting, later...)
 }
 
+// failProposalsOfOldMember fails the commands in flight when the replica gives up its member ID. Their outcome is unknown.
+func (s *service) failProposalsOfOldMember() {
+	s.abandonInFlight(func(q operation) {
+		s.finish(q.base(), Result{Err: wire.ReasonReplicaRemoved.Err()})
+	})
+}
+
 // failInFlight fails the commands in flight after a snapshot is installed, because the snapshot does not reveal whether they were applied.
 func (s *service) failInFlight() {
 	s.abandonInFlight(func(q operation) {
