@@ -198,7 +198,7 @@ func (f *FanOut) noteBacklog(e event.Progress) {
 	if pending > 0 {
 		f.pendingAt[e.Shard] = f.env.Now()
 	}
-	if pending >= longBacklog {
+	if r.isBusy && pending >= longBacklog {
 		f.outrunAt[e.Shard] = max(f.outrunAt[e.Shard], r.steps[len(r.steps)-1].at)
 	}
 	if limit := f.env.MaxDeliveries; limit > 0 && pending >= uint64(limit) {
