@@ -108,10 +108,19 @@ func (*availability) isClientsFault(op *operation, _ inquiry) bool {
 	return op.neverArrived || (op.step.Timeout != 0 && op.Unknown) || op.lost || op.interrupted
 }
 
-// meetsSlowStart reports whether slow or held tasks have delayed the entry node's startup until the load balancer disconnected it.
+// startsBesideSilentPeer reports whether all running nodes are still starting, and cannot know yet that a peer is down.
+func (a *availability) startsBesideSilentPeer(q inquiry) bool {
+	const detection = 5 * time.Second
+	hasStarted := func(p *process) bool { return p.open && p.wasReady }
+	isUndetected := func(f *cause) bool { return f.kind() == absent && f.from > q.from-detection-balancerNotices }
+	return !slices.ContainsFunc(a.world.cluster(), hasStarted) && slices.ContainsFunc(a.world.causes.all, isUndetected)
+}
+
+// meetsSlowStart reports whether slow or held tasks have delayed the entry node's startup until the load balancer disconnected it, or a
+// silent peer has delayed that of all nodes.
 func (a *availability) meetsSlowStart(op *operation, q inquiry) bool {
 	if op.node == nil {
-		return false
+		return a.startsBesideSilentPeer(q)
 	}
 
 	since := max(op.node.startedAt, q.from-a.world.plan.failover()-balancerNotices)

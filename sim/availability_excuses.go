@@ -117,7 +117,7 @@ func init() {
 		{ExcuseRemovedNode, requestFault((*availability).meetsRemovedNode), Band{0, 0.6}, Band{0, 0.2}, "until the operator stops the node"},
 		{ExcuseCutover, requestFault((*availability).meetsCutover), Band{0, 0.2}, Band{0, 0.05}, "a prompt request for each part"},
 		{ExcuseLongCopy, requestFault((*availability).meetsLongCopy), Band{0, 0.6}, Band{0, 0.15}, "a prompt request for each part"},
-		{ExcuseSlowStart, nodeState((*availability).meetsSlowStart), rare, rare, "the fault, a failover and two health checks"},
+		{ExcuseSlowStart, nodeState((*availability).meetsSlowStart), rare, rare, "the fault or 5 s, a failover and two health checks"},
 		{ExcuseShortLog, nodeState((*availability).meetsShortLog), rare, rare, "the requests in a leader's log when it stepped down"},
 		{ExcuseOldFormat, nodeState((*availability).lacksFormat), Band{0.05, 2.5}, Band{0, 0.6}, "an old binary, or 15 s after a fault"},
 		{ExcuseLoad, reachedLimit((*availability).isExplainedByLoad), Band{0.01, 1.5}, Band{0, 1.5},
