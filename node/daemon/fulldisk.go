@@ -50,10 +50,14 @@ func (d *Daemon) rejoinIfDiskFull(ctx context.Context) {
 
 // awaitFullDisk waits until only a rejoin can make room for a snapshot. It returns false if ctx ends first.
 func (d *Daemon) awaitFullDisk(ctx context.Context) bool {
-	for full := d.mayRejoinForSpace(); task.Pause(ctx, d.rt, fullDiskInterval); {
-		was := full
-		full = d.mayRejoinForSpace()
-		if !was || !full {
+	for ctx.Err() == nil {
+		if !d.mayRejoinForSpace() {
+			task.Pause(ctx, d.rt, fullDiskInterval)
+			continue
+		}
+
+		// Another program may need the space only briefly. A Pause could end after half the interval.
+		if task.Sleep(ctx, d.rt, fullDiskInterval) != nil || !d.mayRejoinForSpace() {
 			continue
 		}
 

@@ -13,7 +13,8 @@ import (
 func (d *Daemon) makeRoomForSnapshots(ctx context.Context) {
 	for d.blocked.Wait(ctx, d.running) {
 		before := d.blockingReplicas()
-		if !task.Pause(ctx, d.rt, fullDiskInterval) { // a removal cannot be undone, and another program may need the space only briefly
+		// A removal cannot be undone, and another program may need the space only briefly.
+		if task.Sleep(ctx, d.rt, fullDiskInterval) != nil {
 			return
 		}
 
