@@ -102,6 +102,7 @@ func (v *visit) changeUsers(u *usersPage) (err *wire.Error) {
 			current = all.Users[i].Policies
 		}
 		c.Policies = chosen(current, v.PostForm["policy"], v.PostForm["had-policy"])
+		c.Replaces = &current
 	}
 
 	if err := v.confirmChange(c, current); err != nil {

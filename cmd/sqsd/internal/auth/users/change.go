@@ -41,6 +41,9 @@ type Change struct {
 	Roles           []*Role       `json:"roles,omitempty"` // with Issuers, from another cluster
 	Issuers         []oidc.Issuer `json:"issuers,omitempty"`
 
+	// Replaces, if set, has the user's policies from which Policies was derived. SetPolicies fails if they have changed since.
+	Replaces *[]Policy `json:"-"`
+
 	made     *Key // the key that the change adds
 	fetch    *keyFetch
 	warnings []string
@@ -251,10 +254,16 @@ func (d *draft) disableUser(c *Change) error {
 
 func (d *draft) setPolicies(c *Change) error {
 	u, err := d.user(c.User)
-	if err == nil {
-		u.Policies = c.Policies
+	if err != nil {
+		return err
 	}
-	return err
+
+	isApplied := slices.Equal(u.Policies, c.Policies) // by an attempt whose response was lost
+	if c.Replaces != nil && !isApplied && !slices.Equal(u.Policies, *c.Replaces) {
+		return fmt.Errorf("the policies of user %s were changed meanwhile: check them, and save again", u.Name)
+	}
+	u.Policies = c.Policies
+	return nil
 }
 
 func (d *draft) createKey(c *Change) error {
