@@ -36,6 +36,10 @@ const (
 	maxRounds          = 30
 )
 
+// ErrTryAgain is the error of a SetPolicy that may succeed later. The [Editor] then reads the policy again, because repeating the same
+// write would undo what other clients have changed meanwhile.
+var ErrTryAgain = errors.New("the request failed temporarily")
+
 var errContended = errors.New("other clients keep changing the policy: try again")
 
 // Allow applies [Grant] to some queues.
@@ -70,6 +74,9 @@ func (e Editor) Apply(ctx context.Context, queues []string, change Change) (edit
 		pending = slices.DeleteFunc(pending, func(queue string) (isDone bool) {
 			start := time.Now()
 			policy, wrote, err := e.step(ctx, queue, change)
+			for errors.Is(err, ErrTryAgain) { // wrote stays set, since the failed write may have taken effect
+				policy, _, err = e.step(ctx, queue, change)
+			}
 			slowest = max(slowest, time.Since(start))
 
 			// A policy is stable if it needs no change, and no other client has rewritten it since the last round.

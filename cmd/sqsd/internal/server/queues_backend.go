@@ -18,24 +18,33 @@ import (
 // do retries a request until it succeeds, fails permanently or for a final reason, or ctx ends. Every request here is idempotent.
 func (f *queueFileLoader) do(ctx context.Context, req wire.Request, final ...wire.Reason) (wire.Response, error) {
 	for {
-		resp, err := f.backend.Do(ctx, req)
-		switch {
-		case err == nil:
-			return resp, nil
-		case err.Code.SenderFault() && err.Code != wire.QueueDeletedRecently && err.Code != wire.RequestThrottled,
-			slices.Contains(final, err.Reason()):
-			return nil, err
-		case !f.waiting:
-			f.waiting = true
-			r := req.Resource()
-			f.logger.Info("cannot create the queues from the queue file yet; retrying", r.Kind.String(), r.Name, "reason", err)
+		resp, err := f.try(ctx, req, final...)
+		if !errors.Is(err, delivery.ErrTryAgain) {
+			return resp, err
 		}
+	}
+}
 
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-time.After(againAfter):
-		}
+// try makes one attempt of do. After a temporary failure it pauses, and returns [delivery.ErrTryAgain].
+func (f *queueFileLoader) try(ctx context.Context, req wire.Request, final ...wire.Reason) (wire.Response, error) {
+	resp, err := f.backend.Do(ctx, req)
+	switch {
+	case err == nil:
+		return resp, nil
+	case err.Code.SenderFault() && err.Code != wire.QueueDeletedRecently && err.Code != wire.RequestThrottled,
+		slices.Contains(final, err.Reason()):
+		return nil, err
+	case !f.waiting:
+		f.waiting = true
+		r := req.Resource()
+		f.logger.Info("cannot create the queues from the queue file yet; retrying", r.Kind.String(), r.Name, "reason", err)
+	}
+
+	select {
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-time.After(againAfter):
+		return nil, delivery.ErrTryAgain
 	}
 }
 
@@ -156,7 +165,12 @@ func (f *queueFileLoader) setPostponedTags(ctx context.Context) {
 
 // Update sets attributes of a queue. Startup changes nothing else.
 func (f *queueFileLoader) Update(ctx context.Context, change *queuefile.Definition) error {
+	send := f.do
+	if _, isGrant := change.Attributes.Get(wire.AttrPolicy); isGrant { // the editor retries, from the latest policy
+		send = f.try
+	}
+
 	ref := wire.QueueRef{QueueURL: change.Queue, Name: change.Queue}
-	_, err := f.do(ctx, &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: change.Attributes})
+	_, err := send(ctx, &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: change.Attributes})
 	return err
 }

@@ -1,13 +1,18 @@
 package server
 
 import (
+	"context"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"sqsd/cmd/sqsd/internal/auth"
+	"sqsd/cmd/sqsd/internal/queuefile"
+	"sqsd/cmd/sqsd/internal/testserver"
+	"sqsd/node/iam"
 	"sqsd/wire"
 )
 
@@ -31,4 +36,54 @@ func TestQueueFileWarnsOfUnsupportedPolicies(t *testing.T) {
 			}
 		}
 	}
+}
+
+// revokingBackend fails the first write of attributes, and sets another client's policy in its place.
+type revokingBackend struct {
+	wire.Backend
+	policy     string
+	hasRevoked bool
+}
+
+func (b *revokingBackend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
+	set, isWrite := req.(*wire.SetQueueAttributesRequest)
+	if !isWrite || b.hasRevoked {
+		return b.Backend.Do(ctx, req)
+	}
+
+	b.hasRevoked = true
+	attributes := wire.Pairs{{Name: wire.AttrPolicy, Value: b.policy}}
+	b.Backend.Do(ctx, &wire.SetQueueAttributesRequest{QueueRef: set.QueueRef, Attributes: attributes})
+	return nil, wire.Errorf(wire.ServiceUnavailable, "There is no leader.")
+}
+
+func TestRetriedGrantOfQueueFileKeepsALaterRevocation(t *testing.T) {
+	const (
+		allowAnn = `{"Statement":[{"Effect":"Allow","Principal":{"AWS":"arn:aws:iam::000000000000:user/ann"},"Action":"sqs:SendMessage"}]}`
+		list     = "[{name: jobs, attributes: {Policy: '" + allowAnn + "'}}, {topic: news, subscriptions: [{queue: jobs}]}]"
+	)
+	account := iam.Account{ID: wire.DefaultAccount, Region: "us-east-1"}
+	file, err := queuefile.Parse("queues.yaml", list, account, queuefile.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	synctest.Test(t, func(t *testing.T) {
+		logger := slog.New(slog.DiscardHandler)
+		queues, err := testserver.Start(testserver.Config{Account: account.ID, Region: account.Region, Logger: logger})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer queues.Stop()
+
+		backend := &revokingBackend{Backend: queues, policy: strings.Replace(allowAnn, "ann", "bob", 1)}
+		loader := &queueFileLoader{file: file, backend: backend, logger: logger, isShared: true}
+		loader.makeAll(t.Context())
+
+		jobs, _ := loader.Get(t.Context(), queuefile.ID{Queue: "jobs"}, false)
+		policy := jobs.Get(wire.AttrPolicy)
+		if !strings.Contains(policy, "user/bob") || len(wire.GrantedTopics(policy)) != 1 {
+			t.Errorf("got %s, want bob's policy with the topic's grant", policy)
+		}
+	})
 }
