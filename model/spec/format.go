@@ -53,4 +53,6 @@ const (
 	formatFairShare     = 9 // a tag makes the tenants of a fair queue share deliveries instead of consumers
 	formatExactSizes    = 9 // a removed message counts with its own size, unless it is deleted with the handle of an earlier format
 	formatMigratedTasks = 9 // a move task stops waiting for transfers when its queue arrives in a new shard
+
+	formatImportedSendTimes = 9 // an imported message whose send time was reset, or is in the future, does not count as a recent send
 )

@@ -67,7 +67,9 @@ func (s *Spec) restore(b *model.BackupMessage) bool {
 	case s.now < m.sentAt+m.queue.seconds(wire.AttrMessageRetentionPeriod): // an expired message is omitted, and not counted
 		s.extendSorted(m.queue, m.sentAt)
 		s.append(m)
-		if m.queue.fifo != nil && s.now < m.sentAt+DedupWindow {
+
+		isAgeUnknown := s.format >= formatImportedSendTimes && (b.FirstSent != 0 || b.Sent > s.now)
+		if m.queue.fifo != nil && !isAgeUnknown && s.now < m.sentAt+DedupWindow {
 			m.queue.fifo.sends[m.queue.dedupKey(m)] = m
 		}
 	}

@@ -211,6 +211,8 @@ const (
 	FormatLeaderZones = Format9
 	// FormatMigratedTasks resumes a move task that was waiting for room in the outboxes of the shard that its queue has left.
 	FormatMigratedTasks = Format9
+	// FormatImportedSendTimes keeps an imported message that only looks just sent from renewing its deduplication ID.
+	FormatImportedSendTimes = Format9
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.
