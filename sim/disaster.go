@@ -197,7 +197,7 @@ func (d *disaster) isDeclared(id node.NodeID) bool { return slices.Contains(d.de
 // if the survivor has applied a part of its old log in an earlier step.
 func (d *disaster) isRecovery(e event.Members) bool {
 	id := d.chosen[e.Shard]
-	return e.After.IsOnly(id) && e.After.ID(id) > e.Before.ID(id)
+	return e.After.IsOnly(id) && !e.Before.Has(e.After.ID(id))
 }
 
 // condemn notes that a declared node must stop and rejoin, if it has not yet.
