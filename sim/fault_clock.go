@@ -293,7 +293,17 @@ func (f *faults) tolerance() time.Duration {
 	if f.hadWrongClock {
 		skew = max(skew, w.plan.clock.maxSkew)
 	}
-	return 2*skew + f.bootError + millionths(w.Now(), 2*int64(w.plan.clock.drift)) + 5*time.Millisecond
+	return 2*skew + f.misreading() + f.bootError + millionths(w.Now(), 2*int64(w.plan.clock.drift)) + 5*time.Millisecond
+}
+
+// misreading bounds the error with which a node follows the clocks of its peers although none is wrong. It reads them with an error of half
+// a round trip, accepts round trips of up to maxSkew, and prefers its own clock unless that seems to be more than maxSkew away.
+func (f *faults) misreading() time.Duration {
+	c := &f.world.plan.clock
+	if f.hadWrongClock || 2*c.skew+c.maxSkew/2 <= c.maxSkew {
+		return 0
+	}
+	return c.maxSkew / 2
 }
 
 // leaderTime bounds the clock of a leader at a true time.
@@ -306,7 +316,7 @@ func (f *faults) leaderTime(at int64) (earliest, latest wire.Time) {
 // clockError is how wrong the clock of a leader may be. Nodes measure the clocks of others with an error of half a round trip.
 func (f *faults) clockError(at time.Duration) time.Duration {
 	w := f.world
-	off := w.plan.clock.skew + f.longestFreeze + millionths(at, int64(w.plan.clock.drift)) + 5*time.Millisecond
+	off := w.plan.clock.skew + f.longestFreeze + f.misreading() + millionths(at, int64(w.plan.clock.drift)) + 5*time.Millisecond
 	if f.hadWrongClock {
 		off += w.plan.clock.maxSkew*3/2 + f.bootError
 	}
