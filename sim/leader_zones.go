@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"fmt"
 	"math"
 	"slices"
 
@@ -65,7 +64,7 @@ func dueLeaders(w *World, shard int) []*process {
 
 // misplacedLeader describes a group that none of its due leaders leads although one is fit, or a node that is far from its share of the
 // shards. The due leaders of a shard have equal shares of it.
-func misplacedLeader(w *World) string {
+func misplacedLeader(w *World) model.Phrase {
 	excess := map[*process]float64{}
 	tolerance := 0.99 // rounding
 	for _, g := range w.groups() {
@@ -74,7 +73,7 @@ func misplacedLeader(w *World) string {
 		leader := slices.IndexFunc(due, func(p *process) bool { return p.leads(g) })
 		switch {
 		case leader < 0 && len(fit) > 0:
-			return fmt.Sprintf("%v is not led by a preferred node, such as node %d", model.Shard(g), fit[0].id)
+			return model.NewPhrase("%v is not led by a preferred node, such as node %d", model.Shard(g), fit[0].id)
 		case len(fit) < len(due): // any of the others may stand in
 			tolerance = math.Inf(1)
 		case g != controlGroup:
@@ -90,10 +89,10 @@ func misplacedLeader(w *World) string {
 
 	for _, p := range w.cluster() {
 		if math.Abs(excess[p]) > tolerance {
-			return fmt.Sprintf("node %d is %+.1f shards off its share of the leaders", p.id, excess[p])
+			return model.NewPhrase("node %d is %+.1f shards off its share of the leaders", p.id, excess[p])
 		}
 	}
-	return ""
+	return model.Phrase{}
 }
 
 func editLeaderZones(w *World) {

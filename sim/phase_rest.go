@@ -71,8 +71,8 @@ func checkLeadersPlaced(w *World) {
 		timeout = max(timeout, min(w.plan.Chaos, 5*time.Minute))
 	}
 
-	if !w.Until(w.Now()+timeout, func() bool { return misplacedLeader(w) == "" }) {
-		engine.Violate(model.Live, "", "%s, %v after all faults ended", misplacedLeader(w), timeout)
+	if !w.Until(w.Now()+timeout, func() bool { return misplacedLeader(w).Words == "" }) {
+		engine.Violate(model.Live, "", "%v, %v after all faults ended", misplacedLeader(w), timeout)
 	}
 }
 
