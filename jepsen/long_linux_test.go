@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -48,7 +49,9 @@ func TestLong(t *testing.T) {
 		t.Logf("upgrading from release %s", r.Version)
 		return buildAs(r.Build, dir, programName)
 	})
-	inside, err := Sandboxed(t.Output(), "-seed", fmt.Sprint(*seed), "-sqsd", binary, "-release", first)
+	os.Args = append(os.Args, "-seed", fmt.Sprint(*seed), "-sqsd", binary, "-release", first) // for the process in the sandbox
+
+	inside, err := Sandboxed(t.Output())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
-	"slices"
 	"strings"
 	"syscall"
 )
@@ -15,9 +14,9 @@ import (
 // sandboxVariable is an environment variable that is set inside the sandbox.
 const sandboxVariable = "SQSD_JEPSEN_SANDBOX"
 
-// Sandboxed re-executes this binary with its own and the extra arguments in new network, mount and PID namespaces, which disappear however
-// it exits. In that process Sandboxed returns true at once. It returns an error if the machine forbids the namespaces.
-func Sandboxed(out io.Writer, extra ...string) (inside bool, err error) {
+// Sandboxed re-executes this binary with the same arguments in new network, mount and PID namespaces, which disappear however it exits. In
+// that process Sandboxed returns true at once. It returns an error if the machine forbids the namespaces.
+func Sandboxed(out io.Writer) (inside bool, err error) {
 	if os.Getenv(sandboxVariable) != "" {
 		return true, run("mount --make-rprivate /", "mount --make-rshared /", // propagates later mounts and unmounts to the hosts
 			"mount -t proc proc /proc", "mount -t tmpfs tmpfs /run", "ip link set lo up")
@@ -28,7 +27,7 @@ func Sandboxed(out io.Writer, extra ...string) (inside bool, err error) {
 		return false, err
 	}
 
-	again := exec.Command(program, slices.Concat(os.Args[1:], extra)...)
+	again := exec.Command(program, os.Args[1:]...)
 	again.Env = append(os.Environ(), sandboxVariable+"=1")
 	again.Stdout, again.Stderr = out, out
 	again.SysProcAttr = &syscall.SysProcAttr{
