@@ -1,6 +1,7 @@
 package queuecmd
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 
@@ -84,7 +85,7 @@ func (s *session) send() *cobra.Command {
 
 			var options []func(*sqs.Options)
 			if delay == 0 && cmd.Flags().Changed("delay") {
-				options = append(options, sqs.WithAPIOptions(sdkfix.SendZeroDelay))
+				options = append(options, sqs.WithAPIOptions(sdkfix.EditBody(addZeroDelay)))
 			}
 
 			sent, err := s.sqs.SendMessage(cmd.Context(), in, options...)
@@ -99,6 +100,11 @@ func (s *session) send() *cobra.Command {
 	cmd.Flags().Var((*delaySeconds)(&delay), "delay",
 		"delivery delay in `seconds`, or a duration such as 2m or 7d; over 15m needs a queue with --max-delay")
 	return cmd
+}
+
+// addZeroDelay lets a delay of zero override that of the queue. The SDK omits a zero.
+func addZeroDelay(request []byte) []byte {
+	return bytes.Replace(request, []byte("{"), []byte(`{"DelaySeconds":0,`), 1)
 }
 
 func (s *session) publish() *cobra.Command {
