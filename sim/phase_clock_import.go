@@ -38,10 +38,7 @@ func importPausedDeadLetter(r engine.Random, sourceLead, targetLead time.Duratio
 	source.call(&wire.SetQueueAttributesRequest{QueueRef: middle, Attributes: wire.Pairs{}.With(wire.AttrPaused, "1h")})
 
 	target.now = source.now
-	target.story = fmt.Sprintf("queue time was %v ahead at the source of an import, and %v at its target", sourceLead, targetLead)
-	if err := target.nodes[0].importFrom(source.nodes[0]); err != nil {
-		engine.Violate(model.Durable, "", "the import failed with %q: %s", err, target.story)
-	}
+	target.importFrom(source)
 
 	for _, after := range []time.Duration{59 * time.Minute, time.Hour} {
 		target.now = source.now + after
@@ -56,9 +53,30 @@ func importPausedDeadLetter(r engine.Random, sourceLead, targetLead time.Duratio
 	}
 }
 
+// importDeduplicationID imports a FIFO message when it has the given age, and repeats its send. That is a duplicate for five minutes by
+// the clock.
+func importDeduplicationID(r engine.Random, sourceLead, targetLead, age time.Duration) {
+	source := newServerWithLead(r, sourceLead)
+	target := newServerWithLead(r, targetLead)
+	order := wire.NewMessage{MessageBody: "order", MessageGroupID: "g", MessageDeduplicationID: "d"}
+	send := func(server *clockTrial) (id string) {
+		result := server.call(&wire.SendMessageRequest{QueueRef: refTo("q.fifo"), NewMessage: order})
+		return result.Response.(*wire.SendMessageResponse).MessageID
+	}
+
+	source.call(&wire.CreateQueueRequest{QueueName: "q.fifo", Attributes: wire.Pairs{}.With(wire.AttrFIFOQueue, "true")})
+	first := send(source)
+
+	target.now = source.now + age
+	target.importFrom(source)
+	if isDuplicate := send(target) == first; isDuplicate != (age < dedup) {
+		engine.Violate(model.AtMostOnce, "", "a send that is repeated after %v counts as a duplicate: %t; %s", age, isDuplicate, target.story)
+	}
+}
+
 // newServerWithLead returns a single-node server with one shard, whose clock has been ahead.
 func newServerWithLead(r engine.Random, lead time.Duration) *clockTrial {
-	t := &clockTrial{random: r, now: time.Second, quorum: 1, wrong: lead, story: fmt.Sprintf("a server's clock was %v ahead", lead)}
+	t := &clockTrial{random: r, now: time.Second, quorum: 1, wrong: lead, story: fmt.Sprintf("a server whose clock was %v ahead", lead)}
 	c := node.DefaultConfig()
 	c.Node = 1
 	c.Shards = 1
@@ -71,6 +89,13 @@ func newServerWithLead(r engine.Random, lead time.Duration) *clockTrial {
 	t.wrong = 0
 	t.run(2 * time.Second)
 	return t
+}
+
+func (t *clockTrial) importFrom(source *clockTrial) {
+	t.story = fmt.Sprintf("%s imports a backup of %s", t.story, source.story)
+	if err := t.nodes[0].importFrom(source.nodes[0]); err != nil {
+		engine.Violate(model.Durable, "", "the import failed with %q: %s", err, t.story)
+	}
 }
 
 func (n *trialNode) importFrom(source *trialNode) error {

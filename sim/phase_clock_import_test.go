@@ -15,3 +15,14 @@ func TestImportedDeadLetterIsDeliveredWhenItsPauseEnds(t *testing.T) {
 		}
 	}
 }
+
+func TestImportedDeduplicationIDEndsByTheClock(t *testing.T) {
+	defer engine.SeedRaft(1)()
+	for _, leads := range [][2]time.Duration{{0, 0}, {day, 0}, {0, day}, {day, day}} {
+		for _, age := range []time.Duration{time.Minute, time.Hour, day + time.Minute} {
+			if v := engine.Catch(func() { importDeduplicationID(engine.NewRandom(1, "test"), leads[0], leads[1], age) }); v != nil {
+				t.Error(v)
+			}
+		}
+	}
+}

@@ -45,6 +45,7 @@ func clockPhase(w *World) {
 	}
 	if r := w.stream("imports between servers"); r.Chance(importPercent) {
 		importPausedDeadLetter(r, oneOf(r, 0, day), oneOf(r, 0, day))
+		importDeduplicationID(r, oneOf(r, 0, day), oneOf(r, 0, day), oneOf(r, time.Minute, time.Hour, day+time.Minute))
 	}
 }
 

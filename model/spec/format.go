@@ -54,5 +54,5 @@ const (
 	formatExactSizes    = 9 // a removed message counts with its own size, unless it is deleted with the handle of an earlier format
 	formatMigratedTasks = 9 // a move task stops waiting for transfers when its queue arrives in a new shard
 
-	formatImportedSendTimes = 9 // an imported message whose send time was reset, or is in the future, does not count as a recent send
+	formatListedDeduplication = 9 // an imported message does not count as a recent send
 )

@@ -68,8 +68,7 @@ func (s *Spec) restore(b *model.BackupMessage) bool {
 		s.extendSorted(m.queue, m.sentAt)
 		s.append(m)
 
-		isAgeUnknown := s.format >= formatImportedSendTimes && (b.FirstSent != 0 || b.Sent > s.now)
-		if m.queue.fifo != nil && !isAgeUnknown && s.now < m.sentAt+DedupWindow {
+		if m.queue.fifo != nil && s.format < formatListedDeduplication && s.now < m.sentAt+DedupWindow {
 			m.queue.fifo.sends[m.queue.dedupKey(m)] = m
 		}
 	}

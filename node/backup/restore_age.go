@@ -34,7 +34,8 @@ const dedupInterval = 5 * time.Minute
 // restartRetention makes a message's retention period begin again. Its SentTimestamp stays, as in a FIFO dead-letter queue.
 func (r *restorer) restartRetention(q *target, m *queue.BackupMessage) {
 	start := r.Runtime.Now()
-	if wire.IsFIFO(q.Name) && q.retention() >= 2*dedupInterval {
+	format := r.shards[node.ShardOf(q.Name, r.Shards)].Format
+	if wire.IsFIFO(q.Name) && q.retention() >= 2*dedupInterval && format < codec.FormatListedDeduplication {
 		start = start.Add(-dedupInterval) // otherwise the queue would drop a new send that reuses the old deduplication ID
 	}
 
@@ -43,7 +44,7 @@ func (r *restorer) restartRetention(q *target, m *queue.BackupMessage) {
 		return
 	}
 
-	if sent > m.Sent && r.shards[node.ShardOf(q.Name, r.Shards)].Format >= codec.FormatOriginalSentTime {
+	if sent > m.Sent && format >= codec.FormatOriginalSentTime {
 		m.FirstSent = cmp.Or(m.FirstSent, m.Sent)
 	}
 	m.Sent = max(m.Sent, sent)

@@ -79,10 +79,18 @@ func (r *restorer) collectQueue(b *queue.BackupQueue) error {
 	q.listed = true
 	q.Attributes = r.withClusterARNs(b.Attributes)
 	q.Tags = b.Tags
-	if lead := r.shards[r.route(b.Name)[0]].TimeAhead; lead > clocks.Agreement { // or a timed pause would end that much earlier
-		q.Attributes = queue.ShiftPause(q.Attributes, wire.Time(lead.Milliseconds()))
-	}
+	q.Attributes = queue.ShiftPause(q.Attributes, r.lead(b.Name))
 	return nil
+}
+
+// lead returns how far the time of a queue or topic is ahead of the clock. A backup has pauses and deduplication IDs in clock time, so they
+// would end that much earlier.
+func (r *restorer) lead(key string) wire.Time {
+	lead := r.shards[r.route(key)[0]].TimeAhead
+	if lead <= clocks.Agreement {
+		return 0
+	}
+	return wire.Time(lead.Milliseconds())
 }
 
 func (r *restorer) readQueue(name string) (queueState, error) {
@@ -218,6 +226,7 @@ func (r *restorer) remember(s *queue.BackupSend) error {
 		r.sends = &queue.RememberCommand{QueueName: s.Queue}
 	}
 
+	s.Sent += r.lead(s.Queue)
 	return r.sends.Add(s)
 }
 

@@ -211,8 +211,9 @@ const (
 	FormatLeaderZones = Format9
 	// FormatMigratedTasks resumes a move task that was waiting for room in the outboxes of the shard that its queue has left.
 	FormatMigratedTasks = Format9
-	// FormatImportedSendTimes keeps an imported message that only looks just sent from renewing its deduplication ID.
-	FormatImportedSendTimes = Format9
+	// FormatListedDeduplication restores only the deduplication IDs that a backup lists. An imported message can look just sent although
+	// it is old, if its retention period was restarted or its source's time was ahead.
+	FormatListedDeduplication = Format9
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.

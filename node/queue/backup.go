@@ -131,21 +131,11 @@ func (m *Machine) restore(q *queue, move *Transfer) {
 	}
 
 	ordinal := m.insert(q, &r, history)
-	if q.isFIFO && m.isRecentSend(&move.record.header) {
+	if q.isFIFO && r.sent > m.now-dedupInterval && m.format < codec.FormatListedDeduplication {
 		before := m.priorSends(q, &r)
 		m.rememberSend(q, &r, ordinal, &before)
 	}
 	m.touch(q)
-}
-
-// isRecentSend reports whether a message of a backup was sent within the deduplication interval. A restarted retention period, or a time
-// from a shard that was ahead, says nothing about that. If such a send was recent, a [RememberCommand] restores it.
-func (m *Machine) isRecentSend(h *header) bool {
-	isAgeUnknown := h.firstSent != 0 || h.sent > m.now
-	if isAgeUnknown && m.format >= codec.FormatImportedSendTimes {
-		return false
-	}
-	return h.sent > m.now-dedupInterval
 }
 
 // Backup lists the messages of some shards at a barrier. A message in transfer is listed by its source shard. It belongs to its target

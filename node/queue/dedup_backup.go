@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"encoding/binary"
 	"fmt"
 	"hash"
 
@@ -13,7 +14,7 @@ type BackupSend struct {
 	Queue           string    `json:"queue"` // a wire.Resource.Key
 	DeduplicationID string    `json:"deduplicationId"`
 	Group           string    `json:"group,omitempty"` // only if the queue deduplicated per message group
-	Sent            wire.Time `json:"sent"`
+	Sent            wire.Time `json:"sent"`            // by the clock, without the shard's [Reprieve.Lead]
 	MessageID       string    `json:"id"`
 	Ordinal         uint64    `json:"ordinal"` // determines the sequence number
 }
@@ -58,18 +59,23 @@ const sendsPerBlock = 509 // a prime, because receive attempts take numbers too,
 // Len returns the number of sends.
 func (b *SendBlock) Len() int { return len(b.records) }
 
-// Fingerprint identifies the block's content: its index records, and the random ID of its last message.
+// Fingerprint identifies the block's content: its index records, the random ID of its last message, and any lead that its times omit.
 func (b *SendBlock) Fingerprint() []byte {
 	e := &b.records[len(b.records)-1]
 	last := b.m.priorSend(b.q, e.group, e.id)
-	return b.sum.Sum(last.id[:])
+	fingerprint := b.sum.Sum(last.id[:])
+	if lead := b.m.reprieve.Lead; lead != 0 {
+		fingerprint = binary.AppendVarint(fingerprint, int64(lead))
+	}
+	return fingerprint
 }
 
 // Read calls f with each send until it returns false.
 func (b *SendBlock) Read(f func(*BackupSend) (more bool)) (more bool) {
 	for _, e := range b.records {
 		s := b.m.priorSend(b.q, e.group, e.id)
-		if b.m.err != nil || !f(&BackupSend{b.q.name, e.id, e.group, s.at, s.id.String(), s.ordinal}) {
+		sent := s.at - b.m.reprieve.Lead
+		if b.m.err != nil || !f(&BackupSend{b.q.name, e.id, e.group, sent, s.id.String(), s.ordinal}) {
 			return false
 		}
 	}
