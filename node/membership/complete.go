@@ -23,6 +23,9 @@ func (r *Reconciler) CompleteJoin(ctx context.Context, was []node.NodeID) error 
 			return fmt.Errorf("%s: %w", r.resolve(shard).Name(), err)
 		}
 	}
+	if err := r.confirmReplacements(ctx, was); err != nil {
+		return err
+	}
 
 	now, _ := r.Status() // only for the hint below; the join is complete
 	for _, n := range now.Nodes {
@@ -56,24 +59,38 @@ func (r *Reconciler) RemovePredecessors(ctx context.Context, before []node.NodeI
 			return fmt.Errorf("%s: %w", r.resolve(shard).Name(), err)
 		}
 	}
-	return nil
+	return r.confirmReplacements(ctx, before)
 }
 
 // replace removes from a shard those of the given nodes whose latest address is this node's.
 func (r *Reconciler) replace(ctx context.Context, shard node.ShardID, ids []node.NodeID) error {
 	for _, id := range ids {
-		if at := r.cfg.Network.Known(); at[id] != at[r.cfg.Self] {
+		if !r.hasAddressOf(id) {
 			continue
 		}
-		_, err := r.retry(ctx, request{Shard: shard, Desired: replace, Node: id}, r.debug)
-		if err == nil && int(r.resolve(shard)) == r.shards()-1 {
-			err = r.confirmRemoval(ctx, replace, id)
-		}
-		if err != nil {
+		if _, err := r.retry(ctx, request{Shard: shard, Desired: replace, Node: id}, r.debug); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// confirmReplacements confirms the removals of [Reconciler.replace], once that has visited all groups.
+func (r *Reconciler) confirmReplacements(ctx context.Context, ids []node.NodeID) error {
+	for _, id := range ids {
+		if !r.hasAddressOf(id) {
+			continue
+		}
+		if err := r.confirmRemoval(ctx, replace, id); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *Reconciler) hasAddressOf(id node.NodeID) bool {
+	known := r.cfg.Network.Known()
+	return known[id] == known[r.cfg.Self]
 }
 
 func (r *Reconciler) debug(shard node.ShardID, text string) {
