@@ -124,3 +124,17 @@ func TestImportRestoresCopyWhoseGrantWasRevokedLater(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestSummaryBoundsThePoliciesOfAShard(t *testing.T) {
+	const queues = 800
+	c := newTestCluster(t, 2)
+	policy := fmt.Sprintf(`{"Id":%q,"Statement":{"Effect":"Allow","Principal":"*","Action":"sqs:SendMessage"}}`, strings.Repeat("x", 8000))
+	for i := range queues {
+		c.do(&wire.CreateQueueRequest{QueueName: fmt.Sprint("q", i), Attributes: pairs(wire.AttrPolicy, policy)})
+	}
+
+	all := c.machines[0].Summary().Queues
+	if got := c.machines[0].Policies(); len(got) == 0 || len(got) == len(all) {
+		t.Errorf("the summary has %d of %d policies, want the first ones", len(got), len(all))
+	}
+}

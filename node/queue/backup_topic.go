@@ -55,11 +55,18 @@ type pendingDelivery struct {
 	outcome Outcome // zero if it has not arrived
 }
 
+// maxSummaryPolicies bounds the bytes of a shard's policies in its summary, which every node of a backup holds in memory.
+const maxSummaryPolicies = 2 << 20
+
 // Policies returns the value of [ShardSummary.Policies].
 func (m *Machine) Policies() (all []string) {
+	size := 0
 	m.BackupQueues(func(q BackupQueue) {
 		policy, _ := q.Attributes.Get(wire.AttrPolicy)
-		all = append(all, policy)
+		size += len(policy)
+		if size <= maxSummaryPolicies {
+			all = append(all, policy)
+		}
 	})
 	return all
 }
