@@ -3,14 +3,37 @@ package wire
 import (
 	"reflect"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 )
 
 // topicGrantLabel is the Sid of the statement by which sqsd lets topics deliver to a queue. One statement lists all topics, because a
-// policy can have few statements.
+// policy can have few statements. A number follows if a user has edited an earlier such statement, because labels must be unique.
 const topicGrantLabel = "SqsdSubscriptions"
+
+func isGrantLabel(sid string) bool { return strings.TrimRight(sid, "0123456789") == topicGrantLabel }
+
+// labels returns the Sid of each statement.
+func (p *policyParts) labels() (all []string) {
+	for _, text := range p.statements {
+		var s struct{ Sid string }
+		_ = json.Unmarshal(text, &s) // a malformed statement has no label
+		all = append(all, s.Sid)
+	}
+	return all
+}
+
+func (p *policyParts) unusedGrantLabel() string {
+	used := p.labels()
+	label := topicGrantLabel
+	for n := 2; slices.Contains(used, label); n++ {
+		label = topicGrantLabel + strconv.Itoa(n)
+	}
+	return label
+}
 
 // GrantedTopics returns the topic ARNs that [GrantTopics] has put into a queue's policy.
 func GrantedTopics(policyText string) []string {
@@ -23,12 +46,28 @@ func GrantedTopics(policyText string) []string {
 	return arns
 }
 
+// HasEditedGrant reports whether a policy has a statement of [GrantTopics] that a user has made their own by editing it.
+func HasEditedGrant(policyText string) bool {
+	p, err := parsePolicy(policyText)
+	if err != nil {
+		return false
+	}
+
+	unedited, _ := p.findGrant()
+	for i, sid := range p.labels() {
+		if i != unedited && isGrantLabel(sid) {
+			return true
+		}
+	}
+	return false
+}
+
 // findGrant returns the index and the topics of the statement of [GrantTopics], or -1. A statement in which a user has edited more than the
 // ARNs is the user's own: rewriting it would drop the edit, which may be a Deny, a condition or a wildcard.
 func (p *policyParts) findGrant() (index int, topicARNs []string) {
 	for i, text := range p.statements {
 		var actual, unedited PolicyStatement
-		if json.Unmarshal(text, &actual) != nil || actual.Sid != topicGrantLabel || len(actual.Resource) != 1 {
+		if json.Unmarshal(text, &actual) != nil || !isGrantLabel(actual.Sid) || len(actual.Resource) != 1 {
 			continue
 		}
 
@@ -37,7 +76,7 @@ func (p *policyParts) findGrant() (index int, topicARNs []string) {
 			arns = append(arns, string(arn))
 		}
 
-		err := json.Unmarshal(grantStatement(string(actual.Resource[0]), arns), &unedited)
+		err := json.Unmarshal(grantStatement(actual.Sid, string(actual.Resource[0]), arns), &unedited)
 		if err == nil && reflect.DeepEqual(actual, unedited) {
 			return i, arns
 		}
@@ -45,8 +84,8 @@ func (p *policyParts) findGrant() (index int, topicARNs []string) {
 	return -1, nil
 }
 
-func grantStatement(queueARN string, topicARNs []string) jsontext.Value {
-	text := []byte(`{"Sid":"` + topicGrantLabel + `","Effect":"Allow","Principal":{"Service":"sns.amazonaws.com"},"Action":"sqs:SendMessage"`)
+func grantStatement(label, queueARN string, topicARNs []string) jsontext.Value {
+	text := []byte(`{"Sid":"` + label + `","Effect":"Allow","Principal":{"Service":"sns.amazonaws.com"},"Action":"sqs:SendMessage"`)
 	text = append(appendJSONMember(text, "Resource", queueARN), `,"Condition":{"ArnEquals":{`...)
 	text = appendOneOrList(text, "aws:SourceArn", topicARNs)
 	return append(text, "}}}"...)
@@ -67,7 +106,8 @@ func GrantTopics(policyText, queueARN string, topicARNs []string) (string, *Erro
 		p.statements = slices.Delete(p.statements, i, i+1)
 	}
 	if len(topicARNs) > 0 {
-		p.statements = append(p.statements, grantStatement(queueARN, slices.Compact(slices.Sorted(slices.Values(topicARNs)))))
+		sorted := slices.Compact(slices.Sorted(slices.Values(topicARNs)))
+		p.statements = append(p.statements, grantStatement(p.unusedGrantLabel(), queueARN, sorted))
 	}
 
 	if len(p.statements) == 0 {
@@ -79,7 +119,7 @@ func GrantTopics(policyText, queueARN string, topicARNs []string) (string, *Erro
 // LocalizeGrant moves the ARNs in a statement of [GrantTopics] to a region, and leaves any other statement unchanged. A grant is about a
 // server's own queue and topics, so it must outlast a change of the region, which often comes with authentication.
 func (s *PolicyStatement) LocalizeGrant(region string) {
-	if s.Sid != topicGrantLabel {
+	if !isGrantLabel(s.Sid) {
 		return
 	}
 

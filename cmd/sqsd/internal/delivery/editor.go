@@ -52,7 +52,11 @@ func (e Editor) Allow(ctx context.Context, topicARN string, queues ...string) []
 // Disallow applies [Revoke] to some queues.
 func (e Editor) Disallow(ctx context.Context, topicARN string, queues ...string) []Edit {
 	return e.Apply(ctx, queues, func(queue, policy string) (string, error) {
-		return Revoke(policy, queueBeside(topicARN, queue), topicARN), nil
+		queueARN := queueBeside(topicARN, queue)
+		if revoked := Revoke(policy, queueARN, topicARN); revoked != policy {
+			return revoked, nil
+		}
+		return policy, checkRevoked(policy, queueARN, topicARN)
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -57,4 +58,15 @@ func TestEditorReportsContentionIfGrantIsAlwaysOverwritten(t *testing.T) {
 			t.Errorf("got %v", got)
 		}
 	})
+}
+
+func TestEditorReportsAnEditedGrantThatStillAllowsTheTopic(t *testing.T) {
+	policy, _ := wire.GrantTopics("", mailARN, []string{arnOf("a")})
+	editor := Editor{Store: &slowStore{policy: strings.Replace(policy, "ArnEquals", "ArnLike", 1)}}
+	if got := editor.Disallow(t.Context(), arnOf("a"), "mail"); len(got) != 1 || got[0].Err == nil {
+		t.Errorf("for the topic that the statement allows, got %v", got)
+	}
+	if got := editor.Disallow(t.Context(), arnOf("b"), "mail"); len(got) != 0 {
+		t.Errorf("for another topic, got %v", got)
+	}
 }

@@ -43,3 +43,14 @@ func Revoke(policy, queueARN, topicARN string) string {
 	}
 	return policy
 }
+
+// checkRevoked returns an error if a grant that [Revoke] leaves alone, because a user has edited it, may still allow a topic.
+func checkRevoked(policy, queueARN, topicARN string) error {
+	region, account, topic, _ := wire.ParseTopicARN(topicARN)
+	_, _, name, _ := wire.ParseARN(queueARN)
+	policies := iam.NewCache(iam.Account{ID: account, Region: region})
+	if wire.HasEditedGrant(policy) && allows(policies, topic, name, policy) {
+		return fmt.Errorf("sqsd's grant in the policy of queue %s was edited: remove topic %s from its Policy attribute yourself", name, topic)
+	}
+	return nil
+}

@@ -73,6 +73,9 @@ func TestGrantAndRevokeKeepAnEditedGrant(t *testing.T) {
 			if err != nil || !allows(testPolicies, "c", "mail", granted) {
 				t.Errorf("got %s, %v", granted, err)
 			}
+			if strings.Count(granted, `"SqsdSubscriptions"`) != 1 {
+				t.Errorf("the labels of %s are not unique", granted)
+			}
 
 			for _, changed := range []string{granted, Revoke(edited, mailARN, arnOf("b")), Revoke(granted, mailARN, arnOf("c"))} {
 				if allows(testPolicies, "a", "mail", changed) != allows(testPolicies, "a", "mail", edited) {
