@@ -12,7 +12,8 @@ import (
 type level struct {
 	mayBeFull, isFull bool // these can differ because a queue's size may be an estimate
 	isCopied          bool // a split is copying the queue
-	isDormant         bool // the queue has no message, and no move task of its shard can add one
+	isEmpty           bool // it is a queue without messages
+	mayMove           bool // a move task of its shard can add messages in any entry
 }
 
 func (a *admission) recordLevels(s *Spec, at int) {
@@ -33,7 +34,7 @@ func (a *admission) recordLevels(s *Spec, at int) {
 		size := q.bytes()
 		set(q.name, level{
 			mayBeFull: limit > 0 && size.most >= limit, isFull: limit > 0 && size.least >= limit,
-			isCopied: s.split.copying && s.split.latest == q.name, isDormant: len(q.messages) == 0 && !mayMove,
+			isCopied: s.split.copying && s.split.latest == q.name, isEmpty: len(q.messages) == 0, mayMove: mayMove,
 		})
 	}
 
@@ -76,8 +77,7 @@ func (a *admission) checkLevel(c *model.Commit, w window, during model.Span) *mo
 	// A leader must count the sends that its followers have acknowledged. It need not foresee that dead letters or moves in the entries that
 	// it has not applied will fill the queue: a limit is approximate by the commands in progress anyway.
 	sized := ""
-	changes := sort.SearchInts(t.since, w.from+1)
-	if wire.IsSend(c.Request) && changes > 0 && wire.IsSend(a.h.Commits[t.since[changes-1]-1].Request) {
+	if wire.IsSend(c.Request) && a.wasChangedBySend(t, w.from) {
 		sized = key
 	}
 	always := func(condition func(level) bool) bool {
@@ -87,7 +87,7 @@ func (a *admission) checkLevel(c *model.Commit, w window, during model.Span) *mo
 	switch r, isReceive := c.Request.(*wire.ReceiveMessageRequest); {
 	case isReceive:
 		mayBeRetry := wire.IsFIFO(key) && r.ReceiveRequestAttemptID != ""
-		if r.WaitTimeSeconds.Or(1) == 0 && !mayBeRetry && always(func(l level) bool { return l.isDormant }) {
+		if r.WaitTimeSeconds.Or(1) == 0 && !mayBeRetry && always(func(l level) bool { return l.isEmpty && !l.mayMove }) {
 			return violated(model.GracefulOverload, key, "", "a short poll was written to the log, although the queue was empty")
 		}
 	case !wire.IsSend(c.Request) || !always(func(l level) bool { return l.isFull }):
@@ -100,6 +100,12 @@ func (a *admission) checkLevel(c *model.Commit, w window, during model.Span) *mo
 			c.Request.Action())
 	}
 	return nil
+}
+
+// wasChangedBySend reports whether a send alone has brought a queue to the level that it has at some time.
+func (a *admission) wasChangedBySend(t timeline[level], at int) bool {
+	changes := sort.SearchInts(t.since, at+1)
+	return changes > 1 && !t.values[changes-2].mayMove && wire.IsSend(a.h.Commits[t.since[changes-1]-1].Request)
 }
 
 // checkRejected checks that the limit which a rejection names applied. No fault excuses a wrong reason.
