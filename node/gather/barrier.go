@@ -114,6 +114,7 @@ func (s *Gatherer) tryBarrier(ctx context.Context, scope Scope, f func(Snapshot)
 	if scope.Partial {
 		missing = missingFrom(s.host.ShardIDs(), all)
 	}
+	known := len(all) + len(missing)
 
 	ctx, cancel := s.rt.WithCancel(ctx)
 	defer cancel(nil)
@@ -130,7 +131,7 @@ func (s *Gatherer) tryBarrier(ctx context.Context, scope Scope, f func(Snapshot)
 	delete(at, s.self)
 	var others []*remotePart
 	for _, id := range slices.Sorted(maps.Keys(at)) {
-		p, err := s.viewAt(ctx, id, number, at[id], scope)
+		p, err := s.viewAt(ctx, id, barrierRequest{number, at[id], known, scope})
 		if err != nil {
 			return err
 		}
@@ -144,7 +145,7 @@ func (s *Gatherer) tryBarrier(ctx context.Context, scope Scope, f func(Snapshot)
 		}
 	}
 
-	machines, err := here.Machines(ctx)
+	machines, err := awaitBarrier(ctx, here, known)
 	if err != nil {
 		return err
 	}
@@ -160,6 +161,18 @@ func (s *Gatherer) tryBarrier(ctx context.Context, scope Scope, f func(Snapshot)
 	err = f(Snapshot{number, parts, missing, scope, ns})
 	here.ReportCorruption(machines)
 	return err
+}
+
+// awaitBarrier returns the state machines of a view. It fails if one knows of more shards than the backup does, which can retry only
+// until it starts to write. known is 0 if the backup runs on release 0.7.0 or earlier.
+func awaitBarrier(ctx context.Context, view *host.BarrierView, known int) ([]*queue.Machine, error) {
+	all, err := view.Machines(ctx)
+	for _, m := range all {
+		if known > 0 && m.AnnouncedShards() > known {
+			return nil, fmt.Errorf("shard %d has just been added", known)
+		}
+	}
+	return all, err
 }
 
 // maxLocalLag is how many entries a follower may trail its leader by under load.
@@ -194,16 +207,24 @@ type remotePart struct {
 	out  io.WriteCloser
 }
 
-// viewAt requests the state of some shards at a barrier from another node. When it returns, that node is waiting for the barrier.
-func (s *Gatherer) viewAt(ctx context.Context, id node.NodeID, number uint64, shards []node.ShardID, scope Scope) (*remotePart, error) {
-	query := url.Values{"number": {strconv.FormatUint(number, 10)}}
-	if scope.Extended {
+// barrierRequest asks a node for the state of some shards at a barrier.
+type barrierRequest struct {
+	number uint64
+	shards []node.ShardID
+	known  int // the cluster's shard count, as the backup assumes it
+	scope  Scope
+}
+
+// viewAt sends a request to another node. When it returns, that node is waiting for the barrier.
+func (s *Gatherer) viewAt(ctx context.Context, id node.NodeID, r barrierRequest) (*remotePart, error) {
+	query := url.Values{"number": {strconv.FormatUint(r.number, 10)}, "known": {strconv.Itoa(r.known)}}
+	if r.scope.Extended {
 		query.Set("extended", "true")
 	}
-	if scope.Sends {
+	if r.scope.Sends {
 		query.Set("sends", "true")
 	}
-	for _, shard := range shards {
+	for _, shard := range r.shards {
 		query.Add("shard", strconv.Itoa(int(shard)))
 	}
 
@@ -269,7 +290,8 @@ func (s *Gatherer) serveBarrier(ctx context.Context, rawQuery string, body io.Re
 
 	ctx, cancel := s.rt.WithTimeout(ctx, barrierTimeout, errBarrierTimeout)
 	defer cancel()
-	all, err := view.Machines(ctx)
+	known, _ := strconv.Atoi(query.Get("known"))
+	all, err := awaitBarrier(ctx, view, known)
 	if err != nil {
 		_, err = fmt.Fprintln(w, err)
 		return err

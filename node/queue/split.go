@@ -46,6 +46,9 @@ func (s *split) Code(c *codec.Coder) {
 
 func (m *Machine) saveSplit() { m.put(classKey(m.key[:0], shardKeyspace, classSplit), &m.split) }
 
+// AnnouncedShards returns the highest shard count that a split has announced to this shard, or 0.
+func (m *Machine) AnnouncedShards() int { return int(m.split.shards) }
+
 // SplitCommand announces the number of shards.
 type SplitCommand struct {
 	wire.Caller

@@ -68,7 +68,7 @@ var notQueries = []string{
 	"Code",                                             // promoted from the shard's record
 	"SaveSends", "RestoreSends", "SetDefaultNamespace", // start and shutdown
 	// repairs and backups, which open their own machine
-	"Check", "AlignTransfers", "BackupQueues", "HasScheduled", "BackupTopics", "Summary", "Policies",
+	"Check", "AlignTransfers", "BackupQueues", "HasScheduled", "BackupTopics", "Summary", "Policies", "AnnouncedShards",
 }
 
 // mayGrow lists the exceptions.
