@@ -177,7 +177,7 @@ func returns(response wire.Response, id string) bool {
 }
 
 func (f *FanOut) noteSettled(e event.Command) {
-	if req, ok := e.Commit.Request.(*model.Settle); ok && req.Deliveries {
+	if req, ok := e.Commit.Request.(*model.Settle); ok && req.Deliveries && len(req.Accepted) > 0 {
 		if r, end := f.outboxes.of(e.Replica), req.First+uint64(len(req.Accepted)); end > r.settled[req.To] {
 			r.settled[req.To] = end
 			r.steps = append(r.steps, outboxStep{f.env.Now(), req.To})
