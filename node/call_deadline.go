@@ -99,10 +99,11 @@ func (s *service) extend(c *Call, why delay) (granted bool) {
 	switch why {
 	case delayQuery: // on a busy shard, the checks would otherwise leave a write too little time to learn its outcome
 	case delayNoRoom, delayBusyLink:
-		if r, ok := c.Request.(*wire.ReceiveMessageRequest); ok {
-			lastStart = max(lastStart, c.arrived+time.Duration(r.WaitTimeSeconds.Or(0))*time.Second)
-		} else if wire.IsSend(c.Request) && s.shutdown.requested { // a load balancer will soon close the connection
+		if s.shutdown.requested { // a load balancer will soon close the connection
 			lastStart = c.arrived + s.cfg.backlogWait()
+		}
+		if r, ok := c.Request.(*wire.ReceiveMessageRequest); ok { // a shutdown ends a long poll in time
+			lastStart = max(lastStart, c.arrived+time.Duration(r.WaitTimeSeconds.Or(0))*time.Second)
 		}
 	case delayRecall: // a peek may have waited for room, and the former leader can no longer say so
 		if _, isPeek := c.Request.(*wire.PeekRequest); !isPeek {
