@@ -131,9 +131,7 @@ func (op *operation) findFirst(at *model.Position) {
 		}
 
 		*at = c.At
-		if codec.Format(c.Format) < codec.FormatLongDelays {
-			adoptRejectedDelays(op.Request, c.Request)
-		}
+		adoptRejectedDelays(op.Request, c.Request)
 
 		first := slices.IndexFunc(w.clients.history, func(o *operation) bool { return o.ID == op.step.Of })
 		if first >= 0 && op.step.Attempt > 0 {
