@@ -94,7 +94,9 @@ func (r *Replica) storePart(part snapshot.Part) error {
 	in.syncing = true
 	r.syncState(part.Batch, func() {
 		in.durable = true
-		r.send(in.from, newFrame(frameChunkAck, &part.Head))
+		if r.renewTerm(message) {
+			r.send(in.from, newFrame(frameChunkAck, &part.Head))
+		}
 		r.noteFormat(in.from, message)
 		if !r.rejectsForkedSnapshot(in, message) {
 			r.step(message)
@@ -102,6 +104,18 @@ func (r *Replica) storePart(part snapshot.Part) error {
 		r.dropObsoleteSnapshot()
 	})
 	return nil
+}
+
+// renewTerm moves a snapshot's message to the current term if its sender leads that too, and reports whether the message is current.
+//
+// A re-elected leader can continue its earlier attempt, whose last chunk has the earlier term. Raft ignores such a message. After an
+// acknowledgement, the leader would wait forever for the snapshot to be installed.
+func (r *Replica) renewTerm(m *raftpb.Message) (isCurrent bool) {
+	status := r.raft.BasicStatus()
+	if status.Lead == m.GetFrom() {
+		m.Term = new(max(m.GetTerm(), status.GetTerm()))
+	}
+	return m.GetTerm() >= status.GetTerm()
 }
 
 // acknowledgeStored acknowledges the stored parts, unless the disk has fallen behind. A sender that outran it would fill the store's

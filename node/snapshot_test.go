@@ -77,13 +77,40 @@ func followTerm5(t *testing.T, r *Replica) {
 func TestSnapshotResentAfterStaleTerm(t *testing.T) {
 	r := openJoining(t)
 	followTerm5(t, r)
-	r.process(snapshotFrame(t, 1, 3))
+	r.Deliver(2, snapshotFrame(t, 2, 3))
+	r.Advance()
+	r.Advance()
 	if got := r.Status(); got.Term != 5 || got.Applied != 0 {
 		t.Fatalf("status after a stale snapshot = %+v, want term 5 and nothing applied", got)
 	}
 	r.process(snapshotFrame(t, 1, 5))
 	if got := r.Status(); got.Applied != 10 || !slices.Contains(got.Members.Learners, 4) {
 		t.Errorf("status after the leader's snapshot = %+v, want a learner at index 10", got)
+	}
+}
+
+func TestSnapshotFromAnEarlierTermOfTheLeaderIsInstalled(t *testing.T) {
+	r := openJoining(t)
+	followTerm5(t, r)
+	r.process(snapshotFrame(t, 1, 3))
+	if got := r.Status(); got.Applied != 10 {
+		t.Errorf("status = %+v, want index 10 applied", got)
+	}
+}
+
+// Its sender may have been re-elected, and would not send it again.
+func TestSnapshotOfAnEarlierTermIsNotAcknowledged(t *testing.T) {
+	r := openJoining(t)
+	followTerm5(t, r)
+	var sent [][]byte
+	r.env.Network = frameRecorder{stubEnv{t}, &sent}
+	r.Deliver(2, snapshotFrame(t, 2, 3))
+	r.Advance()
+	r.Advance()
+
+	ack := newFrame(frameChunkAck, new(chunkHead(10, 2, 0)))
+	if slices.ContainsFunc(sent, func(frame []byte) bool { return bytes.Equal(frame, ack) }) {
+		t.Error("the snapshot was acknowledged")
 	}
 }
 
@@ -97,7 +124,7 @@ func TestSnapshotRejectionDeletesKeys(t *testing.T) {
 		return n
 	}
 	followTerm5(t, r)
-	r.Deliver(1, snapshotFrame(t, 1, 3))
+	r.Deliver(2, snapshotFrame(t, 2, 3))
 	r.takeEvents()
 	if keys() == 0 {
 		t.Fatal("the snapshot's keys were not written")
