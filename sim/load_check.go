@@ -211,7 +211,8 @@ func (a *availability) wasStable(since time.Duration) bool {
 }
 
 // checkPortions checks that a leader limits a short poll to fewer messages only under pressure at the poll's node, which has its own
-// response window. After a fault, requests that have ended at that node may still fill the window. Long polls also share what arrives.
+// response window, or on the leader's disk. After a fault, requests that have ended at that node may still fill the window. Long polls
+// also share what arrives.
 func (a *availability) checkPortions() {
 	w := a.world
 	limits := map[node.Position]int32{}
@@ -225,6 +226,9 @@ func (a *availability) checkPortions() {
 		r, ok := e.Op.Request.(*wire.ReceiveMessageRequest)
 		limit := limits[e.Result.At]
 		if !ok || limit == 0 || limit >= r.MaxNumberOfMessages.Or(1) || w.clients.underPressure(w.machine(e.Machine), e.Since(), w.Now()) {
+			return
+		}
+		if w.clients.mayCongestDisk(e.Since(), w.Now()) {
 			return
 		}
 		if w.plan.faultFree || !a.competesWithLoad(w.task.op, e.Since(), w.Now()) {
@@ -321,6 +325,27 @@ func (c *clients) underPressure(at *process, from, to time.Duration) bool {
 		}
 	}
 	return false
+}
+
+// mayCongestDisk reports whether the receives that were pending at one instant of an interval asked for more messages than may wait for a
+// leader's disk. A cold message costs a read, however small it is.
+func (c *clients) mayCongestDisk(from, to time.Duration) bool {
+	const waitingReads = 256
+	receives := slices.DeleteFunc(slices.Clone(c.history), func(op *operation) bool {
+		_, isReceive := op.Request.(*wire.ReceiveMessageRequest)
+		return !isReceive || !op.wasPending(from, to)
+	})
+
+	return slices.ContainsFunc(receives, func(latest *operation) bool {
+		at := max(from, time.Duration(latest.Call))
+		messages := 0
+		for _, op := range receives {
+			if op.wasPending(at, at) {
+				messages += int(op.Request.(*wire.ReceiveMessageRequest).MaxNumberOfMessages.Or(1))
+			}
+		}
+		return messages > waitingReads
+	})
 }
 
 // competesWithLoad reports whether an operation shared its node, a shard, a leader or a narrow link with load during an interval.
