@@ -42,8 +42,12 @@ func GrantedTopics(policyText string) []string {
 		return nil
 	}
 
-	_, arns := p.findGrant()
-	return arns
+	var all []string
+	for _, statement := range p.statements {
+		arns, _ := parseGrant(statement)
+		all = append(all, arns...)
+	}
+	return all
 }
 
 // HasEditedGrant reports whether a policy has a statement of [GrantTopics] that a user has made their own by editing it.
@@ -53,35 +57,35 @@ func HasEditedGrant(policyText string) bool {
 		return false
 	}
 
-	unedited, _ := p.findGrant()
-	for i, sid := range p.labels() {
-		if i != unedited && isGrantLabel(sid) {
-			return true
-		}
-	}
-	return false
+	p.removeGrants()
+	return slices.ContainsFunc(p.labels(), isGrantLabel)
 }
 
-// findGrant returns the index and the topics of the statement of [GrantTopics], or -1. A statement in which a user has edited more than the
-// ARNs is the user's own: rewriting it would drop the edit, which may be a Deny, a condition or a wildcard.
-func (p *policyParts) findGrant() (index int, topicARNs []string) {
-	for i, text := range p.statements {
-		var actual, unedited PolicyStatement
-		if json.Unmarshal(text, &actual) != nil || !isGrantLabel(actual.Sid) || len(actual.Resource) != 1 {
-			continue
-		}
+// removeGrants removes the statements of [GrantTopics]. A policy has several once a user has undone an edit.
+func (p *policyParts) removeGrants() {
+	p.statements = slices.DeleteFunc(p.statements, func(statement jsontext.Value) bool {
+		_, isGrant := parseGrant(statement)
+		return isGrant
+	})
+}
 
-		var arns []string
-		for _, arn := range actual.Condition["ArnEquals"]["aws:SourceArn"] {
-			arns = append(arns, string(arn))
-		}
-
-		err := json.Unmarshal(grantStatement(actual.Sid, string(actual.Resource[0]), arns), &unedited)
-		if err == nil && reflect.DeepEqual(actual, unedited) {
-			return i, arns
-		}
+// parseGrant returns the topics of a statement of [GrantTopics]. A statement in which a user has edited more than the ARNs is the user's
+// own: rewriting it would drop the edit, which may be a Deny, a condition or a wildcard.
+func parseGrant(statement jsontext.Value) (topicARNs []string, isGrant bool) {
+	var actual, unedited PolicyStatement
+	if json.Unmarshal(statement, &actual) != nil || !isGrantLabel(actual.Sid) || len(actual.Resource) != 1 {
+		return nil, false
 	}
-	return -1, nil
+
+	for _, arn := range actual.Condition["ArnEquals"]["aws:SourceArn"] {
+		topicARNs = append(topicARNs, string(arn))
+	}
+
+	err := json.Unmarshal(grantStatement(actual.Sid, string(actual.Resource[0]), topicARNs), &unedited)
+	if err != nil || !reflect.DeepEqual(actual, unedited) {
+		return nil, false
+	}
+	return topicARNs, true
 }
 
 func grantStatement(label, queueARN string, topicARNs []string) jsontext.Value {
@@ -91,8 +95,8 @@ func grantStatement(label, queueARN string, topicARNs []string) jsontext.Value {
 	return append(text, "}}}"...)
 }
 
-// GrantTopics returns a queue's policy with a statement that lets exactly the given topics deliver to the queue, in place of an earlier
-// such statement. It keeps all other statements, and returns "" if there is none at all. It does not check the limits of a policy.
+// GrantTopics returns a queue's policy with a statement that lets exactly the given topics deliver to the queue, in place of earlier
+// such statements. It keeps all other statements, and returns "" if there is none at all. It does not check the limits of a policy.
 func GrantTopics(policyText, queueARN string, topicARNs []string) (string, *Error) {
 	if policyText == "" {
 		policyText = `{"Version":"2012-10-17","Statement":[]}`
@@ -102,9 +106,7 @@ func GrantTopics(policyText, queueARN string, topicARNs []string) (string, *Erro
 		return "", err
 	}
 
-	if i, _ := p.findGrant(); i >= 0 {
-		p.statements = slices.Delete(p.statements, i, i+1)
-	}
+	p.removeGrants()
 	if len(topicARNs) > 0 {
 		sorted := slices.Compact(slices.Sorted(slices.Values(topicARNs)))
 		p.statements = append(p.statements, grantStatement(p.unusedGrantLabel(), queueARN, sorted))

@@ -85,3 +85,14 @@ func TestGrantAndRevokeKeepAnEditedGrant(t *testing.T) {
 		})
 	}
 }
+
+func TestRevokeFindsEachGrantAfterAnEditIsUndone(t *testing.T) {
+	policy, _ := wire.GrantTopics("", mailARN, []string{arnOf("a")})
+	policy, _ = Grant(strings.Replace(policy, "ArnEquals", "ArnLike", 1), mailARN, arnOf("b"))
+	policy = strings.Replace(policy, "ArnLike", "ArnEquals", 1)
+
+	revoked := Revoke(policy, mailARN, arnOf("b"))
+	if !allows(testPolicies, "a", "mail", revoked) || allows(testPolicies, "b", "mail", revoked) {
+		t.Errorf("got %s, want only topic a", revoked)
+	}
+}
