@@ -94,10 +94,10 @@ func (r *Replica) storePart(part snapshot.Part) error {
 	in.syncing = true
 	r.syncState(part.Batch, func() {
 		in.durable = true
+		r.noteFormat(in.from, message) // for the term in which the sender announced it
 		if r.renewTerm(message) {
 			r.send(in.from, newFrame(frameChunkAck, &part.Head))
 		}
-		r.noteFormat(in.from, message)
 		if !r.rejectsForkedSnapshot(in, message) {
 			r.step(message)
 		}
