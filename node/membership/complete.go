@@ -14,16 +14,17 @@ import (
 // CompleteJoin makes this node a voter of each shard in turn. was lists its former IDs. They are removed from a shard as soon as this node
 // votes there, because until then the shard tolerates one failure fewer. It returns when that is done, or with an error if it never can be.
 func (r *Reconciler) CompleteJoin(ctx context.Context, was []node.NodeID) error {
+	var replaced []node.NodeID
 	for shard := range r.groups {
 		_, err := r.retry(ctx, request{Shard: shard, Desired: vote, Node: r.cfg.Self}, r.debug)
 		if err == nil {
-			err = r.replace(ctx, shard, was)
+			replaced, err = r.replace(ctx, shard, was)
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", r.resolve(shard).Name(), err)
 		}
 	}
-	if err := r.confirmReplacements(ctx, was); err != nil {
+	if err := r.confirmReplacements(ctx, replaced); err != nil {
 		return err
 	}
 
@@ -54,43 +55,39 @@ func (r *Reconciler) RemovePredecessors(ctx context.Context, before []node.NodeI
 		return err
 	}
 
+	var replaced []node.NodeID
 	for shard := range r.groups {
-		if err := r.replace(ctx, shard, before); err != nil {
+		var err error
+		replaced, err = r.replace(ctx, shard, before)
+		if err != nil {
 			return fmt.Errorf("%s: %w", r.resolve(shard).Name(), err)
 		}
 	}
-	return r.confirmReplacements(ctx, before)
+	return r.confirmReplacements(ctx, replaced)
 }
 
-// replace removes from a shard those of the given nodes whose latest address is this node's.
-func (r *Reconciler) replace(ctx context.Context, shard node.ShardID, ids []node.NodeID) error {
+// replace removes from a shard those of the given nodes whose latest address is this node's, and returns them.
+func (r *Reconciler) replace(ctx context.Context, shard node.ShardID, ids []node.NodeID) (replaced []node.NodeID, _ error) {
 	for _, id := range ids {
-		if !r.hasAddressOf(id) {
+		if at := r.cfg.Network.Known(); at[id] != at[r.cfg.Self] {
 			continue
 		}
 		if _, err := r.retry(ctx, request{Shard: shard, Desired: replace, Node: id}, r.debug); err != nil {
-			return err
+			return nil, err
 		}
+		replaced = append(replaced, id)
 	}
-	return nil
+	return replaced, nil
 }
 
-// confirmReplacements confirms the removals of [Reconciler.replace], once that has visited all groups.
+// confirmReplacements confirms the removals from the last group. This node may have forgotten their addresses by now.
 func (r *Reconciler) confirmReplacements(ctx context.Context, ids []node.NodeID) error {
 	for _, id := range ids {
-		if !r.hasAddressOf(id) {
-			continue
-		}
 		if err := r.confirmRemoval(ctx, replace, id); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func (r *Reconciler) hasAddressOf(id node.NodeID) bool {
-	known := r.cfg.Network.Known()
-	return known[id] == known[r.cfg.Self]
 }
 
 func (r *Reconciler) debug(shard node.ShardID, text string) {
