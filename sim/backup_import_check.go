@@ -255,15 +255,16 @@ func (i *importJob) checkMessages(want model.BackupQueue, a *model.Backup, now w
 	elsewhere := func(m model.BackupMessage) bool { return m.Queue != want.Name }
 	got := slices.DeleteFunc(slices.Clone(a.Messages), elsewhere)
 	seconds, _ := strconv.Atoi(inspect.Attribute(want.Attributes, wire.AttrMessageRetentionPeriod))
+	began := Epoch + wire.Time(i.began.Milliseconds())
 
 	for _, m := range i.content.Messages {
-		start := m.Sent
+		start := min(m.Sent, began) // a message from a cluster whose time was ahead counts as just sent
 		isScheduled := m.Due-m.Sent > wire.MaxDelaySeconds*1000
 		if isScheduled {
-			start = m.Due
+			start += m.Due - m.Sent
 		}
 		// A scheduled message that was imported before it was due takes its position later, behind messages that follow it in the file.
-		mayHaveWaited := isScheduled && m.Due+wire.Time(w.faults.tolerance().Milliseconds()) > Epoch+wire.Time(i.began.Milliseconds())
+		mayHaveWaited := isScheduled && m.Due+wire.Time(w.faults.tolerance().Milliseconds()) > began
 		at := slices.IndexFunc(got, func(other model.BackupMessage) bool { return other.ID == m.ID })
 
 		switch {
