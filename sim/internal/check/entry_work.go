@@ -21,10 +21,11 @@ import (
 //
 // Entries of the oldest format are exempt: they must keep their results, and therefore their long scans.
 type entryWork struct {
-	env     *env
-	log     *Log
-	rounds  byReplica[round]
-	hasTask [Groups]bool // a move task was started
+	env        *env
+	log        *Log
+	rounds     byReplica[round]
+	hasTask    [Groups]bool // a move task was started
+	isRerouted [Groups]bool // transfers may be held behind those on a detour
 
 	// Before format 7, timers that start at one queue time fire together, also in the shard that their queue moves to. Queue time may stay
 	// constant for many entries after a leader whose clock was ahead.
@@ -37,6 +38,7 @@ const (
 	perMessage    = 12   // reads and writes of a message's record, state, group, deduplication ID and so on
 	readsPerWrite = 2    // also per due timer
 	taskScan      = 2000 // the messages that one step of a move task may scan
+	releaseStep   = 50   // the work of releasing 200 held transfers, in messages
 )
 
 // round is the entries that a replica applies between two writes to its state store.
@@ -87,6 +89,12 @@ func (w *entryWork) addCommand(e event.Command) {
 		w.maxTaskStep = max(w.maxTaskStep, w.changed(c, e.Result))
 	case *queue.IngestCommand:
 		r.ingests = true
+	case *queue.RerouteCommand:
+		w.isRerouted[e.Shard] = true
+	case *queue.SettleCommand:
+		if w.isRerouted[e.Shard] {
+			r.messages += releaseStep
+		}
 	}
 
 	r.reads += e.Reads - r.counted
