@@ -67,8 +67,7 @@ func (a *availability) checkRequest(op *operation) {
 	w.causes.update()
 	// Readiness lags behind service, so the load balancer may still disconnect a node that has recovered.
 	q.resumes = !q.balanced || op.node == nil || w.balancer.servers[op.node.id-1].up
-	// A node counts as having space only once it responds to pings again, which may be later than the first write after a partition.
-	q.resumes = q.resumes && !saysLowSpace.matches(op.unavailable)
+	q.resumes = q.resumes && !a.mayAwaitPong(op, q)
 	q.local = !a.mayAwaitTransfer(op, q)
 	excuse := a.causeOf(op, q)
 	if excuse == "" {
@@ -87,6 +86,16 @@ func (a *availability) checkRequest(op *operation) {
 		w.findings.Tolerable(guarantee, op.Request.Resource().Key(), "%s, operation %d, %v, although %s",
 			op.Request.Action(), model.OperationID(op.ID), what, a.healthOf(op, q))
 	}
+}
+
+// mayAwaitPong reports whether a send was rejected for lack of space just after a fault that loses or delays pings. A node counts as having
+// space only once it responds to them again, which may be later than the first write. A node that starts exchanges pings at once.
+func (a *availability) mayAwaitPong(op *operation, q inquiry) bool {
+	since := q.from - a.world.plan.failover()
+	delaysPings := func(f *cause) bool {
+		return (f.kind() == absent || f.kind() == slow) && f.what != downtime && f.overlaps(since, q.to)
+	}
+	return saysLowSpace.matches(op.unavailable) && slices.ContainsFunc(a.world.causes.all, delaysPings)
 }
 
 // mayAwaitTransfer reports whether a request can wait for a transfer for longer than its response may be held.
