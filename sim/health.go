@@ -310,10 +310,6 @@ type healthFacts struct {
 // watch samples the facts until they are stopped.
 func (h *healthHistory) watch() *healthFacts {
 	f := &healthFacts{healthHistory: h, from: h.world.Now(), committed: h.world.seen.Members.Applied}
-	for g, terms := range h.world.seen.Log.Terms { // a forked replica has applied entries that the group has not committed
-		f.committed[g] = min(f.committed[g], uint64(max(0, len(terms)-1)))
-	}
-
 	f.lasting = f.defects()
 	f.ever = slices.Clone(f.lasting)
 	var again func()
