@@ -228,7 +228,7 @@ func (a *absenceTrial) long(r engine.Random) {
 	if a.canLimitDisk() && a.leaveAgain() {
 		a.fillDiskDuringSnapshot()
 		if len(a.others()) == 2 && a.leaveAgain() {
-			a.overflowDisk()
+			a.overflowDisk(r)
 		}
 		a.returnWithLowDisk()
 	}

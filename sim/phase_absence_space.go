@@ -89,7 +89,7 @@ func (a *absenceTrial) outgrowDisk() {
 }
 
 // overflowDisk makes the quorum wait for a snapshot that does not fit. The follower must try it once, and again when its disk has grown.
-func (a *absenceTrial) overflowDisk() {
+func (a *absenceTrial) overflowDisk(r engine.Random) {
 	w := a.world
 	others := a.others()
 	p := others[0]
@@ -100,7 +100,7 @@ func (a *absenceTrial) overflowDisk() {
 
 	a.limitDisk()
 	p.crash("leaves the quorum waiting for a snapshot")
-	w.Until(w.Now()+recoveryTime, nil)
+	w.Until(w.Now()+r.Duration(recoveryTime, 2*recoveryTime), nil) // the disk grows during or between the follower's attempts to leave
 	if a.fills != 1 {
 		engine.Violate(model.Live, "", "node %d tried %d times, not once, to store a snapshot of %v that the quorum needs but does not fit",
 			a.absent.id, a.fills, model.Shard(a.shard))
