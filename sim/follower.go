@@ -129,6 +129,14 @@ func checkOneRoundTrip(w *World) {
 		return
 	}
 
+	changesSettings := map[model.Location]bool{} // the leader must be the first to apply such an entry
+	entryOf := func(at node.Position) model.Location { return model.Location{Shard: uint32(at.Shard), Index: at.Index} }
+	w.on.Committed.Subscribe(func(e event.Command) {
+		if !queue.Pipelines(e.Request) {
+			changesSettings[entryOf(e.At)] = true
+		}
+	})
+
 	late := 0
 	w.on.Responded.Subscribe(func(e event.Response) {
 		at := e.Result.At
@@ -140,9 +148,10 @@ func checkOneRoundTrip(w *World) {
 			return
 		}
 
-		late++
 		if w.isAheadOfLeader(at) {
 			late = 0
+		} else if !changesSettings[entryOf(at)] {
+			late++
 		}
 		if late == sample {
 			w.findings.Unavailable("", "followers have waited for their leader to apply %d sends in a row, which takes two round trips", sample)
