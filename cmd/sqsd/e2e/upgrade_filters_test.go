@@ -31,6 +31,8 @@ func publishChanged(t *testing.T, p *process, topic *string) string {
 		MessageAttributes: map[string]types.MessageAttributeValue{"k": {DataType: new("String.Array"), StringValue: new("true")}},
 	})
 	must(t, err)
+	eventually(t, func() bool { return visible(t, p.client(), "single") != before["single"] }) // a change of leader delays the copies
+
 	var got []string
 	for _, name := range queues {
 		if visible(t, p.client(), name) != before[name] {
