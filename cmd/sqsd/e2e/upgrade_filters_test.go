@@ -26,12 +26,14 @@ func publishChanged(t *testing.T, p *process, topic *string) string {
 	for _, name := range queues {
 		before[name] = visible(t, p.client(), name)
 	}
+	published := visible(t, p.client(), "all")
+
 	_, err := p.topics("x").Publish(t.Context(), &sns.PublishInput{
 		TopicArn: topic, Message: new(`{"i":[{"a":1,"b":1},{"a":2,"b":2}],"p":"C:\\f","ip":"0::1","id":1234567890123456790}`),
 		MessageAttributes: map[string]types.MessageAttributeValue{"k": {DataType: new("String.Array"), StringValue: new("true")}},
 	})
 	must(t, err)
-	eventually(t, func() bool { return visible(t, p.client(), "single") != before["single"] }) // a change of leader delays the copies
+	eventually(t, func() bool { return visible(t, p.client(), "all") != published }) // a change of leader delays the copies
 
 	var got []string
 	for _, name := range queues {
@@ -50,6 +52,8 @@ func subscribeChanged(t *testing.T, p *process) *string {
 	}
 	createQueue(t, p.client(), "single")
 	subscribe(t, p.topics("x"), topic, "single", map[string]string{"FilterPolicy": `{"k":[true]}`})
+	createQueue(t, p.client(), "all")
+	subscribe(t, p.topics("x"), topic, "all", nil)
 	return topic
 }
 
