@@ -87,6 +87,15 @@ func (h *hooks) ackDelay(shard node.ShardID, frame []byte) time.Duration {
 	return slices.Max(h.enabled[lateAcks].recent[shard]) + tick - h.world.Now()
 }
 
+// longestAckDelay returns how long the hook can hold up one request. It is 0 in a run in which the hook has never fired.
+func (h *hooks) longestAckDelay() time.Duration {
+	s := h.enabled[lateAcks]
+	if s == nil || len(s.recent) == 0 {
+		return 0
+	}
+	return time.Duration(s.most) * h.world.plan.cluster.tick
+}
+
 // raceLeader may follow a response with a request to the leader, if that has yet to apply the command. It reports whether it has.
 func (c *client) raceLeader(op *operation) bool {
 	const racePercent, publishPercent = 30, 30

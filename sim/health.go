@@ -310,6 +310,12 @@ type healthFacts struct {
 // watch samples the facts until they are stopped.
 func (h *healthHistory) watch() *healthFacts {
 	f := &healthFacts{healthHistory: h, from: h.world.Now(), committed: h.world.seen.Members.Applied}
+	for _, g := range h.world.groups() {
+		if leader := h.world.leaderOf(g); leader != nil { // a follower can apply an entry first, and crash before anyone asks it
+			f.committed[g] = min(f.committed[g], leader.status(g).Applied)
+		}
+	}
+
 	f.lasting = f.defects()
 	f.ever = slices.Clone(f.lasting)
 	var again func()
