@@ -1,6 +1,7 @@
 package invariants
 
 import (
+	"cmp"
 	"slices"
 
 	"sqsd/model"
@@ -138,7 +139,12 @@ func (s *index) allReceipts(all []*seenMessage) (receipts []*receipt, unseenBefo
 	for _, m := range all {
 		receipts = append(receipts, m.receipts...)
 	}
-	slices.SortStableFunc(receipts, byCount)
+	slices.SortStableFunc(receipts, func(a, b *receipt) int {
+		if a.isReleased() && b.isReleased() { // the logs of different shards have no common order
+			return cmp.Or(cmp.Compare(a.count, b.count), cmp.Compare(a.op.Call, b.op.Call))
+		}
+		return byCount(a, b)
+	})
 
 	return receipts, func(at int64) int {
 		// The message may have passed through any queue.
