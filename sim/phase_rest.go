@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -117,12 +118,21 @@ func checkCallsForgotten(w *World) {
 	const abandoned, released, late = 1, 1, 1 // call timeouts for a call, the release of its messages, and their last responses
 	c := &w.plan.cluster
 	w.Until(w.Now()+(abandoned+released+late)*c.callTimeout+2*c.tick, nil)
+
+	w.Until(w.Now()+c.callTimeout, func() bool { return pendingCalls(w) == "" }) // the controller may have just made a call
+	if pending := pendingCalls(w); pending != "" {
+		engine.Violate(model.Live, "", "%s, although all clients have timed out", pending)
+	}
+}
+
+// pendingCalls describes a replica that still tracks calls, or returns "".
+func pendingCalls(w *World) string {
 	for _, p := range w.cluster() {
 		for g, m := range p.replicas {
 			if n := m.replica.Status().Forwarded; n > 0 {
-				engine.Violate(model.Live, "", "node %d still tracks %d pending requests for %v, although all clients have timed out", p.id, n,
-					model.Shard(g))
+				return fmt.Sprintf("node %d still tracks %d pending requests for %v", p.id, n, model.Shard(g))
 			}
 		}
 	}
+	return ""
 }
