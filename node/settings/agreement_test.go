@@ -118,6 +118,24 @@ func TestInitialAgreementWaitsForTiebreakerNode(t *testing.T) {
 	c.want(right)
 }
 
+func TestInitialAgreementWaitsForACorrectionIfAllVotesTie(t *testing.T) {
+	c := startCluster(t, wrong, wrong, right, right)
+	for id, a := range c.up {
+		if err := a.View().Unconfirmed(); err == nil || !strings.Contains(err.Error(), "--access") {
+			t.Errorf("node %d: got %v, want an error that names --access", id, err)
+		}
+	}
+	c.restart(1, right)
+	c.want(right)
+}
+
+func TestTieWithAnEarlierReleaseDoesNotBlockItsUpgrade(t *testing.T) {
+	old := LegacyVote([]byte(`{"namespace":{"account":"000000000000","region":"us-east-1"},"access":"enforce"}`))
+	if got := (Record{}).tally([]Values{wrong.values(), old}, 2, nil); got.Version == 0 {
+		t.Error("the upgraded node has no record, so it does not serve")
+	}
+}
+
 func TestSettingWithoutAMajorityStaysLocal(t *testing.T) {
 	own := []Settings{right, right, right}
 	own[1].PurgeWindow, own[2].PurgeWindow = 1, 2

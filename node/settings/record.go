@@ -64,9 +64,14 @@ func (r Record) supersedes(other Record) bool {
 	return bytes.Compare(codec.Append(nil, &r), codec.Append(nil, &other)) > 0
 }
 
-// ties returns the flags that affect safety, on which the votes differ, and for which a missing vote may yet bring a majority. None is to
-// be expected if a node has no value, like an earlier release.
+// ties returns the flags that affect safety, and on which the votes differ without a majority. A missing vote or a corrected flag breaks
+// the tie. No majority is to be expected if a node has no value, like an earlier release.
 func ties(votes []Values, nodes int) (flags []string) {
+	isLegacy := func(v Values) bool { return !v.isComplete() }
+	if len(votes) == nodes && slices.ContainsFunc(votes, isLegacy) { // a rolling upgrade must not stop a cluster that has run like this
+		return nil
+	}
+
 	for _, f := range new(Settings).fields() {
 		counts := map[string]int{}
 		most := 0
@@ -74,7 +79,7 @@ func ties(votes []Values, nodes int) (flags []string) {
 			counts[v[f.name]]++
 			most = max(most, counts[v[f.name]])
 		}
-		if !f.isHarmless && len(counts) > 1 && counts[""] == 0 && most < topology.Quorum(nodes) && len(votes) < nodes {
+		if !f.isHarmless && len(counts) > 1 && counts[""] == 0 && most < topology.Quorum(nodes) {
 			flag, _, _ := strings.Cut(f.name, ":")
 			flags = append(flags, "--"+flag)
 		}
