@@ -232,8 +232,11 @@ func (p *Plan) hasFarLinks() bool { return p.link.FarLatency > 0 }
 func isTooFar(w *World, p *process) bool {
 	exceeds := func(trip, usual time.Duration) bool { return trip+2*w.plan.link.Jitter > 4*usual+40*time.Millisecond }
 	return w.plan.hasFarLinks() && slices.ContainsFunc(w.cluster(), func(q *process) bool {
+		trip, usual := w.majorityTrip(p), w.majorityTrip(q)
 		hasBadLink := w.plan.Zone(q.id) == w.plan.Zone(p.id) && exceeds(w.network.trip(p.id, q.id), 0)
-		return q.alive && (hasBadLink || !inLeaderZone(p)) && exceeds(w.majorityTrip(p), w.majorityTrip(q))
+		isSlow := (hasBadLink || !inLeaderZone(p)) && exceeds(trip, usual)
+		staysDistant := w.plan.Zone(p.id) != "" && !inLeaderZone(p) && exceeds(trip, 0) && trip > 2*usual
+		return q.alive && (isSlow || staysDistant)
 	})
 }
 
