@@ -107,7 +107,7 @@ func TestImportAndCheckReadStreams(t *testing.T) {
 		"pipe": `gzip < $FILE | sqsd import --again - > out; grep -q '21 new messages' out; test "$(ls | xargs)" = 'out stdout'`,
 		"no temporary directory": `cat $FILE | TMPDIR=absent sqsd import --again - > out; grep -q '21 new messages' out
 			ls $SQSD_DATA_DIR > files; fails grep import files`,
-		"nowhere to buffer":    `cat $FILE | TMPDIR=absent fails sqsd import --data-dir absent - 2> error; grep -q 'set TMPDIR' error`,
+		"nowhere to buffer":    `TMPDIR=absent fails sqsd import --data-dir absent - < <(cat $FILE) 2> error; grep -q 'set TMPDIR' error`,
 		"redirection":          `sqsd import --again - < $FILE > out; grep -q '21 new messages' out`,
 		"process substitution": `sqsd import --again <(cat $FILE) > out; grep -q '21 new messages' out`,
 		"truncated":            `head -n -1 $FILE | fails sqsd import --again - 2> error; grep -q 'nothing was imported' error`,

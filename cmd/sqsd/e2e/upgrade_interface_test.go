@@ -220,6 +220,9 @@ func answers(t *testing.T, c *child, paths []string) (all []string) {
 				continue
 			}
 			all = append(all, fmt.Sprintf("%s: %d %s %s", name, resp.StatusCode, resp.Header.Get("Content-Type"), resp.Header.Get("Allow")))
+			if strings.HasPrefix(path, "/trace?") { // it is empty unless background work happens to be sampled
+				continue
+			}
 			var value any
 			if resp.StatusCode == http.StatusOK && json.Unmarshal([]byte(text), &value) == nil {
 				all = append(all, members(name+": ", value)...)
