@@ -64,8 +64,8 @@ func (r Record) supersedes(other Record) bool {
 	return bytes.Compare(codec.Append(nil, &r), codec.Append(nil, &other)) > 0
 }
 
-// ties returns the flags that affect safety, and on which the votes differ without a majority. A missing vote or a corrected flag breaks
-// the tie. No majority is to be expected if a node has no value, like an earlier release.
+// ties returns the flags that affect safety, and on which the votes differ without a majority. A tie ends when another node votes, or when
+// the operator corrects a flag. A setting that some node does not report, like an earlier release, has no tie.
 func ties(votes []Values, nodes int) (flags []string) {
 	isLegacy := func(v Values) bool { return !v.isComplete() }
 	if len(votes) == nodes && slices.ContainsFunc(votes, isLegacy) { // a rolling upgrade must not stop a cluster that has run like this
