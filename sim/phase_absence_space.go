@@ -144,6 +144,7 @@ func (a *absenceTrial) leaveAgain() bool {
 	w.Until(w.Now()+w.plan.failover(), nil)
 	a.snapshots = 0
 	a.chunks = 0
+	a.fills = 0
 	a.longestPause = time.Second / 2
 	return a.returnForSnapshot() && w.Until(w.Now()+recoveryTime, func() bool { return a.chunks > 0 })
 }
