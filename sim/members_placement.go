@@ -136,13 +136,17 @@ func (l *leavers) noteReplacements(r *controller.Registry) {
 	}
 }
 
+// mayCountAsReplaced reports whether some node may still act on a registry in which p is replaced.
+func (l *leavers) mayCountAsReplaced(p *process) bool {
+	return l.replacedUntil[p.marker.Node] > max(0, l.world.Now()-staleDecision)
+}
+
 // tooFewAfterReplacement reports whether fewer nodes than the replication factor stay, because a failed one has been replaced. A leaving
 // node does not wait for its return ("Node loss" in docs/scaling.md).
 func (l *leavers) tooFewAfterReplacement() bool {
 	w := l.world
-	isReplaced := func(p *process) bool { return l.replacedUntil[p.marker.Node] > max(0, w.Now()-staleDecision) }
-	staying := slices.DeleteFunc(w.cluster(), func(p *process) bool { return isReplaced(p) || l.mayLeave(p.marker.Node) })
-	return slices.ContainsFunc(w.cluster(), isReplaced) && len(staying) < w.replicationFactor()
+	staying := slices.DeleteFunc(w.cluster(), func(p *process) bool { return l.mayCountAsReplaced(p) || l.mayLeave(p.marker.Node) })
+	return slices.ContainsFunc(w.cluster(), l.mayCountAsReplaced) && len(staying) < w.replicationFactor()
 }
 
 // noteMarker records a node's decision to rejoin with an empty disk, if it has just lacked space. That decision is final.

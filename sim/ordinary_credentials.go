@@ -160,6 +160,11 @@ func (e *credentialsEdit) finish(w *World) {
 		return
 	}
 
+	// A replaced node that has returned votes only once its peers know that, and the split below must leave no version a majority. The wait
+	// is bounded, and the mutant settings-one-disputed-version-decides still fails the check.
+	allVote := func() bool { return !slices.ContainsFunc(w.cluster(), w.leavers.mayCountAsReplaced) }
+	w.Until(w.Now()+staleDecision+recoveryTime, allVote)
+
 	if nodes := w.cluster(); len(nodes) >= 3 {
 		e.writeAll(w, func(*process) fileVersion { return firstFile }) // faults may have kept the cluster from ever agreeing on it
 		e.writeAll(w, func(p *process) fileVersion {
