@@ -18,7 +18,7 @@ const (
 	Format6 Format = 6 // release 0.5.0
 	Format7 Format = 7 // release 0.6.0
 	Format8 Format = 8 // release 0.7.0
-	Format9 Format = 9 // unreleased
+	Format9 Format = 9 // release 0.8.0
 
 	// OldestFormat is the oldest format that this binary reads.
 	OldestFormat = Format1
