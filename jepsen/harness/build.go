@@ -53,6 +53,7 @@ var Releases = []Release{
 	{"0.5.0", "8a57367c76d1df058ca5d2831f33e2ab94ffa080", 6},
 	{"0.6.0", "b7ee19a012ccf5b751535ed211e6194c3362bd78", 7},
 	{"0.7.0", "cdf038629848d8c64ffa2c736c63a0f17099828b", 8},
+	{"0.8.0", "50333287ef4ea4527bcda5664987421fc76aee51", 9},
 }
 
 // ErrNoHistory reports a source tree that cannot provide releases, such as an unpacked archive.

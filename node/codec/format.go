@@ -19,11 +19,12 @@ const (
 	Format7 Format = 7 // release 0.6.0
 	Format8 Format = 8 // release 0.7.0
 	Format9 Format = 9 // release 0.8.0
+	Format10 Format = 10 // unreleased
 
 	// OldestFormat is the oldest format that this binary reads.
 	OldestFormat = Format1
 	// NextFormat is the format that no binary writes yet. Tests upgrade shards to it, to exercise the upgrade path before it is needed.
-	NextFormat = Format9 + 1
+	NextFormat = Format10 + 1
 )
 
 // Feature gates. Each constant is the first format that has a feature. Code tests for a feature with f >= FormatX or f < FormatX and never

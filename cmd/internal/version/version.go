@@ -8,7 +8,7 @@ import (
 
 // number is the version of the source tree. Only a release commit omits the -dev suffix. It is a constant because neither a source archive
 // nor "go run" tells a build its tag.
-const number = "0.8.0"
+const number = "0.9.0-dev"
 
 // Build describes what a binary was built from.
 type Build struct {
