@@ -61,12 +61,20 @@ func (c *Cluster) BootstrapArgs(n, size int, more ...string) []string {
 	if c.Zones != nil {
 		args = append(args, "--zone", c.Zones[n-1])
 	}
-	return append(args, more...)
+	return append(args, withPeerSecurity(more)...)
 }
 
 // JoinArgs returns the arguments with which node n joins the cluster of node via.
 func (c *Cluster) JoinArgs(n, via int, more ...string) []string {
-	return append(c.Args(n, "--join", c.Peers[via-1], "--peer-address", c.Peers[n-1]), more...)
+	return append(c.Args(n, "--join", c.Peers[via-1], "--peer-address", c.Peers[n-1]), withPeerSecurity(more)...)
+}
+
+// withPeerSecurity adds --insecure-peers to arguments without certificates, so that the node also starts with authentication on.
+func withPeerSecurity(args []string) []string {
+	if slices.Contains(args, "--peer-certs") {
+		return args
+	}
+	return append([]string{"--insecure-peers"}, args...)
 }
 
 // These ports are below the ephemeral range, so an outgoing connection cannot take the port of a node that is down.

@@ -57,6 +57,8 @@ func TestBadSettingsAreRejected(t *testing.T) {
 		{"--join a:1 --peer-address b:1", []string{"--peer-address", "b:1", "--peer-certs", "--insecure-peers", "sqsd cert"}},
 		{"--id 1 --peer-listen :1 --peers " + peers, []string{"--peer-listen", `":1"`, "--peer-certs"}},
 		{"--join a:1 --peer-address b:1 --peer-certs c --insecure-peers", []string{"--peer-certs conflicts with --insecure-peers"}},
+		{"--id 1 --access enforce --peers " + peers, []string{"any user of this machine", "--peer-certs", "--insecure-peers"}},
+		{"--id 1 --credentials keys.ini --peers " + peers, []string{"any user of this machine"}},
 		{"--peer-certs absent", []string{"--peer-certs", "absent", "no such file"}},
 		{"--tls-cert a.crt", []string{"--tls-cert and --tls-key must be used together"}},
 		{"--tls-cert absent.crt --tls-key absent.key", []string{"--tls-cert", "absent.crt", "no such file"}},

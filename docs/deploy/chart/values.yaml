@@ -31,7 +31,8 @@ openAccess: false
 
 # Peer authentication. Choose one:
 # - peerCertsSecret: a Secret with `ca.crt`, `tls.crt` and `tls.key` for mutual TLS, from `sqsd cert node` or cert-manager.
-# - insecurePeers: no TLS. Safe only if nothing but the nodes can reach port 7001; see networkPolicy.
+# - insecurePeers: no TLS. Whoever reaches port 7001 has full access, so with client authentication the chart installs the nodes'
+#   networkPolicy. Your network plugin must enforce it.
 peerCertsSecret: ""
 insecurePeers: false
 
@@ -172,7 +173,7 @@ platformAssignsUser: false
 # Restricts incoming connections. Only the release's nodes reach the peer port. The lists are `from` entries of a NetworkPolicy, as in
 # [{namespaceSelector: {matchLabels: {team: shop}}}]; an empty list admits everyone.
 networkPolicy:
-  enabled: false
+  enabled: false # the nodes always have the policy if insecurePeers is combined with client authentication
   clients: [] # port 9324; the release's workers are always admitted
   metrics: [] # port 9325, which needs no credentials and reveals the names and sizes of queues
   extraIngress: [] # further rules

@@ -99,6 +99,13 @@ func TestNetworkPolicyAdmitsOnlyNodesToThePeerPort(t *testing.T) {
 		{ports: [{port: 9320}]}]`})
 }
 
+func TestInsecurePeersCannotBypassClientAuthentication(t *testing.T) {
+	for _, values := range []string{"credentialsSecret: keys", "settings: {access: enforce}"} {
+		render(t, current, "insecurePeers: true", values).want(t, map[string]string{"NetworkPolicy sqsd spec ingress": `[
+			{ports: [{port: 7001}], from: [{podSelector: ` + ownPods + `}]}, {ports: [{port: 9324}]}, {ports: [{port: 9325}]}]`})
+	}
+}
+
 func TestMetricsAreExposedButNotTheAdminEndpoint(t *testing.T) {
 	o := everything(t)
 	o.wantItem(t, nodeContainer+"env", `{name: SQSD_METRICS_LISTEN, value: "0.0.0.0:9325"}`)

@@ -136,9 +136,9 @@ func (s *Settings) checkPeers() error {
 	return s.checkPeerNetwork()
 }
 
-// checkPeerNetwork rejects unauthenticated peer connections on a non-loopback address, unless --insecure-peers allows them.
+// checkPeerNetwork rejects unauthenticated peer connections that would expose the data, unless --insecure-peers allows them.
 func (s *Settings) checkPeerNetwork() error {
-	if s.PeerCerts != "" && s.insecurePeers {
+	if s.PeerCerts != "" && s.InsecurePeers {
 		return errors.New("--peer-certs conflicts with --insecure-peers: use --peer-certs for mutual TLS between nodes, " +
 			"or --insecure-peers on a private network")
 	}
@@ -148,12 +148,12 @@ func (s *Settings) checkPeerNetwork() error {
 		if err != nil {
 			return fmt.Errorf("%s %q: %w", a.setting, a.address, err)
 		}
-		if !cluster.IsLoopback(host) && s.PeerCerts == "" && !s.insecurePeers {
+		if !cluster.IsLoopback(host) && s.PeerCerts == "" && !s.InsecurePeers {
 			return fmt.Errorf("%s %q is not a loopback address, and peers are not authenticated: create certificates with sqsd cert and "+
 				"set --peer-certs, or add --insecure-peers if only cluster nodes can reach the peer network", a.setting, a.address)
 		}
 	}
-	return nil
+	return s.CheckPeerPort(s.Signed())
 }
 
 // splitAddress checks a listen address and returns its host.

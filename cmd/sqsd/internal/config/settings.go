@@ -25,7 +25,6 @@ import (
 // Settings is a server's configuration, together with the flags that set it.
 type Settings struct {
 	server.Config
-	insecurePeers       bool
 	configFile          string
 	logLevel, logFormat string
 	Flags               *pflag.FlagSet
@@ -107,9 +106,9 @@ func (s *Settings) addClusterSettings() {
 	s.add("peer-listen", anyText(&s.PeerListen), "", "`host:port` to listen on for peer connections (default: --peer-address)")
 	s.addPath("peer-certs", &s.PeerCerts, "",
 		"`directory` with ca.crt, tls.crt and tls.key for mutual TLS between nodes; create it with sqsd cert")
-	s.addSwitch("insecure-peers", &s.insecurePeers,
-		"connect nodes without TLS, on a private network; required if --peer-address is not a loopback address and --peer-certs is "+
-			"not set")
+	s.addSwitch("insecure-peers", &s.InsecurePeers,
+		"connect nodes without TLS, if only they can reach the peer port; without --peer-certs, required unless authentication is off "+
+			"and --peer-address is a loopback address")
 	// The flag has no default, because an existing data directory keeps its shard count.
 	s.add("shards", count(&s.Shards, cluster.MaxShards), "",
 		fmt.Sprintf("initial `number` of shards; must be the same on all nodes and at every start, sqsd shards adds more (default %d)",

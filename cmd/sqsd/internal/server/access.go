@@ -1,6 +1,8 @@
 package server
 
 import (
+	"fmt"
+
 	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/node"
 )
@@ -14,6 +16,15 @@ var accessText = map[auth.Mode]string{
 
 // Signed reports whether requests must be signed.
 func (c *Config) Signed() bool { return c.Credentials != "" || c.Access != auth.Off }
+
+// CheckPeerPort rejects a peer port through which any local user could bypass the authentication of clients.
+func (c *Config) CheckPeerPort(isSigned bool) error {
+	if !isSigned || c.Address == "" || c.PeerCerts != "" || c.InsecurePeers {
+		return nil
+	}
+	return fmt.Errorf("authentication is on, but any user of this machine could join the cluster at %s and read its messages and keys: "+
+		"create certificates with sqsd cert and set --peer-certs, or add --insecure-peers if you trust all local users", c.PeerListen)
+}
 
 // clusterFormat returns the newest format that all nodes support. The shards of a new cluster know it seconds before the node registry.
 func (v *Server) clusterFormat() node.Format {

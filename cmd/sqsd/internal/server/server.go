@@ -57,6 +57,7 @@ type Config struct {
 	TLSCert        string    // certificate file; empty for plain HTTP
 	TLSKey         string    // private key file; set if and only if TLSCert is
 	PeerCerts      string    // certificate directory for mutual TLS; empty for plain TCP between nodes
+	InsecurePeers  bool      // the operator accepts plain TCP between nodes
 	Credentials    string    // access key file; optional
 	Access         auth.Mode // whether policies are enforced; never empty
 	EncryptionKeys string    // key file; empty disables encryption at rest

@@ -11,7 +11,9 @@ spec:
   selector:
     matchLabels: {{ include "sqsd.selector" . }}
 {{- end }}
-{{- if .Values.networkPolicy.enabled }}
+{{- /* An open peer port would bypass authentication. Without authentication, the rule for clients could only widen other policies. */}}
+{{- $bypassable := and (not .Values.peerCertsSecret) (or .Values.credentialsSecret .Values.settings.access) }}
+{{- if or .Values.networkPolicy.enabled $bypassable }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
