@@ -1,9 +1,9 @@
 # The image contains only the sqsd binary and its licences.
 #
 #   docker build -t sqsd .
-#   docker run -p 9324:9324 -p 127.0.0.1:9320:9320 -v sqsd:/data sqsd
+#   docker run -p 127.0.0.1:9324:9324 -p 127.0.0.1:9320:9320 -v sqsd:/data -e SQSD_OPEN_ACCESS=true sqsd
 #
-# The default arguments (CMD) disable authentication. Arguments after the image name replace them.
+# SQSD_OPEN_ACCESS serves clients without authentication; SQSD_ACCESS=enforce requires it. The server does not start without a choice.
 FROM golang:1.26 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
@@ -22,4 +22,4 @@ VOLUME /data
 EXPOSE 9324 9320
 HEALTHCHECK --start-period=30s CMD ["/sqsd", "health"]
 ENTRYPOINT ["/sqsd"]
-CMD ["--open-access", "--admin-listen", "0.0.0.0:9320"]
+CMD ["--admin-listen", "0.0.0.0:9320"]

@@ -5,6 +5,8 @@ services:
   sqsd:
     build: ../..
     image: sqsd
+    environment:
+      SQSD_OPEN_ACCESS: "true" # no authentication; replace it with SQSD_ACCESS: enforce before you publish the ports beyond 127.0.0.1
     ports: ["127.0.0.1:9324:9324", "127.0.0.1:9320:9320"]
     volumes: ["data:/data"]
     restart: unless-stopped

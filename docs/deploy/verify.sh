@@ -82,7 +82,7 @@ done
 crane config --platform "linux/$arch" "$image" |
 	jq -r --arg root "image-linux-$arch" '.config | .Env[], $root + .Entrypoint[0], .Cmd[]' >arguments
 mapfile -t arguments <arguments
-round_trip env -i "${arguments[@]}"
+round_trip env -i SQSD_OPEN_ACCESS=true "${arguments[@]}"
 
 step "the chart, through a registry"
 helm pull "oci://$repository/charts/sqsd" --version "$version" --plain-http

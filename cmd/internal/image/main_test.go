@@ -27,9 +27,9 @@ func repositoryStage(t *testing.T) *stage {
 	return s
 }
 
-func TestImageKeepsReleasedConfiguration(t *testing.T) {
+func TestImageHasItsDocumentedConfiguration(t *testing.T) {
 	const want = `{"User":"65532:65532","Env":["SQSD_DATA_DIR=/data","SQSD_LISTEN=0.0.0.0:9324"],"Entrypoint":["/sqsd"],` +
-		`"Cmd":["--open-access","--admin-listen","0.0.0.0:9320"],"Volumes":{"/data":{}},"ExposedPorts":{"9320/tcp":{},"9324/tcp":{}},` +
+		`"Cmd":["--admin-listen","0.0.0.0:9320"],"Volumes":{"/data":{}},"ExposedPorts":{"9320/tcp":{},"9324/tcp":{}},` +
 		`"Healthcheck":{"Test":["CMD","/sqsd","health"],"StartPeriod":30000000000}}`
 	if got, err := json.Marshal(repositoryStage(t).config); string(got) != want {
 		t.Errorf("got %s (%v), want %s", got, err, want)

@@ -76,9 +76,13 @@ func (s *Settings) checkListen() error {
 	case s.OpenAccess && s.Signed():
 		return errors.New("--open-access conflicts with --credentials and --access: use --open-access to serve unauthenticated clients, " +
 			"or one of the other two to require signed requests")
-	case !cluster.IsLoopback(host) && !s.OpenAccess && !s.Signed():
-		return fmt.Errorf("--listen %q is not a loopback address, and authentication is off: add --access enforce or --credentials, "+
-			"or --open-access if every client that can reach it may use the queues", s.Listen)
+	case cluster.IsLoopback(host), s.OpenAccess, s.Signed():
+	case s.Test: // it has neither authentication nor stored data
+		s.OpenAccess = true
+	default:
+		return fmt.Errorf("--listen %q is not a loopback address, so choose who may use the queues: add --access enforce "+
+			"(SQSD_ACCESS=enforce) or --credentials for signed requests, or --open-access (SQSD_OPEN_ACCESS=true) for everyone who can "+
+			"connect", s.Listen)
 	}
 	return nil
 }

@@ -83,8 +83,8 @@ func (s *Settings) addSecuritySettings() {
 		"`file` of access keys in the AWS shared credentials format; requests must be signed with one of these keys or a key from "+
 			"sqsd key, unless a queue policy allows anonymous access")
 	s.addSwitch("open-access", &s.OpenAccess,
-		"serve --listen and --admin-listen without authentication; required if --listen is not a loopback address and neither "+
-			"--access nor --credentials is set")
+		"serve --listen and --admin-listen without authentication; if --listen is not a loopback address, required "+
+			"without --access or --credentials, and implied by --test")
 	s.addPath("tls-cert", &s.TLSCert, "", "certificate chain `file`; enables HTTPS on --listen and --admin-listen")
 	s.addPath("tls-key", &s.TLSKey, "", "private key `file` for --tls-cert")
 	s.addPath("encryption-keys", &s.EncryptionKeys, "",
