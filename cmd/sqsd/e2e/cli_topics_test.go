@@ -66,7 +66,7 @@ func TestSubscribingAgainChangesOnlyTheGivenSettings(t *testing.T) {
 	run(`topic subscribe news jobs --filter {"a":{"b":[2]}}`, 0)
 	run("topic show news", 0, `{"a":{"b":[2]}}`, "FilterPolicyScope MessageBody", "RawMessageDelivery true", `:dead"`)
 	run("topic subscribe news jobs --filter-scope attributes", 1, "nested")
-	run("topic subscribe news jobs --filter= --raw=false --dead-letter-queue=", 0)
+	run("topic subscribe news jobs --no-filter --raw=false --no-dead-letter-queue", 0)
 	if said := run("topic show news", 0); strings.Contains(said, "  Filter") || strings.Contains(said, "  R") {
 		t.Errorf("settings remain:\n%s", said)
 	}

@@ -80,8 +80,8 @@ func TestRedriveAndDeleteRejectInvalidOrUnconfirmedSelection(t *testing.T) {
 	const id = "0f8fad5b-d9cb-469f-a165-70867728950e"
 	p := startDeadLetters(t, "poison")
 	for words, says := range map[string]string{
-		"redrive failed --to jobs --find=":               "--find is empty",
-		"redrive failed --to jobs --id=":                 "--id is empty",
+		"redrive failed --to jobs --find=":               `"--find" flag: is empty`,
+		"redrive failed --to jobs --id=,":                "--id has only separators",
 		"redrive failed --to jobs --find poison":         "not confirmed",
 		"redrive failed --find poison --yes":             "it needs a destination",
 		"redrive jobs --to failed --dry-run":             "not the dead-letter queue",

@@ -19,7 +19,7 @@ func TestBadSettingsAreRejected(t *testing.T) {
 		{"version", []string{"did you mean sqsd --version?"}},
 		{"--no-such-flag", []string{"--no-such-flag", "sqsd -h"}},
 		{"--data_dir x", []string{"--data_dir", "did you mean --data-dir?"}},
-		{"--data-dir=", []string{"--data-dir", "specify a directory"}},
+		{"--data-dir=", []string{"--data-dir", "is empty"}},
 		{"--listen 9324", []string{`"9324"`, "host:port"}},
 		{"--listen 127.0.0.1:port", []string{`"port"`, "0 to 65535"}},
 		{"--listen 127.0.0.1:70000", []string{`"70000"`, "0 to 65535"}},

@@ -144,6 +144,7 @@ Flags override environment variables, which override the file.`,
 	root.AddCommand(admincmd.Commands(server.DefaultAdminListen)...)
 
 	explainArguments(root)
+	cmdkit.StrictFlags(root)
 	root.SetUsageTemplate(usageTemplate(root.UsageTemplate(), s))
 	return root
 }

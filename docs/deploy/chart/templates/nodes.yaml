@@ -109,8 +109,8 @@ spec:
             - --queues=/etc/sqsd/queues/queues.yaml
             {{- end }}
             {{- range $name, $value := .Values.settings }}
-            {{- /* Null, an empty list and an empty map keep the default. */}}
-            {{- if or (kindIs "string" $value) (include "sqsd.items" (list $value)) }}
+            {{- /* Null and an empty string, list or map keep the default. */}}
+            {{- if include "sqsd.items" (list $value) }}
             - {{ include "sqsd.flag" (list $name $value) }}
             {{- end }}
             {{- end }}

@@ -236,6 +236,7 @@ encryption keys that it needs. The exit code is 1 if anything is corrupt, or if 
 
 	s.output.AddFlag(cmd.Flags())
 	cmd.Flags().String(keysFlag, "", "key `file` that must decrypt every message of the backup; if empty, no message may be encrypted")
+	cmdkit.AllowEmpty(cmd.Flags(), keysFlag)
 	return interruptible(cmd)
 }
 

@@ -34,12 +34,6 @@ or new queues are rejected, and nothing is deleted. A limit that the command doe
 		Example: "  sqsd quota set 'shop-*' --max-bytes 10GB --max-queues 100",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c.Prefix = args[0]
-			for _, flag := range []string{"max-bytes", "max-queues"} {
-				if text, _ := cmd.Flags().GetString(flag); text == "" && cmd.Flags().Changed(flag) {
-					return fmt.Errorf("--%s is empty: give a limit, or off", flag)
-				}
-			}
-
 			if err := s.changeUsers(cmd, c); err != nil {
 				return err
 			}

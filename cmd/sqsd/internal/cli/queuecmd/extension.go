@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -144,9 +143,6 @@ func (s *session) checkTags(cmd *cobra.Command, queue string, tags map[string]st
 		setting, found := wire.LookupSetting(tag)
 		if !found {
 			continue
-		}
-		if strings.TrimSpace(tags[tag]) == "" { // perhaps an unset shell variable
-			cmdkit.Warn(cmd, fmt.Sprintf("queue %s: the value of %s is empty, which restores its default", queue, tag))
 		}
 
 		attributes, err := read()

@@ -88,6 +88,23 @@ func (q resourceAttributes) Set(text string) error {
 	return nil
 }
 
+// queueTags is a flag of a queue's tags. It rejects an empty setting, which the API would take for its default.
+type queueTags struct{ pairs }
+
+// Set is part of [pflag.Value].
+func (q queueTags) Set(text string) error {
+	if err := q.pairs.Set(text); err != nil {
+		return err
+	}
+
+	for _, name := range wire.SettingTags() {
+		if text, found := q.pairs[name]; found && strings.TrimSpace(text) == "" {
+			return fmt.Errorf("%s is empty: give a value, or restore the default with sqsd queue set --untag %[1]s", name)
+		}
+	}
+	return nil
+}
+
 // delaySeconds is a flag that takes a number of seconds, or a duration as the attribute DelaySeconds does.
 type delaySeconds int32
 
@@ -97,7 +114,7 @@ func (d *delaySeconds) Set(text string) error {
 		text = seconds
 	}
 
-	n, err := strconv.ParseInt(text, 0, 32)
+	n, err := strconv.ParseInt(text, 10, 32)
 	if errors.Is(err, strconv.ErrSyntax) {
 		return errors.New("must be a whole number of seconds, such as 5, 90s or 2m")
 	}

@@ -61,7 +61,7 @@ func TestFlagsNamedInErrorsExist(t *testing.T) {
 }
 
 func TestDelayIsSecondsOrADuration(t *testing.T) {
-	for text, want := range map[string]delaySeconds{"5": 5, "0x10": 16, "5s": 5, "1m30s": 90} {
+	for text, want := range map[string]delaySeconds{"5": 5, "5s": 5, "1m30s": 90} {
 		var got delaySeconds
 		if err := got.Set(text); err != nil || got != want {
 			t.Errorf("%s: got %d (%v), want %d", text, got, err, want)

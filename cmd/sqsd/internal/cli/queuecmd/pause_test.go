@@ -38,10 +38,11 @@ func (s *fileServer) wantSaid(t *testing.T, succeeds bool, command, part string)
 	}
 }
 
-func TestEmptySettingIsReported(t *testing.T) {
+func TestEmptySettingIsRejected(t *testing.T) {
 	s := startFileServer(t)
 	s.wantSaid(t, true, "queue create jobs --max-bytes=1kB", "!Warning")
-	s.wantSaid(t, true, "queue set jobs --max-bytes=", "sqsd:max-bytes is empty, which restores its default")
+	s.wantSaid(t, false, "queue set jobs --max-bytes=", "is empty")
+	s.wantSaid(t, false, "queue set jobs --tag sqsd:max-bytes=", "--untag sqsd:max-bytes")
 }
 
 func TestMaxReceivesWithoutADeadLetterQueueIsReported(t *testing.T) {

@@ -106,7 +106,7 @@ func (s *session) warnOfIgnoredTags(cmd *cobra.Command, file *queuefile.File) {
 			setting, found := wire.LookupSetting(tag.Name)
 			canonical, _ := wire.CanonicalSetting(tag.Name, tag.Value)
 			needsAttribute := canonical != setting.InEffect("", tag.Value)
-			if !found || tag.Value == "" {
+			if !found {
 				tags[tag.Name] = tag.Value
 			} else if needsAttribute && !checked[tag.Name] {
 				checked[tag.Name] = true

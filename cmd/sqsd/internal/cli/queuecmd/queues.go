@@ -157,7 +157,7 @@ func (s *session) create() *cobra.Command {
 
 	flags := cmd.Flags()
 	flags.Var(resourceAttributes{attributes}, "set", "queue attributes, such as DelaySeconds=5 or MessageRetentionPeriod=7d")
-	flags.Var(tags, "tag", "queue tags, such as team=billing")
+	flags.Var(queueTags{tags}, "tag", "queue tags, such as team=billing")
 	dead.addFlags(s, flags)
 	addSettingFlags(flags, tags, typed)
 	return cmd
@@ -209,7 +209,7 @@ func (s *session) set() *cobra.Command {
 		},
 	}
 
-	cmd.Flags().Var(tags, "tag", "queue tags, such as team=billing")
+	cmd.Flags().Var(queueTags{tags}, "tag", "queue tags, such as team=billing")
 	cmd.Flags().StringSliceVar(&untag, "untag", nil, "`keys` of tags to remove, such as team or "+wire.SizeLimitTag)
 	dead.addFlags(s, cmd.Flags())
 	addSettingFlags(cmd.Flags(), tags, typed)

@@ -31,13 +31,11 @@ func (f *filterFlags) addState(flags *pflag.FlagSet) {
 	flags.Var(singleValue{&f.state}, "state", "select messages in this `state`: visible, in-flight, in-backoff or delayed")
 }
 
-// parse returns the filter. An empty value is an error, because an unset shell variable must not select all messages.
+// parse returns the filter. An empty list of IDs is an error, because unset shell variables must not select all messages.
 func (f *filterFlags) parse(cmd *cobra.Command) (triage.Filter, error) {
 	ids := strings.Fields(strings.Join(f.ids, " "))
-	for _, flag := range [][2]string{{"find", f.find}, {"id", strings.Join(ids, "")}, {"state", f.state}} {
-		if cmd.Flags().Changed(flag[0]) && strings.TrimSpace(flag[1]) == "" {
-			return triage.Filter{}, fmt.Errorf("--%s is empty", flag[0])
-		}
+	if len(ids) == 0 && cmd.Flags().Changed("id") {
+		return triage.Filter{}, errors.New("--id has only separators: give the IDs of messages")
 	}
 
 	filter, rejected := triage.NewFilter(f.find, ids, f.state)

@@ -47,7 +47,7 @@ settings stay. The command lets the topic send to the queue and the dead-letter 
 --access enforce requires, and warns of anything that will make them refuse messages.`,
 		Example: `  sqsd topic subscribe orders mail --raw --dead-letter-queue mail-failed
   sqsd topic subscribe orders mail --filter '{"kind": ["created"]}'
-  sqsd topic subscribe orders mail --filter '' --raw=false`,
+  sqsd topic subscribe orders mail --no-filter --raw=false`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			topic, err := s.topicARN(cmd.Context(), args[0])
@@ -63,11 +63,13 @@ settings stay. The command lets the topic send to the queue and the dead-letter 
 	}
 
 	flags := cmd.Flags()
-	flags.StringVar(&f.filter, "filter", "", "filter policy as `JSON`, such as '{\"kind\": [\"created\"]}'; '' removes it")
+	flags.StringVar(&f.filter, "filter", "", "filter policy as `JSON`, such as '{\"kind\": [\"created\"]}'")
+	cmdkit.AddNegation(flags, "filter", "remove the filter policy")
 	flags.Func("filter-scope", "`part` of a message that the filter matches: attributes (the default) or body", f.setScope)
 	flags.BoolVar(&f.raw, "raw", false, "deliver messages without the JSON envelope; --raw=false restores it")
 	s.references.NameVar(flags, wire.QueueKind, &f.deadLetterQueue, "dead-letter-queue",
-		"`queue` for refused copies, which is created if it does not exist; '' removes it")
+		"`queue` for refused copies, which is created if it does not exist")
+	cmdkit.AddNegation(flags, "dead-letter-queue", "stop using a dead-letter queue")
 	return cmd
 }
 
