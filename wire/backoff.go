@@ -79,22 +79,35 @@ func ParseBackoff(text string) (Backoff, error) {
 // backoffDuration matches a duration of a schedule, with what precedes it. A word that is followed by = is not a unit, but the next name.
 var backoffDuration = regexp.MustCompile(`(?i)(^|initial=|max=)((?:[^= ]+(?: |$))+)`)
 
-// canonicalBackoff extends [ParseBackoff] to the durations of [ParseDuration], as in "5min max=2 hours".
+// canonicalBackoff extends [ParseBackoff] to the durations of [storedDuration], as in "5min max=2 hours".
 func canonicalBackoff(text string) (string, error) {
 	if b, err := ParseBackoff(text); err == nil {
 		return b.String(), nil
 	}
 
-	text = spacedEquals.ReplaceAllString(strings.Join(strings.Fields(text), " "), "=")
-	b, err := ParseBackoff(backoffDuration.ReplaceAllStringFunc(text, func(match string) string {
+	b, err := ParseBackoff(backoffDuration.ReplaceAllStringFunc(withPlainSpacing(text), func(match string) string {
 		start := strings.Index(match, "=") + 1
-		d, err := ParseDuration(match[start:])
+		d, err := storedDuration(match[start:])
 		if err != nil {
 			return match
 		}
 		return match[:start] + FormatDuration(d) + " "
 	}))
 	return b.String(), err
+}
+
+// checkBackoff requires the durations of a schedule to follow [ParseDuration]. [ParseBackoff] alone reads 1h30 as 1h0m30s.
+func checkBackoff(text string) error {
+	for _, m := range backoffDuration.FindAllStringSubmatch(withPlainSpacing(text), -1) {
+		if _, err := ParseDuration(m[2]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func withPlainSpacing(schedule string) string {
+	return spacedEquals.ReplaceAllString(strings.Join(strings.Fields(schedule), " "), "=")
 }
 
 func (b *Backoff) set(name, value string) (err error) {
@@ -119,9 +132,9 @@ func (b *Backoff) set(name, value string) (err error) {
 
 // backoffDelay parses a duration. A number without a unit is in seconds, as everywhere in SQS.
 func backoffDelay(text string) (time.Duration, error) {
-	d, ok := parseDuration(text)
+	d, ok := originalDuration(text)
 	if !ok {
-		d, ok = parseDuration(text + "s")
+		d, ok = originalDuration(text + "s")
 	}
 	if !ok || d > MaxBackoff {
 		return 0, errors.New("must be a duration from 1ms to 12h, such as 30s or 5m")
@@ -150,8 +163,8 @@ func (b Backoff) String() string {
 
 var leadingDays = regexp.MustCompile(`^([0-9]{1,4})d(.*)$`)
 
-// parseDuration parses a positive duration in whole milliseconds. It accepts Go's syntax, preceded by an optional number of days.
-func parseDuration(text string) (time.Duration, bool) {
+// originalDuration parses a positive duration in a stored backoff or pause: Go's syntax, preceded by an optional number of days.
+func originalDuration(text string) (time.Duration, bool) {
 	days := 0
 	if m := leadingDays.FindStringSubmatch(text); m != nil {
 		days, _ = strconv.Atoi(m[1])

@@ -28,7 +28,7 @@ func ParseMaxDelay(text string) (int32, error) {
 	if text == "" || strings.EqualFold(text, "off") {
 		return 0, nil
 	}
-	switch d, err := ParseDuration(text); {
+	switch d, err := storedDuration(text); {
 	case err != nil:
 		return 0, err
 	case d < MaxDelaySeconds*time.Second || d > MaxLongDelaySeconds*time.Second:
@@ -46,6 +46,11 @@ func canonicalMaxDelay(text string) (string, error) {
 		return "", err
 	}
 	return FormatDuration(time.Duration(seconds) * time.Second), nil
+}
+
+func checkMaxDelay(text string) error {
+	_, err := ParseDuration(text)
+	return err
 }
 
 // HasLongDelay reports whether the message's delay is longer than SQS allows.

@@ -24,9 +24,33 @@ const (
 
 // ParseDuration parses a duration as people type it, such as "90s", "5min", "1h30m", "2 hours", "1.5 days" or "1w". A number without a unit
 // is in seconds, as everywhere in SQS, and a year has 365 days. The result is a whole number of milliseconds, and may be 0.
-//
-// Replicas parse settings with it when they apply the log, so its syntax is part of the data format.
 func ParseDuration(text string) (time.Duration, error) {
+	d, err := storedDuration(text)
+	if err != nil {
+		return 0, err
+	}
+	if strings.TrimSpace(text) == FormatDuration(d) { // sqsd itself prints 1.234s
+		return d, nil
+	}
+	if err := checkDecimalPoint(text); err != nil {
+		return 0, err
+	}
+	return d, nil
+}
+
+var likeThousands = regexp.MustCompile(`^\s*(\+?0*[1-9][0-9]*\.[0-9]{3})(?:[^0-9]|$)`)
+
+// checkDecimalPoint rejects a quantity that begins with a number such as 1.500, which is 1500 in many countries.
+func checkDecimalPoint(text string) error {
+	if m := likeThousands.FindStringSubmatch(text); m != nil {
+		return fmt.Errorf("%s is ambiguous: omit the thousands separator, or give at most two decimals", m[1])
+	}
+	return nil
+}
+
+// storedDuration is [ParseDuration] without its check for ambiguity. Replicas parse settings with it when they apply the log, so its syntax
+// is part of the data format.
+func storedDuration(text string) (time.Duration, error) {
 	rest := strings.Join(strings.Fields(text), " ")
 	if bareNumber.MatchString(rest) {
 		rest += "s"

@@ -8,7 +8,7 @@ import (
 var typedDurations = map[string]string{
 	"0": "0s", "90": "1m30s", "010": "10s", "250ms": "250ms", "1.5": "1.5s", "5m": "5m", "5min": "5m", " 5  Mins ": "5m", ".5h": "30m",
 	"2 hours": "2h", "1h30m": "1h30m", "1 hour and 30 minutes": "1h30m", "1.5 days": "1d12h", "30D": "30d", "720h": "30d", "1w": "7d",
-	"2 weeks 1 day": "15d", "1 year": "365d",
+	"1.25s": "1.25s", "0.125s": "125ms", "1.234s": "1.234s", "2 weeks 1 day": "15d", "1 year": "365d",
 }
 
 func TestDurationsAreAcceptedAsTyped(t *testing.T) {
@@ -23,10 +23,20 @@ func TestInvalidDurationNamesItsCause(t *testing.T) {
 	for text, want := range map[string]string{
 		"": "a number and a unit", "-5s": "a number and a unit", "1h30": "a number and a unit", "1,5h": "a number and a unit",
 		"1M": "ambiguous", "2 months": "days", "3 moons": `"moons"`, "0.5ms": "whole number", "999999999999y": "100 years",
-		"1s 5s": "must decrease",
+		"1s 5s": "must decrease", "120.000s": "ambiguous", "1.800": "ambiguous", " 1.234 min": "ambiguous",
 	} {
 		if d, err := ParseDuration(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q is %v, %v; want an error with %q", text, d, err, want)
+		}
+	}
+}
+
+func TestPauseTakesTheCommonDurations(t *testing.T) {
+	for text, want := range map[string]string{
+		"90": "1m30s", "5min": "5m", "15m0s": "15m0s", "1w": "7d", "true": "true", "120.000s": "", "1s5s": "", "1M": "", "0": "", "2y": "",
+	} {
+		if got, err := validPause(AttrPaused, text); got != want || (err == nil) != (want != "") {
+			t.Errorf("%q is proposed as %q, %v; want %q", text, got, err, want)
 		}
 	}
 }

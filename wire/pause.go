@@ -26,7 +26,7 @@ func PauseEnd(text string, now Time) (Time, error) {
 		return Forever, nil
 	}
 
-	if d, ok := parseDuration(text); ok && d <= MaxPause {
+	if d, ok := originalDuration(text); ok && d <= MaxPause {
 		return now + Time(d.Milliseconds()), nil
 	}
 
@@ -51,8 +51,16 @@ func FormatPause(end Time) string {
 	return time.UnixMilli(int64(end)).UTC().Format(time.RFC3339Nano)
 }
 
-// validPause leaves the value as it is, because a duration starts when the shard applies it.
+// validPause leaves a duration a duration, because it starts when the shard applies it. It respells one that [PauseEnd] does not read.
 func validPause(name, value string) (string, *Error) {
+	d, err := ParseDuration(value)
+	switch stored, isStored := originalDuration(strings.ToLower(strings.TrimSpace(value))); {
+	case err != nil && isStored:
+		return "", Errorf(InvalidAttributeValue, "Invalid value for the parameter %s: %v.", name, err)
+	case err == nil && d != stored:
+		value = FormatDuration(d)
+	}
+
 	if _, err := PauseEnd(value, 0); err != nil {
 		return "", Errorf(InvalidAttributeValue, "Invalid value for the parameter %s. It %v.", name, err)
 	}

@@ -14,12 +14,12 @@ var queueSettings = []QueueSetting{
 		Help: "`resource` that tenants share equally: consumers (the default), or deliveries, however many messages a tenant holds",
 	},
 	{
-		Name: SizeLimitTag, Since: 8, Lenient: true, canonical: canonicalSizeLimit, original: originalSizeLimit,
+		Name: SizeLimitTag, Since: 8, Lenient: true, canonical: canonicalSizeLimit, original: originalSizeLimit, check: checkDecimalPoint,
 		Label: "Size limit", Example: "500MB", Page: "overload.md#limiting-the-size-of-queues",
 		Help: "total `size` of the messages at which the queue rejects sends, such as 500MB or 1GiB; off also lifts the server's default",
 	},
 	{
-		Name: MaxDelayTag, Since: 8, StandardOnly: true, canonical: canonicalMaxDelay,
+		Name: MaxDelayTag, Since: 8, StandardOnly: true, canonical: canonicalMaxDelay, check: checkMaxDelay,
 		Label: "Longest delay", Example: "30d", Page: "long-delays.md",
 		Help: "longest `duration` by which a message may be delayed, from 15m to 365d; or off",
 	},
@@ -29,7 +29,7 @@ var queueSettings = []QueueSetting{
 		Help: "highest `number` of messages that all consumers hold at once; or off",
 	},
 	{
-		Name: RetryBackoffTag, Since: 6, canonical: canonicalBackoff, original: printed(ParseBackoff),
+		Name: RetryBackoffTag, Since: 6, canonical: canonicalBackoff, original: printed(ParseBackoff), check: checkBackoff,
 		Label: "Retry backoff", Example: "initial=10s factor=2 max=15m", Page: "failing-consumers.md",
 		Help: "`schedule` of the waits before retries, such as 10s or 'initial=10s factor=2 max=15m jitter=0.2'; or off",
 	},

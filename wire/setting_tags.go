@@ -17,8 +17,8 @@ type QueueSetting struct {
 	Since byte
 	// StandardOnly makes FIFO queues reject every value but off.
 	StandardOnly bool
-	// Lenient marks a tag that took effect by itself before it had an attribute. The API accepts any value in any format, and a queue has
-	// the attribute only if the original syntax does not give the value in effect. No new setting is lenient.
+	// Lenient marks a tag that took effect by itself before it had an attribute. It needs no format, a log entry may give it any value, and
+	// a queue has the attribute only if the original syntax does not give the value in effect. No new setting is lenient.
 	Lenient bool
 	// Label is the name for people, Example a valid value, and Page the manual's page about the behaviour.
 	Label, Example, Page string
@@ -30,6 +30,8 @@ type QueueSetting struct {
 	canonical func(text string) (string, error)
 	// original replaces canonical below typedValuesFormat. It is nil if the syntax has not grown.
 	original func(text string) (string, error)
+	// check rejects an ambiguous value that canonical must keep accepting. It is nil if there is none.
+	check func(text string) error
 }
 
 // typedValuesFormat is the first format that accepts 500MB and 5min, and in which an invalid tag leaves its setting unchanged.
@@ -73,6 +75,15 @@ func (s QueueSetting) Parse(queueName, text string) (string, error) {
 	default:
 		return value, err
 	}
+}
+
+// Check rejects a new value for a queue. Unlike [QueueSetting.Parse], which also reads stored values, it rejects an ambiguous one.
+func (s QueueSetting) Check(queueName, text string) error {
+	value, err := s.Parse(queueName, text)
+	if value == "" || s.check == nil {
+		return err
+	}
+	return s.check(text)
 }
 
 // MinFormat returns the format below which a request that sets the tag to text is rejected, or 0.
@@ -176,19 +187,47 @@ func printed[T fmt.Stringer](parse func(string) (T, error)) func(string) (string
 	}
 }
 
-// checkSettingTags rejects an invalid setting among a queue's new tags.
+// checkSettingTags rejects the settings that no log entry may have.
 func checkSettingTags(queueName string, tags Pairs) *Error {
 	for _, s := range queueSettings {
 		text, _ := tags.Get(s.Name)
-		switch _, err := s.Parse(queueName, text); {
-		case err == nil || s.Lenient:
-		case s.AppliesTo(queueName):
-			return BadValue(s.Name, text, fmt.Sprintf("%v. A valid value is %q.", err, s.Example))
-		default:
-			return BadValue(s.Name, text, err.Error()+".")
+		if _, err := s.Parse(queueName, text); err != nil && !s.Lenient {
+			return s.badValue(queueName, text, err)
 		}
 	}
 	return nil
+}
+
+// CheckNewTags rejects a request that gives a queue an unknown sqsd: tag, or an invalid or ambiguous setting. It accepts the tags that the
+// queue has stored. It is not part of [Validate], because backups and the log have such tags.
+func CheckNewTags(req Request, stored Pairs) *Error {
+	_, tags := queueDefinition(req)
+	if tags == nil {
+		return nil
+	}
+
+	for _, tag := range *tags {
+		if slices.Contains(stored, tag) {
+			continue
+		}
+		if IsUnknownTag(tag.Name) {
+			return BadValue("Tags", tag.Name, "Keys that start with sqsd: are reserved for the queue settings "+
+				strings.Join(SettingTags(), ", ")+".")
+		}
+		if s, found := LookupSetting(tag.Name); found {
+			if err := s.Check(req.Resource().Name, tag.Value); err != nil {
+				return s.badValue(req.Resource().Name, tag.Value, err)
+			}
+		}
+	}
+	return nil
+}
+
+func (s QueueSetting) badValue(queueName, text string, why error) *Error {
+	if !s.AppliesTo(queueName) {
+		return BadValue(s.Name, text, why.Error()+".")
+	}
+	return BadValue(s.Name, text, fmt.Sprintf("%v. A valid value is %q.", why, s.Example))
 }
 
 // TagIn returns the value that a request gives to a queue's tag, if it sets that tag.

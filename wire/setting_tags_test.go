@@ -67,6 +67,34 @@ func TestSettingsAreAcceptedAsTyped(t *testing.T) {
 	}
 }
 
+func TestAmbiguousSettingsAreRejectedButReplayed(t *testing.T) {
+	for _, c := range []struct{ name, text, inEffect string }{
+		{SizeLimitTag, "1.500MiB", "1572864"},
+		{MaxDelayTag, "1.500h", "1h30m"},
+		{RetryBackoffTag, "1.800", "initial=1.8s factor=2 max=15m jitter=0.2"},
+		{RetryBackoffTag, "1h30", "initial=1h0m30s factor=2 max=1h0m30s jitter=0.2"},
+		{RetryBackoffTag, "1s max = 3.600", "initial=1s factor=2 max=3.6s jitter=0.2"},
+		{RetryBackoffTag, "1M", "initial=1m factor=2 max=15m jitter=0.2"},
+	} {
+		s, _ := LookupSetting(c.name)
+		if s.Check("q", c.text) == nil {
+			t.Errorf("%s=%s is accepted", c.name, c.text)
+		}
+		if got := s.InEffect(s.AttributeAfter(9, "", c.text), c.text); got != c.inEffect {
+			t.Errorf("a log entry with %s=%s results in %q, want %q", c.name, c.text, got, c.inEffect)
+		}
+	}
+}
+
+func TestBackupsMayHaveTagsThatRequestsMayNot(t *testing.T) {
+	for _, tag := range (Pairs{{"sqsd:max-inflight", "1"}, {SizeLimitTag, "1 kbyt"}, {RetryBackoffTag, "1h30"}}) {
+		req := &CreateQueueRequest{QueueName: "q", Tags: Pairs{tag}}
+		if stored, fresh := ValidateStored(req), CheckNewTags(req, nil); stored != nil || fresh == nil {
+			t.Errorf("%v: %v in a backup, and %v in a request", tag, stored, fresh)
+		}
+	}
+}
+
 // FuzzSetting checks that respelling a value never changes its meaning.
 func FuzzSetting(f *testing.F) {
 	for s := range QueueSettings() {
@@ -80,6 +108,9 @@ func FuzzSetting(f *testing.F) {
 			want, _ := s.canonical(text)
 			if got, err := s.canonical(want); got != want || err != nil {
 				t.Errorf("%s=%s is %q, which is %q, %v", s.Name, text, want, got, err)
+			}
+			if err := s.Check("q", want); err != nil {
+				t.Errorf("%s=%s is %q, which cannot be set: %v", s.Name, text, want, err)
 			}
 			if s.original == nil {
 				continue

@@ -14,12 +14,22 @@ import (
 // attributes that SQS does not define.
 const SizeLimitTag = "sqsd:max-bytes"
 
+// ParseSize parses a number of bytes as people type it, such as 4096, 500MB, "1.5 GB" or 1Gi. The prefixes k, M, G and T are powers of
+// 1000, and Ki, Mi, Gi and Ti of 1024. Case does not matter.
+func ParseSize(text string) (int64, error) {
+	if err := checkDecimalPoint(text); err != nil {
+		return 0, err
+	}
+	return storedSize(text)
+}
+
 var sizePattern = regexp.MustCompile(`^([0-9]+(?:\.[0-9]+)?) ?([A-Za-z]+)$`)
 
 var sizeUnits = map[string]int64{"b": 1, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30}
 
-// ParseSize parses a number of bytes, such as 262144 or 256 KiB. It rejects KB, which can mean 1000 or 1024 bytes.
-func ParseSize(text string) (int64, error) {
+// originalSize parses a size limit that takes effect without an attribute, such as 262144 or 256 KiB. Its syntax is part of the data
+// format.
+func originalSize(text string) (int64, error) {
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil && n >= 0 {
 		return n, nil
 	}
@@ -47,7 +57,7 @@ func SizeLimit(tag string, byDefault uint64) (limit uint64, fault string) {
 	if tag == "" {
 		return byDefault, ""
 	}
-	bytes, err := ParseSize(strings.TrimSpace(tag))
+	bytes, err := originalSize(strings.TrimSpace(tag))
 	if err != nil {
 		return byDefault, fmt.Sprintf("%q %v", tag, err)
 	}
@@ -68,7 +78,7 @@ func originalSizeLimit(text string) (string, error) {
 	if text == "" {
 		return "", nil
 	}
-	bytes, err := ParseSize(strings.TrimSpace(text))
+	bytes, err := originalSize(strings.TrimSpace(text))
 	if err != nil {
 		return "", err
 	}
@@ -82,27 +92,39 @@ var sizePrefixes = map[string]int64{
 	"": 1, "k": 1e3, "m": 1e6, "g": 1e9, "t": 1e12, "ki": 1 << 10, "mi": 1 << 20, "gi": 1 << 30, "ti": 1 << 40,
 }
 
-// canonicalSizeLimit also accepts off, decimal units and Kubernetes' units. [ParseSize] rejects MB as ambiguous, but a queue's size is an
-// estimate, and ignoring its limit does more harm than an error of 5 %.
-func canonicalSizeLimit(text string) (string, error) {
+// storedSize is [ParseSize] without its check for ambiguity. Replicas parse size limits with it when they apply the log, so its syntax is
+// part of the data format.
+func storedSize(text string) (int64, error) {
 	text = strings.Join(strings.Fields(strings.ToLower(text)), " ")
-	if text == "off" {
-		return "0", nil
-	}
-	if bytes, err := originalSizeLimit(text); err == nil {
+	if bytes, err := originalSize(text); err == nil {
 		return bytes, nil
 	}
 
 	m := typedSize.FindStringSubmatch(text)
 	if m == nil {
-		return "", errors.New("a size is a number without separators and with at most two decimals, and a unit such as MB or GiB")
+		return 0, errors.New("a size is a number without separators and with at most two decimals, and a unit such as MB or GiB")
 	}
 
 	n, _ := new(big.Rat).SetString(m[1])
 	n.Mul(n, big.NewRat(sizePrefixes[m[2]], 1))
 	bytes := new(big.Int).Quo(n.Num(), n.Denom())
 	if !bytes.IsInt64() || bytes.Sign() == 0 {
-		return "", errors.New("a size must be at least 1 byte and below 8 EiB; use off for no limit")
+		return 0, errors.New("a size with a unit must be at least 1 byte and below 8 EiB")
 	}
-	return bytes.String(), nil
+	return bytes.Int64(), nil
+}
+
+func canonicalSizeLimit(text string) (string, error) {
+	switch strings.TrimSpace(strings.ToLower(text)) {
+	case "":
+		return "", nil
+	case "off":
+		return "0", nil
+	}
+
+	bytes, err := storedSize(text)
+	if err != nil {
+		return "", err
+	}
+	return strconv.FormatInt(bytes, 10), nil
 }

@@ -39,7 +39,7 @@ func TestBadSettingsAreRejected(t *testing.T) {
 		{"--deleted-queue-window 60", []string{`"60"`, "60s"}},
 		{"--deleted-queue-window -1s", []string{`"-1s"`, "from 0s"}},
 		{"--purge-window soon", []string{`"soon"`, "60s"}},
-		{"--purge-window 1us", []string{`"1us"`, "whole milliseconds"}},
+		{"--purge-window 0.5ms", []string{`"0.5ms"`, "whole number of milliseconds"}},
 		{"--shards 0", []string{`"0"`, "from 1 to 256"}},
 		{"--shards many", []string{`"many"`, "from 1 to 256"}},
 		{"--id 0", []string{`"0"`, "from 1 to 65535"}},

@@ -59,7 +59,7 @@ func (n *Node) changeMembers(w http.ResponseWriter, r *http.Request) {
 // one with the outcome.
 func streamProgress(w http.ResponseWriter, r *http.Request, change func(r *http.Request, report func(text string)) error) {
 	text := param(r, "timeout", "within")
-	timeout, err := time.ParseDuration(text)
+	timeout, err := wire.ParseDuration(text)
 	if err != nil || timeout <= 0 {
 		http.Error(w, fmt.Sprintf("invalid timeout %q: must be a positive duration, such as 10m", text), http.StatusBadRequest)
 		return

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sqsd/node/host"
+	"sqsd/wire"
 )
 
 // maxTraced limits the requests that one trace records.
@@ -35,7 +36,7 @@ type Span struct {
 // trace samples requests for a while and responds with their latency by action and stage.
 func (o *Server) trace(w http.ResponseWriter, r *http.Request) {
 	every, err := strconv.ParseUint(param(r, "sample", "every"), 10, 32)
-	long, late := time.ParseDuration(r.FormValue("for"))
+	long, late := wire.ParseDuration(r.FormValue("for"))
 	if err != nil || late != nil || every == 0 || long <= 0 || long > writeTimeout/2 {
 		http.Error(w, "sample must be a positive integer and for must be a duration of up to 30s, as in ?sample=10&for=5s", http.StatusBadRequest)
 		return

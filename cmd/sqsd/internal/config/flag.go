@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"sqsd/cmd/sqsd/internal/config/value"
+	"sqsd/wire"
 )
 
 // setting is the flag value of a setting. Only Set parses its text, whether that comes from the command line, the environment or the
@@ -127,8 +128,11 @@ const maxWindow = 24 * time.Hour
 func window(target *time.Duration) func(string) error {
 	return func(text string) error {
 		d, err := value.Duration(text)
-		if err != nil || d < 0 || d > maxWindow || d%time.Millisecond != 0 {
-			return fmt.Errorf("must be a duration from 0s to %v in whole milliseconds, such as 60s", maxWindow)
+		if err != nil {
+			return err
+		}
+		if d > maxWindow {
+			return fmt.Errorf("must be a duration from 0s to %s, such as 60s", wire.FormatDuration(maxWindow))
 		}
 		*target = d
 		return nil
@@ -150,9 +154,12 @@ func rate(target *int) func(string) error {
 	}
 }
 
-// size parses a number of bytes.
-func size(target *uint64) func(string) error {
+// sizeLimit parses a number of bytes or off, as the tag of a queue's size limit does.
+func sizeLimit(target *uint64) func(string) error {
 	return func(text string) error {
+		if strings.EqualFold(text, "off") {
+			text = "0"
+		}
 		n, err := value.Size(text)
 		*target = uint64(n)
 		return err

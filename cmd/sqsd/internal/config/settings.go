@@ -145,7 +145,7 @@ func (s *Settings) addSQSSettings() {
 		"create a missing queue when a request names it, if the caller is allowed to create it; use the same value on all nodes")
 	s.add("deleted-queue-window", window(&s.DeletedWindow), "60s",
 		"`duration` before the name of a deleted queue can be reused; 0s disables the wait")
-	s.add("max-queue-bytes", size(&s.MaxQueueBytes), "0",
+	s.add("max-queue-bytes", sizeLimit(&s.MaxQueueBytes), "0",
 		"`bytes` of messages at which a queue rejects sends, unless its tag "+wire.SizeLimitTag+" sets another limit; 0 for no limit")
 	s.add("purge-window", window(&s.PurgeWindow), "60s", "minimum `duration` between two purges of a queue; 0s disables the wait")
 	s.add("hold-expiry", window(&s.HoldExpiry), "0s",

@@ -16,11 +16,19 @@ func TestMemoryBudgetAcceptsCommonSpellings(t *testing.T) {
 
 func TestInvalidMemoryBudgetIsRejectedWithAdvice(t *testing.T) {
 	for typed, want := range map[string]string{
-		"0": "omit the setting", "256": "such as 256MiB", "31MiB": "from 32MiB", "65GiB": "to 64GiB", "512MB": "write 512MiB",
-		"25%": "number of bytes",
+		"0": "omit the setting", "256": "such as 256MiB", "31MiB": "from 32MiB", "65GiB": "to 64GiB", "1.500GiB": "ambiguous",
+		"25%": "a size is",
 	} {
 		if _, err := parseSettings([]string{"--memory-budget", typed}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: error %v, want %q", typed, err, want)
+		}
+	}
+}
+
+func TestDefaultSizeLimitTakesTheValuesOfTheTag(t *testing.T) {
+	for typed, want := range map[string]uint64{"500MB": 500e6, "1TiB": 1 << 40, "off": 0, "0": 0} {
+		if s, err := parseSettings([]string{"--max-queue-bytes", typed}); err != nil || s.MaxQueueBytes != want {
+			t.Errorf("%s: %d bytes, error %v", typed, s.MaxQueueBytes, err)
 		}
 	}
 }

@@ -112,7 +112,7 @@ func (q *queue) setWithUnits(name string, v *tree.Value) error {
 
 	plain, err := value.NormalizeAttribute(name, q.attributes[name])
 	if err != nil {
-		return v.Errorf("%s: %q %v", name, q.attributes[name], err)
+		return v.Errorf("%s: %q: %v", name, q.attributes[name], err)
 	}
 	q.attributes[name] = plain
 	return nil

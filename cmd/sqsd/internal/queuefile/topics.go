@@ -34,7 +34,11 @@ func (s settings) setText(name string, v *tree.Value) (err error) {
 
 // setWithUnits sets an attribute of a topic in a list, where a size may have a unit.
 func (s settings) setWithUnits(name string, v *tree.Value) error {
-	if bytes, err := wire.ParseSize(v.Text()); err == nil && name == wire.AttrMaximumMessageSize {
+	if name == wire.AttrMaximumMessageSize && v.Text() != "" {
+		bytes, err := wire.ParseSize(v.Text())
+		if err != nil {
+			return v.Errorf("%s: %q: %v", name, v.Text(), err)
+		}
 		v = v.NewBare(strconv.FormatInt(bytes, 10))
 	}
 	return s.set(name, v)

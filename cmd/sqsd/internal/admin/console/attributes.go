@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"sqsd/cmd/sqsd/internal/admin/triage"
+	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/wire"
 )
 
@@ -49,6 +50,21 @@ func (f *attributeForm) read(r *http.Request) (changed wire.Pairs) {
 		}
 	}
 	return changed
+}
+
+// removeUnits converts the durations and sizes among attributes to seconds and bytes.
+func removeUnits(attributes wire.Pairs) *wire.Error {
+	for i, a := range attributes {
+		if a.Value == "" { // unset
+			continue
+		}
+		plain, err := value.NormalizeAttribute(a.Name, a.Value)
+		if err != nil {
+			return wire.BadValue(a.Name, a.Value, err.Error()+".")
+		}
+		attributes[i].Value = plain
+	}
+	return nil
 }
 
 // isEdited reports whether the user has changed a field. Call it after read.

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -115,7 +116,7 @@ func (v *visit) saveAttributes(s *settingsPage) *wire.Error {
 	req := &wire.SetQueueAttributesRequest{QueueRef: ref(s.Name), Attributes: s.read(v.Request)}
 	s.DeadLetters = redriveFields{v.PostFormValue("dead-letters"), v.PostFormValue("receives")}
 	s.DeadBefore = redriveFields{v.PostFormValue("was-dead-letters"), v.PostFormValue("was-receives")}
-	if err := s.checkDocuments(v.Request); err != nil {
+	if err := cmp.Or(s.checkDocuments(v.Request), removeUnits(req.Attributes)); err != nil {
 		return err
 	}
 
@@ -268,14 +269,10 @@ func (v *visit) saveExtensions(s *settingsPage) *wire.Error {
 	return v.changeTags(set, gone)
 }
 
-// changeTags changes nothing if a tag is invalid, even a setting that the API would accept.
+// changeTags changes nothing if a tag is invalid.
 func (v *visit) changeTags(set *wire.TagQueueRequest, gone *wire.UntagQueueRequest) (err *wire.Error) {
-	for _, tag := range set.Tags {
-		if s, found := wire.LookupSetting(tag.Name); found {
-			if _, invalid := s.Parse(set.Name, tag.Value); invalid != nil {
-				return wire.BadValue(s.Label, tag.Value, invalid.Error()+".")
-			}
-		}
+	if err := wire.CheckNewTags(set, nil); err != nil {
+		return err
 	}
 	set.Tags, set.Spelling = wire.PortableTags(set.Tags)
 	if err := wire.ValidateContent(set); err != nil {

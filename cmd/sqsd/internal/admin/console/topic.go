@@ -106,6 +106,9 @@ func createTopic(v *visit) page {
 	}
 
 	req := &wire.CreateTopicRequest{Name: f.Name, Attributes: f.read(v.Request)}
+	if err := removeUnits(req.Attributes); err != nil {
+		return p.withError(err)
+	}
 	if wire.IsFIFO(f.Name) {
 		req.Attributes = req.Attributes.With(wire.AttrFIFOTopic, "true")
 	}

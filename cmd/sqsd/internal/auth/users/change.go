@@ -328,7 +328,7 @@ func (c *Change) life() (time.Duration, error) {
 	}
 	life, err := value.Duration(c.For)
 	if err != nil || life < time.Second {
-		return 0, fmt.Errorf("%q must be a duration of at least one second with a unit, such as 1h", c.For)
+		return 0, fmt.Errorf("%q must be a duration of at least one second, such as 1h", c.For)
 	}
 	return life, nil
 }

@@ -1,15 +1,14 @@
 package users
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
+	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/node/quota"
-	"sqsd/wire"
 )
 
 // Quotas are part of the user database, so that only administrators change them, and they move to another cluster with the users.
@@ -63,14 +62,14 @@ func parseMaxBytes(text string) (uint64, error) {
 		return 0, nil
 	}
 
-	digits, err := wire.CanonicalSetting(wire.SizeLimitTag, text)
+	bytes, err := value.Size(text)
 	if err != nil {
 		return 0, fmt.Errorf("invalid limit on bytes %q: %w", text, err)
 	}
-	if cmp.Or(digits, "0") == "0" {
+	if bytes == 0 {
 		return 0, fmt.Errorf("invalid limit on bytes %q: %s", text, ambiguousZero)
 	}
-	return strconv.ParseUint(digits, 10, 64)
+	return uint64(bytes), nil
 }
 
 func parseMaxQueues(text string) (int, error) {

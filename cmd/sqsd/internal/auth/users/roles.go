@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -80,19 +79,11 @@ func admitsAnyOwner(subject string) bool {
 	return slices.ContainsFunc(ownerPrefixes, endsBeforeOwner) || wildcardOwner.MatchString(subject) || partialOwner.MatchString(subject)
 }
 
-// minBareSeconds is the shortest session on AWS. A smaller number without a unit may mean minutes or hours.
-const minBareSeconds = 900
-
-// parseSession reads the length of a session: a duration, or seconds as on AWS.
+// parseSession reads the length of a session.
 func parseSession(text string) (time.Duration, error) {
-	withUnit := strings.TrimSpace(text)
-	if seconds, err := strconv.Atoi(withUnit); err == nil && seconds >= minBareSeconds {
-		withUnit += "s"
-	}
-
-	session, err := value.Duration(withUnit)
+	session, err := value.Duration(text)
 	if err != nil {
-		return 0, fmt.Errorf("the length of a session is %q, but must have a unit, as in 2h, or be at least %d seconds", text, minBareSeconds)
+		return 0, fmt.Errorf("the length of a session is %q: %w", text, err)
 	}
 	if session < time.Second || session > maxSession {
 		return 0, fmt.Errorf("the length of a session is %q, but must be from 1s up to 12h", text)

@@ -28,7 +28,7 @@ func TestSubjectsThatAdmitAnyOwner(t *testing.T) {
 func TestSessionLengthIsADurationOrSeconds(t *testing.T) {
 	for text, want := range map[string]string{
 		"3600": "1h0m0s", "900": "15m0s", "43200": "12h0m0s", "90s": "1m30s", "2 hours": "2h0m0s",
-		"12": "must have a unit", "soon": "must have a unit", "43201": "up to 12h", "13h": "up to 12h", "-1h": "from 1s",
+		"3.600": "ambiguous", "soon": "a duration is", "43201": "up to 12h", "13h": "up to 12h", "0": "from 1s",
 	} {
 		if got := fmt.Sprint(parseSession(text)); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %s", text, got, want)

@@ -81,7 +81,7 @@ New policies apply at once. Another issuer or audience, or a removed subject, en
 	flags.StringArrayVar(&accounts, "service-account", nil, "a Kubernetes service account, as `NAMESPACE/NAME`; may be repeated")
 	flags.StringArrayVar(&policies, "policy", nil, "built-in `policy` or policy file; may be repeated")
 	cmdkit.AddNegation(flags, "policy", "remove all policies of the role")
-	flags.StringVar(&c.For, "session", "", "`duration` of a session, up to 12h, or its seconds as on AWS (default 1h)")
+	flags.StringVar(&c.For, "session", "", "`duration` of a session, up to 12h (default 1h)")
 	flags.BoolVar(&c.AcceptsPolicies, "accept-policies", false, "create the role although stored queue or topic policies already name it")
 	return cmd
 }

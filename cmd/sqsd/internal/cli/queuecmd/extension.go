@@ -114,10 +114,9 @@ func formatError(err error, attributes, tags map[string]string) error {
 func addSettingFlags(flags *pflag.FlagSet, tags, typed pairs) {
 	for s := range wire.QueueSettings() {
 		flags.Func(s.Flag(), s.Help, func(text string) error {
-			_, err := wire.CanonicalSetting(s.Name, text)
 			tags[s.Name] = wire.PortableTag(s.Name, text)
 			typed[s.Name] = text
-			return err
+			return s.Check("", text)
 		})
 	}
 }

@@ -80,7 +80,7 @@ func (q resourceAttributes) Set(text string) error {
 	for name, text := range given {
 		plain, err := value.NormalizeAttribute(name, text)
 		if err != nil {
-			return fmt.Errorf("%s: %q %w", name, text, err)
+			return fmt.Errorf("%s: %q: %w", name, text, err)
 		}
 		given[name] = plain
 	}
@@ -136,7 +136,7 @@ func parseAssignments(args []string, example string) (attributes map[string]stri
 			return nil, fmt.Errorf("%q must have the form ATTRIBUTE=VALUE, such as %s", arg, example)
 		}
 		if attributes[name], err = value.NormalizeAttribute(name, text); err != nil {
-			return nil, fmt.Errorf("%s %w", arg, err)
+			return nil, fmt.Errorf("%s: %w", arg, err)
 		}
 	}
 	return attributes, nil

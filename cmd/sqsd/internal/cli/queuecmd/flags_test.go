@@ -40,7 +40,8 @@ func TestQueueAttributesAcceptUnits(t *testing.T) {
 		t.Errorf("got %v, want %v", got.pairs, want)
 	}
 	for text, says := range map[string]string{
-		"MaximumMessageSize=256KB": "write 256KiB", "DelaySeconds=1500ms": "whole number of seconds", "VisibilityTimeout=1M": "with a unit",
+		"MaximumMessageSize=262.144": "ambiguous", "MessageRetentionPeriod=120.000s": "ambiguous", "VisibilityTimeout=1M": "ambiguous",
+		"DelaySeconds=1500ms": "whole number of seconds",
 	} {
 		if err := got.Set(text); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v, want %s", text, err, says)

@@ -50,10 +50,10 @@ func TestExistingPathIsTakenLiterally(t *testing.T) {
 	}
 }
 
-func TestDurationsHaveUnits(t *testing.T) {
+func TestDurationsKeepTheirMeaning(t *testing.T) {
 	for text, want := range map[string]time.Duration{
-		"90s": 90 * time.Second, "1h30m": 90 * time.Minute, " 10 s ": 10 * time.Second,
-		"1h 30m": 90 * time.Minute, "0": 0, "250ms": 250 * time.Millisecond,
+		"90s": 90 * time.Second, "90": 90 * time.Second, "1h30m": 90 * time.Minute, " 10 s ": 10 * time.Second,
+		"1h 30m": 90 * time.Minute, "0": 0, "250ms": 250 * time.Millisecond, "24h0m0s": 24 * time.Hour,
 		"7d": 168 * time.Hour, "1.5 d": 36 * time.Hour, "1 day": 24 * time.Hour, "1d12h": 36 * time.Hour, `"60s"`: time.Minute,
 		"5min": 5 * time.Minute, "2 Hours": 2 * time.Hour, "1w": 168 * time.Hour, ".5d": 12 * time.Hour,
 		"0.3d": 432 * time.Minute, "0.7 days": 1008 * time.Minute,
@@ -62,22 +62,33 @@ func TestDurationsHaveUnits(t *testing.T) {
 			t.Errorf("%q is read as %v, %v; want %v", text, got, err, want)
 		}
 	}
-	for _, text := range []string{"60", "1 0s", "1M", "", "s", "1,5h", "1:30", "9999999999d", "1 month", "1 h later", "1.5.5d"} {
-		if got, err := Duration(text); err == nil || !strings.Contains(err.Error(), "must be a duration with a unit") {
-			t.Errorf("%q is read as %v, %v", text, got, err)
+}
+
+func TestUnclearDurationsAreRejected(t *testing.T) {
+	for _, text := range []string{
+		"1 0s", "1M", "", "s", "1,5h", "1:30", "9999999999d", "1 month", "1 h later", "1.5.5d", "1s 5s", "-1s", "1h30", "120.000s",
+	} {
+		if got, err := Duration(text); err == nil {
+			t.Errorf("%q is read as %v", text, got)
 		}
 	}
 }
 
-func TestAmbiguousSizesAreRejected(t *testing.T) {
-	for text, want := range map[string]int64{"262144": 262144, "256KiB": 262144, "0.25 MiB": 262144, "1 mib": 1 << 20, "10B": 10} {
+func TestSizesHaveDecimalAndBinaryUnits(t *testing.T) {
+	for text, want := range map[string]int64{
+		"262144": 262144, "0": 0, "010": 10, "256KiB": 262144, "0.125 MiB": 131072, "1 mib": 1 << 20, "10B": 10, "512Mi": 512 << 20,
+		"500MB": 500e6, "256k": 256e3, "'1.5 GB'": 1.5e9, "1TiB": 1 << 40,
+	} {
 		if got, err := Size(text); err != nil || got != want {
 			t.Errorf("%q is read as %d, %v; want %d", text, got, err, want)
 		}
 	}
+}
+
+func TestUnclearSizesAreRejected(t *testing.T) {
 	for text, says := range map[string]string{
-		"10 MB": "write 10MiB, or the number of bytes", "256k": "write 256KiB", "1 pound": "must be a number of bytes", "-1": "must be a number",
-		"1.5B": "must be a number", "99999999999GiB": "must be a number",
+		"1.500MiB": "ambiguous", "262.144": "ambiguous", "1,500MB": "without separators", "1 pound": "a size is", "-1": "a size is",
+		"": "a size is", "99999999999GiB": "below 8 EiB",
 	} {
 		if got, err := Size(text); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%q is read as %d, %v; want %s", text, got, err, says)
