@@ -54,6 +54,9 @@ func (h *Handler) admit(r *http.Request, req wire.Request) *wire.Error {
 	if err != nil && h.keepsPolicy(r.Context(), req) {
 		err = wire.ValidateExceptPolicy(req)
 	}
+	if err == nil {
+		err = h.checkNewTags(r.Context(), req)
+	}
 	if err != nil && queue != nil && !h.autoCreates(r, req) && !h.exists(r.Context(), queue) {
 		return wire.NoSuchQueue()
 	}
@@ -136,6 +139,23 @@ func (h *Handler) hasPolicy(ctx context.Context, req wire.Request, text string) 
 	}
 	current, _ := resp.(*wire.GetQueueAttributesResponse).Attributes.Get(wire.AttrPolicy)
 	return wire.SamePolicyText(current, text)
+}
+
+// checkNewTags applies [wire.CheckNewTags]. Applications redeclare their queues at every startup, so a tag that the queue has is accepted.
+func (h *Handler) checkNewTags(ctx context.Context, req wire.Request) *wire.Error {
+	invalid := wire.CheckNewTags(req, nil)
+	if invalid == nil {
+		return nil
+	}
+
+	resp, err := h.backend.Do(ctx, &wire.ListQueueTagsRequest{QueueRef: wire.QueueRef{Caller: *req.By(), Name: req.Resource().Name}})
+	switch {
+	case err == nil:
+		return wire.CheckNewTags(req, resp.(*wire.ListQueueTagsResponse).Tags)
+	case !err.Code.SenderFault(): // the client retries
+		return err
+	}
+	return invalid
 }
 
 // elasticMQName returns the name in a URL without an account ID, as ElasticMQ accepts it: the path is /NAME or /WORD/NAME, typically

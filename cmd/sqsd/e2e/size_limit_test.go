@@ -30,7 +30,7 @@ func TestTagOverridesTheDefaultSizeLimit(t *testing.T) {
 	for name, q := range map[string]struct {
 		tag  string
 		fits int
-	}{"default": {"", 4}, "higher": {"8 KiB", 8}, "lower": {"2048", 2}, "none": {"0", 20}, "decimal": {"8KB", 8}, "invalid": {"lots", 4}} {
+	}{"default": {"", 4}, "higher": {"8 KiB", 8}, "lower": {"2048", 2}, "none": {"0", 20}, "decimal": {"8KB", 8}} {
 		created, err := c.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: &name, Tags: map[string]string{"sqsd:max-bytes": q.tag}})
 		must(t, err)
 		if got := fill(t, c, created.QueueUrl); got != q.fits {
@@ -51,7 +51,7 @@ func TestFirstRequestToANewServerCanSetADecimalSizeLimit(t *testing.T) {
 func TestInvalidTagKeepsTheSizeLimit(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir())
 	p.runQueue(t, exitOK, "create", "q", "--max-bytes", "2KiB")
-	wantParts(t, p.runQueue(t, exitOK, "set", "q", "--tag", "sqsd:max-bytes=unlimited"), "use off", `still uses "2048"`)
+	wantParts(t, p.runQueue(t, exitFailed, "set", "q", "--tag", "sqsd:max-bytes=unlimited"), "use off")
 	if got := fill(t, p.client(), new("q")); got != 2 {
 		t.Errorf("%d messages were accepted, want 2", got)
 	}

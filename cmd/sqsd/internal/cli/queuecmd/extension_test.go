@@ -1,6 +1,9 @@
 package queuecmd
 
-import "testing"
+import (
+	"os"
+	"testing"
+)
 
 func TestUntagRemovesOnlyTheNamedTags(t *testing.T) {
 	s := startBusy(t, "--tag team=billing --max-in-flight 5")
@@ -34,8 +37,8 @@ func TestQueueFileLeavesThePortableSpelling(t *testing.T) {
 	s.wantSaid(t, true, "queue show a", "tag sqsd:max-bytes 500000000")
 }
 
-func TestQueueFileWarnsOfAnInvalidSizeLimit(t *testing.T) {
+func TestQueueFileRejectsAnInvalidSizeLimit(t *testing.T) {
 	s := startFileServer(t)
-	s.apply(t, "[{name: a, tags: {'sqsd:max-bytes': 1MB}}, {name: b, tags: {'sqsd:max-bytes': lots}}]")
-	s.wantSaid(t, true, "queue apply FILE --dry-run", `"lots" is invalid`)
+	succeeded(0, os.WriteFile(s.file, []byte("[{name: a, tags: {'sqsd:max-bytes': lots}}]"), 0o600))
+	s.wantSaid(t, false, "queue apply FILE", "Value lots for parameter sqsd:max-bytes is invalid")
 }

@@ -52,11 +52,10 @@ func TestMaxReceivesWithoutADeadLetterQueueIsReported(t *testing.T) {
 	s.wantSaid(t, true, "queue set jobs --max-receives 50 VisibilityTimeout=60", "--max-receives has no effect")
 }
 
-func TestMisspelledTagsAreReported(t *testing.T) {
+func TestMisspelledTagsAreRejected(t *testing.T) {
 	s := startFileServer(t)
 	s.wantSaid(t, true, "queue create jobs --tag team=a --tag sqsd:max-bytes=1GiB", "!no effect")
-	s.wantSaid(t, true, "queue set jobs --tag sqsd:paused=true", "use sqsd queue pause")
-	s.wantSaid(t, true, "queue set jobs --tag SQSD:Retry-Backoff=10s", "did you mean sqsd:retry-backoff")
+	s.wantSaid(t, false, "queue set jobs --tag SQSD:Retry-Backoff=10s", "sqsd:retry-backoff")
 }
 
 func TestCommandsShowAPauseUntilItIsResumed(t *testing.T) {
