@@ -59,8 +59,24 @@ func TestQueueFileIsAppliedInTestMode(t *testing.T) {
 	must(t, err)
 }
 
-func TestInvalidQueueFilePreventsStartup(t *testing.T) {
-	code, stderr := try(t, "--data-dir", t.TempDir(), "--queues", writeQueues(t, "- name: jobs\n- nam: more\n"))
+func TestNodeSkipsAnInvalidQueueAndDoctorNamesIt(t *testing.T) {
+	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--queues", writeQueues(t, "- name: jobs\n- {name: mail, delay: 1}\n"))
+	p.wantQueueOutput(t, nil, "show", "jobs")
+	p.wantOutput(t, "doctor", exitFailure, `line 2: skipping queue mail: unknown key "delay"`)
+}
+
+func TestApplyFailsAfterSkippingAnUnresolvedQueue(t *testing.T) {
+	p := start(t, "--test")
+	file := writeQueues(t, "Resources: {A: {Type: AWS::SQS::Queue}, "+
+		"B: {Type: AWS::SQS::Queue, Properties: {MessageRetentionPeriod: !ImportValue Days}}}")
+	said, code := p.queueCommand(t, "apply", file)
+	if code != exitFailure || !strings.Contains(said, "A: new") || strings.Contains(said, "B: new") {
+		t.Errorf("exit code %d: %s", code, said)
+	}
+}
+
+func TestInvalidQueuePreventsStartupInTestMode(t *testing.T) {
+	code, stderr := try(t, "--test", "--queues", writeQueues(t, "- name: jobs\n- nam: more\n"))
 	if code != exitUsage || !strings.Contains(stderr, `queues.yaml: line 2: unknown key "nam"`) {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}

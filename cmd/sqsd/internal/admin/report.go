@@ -79,6 +79,8 @@ type Report struct {
 	DroppedLogs *DroppedLogs `json:"droppedLogs,omitzero"`
 	// FailedReloads names the changed files that the node could not load. Release 0.4.0 omits it.
 	FailedReloads []string `json:"failedReloads,omitempty"`
+	// QueueFileFaults describes the entries of --queues that the node has skipped. Release 0.8.0 omits it.
+	QueueFileFaults []string `json:"queueFileFaults,omitempty"`
 }
 
 // DroppedLogs counts the log lines that a node has dropped since it started.
@@ -147,6 +149,7 @@ func (o *Server) report(all []node.Status) Report {
 		MissingKeys:        o.node.EncryptionKeys.Missing(),
 		DroppedLogs:        o.node.droppedLogs(),
 		FailedReloads:      o.node.Watched.Failed(),
+		QueueFileFaults:    o.node.QueueFileFaults(),
 		IgnoredProxy:       o.node.Proxies.Finding(),
 		Files:              system.MaxFiles(),
 		PolicyFaults:       strings.Join(o.node.Users.PolicyWarnings(), "; "),

@@ -79,6 +79,8 @@ type Node struct {
 	Certificates   []*certs.Pair // the certificates that this node presents
 	API            http.Handler  // serves the SQS and SNS APIs without authentication
 	Endpoint       Endpoint      // without its region
+	// QueueFileFaults describes the entries of --queues that the node has skipped.
+	QueueFileFaults func() []string
 	// Test is nil except in test mode, where only the fields that [Node.HandleMessages] and the console's queue pages use are set.
 	Test TestMode
 }

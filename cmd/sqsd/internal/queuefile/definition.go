@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"sqsd/cmd/sqsd/internal/config/value"
+	"sqsd/cmd/sqsd/internal/queuefile/tree"
 	"sqsd/node/iam"
 	"sqsd/wire"
 	"sqsd/wire/filter"
@@ -72,6 +73,10 @@ type Definition struct {
 	External bool
 	// InactiveTags lists the [wire.SettingTags] of a queue on a server that are not in effect until they are set again.
 	InactiveTags []string
+	// HasPartialPolicy is set if the Policy lacks Allow statements that could not be resolved. It must not replace an existing policy.
+	HasPartialPolicy bool
+
+	at tree.Pos // in a file
 }
 
 // ResolveExtensions removes from a server's queue the attributes that a file cannot set, and notes its inactive tags.
@@ -99,6 +104,17 @@ func (d *Definition) Targets() []string {
 		return []string{d.Queue, dead}
 	}
 	return []string{d.Queue}
+}
+
+// Needs returns what must exist for d to work: a dead-letter queue, and the topic and the queue of a subscription.
+func (d *Definition) Needs() (ids []ID) {
+	if !d.IsQueue() && !d.IsTopic() {
+		ids = append(ids, ID{Topic: d.Topic}, ID{Queue: d.Queue})
+	}
+	if dead := d.DeadLetterQueue(); dead != "" {
+		ids = append(ids, ID{Queue: dead})
+	}
+	return ids
 }
 
 // AllowsSource reports whether the queue with an ARN may choose d as its dead-letter queue.

@@ -3,11 +3,12 @@
 // A reader for the file's syntax (YAML and JSON in package tree, package hocon) builds a value tree. An interpreter for the file's format
 // turns that tree into definitions.
 //
-// An invalid file or one that exceeds a limit is rejected whole. A value that cannot be resolved outside AWS, such as a reference to
-// another resource, skips the queue or attribute that depends on it, with a warning.
+// A file that cannot be parsed is rejected whole. A fault in one entry, such as a value that cannot be resolved outside AWS, skips that
+// queue, topic or subscription and whatever needs it, so that nothing is created with other settings than the file declares.
 //
 //	queuefile.go   Read, its options, and the choice of a format
 //	definition.go  a queue, topic or subscription, as a file declares it or a server has it
+//	faults.go      decides what a fault skips
 //	foreign.go     recognizes files that declare queues in an unsupported format
 //	ignored.go     warns about whatever no interpreter has read
 //	imports.go     the values that a file takes from AWS

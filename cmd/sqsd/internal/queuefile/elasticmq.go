@@ -33,11 +33,13 @@ func (r *reader) readElasticMQ() error {
 		return nil
 	}
 	if err := queues.Expect(tree.Map, "queues"); err != nil {
-		return tree.Skip(err, "all queues")
+		return r.skipUnresolved(err, "all queues")
 	}
 
 	for key, settings := range queues.Fields() {
-		if err := tree.Skip(r.readElasticQueue(key, settings), "queue "+key.Name); err != nil {
+		q := newQueue(key.Pos, key.Name)
+		err := r.readElasticQueue(q, settings)
+		if err := r.reject(err, q.id().String(), q.id()); err != nil {
 			return err
 		}
 	}
@@ -98,30 +100,29 @@ var durationSettings = map[string]string{
 	"receiveMessageWait":       wire.AttrReceiveMessageWaitTime,
 }
 
-func (r *reader) readElasticQueue(key tree.Key, settings *tree.Value) error {
+func (r *reader) readElasticQueue(q *queue, settings *tree.Value) error {
 	if settings.Kind() == tree.Null {
 		return nil
 	}
-	if err := settings.Expect(tree.Map, "queue "+key.Name); err != nil {
+	if err := settings.Expect(tree.Map, "queue "+q.name); err != nil {
 		return err
 	}
 
 	if settings.Get("fifo").Kind() == tree.Map {
-		return key.Errorf(`write "%s.fifo" in quotes: an unquoted dot nests fifo { } in the queue %s`, key.Name, key.Name)
+		return q.Errorf(`write "%s.fifo" in quotes: an unquoted dot nests fifo { } in the queue %s`, q.name, q.name)
 	}
 	fifo, err := boolOf(settings.Get("fifo"), "fifo")
 	if err != nil {
 		return err
 	}
 
-	q := newQueue(key.Pos, key.Name)
 	if fifo && !wire.IsFIFO(q.name) {
 		q.name += ".fifo" // as ElasticMQ does
 	}
 
 	for key, v := range settings.Fields() {
 		if v.IsSet() {
-			if err := tree.Skip(r.readQueueSetting(q, key, v), key.Name+" of queue "+q.name); err != nil {
+			if err := r.omitUnresolved(r.readQueueSetting(q, key, v), key.Name, q.id()); err != nil {
 				return err
 			}
 		}
@@ -150,9 +151,9 @@ func (r *reader) readQueueSetting(q *queue, key tree.Key, v *tree.Value) error {
 		return r.readDeadLettersQueue(q, v)
 	case "tags":
 		if err := v.Expect(tree.Map, key.Name); err != nil {
-			return err
+			return tree.Skip(err, "the tags of queue "+q.name)
 		}
-		return readTags(v, "queue "+q.name, q.tag)
+		return r.readTags(v, q.id(), q.tag)
 	case "copyTo", "moveTo":
 		if v.Kind() != tree.Scalar || v.Text() != "" { // the persisted file has both, empty
 			key.Warnf("skipping %s of queue %s: SQS has no equivalent", key.Name, q.name)

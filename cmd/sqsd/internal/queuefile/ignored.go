@@ -9,9 +9,9 @@ import (
 	"sqsd/cmd/sqsd/internal/queuefile/tree"
 )
 
-// warnAboutUnread names the keys of a declaration, at any depth, that its interpreter did not read. harmless lists the top-level keys that
+// unreadKeys returns the keys of a declaration, at any depth, that its interpreter did not read. harmless lists the top-level keys that
 // do not affect queues or topics.
-func warnAboutUnread(declaration *tree.Value, what string, harmless ...string) {
+func unreadKeys(declaration *tree.Value, harmless ...string) (keys []tree.Key) {
 	skipped := map[tree.Key]bool{}
 	for key := range declaration.Entries() {
 		skipped[key] = slices.Contains(harmless, key.Name)
@@ -22,23 +22,22 @@ func warnAboutUnread(declaration *tree.Value, what string, harmless ...string) {
 			return false
 		}
 		if unread {
-			warnAboutKey(key, what)
+			keys = append(keys, key)
 		}
 		return !unread
 	})
+	return keys
+}
+
+// warnAboutUnread names the [unreadKeys] of a declaration whose own tool ignores them too, or that declares no queue or topic.
+func warnAboutUnread(declaration *tree.Value, what string, harmless ...string) {
+	for _, key := range unreadKeys(declaration, harmless...) {
+		warnAboutKey(key, what)
+	}
 }
 
 func warnAboutKey(key tree.Key, what string) {
 	key.Warnf("ignoring %s of %s: the key has no meaning here; check its spelling and indentation", key.Name, what)
-}
-
-// warnAboutMembers names the unknown keys of an attribute that the server takes as JSON, and in which it would overlook them.
-func warnAboutMembers(v *tree.Value, attribute string, known ...string) {
-	for key := range v.Fields() {
-		if !slices.Contains(known, key.Name) {
-			warnAboutKey(key, attribute)
-		}
-	}
 }
 
 // resourceAttributes are the keys that every resource may have.
@@ -65,8 +64,8 @@ func isMessagingResource(v *tree.Value) bool {
 	return plain
 }
 
-// warnAboutMisplaced names the SQS and SNS resources and the SAM events that are out of place. It skips the given sections.
-func (t *template) warnAboutMisplaced(root *tree.Value, skipped ...string) {
+// skipMisplaced names the SQS and SNS resources and the SAM events that are out of place. It ignores the given sections.
+func (t *template) skipMisplaced(root *tree.Value, skipped ...string) {
 	placed := map[tree.Key]bool{}
 	for id := range root.Get("Resources").Entries() {
 		placed[id] = true
@@ -74,10 +73,10 @@ func (t *template) warnAboutMisplaced(root *tree.Value, skipped ...string) {
 
 	root.Walk(func(key tree.Key, v *tree.Value, _ bool) bool {
 		if !placed[key] && isMessagingResource(v) {
-			key.Warnf("skipping resource %s, which is not directly under Resources: check its indentation", key.Name)
+			t.skip(key.Errorf("it is not directly under Resources; check its indentation"), "resource "+key.Name)
 		}
 		if !t.events[key] && v.Literal("Type") == "SNS" && v.Peek("Properties") != nil {
-			key.Warnf("skipping event %s, which is not directly under the Events in a function's Properties: check its indentation", key.Name)
+			t.skip(key.Errorf("it is not directly under the Events in a function's Properties; check its indentation"), "event "+key.Name)
 		}
 		return !slices.Contains(skipped, key.Name) && !strings.HasPrefix(key.Name, "Fn::")
 	})
@@ -95,6 +94,7 @@ func warnAboutMacros(transform *tree.Value) {
 // warnAboutResource warns about a resource without an interpreter, if ignoring it makes a difference to queues or topics.
 func (t *template) warnAboutResource(id tree.Key, resource *tree.Value) {
 	has := func(property string) bool { return resource.Get("Properties", property) != nil }
+	report := tree.Warn
 	var reason string
 	switch kind := resource.Get("Type").Text(); {
 	case kind == "AWS::CloudFormation::Stack", kind == "AWS::Serverless::Application", kind == "AWS::CloudFormation::StackSet",
@@ -102,17 +102,21 @@ func (t *template) warnAboutResource(id tree.Key, resource *tree.Value) {
 		reason = "the queues and topics of a nested stack or module are not created; run sqsd queue apply on its template"
 	case strings.HasPrefix(kind, "AWS::Serverless::") && generatesDestination(resource.Get("Properties")):
 		reason = undeclaredDestination
+	case strings.HasPrefix(kind, "AWS::") && messagingType.MatchString(kind):
+		report = tree.Fault
+		reason = "sqsd does not know the type " + kind
 	case messagingType.MatchString(kind):
 		reason = "sqsd does not know the type " + kind
 	case kind != "":
 		return
 	case t.service == nil || slices.ContainsFunc([]string{"QueueName", "Queues", "TopicName", "TopicArn", "Topics", "Subscription"}, has):
+		report = tree.Fault
 		reason = "it has no Type; check its indentation"
 	default:
 		return // a service may override a resource that the framework generates
 	}
 
 	if created, err := t.isCreated(resource); created || err != nil {
-		id.Warnf("skipping resource %s: %s", id.Name, reason)
+		report(id.Errorf("%s", reason), "resource "+id.Name)
 	}
 }

@@ -57,7 +57,7 @@ const completeTemplate = `Resources:
 
 func TestTemplateTyposAreReportedOrHarmless(t *testing.T) {
 	read := func(content string) string { return describe(parse("a.yaml", content, Options{}, nil)) }
-	complaint, key := regexp.MustCompile(`(?m)^(warning|error):`), regexp.MustCompile(`^[ -]*\w+`)
+	complaint, key := regexp.MustCompile(`(?m)^(warning|fault|error):`), regexp.MustCompile(`^[ -]*\w+`)
 	want := read(completeTemplate)
 	if complaint.MatchString(want) {
 		t.Fatal(want)

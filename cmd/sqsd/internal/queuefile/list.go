@@ -11,7 +11,7 @@ import (
 // defaultMaxReceives applies to a queue with deadLetters but without maxReceives.
 const defaultMaxReceives = "5"
 
-// readList reads a queue list. Nothing in a list comes from outside, so every problem is an error.
+// readList reads a queue list. Nothing in a list comes from outside, so an entry with any problem is invalid.
 func (r *reader) readList(list *tree.Value) error {
 	r.ignoreOptions("a queue list")
 	if len(r.file.Duplicates) > 0 {
@@ -20,21 +20,29 @@ func (r *reader) readList(list *tree.Value) error {
 
 	var subscribed []tree.Key
 	for _, item := range list.Items() {
-		if item.Kind() != tree.Map {
-			return cmp.Or(item.Err(), item.Errorf(`expected a queue, such as "name: jobs", with a space after the colon`))
-		}
-
 		var named []tree.Key
 		var err error
-		if item.Peek("topic") != nil {
+		id := ID{Queue: item.Get("name").Text()}
+		switch {
+		case item.Kind() != tree.Map:
+			err = cmp.Or(item.Err(), item.Errorf(`expected a queue, such as "name: jobs", with a space after the colon`))
+		case item.Peek("topic") != nil:
+			id = ID{Topic: item.Get("topic").Text()}
 			named, err = r.readListTopic(item)
-		} else {
+		default:
 			err = r.readListItem(item)
 		}
-		subscribed = append(subscribed, named...)
-		if err != nil {
+
+		if err != nil && !r.SkipInvalid {
 			return err
 		}
+
+		what := id.String()
+		if id == (ID{}) {
+			what = "an entry"
+		}
+		r.skip(err, what, id)
+		subscribed = append(subscribed, named...)
 	}
 
 	for _, q := range subscribed {
@@ -53,7 +61,10 @@ func (r *reader) readListItem(item *tree.Value) error {
 		case "name", "deadLetters", "maxReceives":
 			err = v.Expect(tree.Scalar, key.Name)
 		case "attributes":
-			err = eachField(v, key.Name, q.setWithUnits)
+			err = eachField(v, key.Name, func(name string, v *tree.Value) error {
+				r.checkMembers(q.id(), name, v)
+				return q.setWithUnits(name, v)
+			})
 		case "tags":
 			err = eachField(v, key.Name, func(name string, v *tree.Value) error {
 				text, err := textOf(v, name)

@@ -21,13 +21,15 @@ type File struct {
 	// Grants lists, by queue name, the topics that the queue's policy must allow.
 	Grants   map[string][]string
 	Triggers []Trigger
-	// Warnings describe what was skipped or assumed, with file names and line numbers.
+	// Faults describe the declarations that are missing from the result, with file names and line numbers.
+	Faults []string
+	// Warnings likewise describe what was assumed, or has no equivalent in sqsd.
 	Warnings []string
 	// UsesAccount reports that the account ID affects more than the ARNs of dead-letter queues.
 	UsesAccount bool
 }
 
-// Options are the inputs that a deployment tool would supply to a template.
+// Options are the inputs that a deployment tool would supply to a template, and the treatment of faults.
 type Options struct {
 	Params    Params
 	Imports   Imports
@@ -35,6 +37,11 @@ type Options struct {
 	Stage     string
 	// FlagPrefix precedes the names of the flags that messages suggest.
 	FlagPrefix string
+	// SkipInvalid makes an invalid entry a fault, as one with an unresolved value is, instead of an error.
+	SkipInvalid bool
+	// OmitSettings keeps a queue or topic without the settings that cannot be read, with a warning. It suits a server that neither
+	// stores messages nor controls access.
+	OmitSettings bool
 }
 
 // Params holds template parameters by name. It is a repeatable flag.
@@ -96,7 +103,8 @@ type reader struct {
 	byName                map[string]*queue
 	topics, subscriptions []*Definition
 	defined               map[ID]*Definition // nil for a topic that is skipped
-	subscribers           map[string]int     // by topic name
+	skipped               map[ID]bool
+	subscribers           map[string]int // by topic name
 	grants                map[string][]string
 	triggers              []Trigger
 	usedImports           map[string]bool
@@ -114,6 +122,7 @@ func (r *reader) read(name, content string) (_ *File, err error) {
 
 	r.byName = map[string]*queue{}
 	r.defined = map[ID]*Definition{}
+	r.skipped = map[ID]bool{}
 	r.subscribers = map[string]int{}
 	r.grants = map[string][]string{}
 	r.usedImports = map[string]bool{}
@@ -126,7 +135,7 @@ func (r *reader) read(name, content string) (_ *File, err error) {
 		return nil, err
 	}
 
-	if len(ordered)+len(r.topics) == 0 {
+	if len(ordered)+len(r.topics)+len(loader.Faults) == 0 {
 		r.file.At(1).Warnf("found no queue to create")
 		for _, d := range r.disabled {
 			d.id.Warnf("%s is not created, because the condition %s is false: see --%sparam", d.id.Name, d.condition, r.FlagPrefix)
@@ -134,10 +143,14 @@ func (r *reader) read(name, content string) (_ *File, err error) {
 	}
 	r.warnAboutUnusedImports()
 
-	return &File{
+	f := &File{
 		Account: r.account, Queues: ordered, Topics: r.topics, Subscriptions: r.subscriptions, Grants: r.grants,
-		Triggers: r.triggers, Warnings: loader.Warnings, UsesAccount: r.usesAccount,
-	}, nil
+		Triggers: r.triggers, UsesAccount: r.usesAccount,
+	}
+	r.removeSkipped(f)
+	f.Faults = loader.Faults
+	f.Warnings = loader.Warnings
+	return f, nil
 }
 
 // hoconStart matches lines that only an ElasticMQ configuration has. A container or a chart may mount one under any name.

@@ -55,6 +55,9 @@ func describe(file *File, err error) string {
 	for _, t := range file.Triggers {
 		fmt.Fprintln(&out, t.Command("URL"))
 	}
+	for _, fault := range file.Faults {
+		fmt.Fprintln(&out, "fault:", fault)
+	}
 	for _, warning := range file.Warnings {
 		fmt.Fprintln(&out, "warning:", warning)
 	}
@@ -75,6 +78,8 @@ func writeFile(t *testing.T, name, content string) {
 //
 //	write NAME                                                        saves the input as a file
 //	read NAME [stage=S] [stack=S] [param|import|env=(N=V, …)]       reads the input as a queue file, or else the saved file
+//
+// The arguments skip-invalid and omit-settings of read set those options.
 func TestFormats(t *testing.T) {
 	datadriven.Walk(t, "testdata/formats", func(t *testing.T, path string) {
 		dir := t.TempDir()
@@ -88,6 +93,8 @@ func TestFormats(t *testing.T) {
 			}
 			var options Options
 			var env Params
+			options.SkipInvalid = d.HasArg("skip-invalid")
+			options.OmitSettings = d.HasArg("omit-settings")
 			d.MaybeScanArgs(t, "stage", &options.Stage)
 			d.MaybeScanArgs(t, "stack", &options.StackName)
 			for key, into := range map[string]interface{ Set(string) error }{"param": &options.Params, "import": &options.Imports, "env": &env} {
@@ -200,7 +207,7 @@ func FuzzRead(f *testing.F) {
 	dir := f.TempDir()
 	f.Fuzz(func(t *testing.T, isHOCON bool, content string) {
 		name := filepath.Join(dir, map[bool]string{true: "a.conf", false: "a.yaml"}[isHOCON])
-		file, err := parse(name, content, Options{}, nil)
+		file, err := parse(name, content, Options{SkipInvalid: true}, nil)
 		if err != nil {
 			if !strings.HasPrefix(err.Error(), name+": ") {
 				t.Errorf("the error does not name the file: %v", err)

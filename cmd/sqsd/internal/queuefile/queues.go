@@ -31,6 +31,8 @@ func newQueue(at tree.Pos, name string) *queue {
 	return &queue{Pos: at, name: name, attributes: map[string]string{}, tags: map[string]string{}}
 }
 
+func (q *queue) id() ID { return ID{Queue: q.name} }
+
 // parseBool reads the booleans of YAML 1.1 and HOCON, in any letter case.
 func parseBool(text string) (value, ok bool) {
 	switch strings.ToLower(text) {
@@ -68,13 +70,6 @@ func textOf(v *tree.Value, name string) (string, error) {
 
 // set sets an SQS attribute.
 func (q *queue) set(name string, v *tree.Value) error {
-	switch name {
-	case wire.AttrRedrivePolicy:
-		warnAboutMembers(v, name, "deadLetterTargetArn", "maxReceiveCount")
-	case wire.AttrRedriveAllowPolicy:
-		warnAboutMembers(v, name, "redrivePermission", "sourceQueueArns")
-	}
-
 	text, err := textOf(v, name)
 	if err == nil && (name == wire.AttrFIFOQueue || name == wire.AttrContentBasedDedup || name == wire.AttrManagedSSE) {
 		var b bool
@@ -149,6 +144,12 @@ func (r *reader) add(q *queue) error {
 		return at.Errorf("queue %q: %v", q.name, err.Text)
 	}
 
+	target := lastPart(wire.DeadLetterARN(request.Attributes))
+	if target != "" && wire.IsFIFO(target) != wire.IsFIFO(q.name) {
+		return q.Errorf("%s cannot use %s as its dead-letter queue: either both or neither must be FIFO queues, whose names end in .fifo",
+			q.name, target)
+	}
+
 	for _, tag := range request.Tags {
 		if _, err := wire.CanonicalSetting(tag.Name, tag.Value); err != nil && wire.IsSettingTag(tag.Name) { // the API accepts a lenient one
 			q.Warnf("queue %q: the tag %s has no effect: %q is invalid (%v)", q.name, tag.Name, tag.Value, err)
@@ -158,7 +159,7 @@ func (r *reader) add(q *queue) error {
 	q.attributes = nil
 	q.tags = nil
 	q.origins = nil
-	q.definition = &Definition{ID: ID{Queue: q.name}, Attributes: request.Attributes}
+	q.definition = &Definition{ID: q.id(), Attributes: request.Attributes, at: q.Pos}
 	q.definition.Tags, q.definition.Spelling = wire.PortableTags(request.Tags)
 	r.byName[q.name] = q
 	r.defined[q.definition.ID] = q.definition
@@ -195,10 +196,6 @@ func (r *reader) order() (ordered []*Definition, _ error) {
 
 		q.visiting = true
 		if target := r.localizeARNs(q.definition); target != "" {
-			if wire.IsFIFO(target) != wire.IsFIFO(q.name) {
-				return q.Errorf("%s cannot use %s as its dead-letter queue: either both or neither must be FIFO queues, whose names end "+
-					"in .fifo", q.name, target)
-			}
 			if err := r.imply(q.Pos, target); err != nil {
 				return err
 			}

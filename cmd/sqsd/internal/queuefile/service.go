@@ -37,7 +37,7 @@ func (r *reader) readService(root *tree.Value) error {
 		t.stackName = root.NewString(r.StackName)
 	}
 
-	merged, err := mergeResources(root)
+	merged, err := r.mergeResources(root)
 	if err != nil {
 		return cmp.Or(service.Err(), err)
 	}
@@ -51,12 +51,12 @@ func (r *reader) readService(root *tree.Value) error {
 
 	service.Leniently(func() {
 		for _, event := range queueEvents {
-			tree.Warn(t.readQueueEvent(event), "the queue of an sqs event")
+			t.skip(t.readQueueEvent(event), "the queue of an sqs event")
 		}
 		t.link()
 	})
 
-	t.warnAboutMisplaced(root, "resources", "custom")
+	t.skipMisplaced(root, "resources", "custom")
 	if tags := root.Get("provider").Peek("stackTags"); tags != nil {
 		tags.Warnf("ignoring stackTags: queues and topics get only their own Tags")
 	}
@@ -64,7 +64,7 @@ func (r *reader) readService(root *tree.Value) error {
 }
 
 // mergeResources returns the template in resources, which may be a list of templates to merge.
-func mergeResources(root *tree.Value) (*tree.Value, error) {
+func (r *reader) mergeResources(root *tree.Value) (*tree.Value, error) {
 	var templates, sections []*tree.Value
 	for _, fragment := range oneOrMore(root.Get("resources")) {
 		if !fragment.IsSet() {
@@ -79,7 +79,7 @@ func mergeResources(root *tree.Value) (*tree.Value, error) {
 		}
 		if err == nil {
 			templates = append(templates, fragment)
-		} else if err := tree.Skip(err, "these resources"); err != nil {
+		} else if err := r.skipUnresolved(err, "these resources"); err != nil {
 			return nil, err
 		}
 	}
@@ -100,9 +100,9 @@ func (t *template) readConstructs(root *tree.Value) error {
 		if construct.Get("type").Text() == "queue" {
 			err = t.readQueueConstruct(id, construct, root.Get("functions"))
 		}
-		return tree.Skip(err, "construct "+id)
+		return t.reject(err, "construct "+id)
 	})
-	return tree.Skip(err, "the constructs")
+	return t.skipUnresolved(err, "the constructs")
 }
 
 // readQueueConstruct adds a queue and its dead-letter queue, with the names and defaults of Lift's src/constructs/aws/Queue.ts.
@@ -123,7 +123,6 @@ func (t *template) readQueueConstruct(id string, construct, functions *tree.Valu
 		q.attributes[wire.AttrContentBasedDedup] = "true"
 	}
 
-	// An unknown number skips its attribute: a default in its place would overwrite the value of an existing queue.
 	number := func(v *tree.Value, name string, byDefault int) (_ int, isKnown bool) {
 		if !v.IsSet() {
 			return byDefault, true
@@ -132,7 +131,7 @@ func (t *template) readQueueConstruct(id string, construct, functions *tree.Valu
 		n, invalid := strconv.Atoi(v.Text())
 		if invalid != nil {
 			reason := cmp.Or(v.Err(), v.Errorf("%s must be a whole number", name))
-			err = cmp.Or(err, tree.Skip(reason, name+" of queue "+q.name))
+			err = cmp.Or(err, t.omitUnresolved(reason, name, q.id()))
 		}
 		return n, invalid == nil
 	}
@@ -165,5 +164,8 @@ func (t *template) readQueueConstruct(id string, construct, functions *tree.Valu
 		}
 	}
 	warnAboutUnread(construct, "construct "+id, "worker", "batchSize", "maxConcurrency", "encryptionKey")
-	return cmp.Or(err, t.add(dlq), t.add(q))
+	if err == nil {
+		err = cmp.Or(t.add(dlq), t.add(q))
+	}
+	return t.reject(err, "construct "+id, q.id(), dlq.id())
 }

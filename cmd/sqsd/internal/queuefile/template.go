@@ -113,47 +113,37 @@ func (t *template) readResources(root *tree.Value) error {
 	}
 
 	if t.resources.IsSet() && t.resources.Kind() != tree.Map {
-		return tree.Skip(t.resources.Expect(tree.Map, "Resources"), "all resources")
+		return t.skipUnresolved(t.resources.Expect(tree.Map, "Resources"), "all resources")
 	}
 
 	for id, resource := range t.resources.Fields() {
 		t.expandSAM(id, resource)
 	}
 	for id, resource := range t.resources.Fields() {
-		if err := tree.Skip(t.readResource(id, resource), "resource "+id.Name); err != nil {
+		if err := t.readResource(id, resource); err != nil {
 			return err
 		}
 	}
 
-	t.warnAboutMisplaced(root, "Metadata", "extensions")
+	t.skipMisplaced(root, "Metadata", "extensions")
 	return nil
 }
 
-// readResource passes a resource to the interpreter for its type. Only an invalid queue rejects the file: the other resources often use
+// readResource passes a resource to the interpreter for its type. Only an invalid queue can reject the file: the other resources often use
 // features that sqsd lacks, or have placeholders for resources that do not exist here.
 func (t *template) readResource(id tree.Key, resource *tree.Value) error {
-	run := func(read func(tree.Key, *tree.Value) error) error {
-		created, err := t.isCreated(resource)
-		if created {
-			if err = read(id, resource); err == nil {
-				warnAboutUnread(resource, id.Name, resourceAttributes...)
-			}
-		} else if err == nil {
-			t.disabled = append(t.disabled, disabledResource{id, resource.Get("Condition").Text()})
-		}
-		return err
-	}
-
 	kind := resource.Get("Type")
 	switch kind.Text() {
 	case queueType:
-		return tree.Skip(run(t.readQueue), "queue "+id.Name)
+		queue := ID{Queue: t.queueName(id.Pos, id.Name, resource).Text()}
+		return t.reject(t.readIfCreated(id, resource, t.readQueue, queue), "queue "+cmp.Or(queue.Queue, id.Name), queue)
 	case topicType:
-		tree.Warn(run(t.readTopic), "topic "+id.Name)
+		topic := ID{Topic: t.topicName(id.Pos, id.Name, resource).Text()}
+		t.skip(t.readIfCreated(id, resource, t.readTopic, topic), "topic "+cmp.Or(topic.Topic, id.Name), topic)
 	case subscriptionType:
-		t.links = append(t.links, func() { tree.Warn(run(t.readSubscriptionResource), "subscription "+id.Name) })
+		t.links = append(t.links, func() { t.linkSubscription(id, resource) })
 	case queueType + "Policy", queueType + "InlinePolicy", topicType + "Policy", topicType + "InlinePolicy":
-		t.links = append(t.links, func() { tree.Warn(run(t.readPolicy), "policy "+id.Name) })
+		t.links = append(t.links, func() { t.linkPolicy(id, resource) })
 	case "AWS::Lambda::EventSourceMapping":
 		t.deferTrigger(func() { t.readMapping(id, resource) })
 	default:
@@ -161,7 +151,27 @@ func (t *template) readResource(id tree.Key, resource *tree.Value) error {
 			t.warnAboutResource(id, resource)
 		}
 	}
-	return kind.Err()
+	return t.reject(kind.Err(), "resource "+id.Name)
+}
+
+// readIfCreated calls an interpreter, unless the resource's condition is false. A key that it does not read is a fault of the subjects.
+func (t *template) readIfCreated(id tree.Key, resource *tree.Value, read func(tree.Key, *tree.Value) error, subjects ...ID) error {
+	created, err := t.isCreated(resource)
+	if err != nil {
+		return err
+	}
+	if !created {
+		t.disabled = append(t.disabled, disabledResource{id, resource.Get("Condition").Text()})
+		return nil
+	}
+
+	if err := read(id, resource); err != nil {
+		return err
+	}
+	for _, key := range unreadKeys(resource, resourceAttributes...) {
+		t.omitKey(key, "resource "+id.Name, subjects...)
+	}
+	return nil
 }
 
 func (t *template) link() {
@@ -235,29 +245,37 @@ func (t *template) readQueue(id tree.Key, resource *tree.Value) error {
 	}
 
 	q := newQueue(id.Pos, name.Text())
-	what := "queue " + name.Text()
-	err := t.eachProperty(resource.Get("Properties"), what, func(property string, v *tree.Value) error {
-		switch property {
-		case "QueueName":
-			return nil
-		case "Tags":
-			return tree.Skip(readTags(v, what, q.tag), "the tags of "+what)
-		}
-		return tree.Skip(q.set(property, t.integer(v)), property+" of "+what)
-	})
-	if err != nil {
+	if err := t.setProperties(q, resource.Get("Properties")); err != nil {
 		return err
 	}
 	return t.add(q)
 }
 
-// readTags reads a list of {Key: …, Value: …}, or the mapping that SAM's resources use. It continues after an invalid item.
-func readTags(tags *tree.Value, what string, add func(key, value string) error) (invalid error) {
-	set := func(key string, v *tree.Value) error {
-		if v.IsSet() && v.Kind() != tree.Scalar {
-			return tree.Skip(v.Expect(tree.Scalar, "tag "+key), "tag "+key+" of "+what)
+func (t *template) setProperties(q *queue, properties *tree.Value) error {
+	what := q.id().String()
+	return t.eachProperty(properties, what, func(property string, v *tree.Value) error {
+		switch property {
+		case "QueueName":
+			return nil
+		case "Tags":
+			return tree.Skip(t.readTags(v, q.id(), q.tag), "the tags of "+what)
 		}
-		return add(key, v.Text())
+		t.checkMembers(q.id(), property, v)
+		return t.omitUnresolved(q.set(property, t.integer(v)), property, q.id())
+	})
+}
+
+// readTags reads a list of {Key: …, Value: …}, or the mapping that SAM's resources use. It continues after an invalid item.
+func (r *reader) readTags(tags *tree.Value, id ID, add func(key, value string) error) (invalid error) {
+	what := id.String()
+	set := func(key string, v *tree.Value) error {
+		switch {
+		case !v.IsSet() || v.Kind() == tree.Scalar:
+			return add(key, v.Text())
+		case wire.IsSettingTag(key):
+			return r.omitUnresolved(v.Expect(tree.Scalar, "tag "+key), "tag "+key, id)
+		}
+		return tree.Skip(v.Expect(tree.Scalar, "tag "+key), "tag "+key+" of "+what)
 	}
 
 	if tags.Kind() == tree.Map {

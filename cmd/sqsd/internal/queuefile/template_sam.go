@@ -43,7 +43,7 @@ func (t *template) expandSAM(id tree.Key, resource *tree.Value) {
 	switch resource.Get("Type").Text() {
 	case "AWS::Serverless::Function":
 		events := resource.Get("Properties", "Events")
-		tree.Warn(events.Err(), "the events of "+id.Name)
+		t.skip(events.Err(), "the events of "+id.Name)
 		for name, event := range events.Fields() {
 			t.events[name] = true
 			err := event.Get("Type").Err()
@@ -52,10 +52,10 @@ func (t *template) expandSAM(id tree.Key, resource *tree.Value) {
 			} else if strings.EqualFold(event.Get("Type").Text(), "SQS") {
 				t.deferTrigger(func() {
 					t.addMapping(name.Pos, resource, id.NewString(id.Name), event.Get("Properties", "Queue"), event.Get("Properties"), mappingKeys)
-					warnAboutMembers(event, "event "+name.Name, "Type", "Properties")
+					warnAboutUnread(event, "event "+name.Name, "Properties")
 				})
 			}
-			tree.Warn(err, "event "+name.Name+" of "+id.Name)
+			t.skip(err, "event "+name.Name+" of "+id.Name)
 		}
 	case "AWS::Serverless::Connector":
 		t.links = append(t.links, func() { t.readConnector(id, resource, resource, t.connected(resource.Get("Properties", "Source"))) })
@@ -68,31 +68,40 @@ func (t *template) expandSAM(id tree.Key, resource *tree.Value) {
 
 // expandSNSEvent subscribes the queue through which a function consumes a topic.
 func (t *template) expandSNSEvent(function, name tree.Key, resource, event *tree.Value) error {
-	if created, err := t.isCreated(resource); !created {
-		return err
-	}
-
 	properties := event.Get("Properties")
 	what := "event " + name.Name + " of " + function.Name
 	via := properties.Get("SqsSubscription")
+	generated, _ := parseBool(via.Text())
+	switch created, err := t.isCreated(resource); {
+	case !created && err == nil:
+		return nil
+	case !generated && via.Kind() != tree.Map && via.Err() == nil:
+		name.Warnf("skipping %s: its Properties have no SqsSubscription, and %s", what, onlyQueues)
+		return nil
+	case err != nil, via.Err() != nil:
+		return cmp.Or(err, via.Err())
+	}
+
 	endpoint := via.Get("QueueArn")
-	if generated, _ := parseBool(via.Text()); generated {
+	if generated {
 		queue := tree.Key{Pos: name.Pos, Name: function.Name + name.Name + "Queue"}
 		t.generate(queue, queueType, property{wire.AttrFIFOQueue, boolean(name.Pos, wire.IsFIFO(properties.Get("Topic").Text()))})
 		endpoint = t.attributeOf(name.Pos, queue.Name, "Arn")
-	} else if via.Kind() != tree.Map {
-		return cmp.Or(via.Err(), name.Errorf("its Properties have no SqsSubscription, and "+onlyQueues))
 	}
 
 	t.links = append(t.links, func() {
 		s, err := t.readSubscription(name.Pos, properties.Get("Topic"), endpoint, properties, "Topic", "SqsSubscription")
-		tree.Warn(err, what)
-		if err == nil {
-			t.grant(s.Topic, s.Queue)
-			warnAboutUnread(event, what, "Properties")
-			warnAboutUnread(via, what, "QueueUrl", "QueuePolicyLogicalId", "BatchSize", "Enabled")
-			t.deferTrigger(func() { t.addMapping(name.Pos, resource, function.NewString(function.Name), endpoint, via, nil) })
+		if err != nil {
+			t.skip(err, what)
+			return
 		}
+
+		t.grant(s.Topic, s.Queue)
+		unread := unreadKeys(via, "QueueUrl", "QueuePolicyLogicalId", "BatchSize", "Enabled")
+		for _, key := range append(unreadKeys(event, "Properties"), unread...) {
+			t.omitKey(key, what, s.ID)
+		}
+		t.deferTrigger(func() { t.addMapping(name.Pos, resource, function.NewString(function.Name), endpoint, via, nil) })
 	})
 	return nil
 }
@@ -136,7 +145,7 @@ func (t *template) readConnector(id tree.Key, owner, connector, source *tree.Val
 				err = t.refer(id.Pos, wire.Queue(queue))
 			}
 		}
-		tree.Warn(err, "connector "+id.Name)
+		t.skip(err, "connector "+id.Name)
 	}
 }
 

@@ -29,7 +29,6 @@ func (t *template) topicAttribute(at tree.Pos, id, attribute string, resource *t
 	return at.Join([]*tree.Value{at.NewString(prefix), t.topicName(at, id, resource)}, "")
 }
 
-// readTopic reads a topic. A property or tag that sqsd would reject skips only itself.
 func (t *template) readTopic(id tree.Key, resource *tree.Value) error {
 	name := t.topicName(id.Pos, id.Name, resource)
 	attributes := settings{}
@@ -46,7 +45,7 @@ func (t *template) readTopic(id tree.Key, resource *tree.Value) error {
 		case "DeliveryStatusLogging":
 			v.Warnf("skipping %s of %s: sqsd does not log to CloudWatch", property, what)
 		case "Tags":
-			tree.Warn(readTags(v, what, func(key, value string) error {
+			tree.Warn(t.readTags(v, topic, func(key, value string) error {
 				if err := checkTag(wire.Pair{Name: composed(key), Value: composed(value)}); err != nil {
 					v.Warnf("skipping tag %s of %s: %s", key, what, err.Text)
 					return nil
@@ -58,7 +57,7 @@ func (t *template) readTopic(id tree.Key, resource *tree.Value) error {
 			if _, invalid := topic.Canonical(property, attributes[property]); invalid != nil && property != wire.AttrFIFOTopic {
 				err = cmp.Or(err, v.Errorf("%s", invalid.Text))
 			}
-			tree.Warn(err, property+" of "+what)
+			t.omit(err, property, topic)
 			if err != nil {
 				delete(attributes, property)
 			}
@@ -74,22 +73,43 @@ func (t *template) readTopic(id tree.Key, resource *tree.Value) error {
 	}
 
 	for _, s := range oneOrMore(resource.Get("Properties", "Subscription")) {
-		t.links = append(t.links, func() { tree.Warn(t.readProtocol(s.Pos, name, s), "a subscription of "+what) })
+		t.links = append(t.links, func() {
+			if what := "a subscription of " + what; !skipsProtocol(s, what) {
+				t.skip(t.readProtocol(s.Pos, name, s), what)
+			}
+		})
 	}
 	return nil
 }
 
-func (t *template) readSubscriptionResource(id tree.Key, resource *tree.Value) error {
-	return t.readProtocol(id.Pos, resource.Get("Properties", "TopicArn"), resource.Get("Properties"))
+// linkSubscription reads a subscription resource.
+func (t *template) linkSubscription(id tree.Key, resource *tree.Value) {
+	what := "subscription " + id.Name
+	properties := resource.Get("Properties")
+	if created, err := t.isCreated(resource); (created || err != nil) && skipsProtocol(properties, what) {
+		return
+	}
+
+	topic := properties.Get("TopicArn")
+	subscription := ID{Topic: lastPart(topic.Text()), Queue: lastPart(properties.Get("Endpoint").Text())}
+	read := func(tree.Key, *tree.Value) error { return t.readProtocol(id.Pos, topic, properties) }
+	t.skip(t.readIfCreated(id, resource, read, subscription), what)
 }
 
-// readProtocol reads a subscription if its protocol is sqs.
+// skipsProtocol warns about a subscription whose protocol is not sqs.
+func skipsProtocol(properties *tree.Value, what string) bool {
+	protocol := properties.Get("Protocol")
+	if protocol.Text() == "" || strings.EqualFold(protocol.Text(), "sqs") {
+		return false
+	}
+	protocol.Warnf("skipping %s: its protocol is %q, and %s", what, protocol.Text(), onlyQueues)
+	return true
+}
+
+// readProtocol reads a subscription that has no other protocol than sqs.
 func (t *template) readProtocol(at tree.Pos, topic, properties *tree.Value) error {
-	switch protocol := properties.Get("Protocol"); {
-	case !protocol.IsSet():
-		return at.Errorf("it has no Protocol; check its indentation")
-	case !strings.EqualFold(protocol.Text(), "sqs"):
-		return cmp.Or(protocol.Err(), at.Errorf("its protocol is %q, and %s", protocol.Text(), onlyQueues))
+	if protocol := properties.Get("Protocol"); protocol.Text() == "" {
+		return cmp.Or(protocol.Err(), at.Errorf("it has no Protocol; check its indentation"))
 	}
 
 	_, err := t.readSubscription(at, topic, properties.Get("Endpoint"), properties, "TopicArn", "Protocol", "Endpoint")
@@ -117,6 +137,7 @@ func (t *template) readSubscription(at tree.Pos, topicARN, queueARN, properties 
 		case name == "ReplayPolicy", name == "SubscriptionRoleArn":
 			v.Warnf("skipping %s of the %s: sqsd does not support this feature", name, id)
 		default:
+			t.checkMembers(id, name, v)
 			return attributes.set(name, v)
 		}
 		return nil
@@ -131,7 +152,7 @@ func (t *template) readSubscription(at tree.Pos, topicARN, queueARN, properties 
 	}
 
 	for _, name := range s.Targets() {
-		tree.Warn(t.refer(at, wire.Queue(name)), "queue "+name)
+		t.skip(t.refer(at, wire.Queue(name)), "queue "+name, id)
 	}
 	return s, t.refer(at, wire.Topic(topic))
 }

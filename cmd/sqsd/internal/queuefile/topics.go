@@ -18,9 +18,6 @@ func (s settings) set(name string, v *tree.Value) (err error) {
 		s[name] = strconv.FormatBool(b)
 		return err
 	}
-	if name == wire.AttrRedrivePolicy {
-		warnAboutMembers(v, name, "deadLetterTargetArn")
-	}
 	return s.setText(name, v)
 }
 
@@ -69,7 +66,7 @@ func (r *reader) addTopic(at tree.Pos, name string, attributes, tags settings) e
 		return at.Errorf("the file declares more than %d topics", maxQueues)
 	}
 
-	r.defined[id] = &Definition{ID: id, Attributes: request.Attributes, Tags: request.Tags}
+	r.defined[id] = &Definition{ID: id, Attributes: request.Attributes, Tags: request.Tags, at: at}
 	r.topics = append(r.topics, r.defined[id])
 	return nil
 }
@@ -80,7 +77,7 @@ func (r *reader) subscribe(at tree.Pos, id ID, attributes settings) (*Definition
 		attributes[wire.AttrRedrivePolicy] = arnPrefix.ReplaceAllLiteralString(policy, r.arn(""))
 	}
 
-	s := &Definition{ID: id, Attributes: pairsOf(attributes)}
+	s := &Definition{ID: id, Attributes: pairsOf(attributes), at: at}
 	request, err := s.SubscribeRequest(r.account)
 	switch {
 	case err != nil:
@@ -137,8 +134,12 @@ func (r *reader) readListTopic(item *tree.Value) (named []tree.Key, err error) {
 	for _, entry := range item.Get("subscriptions").Items() {
 		s, granted, err := r.readListSubscription(topic, entry)
 		if err != nil {
-			return nil, err
+			if err := r.reject(err, "a subscription of topic "+topic); err != nil {
+				return nil, err
+			}
+			continue
 		}
+
 		for _, name := range s.Targets() {
 			named = append(named, tree.Key{Pos: entry.Pos, Name: name})
 			if granted {
@@ -151,6 +152,7 @@ func (r *reader) readListTopic(item *tree.Value) (named []tree.Key, err error) {
 
 func (r *reader) readListSubscription(topic string, item *tree.Value) (s *Definition, granted bool, err error) {
 	queueName := cmp.Or(item.Text(), item.Get("queue").Text())
+	id := ID{Topic: topic, Queue: queueName}
 	deadLetters := item.Get("deadLetters").Text()
 	attributes := settings{}
 	granted = true
@@ -159,7 +161,10 @@ func (r *reader) readListSubscription(topic string, item *tree.Value) (s *Defini
 		case "queue", "deadLetters":
 			err = v.Expect(tree.Scalar, key.Name)
 		case "attributes":
-			err = eachField(v, key.Name, attributes.set)
+			err = eachField(v, key.Name, func(name string, v *tree.Value) error {
+				r.checkMembers(id, name, v)
+				return attributes.set(name, v)
+			})
 		case "grant":
 			granted, err = boolOf(v, key.Name)
 			err = cmp.Or(err, v.Expect(tree.Scalar, key.Name))
@@ -180,6 +185,6 @@ func (r *reader) readListSubscription(topic string, item *tree.Value) (s *Defini
 		attributes[wire.AttrRedrivePolicy] = wire.DeadLetterPolicy(r.arn(deadLetters))
 	}
 
-	s, err = r.subscribe(item.Pos, ID{Topic: topic, Queue: queueName}, attributes)
+	s, err = r.subscribe(item.Pos, id, attributes)
 	return s, granted, err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -28,6 +29,10 @@ type queueFileLoader struct {
 	// lacksMajority is set if the file may be stale or foreign, and hasWithheld once a part of it was skipped for that reason.
 	lacksMajority, hasWithheld bool
 
+	// rejected describes the entries that the latest pass could not apply.
+	rejected []string
+	mu       sync.Mutex // guards rejected
+
 	// waiting is set once the wait has been logged.
 	waiting         bool
 	newQueues       map[string]bool
@@ -42,19 +47,26 @@ const (
 	againAfter  = 200 * time.Millisecond
 )
 
-// readQueues reads the file of --queues, if there is one.
+// readQueues reads the file of --queues, if there is one. An invalid entry does not stop a node, whose other queues have clients, and which
+// an earlier release may have started with the same file. It does stop a test server, so that the tests fail with the cause.
 func readQueues(cfg *Config, logger *slog.Logger) (*queuefile.File, error) {
 	if cfg.Queues == "" {
 		return &queuefile.File{}, nil
 	}
 	account := iam.Account{ID: cfg.SQS.Account, Region: cfg.SQS.Region}
-	file, err := queuefile.Read(cfg.Queues, account, cfg.QueuesOptions)
+	options := cfg.QueuesOptions
+	options.SkipInvalid = !cfg.Test
+	options.OmitSettings = cfg.Test
+	file, err := queuefile.Read(cfg.Queues, account, options)
 	if err != nil {
 		return nil, fmt.Errorf("--queues: %w", err)
 	}
 
 	for _, note := range file.Warnings {
 		logger.Warn("queue file warning", "reason", note)
+	}
+	for _, fault := range file.Faults {
+		logger.Error("cannot apply an entry of the queue file", "error", fault)
 	}
 
 	if cfg.Access != auth.Off {
@@ -120,6 +132,10 @@ func (v *Server) makeQueues(ctx context.Context) {
 func (f *queueFileLoader) makeAll(ctx context.Context) {
 	f.subscriptionIDs = map[string]map[string]string{}
 	f.newQueues = map[string]bool{}
+	f.mu.Lock()
+	f.rejected = nil
+	f.mu.Unlock()
+
 	options := provision.Options{KeepExisting: true, Exclusive: !f.isShared, Rules: f.rules}
 	if f.lacksMajority {
 		options.Withhold = f.withhold
@@ -173,10 +189,25 @@ func (f *queueFileLoader) Granted(queue string, topics []string) {
 func (f *queueFileLoader) Warn(text string) { f.logger.Warn("queue file warning", "reason", text) }
 
 func (f *queueFileLoader) Failed(d *queuefile.Definition, err error) error {
-	level := slog.LevelWarn // a cluster has no topics until its format is upgraded
-	if d.IsQueue() {
-		level = slog.LevelError
-	}
-	f.about(d.ID).Log(context.Background(), level, "cannot apply an entry of the queue file", "error", err)
+	f.about(d.ID).Error("cannot apply an entry of the queue file", "error", err)
+
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.rejected = append(f.rejected, fmt.Sprintf("skipping %s: %v", d.ID, err))
 	return nil
+}
+
+// maxFaults limits the faults in a node's report. The log has all of them.
+const maxFaults = 10
+
+// faults describes the entries of the queue file that the node has skipped.
+func (f *queueFileLoader) faults() []string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	all := slices.Concat(f.file.Faults, f.rejected)
+	if len(all) > maxFaults {
+		all = append(all[:maxFaults], fmt.Sprintf("and %d more", len(all)-maxFaults))
+	}
+	return all
 }

@@ -9,6 +9,7 @@ import (
 	"net"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -51,6 +52,9 @@ Requests must be signed, but no access key exists yet. Create the first one as t
   sqsd user policy root admin --data-dir %[1]s
   sqsd key create root --data-dir %[1]s
 `, text.ShellQuote(dir))
+	}
+	if faults := v.queues.faults(); len(faults) > 0 {
+		operators += "\nThe queue file is applied only in part:\n\n  " + strings.Join(faults, "\n  ") + "\n"
 	}
 
 	fmt.Fprintf(w, `sqsd serves the SQS API at %s

@@ -267,8 +267,9 @@ func (v *Server) openReplicas(ctx context.Context) error {
 		Users: v.users, Transport: v.peers, Dir: v.dir, Space: v.space, DataSize: v.disk.Size,
 		Audit: v.audit, Logs: v.logs, EncryptionKeys: v.keys, Watched: v.watched, Flow: v.flow,
 		Certificates: []*certs.Pair{v.tls, v.peerTLS}, Machine: v.cfg.Machine, Clients: v.lister, Proxies: v.proxies,
-		API:      v.endpoint.ForOperators(auth.Operator{Authorizer: v.authorizer}, v.publicURL()),
-		Endpoint: admin.Endpoint{URL: v.publicURL(), Address: localAddress(v.listener)},
+		QueueFileFaults: v.queues.faults,
+		API:             v.endpoint.ForOperators(auth.Operator{Authorizer: v.authorizer}, v.publicURL()),
+		Endpoint:        admin.Endpoint{URL: v.publicURL(), Address: localAddress(v.listener)},
 	}
 
 	v.admin.Open(n)

@@ -233,6 +233,8 @@ var checks = slices.Concat([]check{
 	{"a node cannot reload a changed file, so its next start may fail",
 		"correct it, or the key, CA or policy file that is loaded with it: search the node's log for \"reload failed\"", false,
 		nodes(func(r *admin.Report) string { return strings.Join(r.FailedReloads, ", ") })},
+	{"a node has skipped entries of its queue file", "correct the file of --queues or supply its values, and restart the node", false,
+		queueFileFaults},
 	{"a node has recently dropped log lines", "check what reads its standard error, such as journald or the container's log driver", false,
 		nodes(droppedLogs)},
 	{"a certificate expires within 30 days", certs.RenewalAdvice, false,
@@ -362,6 +364,15 @@ func undecryptable(f *Facts) []string {
 			return ""
 		}
 		return fmt.Sprintf("%v ago", seconds(d.Age).Round(time.Second)) + when(!f.HideNames, " in queue %s (%s)", d.Queue, d.Reason)
+	})(f)
+}
+
+func queueFileFaults(f *Facts) []string {
+	return nodes(func(r *admin.Report) string {
+		if f.HideNames {
+			return when(len(r.QueueFileFaults) > 0, "its log names them")
+		}
+		return strings.Join(r.QueueFileFaults, "; ")
 	})(f)
 }
 

@@ -198,6 +198,9 @@ func TestEachCheckDetectsOnlyItsOwnProblem(t *testing.T) {
 		"a node cannot reload a changed file, so its next start may fail": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
 			r.FailedReloads = []string{"tls.crt"}
 		},
+		"a node has skipped entries of its queue file": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
+			r.QueueFileFaults = []string{"skipping queue jobs"}
+		},
 		"a node has recently dropped log lines": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
 			r.DroppedLogs = &admin.DroppedLogs{Lines: 1}
 		},

@@ -3,6 +3,7 @@ package queuecmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -57,12 +58,12 @@ file, or an ElasticMQ configuration.`,
 			if known == "" && file.UsesAccount {
 				return fmt.Errorf("%s uses the account ID, which this server does not reveal while it has no queues: pass --account", args[0])
 			}
-			for _, warning := range file.Warnings {
+			for _, warning := range slices.Concat(file.Warnings, file.Faults) {
 				fmt.Fprintln(cmd.ErrOrStderr(), text.Escape(warning))
 			}
 
 			server := s.apiServer(account, !fromQueue)
-			report := &applyReport{session: s, cmd: cmd, warned: map[string]bool{}}
+			report := &applyReport{session: s, cmd: cmd, warned: map[string]bool{}, skipped: len(file.Faults)}
 			err = provision.Apply(cmd.Context(), file, server, report, provision.Options{
 				DryRun: dryRun, AllSubscriptions: server.allSubscriptions,
 				Rules: delivery.Rules{Policies: iam.NewCache(account), Enforcement: delivery.Possible},
@@ -81,6 +82,9 @@ file, or an ElasticMQ configuration.`,
 
 			for _, t := range file.Triggers { // not on standard output, which is empty if nothing has changed
 				fmt.Fprintf(cmd.ErrOrStderr(), "To trigger function %s, run:\n  %s\n", text.Escape(t.Function), t.Command(s.Endpoint))
+			}
+			if report.skipped > 0 {
+				return errors.New(report.summary(dryRun))
 			}
 			fmt.Fprintln(cmd.ErrOrStderr(), report.summary(dryRun))
 			return nil
@@ -239,7 +243,9 @@ func (r *applyReport) Granted(queue string, topics []string) {
 // Failed skips topics if the server has none or the caller no permission, so that a template with topics still serves for its queues.
 func (r *applyReport) Failed(d *queuefile.Definition, err error) error {
 	if d.External || (!d.IsQueue() && hasCode(err, "InvalidAction", "AuthorizationError", "SignatureDoesNotMatch", "NotFound")) {
-		r.skipped++
+		if !d.External { // the file only refers to it
+			r.skipped++
+		}
 		fmt.Fprintf(r.cmd.ErrOrStderr(), "skipping %s: %v\n", d.ID, r.explain(err))
 		return nil
 	}

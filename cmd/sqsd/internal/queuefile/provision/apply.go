@@ -3,6 +3,7 @@ package provision
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -76,7 +77,11 @@ func Apply(ctx context.Context, file *queuefile.File, server Server, report Repo
 			if failed != nil || a.skipped[queuefile.ID{Topic: d.Topic}] {
 				continue
 			}
-			if err := step(ctx, d); ctx.Err() != nil {
+			err := a.checkNeeds(d)
+			if err == nil {
+				err = step(ctx, d)
+			}
+			if ctx.Err() != nil {
 				failed = ctx.Err()
 			} else if err != nil {
 				a.skipped[d.ID] = !d.External // a caller may subscribe to a topic that it cannot read
@@ -98,11 +103,27 @@ func Apply(ctx context.Context, file *queuefile.File, server Server, report Repo
 	return failed
 }
 
+// checkNeeds fails if something that a definition needs has been skipped.
+func (a *applier) checkNeeds(d *queuefile.Definition) error {
+	for _, id := range d.Needs() {
+		if a.skipped[id] {
+			return fmt.Errorf("%s is skipped", id)
+		}
+	}
+	return nil
+}
+
 // ensure creates or updates a queue, topic or subscription.
 func (a *applier) ensure(ctx context.Context, declared *queuefile.Definition) error {
 	current, err := a.server.Get(ctx, declared.ID, declared.IsQueue() || len(declared.Tags) > 0)
 	if err != nil {
 		return err
+	}
+
+	if declared.HasPartialPolicy && current != nil {
+		if declared, err = withoutPartialPolicy(declared, current); err != nil {
+			return err
+		}
 	}
 
 	wanted := a.withGrants(declared, current)
@@ -145,6 +166,19 @@ func (a *applier) ensure(ctx context.Context, declared *queuefile.Definition) er
 		return err
 	}
 	return a.update(ctx, change)
+}
+
+// withoutPartialPolicy leaves the policy of an existing queue or topic alone, which may have the statements that the file could not
+// resolve. It fails if that policy lacks one of the others.
+func withoutPartialPolicy(declared, current *queuefile.Definition) (*queuefile.Definition, error) {
+	if lostStatements(declared.Get(wire.AttrPolicy), current.Get(wire.AttrPolicy)) != "" {
+		return nil, errors.New("its Policy lacks statements of the file, and cannot be replaced while others are unresolved: " +
+			"supply the values that the warnings name")
+	}
+
+	rest := *declared
+	rest.Attributes = rest.Attributes.Without(wire.AttrPolicy)
+	return &rest, nil
 }
 
 // isProtected reports whether Withhold applies to a queue or topic.

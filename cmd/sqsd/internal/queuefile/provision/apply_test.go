@@ -94,3 +94,76 @@ func TestApplyWarnsIfListingSubscriptionsIsDenied(t *testing.T) {
 		}
 	}
 }
+
+// fakeServer stores definitions, and rejects the creation of the queue "refused". As a reporter, it skips what fails.
+type fakeServer struct {
+	Reporter
+	stored map[queuefile.ID]*queuefile.Definition
+	failed []string
+}
+
+func (s *fakeServer) Get(_ context.Context, id queuefile.ID, _ bool) (*queuefile.Definition, error) {
+	return s.stored[id], nil
+}
+
+func (s *fakeServer) Create(_ context.Context, d *queuefile.Definition) error {
+	if d.Queue == "refused" {
+		return fs.ErrPermission
+	}
+	s.stored[d.ID] = d
+	return nil
+}
+
+func (s *fakeServer) Update(_ context.Context, change *queuefile.Definition) error {
+	s.stored[change.ID].Attributes = wire.SetAttributes(s.stored[change.ID].Attributes, change.Attributes...)
+	return nil
+}
+
+func (s *fakeServer) Failed(d *queuefile.Definition, _ error) error {
+	s.failed = append(s.failed, d.ID.String())
+	return nil
+}
+
+func (*fakeServer) Created(queuefile.ID) {}
+func (*fakeServer) Differs(Difference)   {}
+
+func applyToFakeServer(t *testing.T, content string, existing ...*queuefile.Definition) *fakeServer {
+	t.Helper()
+	s := &fakeServer{stored: map[queuefile.ID]*queuefile.Definition{}}
+	for _, d := range existing {
+		s.stored[d.ID] = d
+	}
+
+	file, err := queuefile.Parse("queues.yaml", content, testAccount, queuefile.Options{})
+	if err == nil {
+		err = Apply(t.Context(), file, s, s, Options{})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func TestRejectedQueueSkipsWhatNeedsIt(t *testing.T) {
+	s := applyToFakeServer(t, "[{name: jobs, deadLetters: refused}, {name: mail}, {topic: news, subscriptions: [jobs]}]")
+	if got := strings.Join(s.failed, ", "); got != "queue refused, queue jobs, subscription of jobs to news" || len(s.stored) != 2 {
+		t.Errorf("skipped %s, and created %v", got, s.stored)
+	}
+}
+
+func TestPartialPolicyNeverReplacesAnExistingOne(t *testing.T) {
+	const (
+		deny     = `{"Effect":"Deny","Principal":"*","Action":"sqs:PurgeQueue"}`
+		allow    = `{"Effect":"Allow","Principal":"*","Action":"sqs:SendMessage"}`
+		template = `Resources: {Q: {Type: AWS::SQS::Queue}, P: {Type: AWS::SQS::QueuePolicy, Properties: {Queues: [!Ref Q], ` +
+			`PolicyDocument: {Statement: [` + deny + `, {Effect: Allow, Principal: !ImportValue Role}]}}}}`
+	)
+	id := queuefile.ID{Queue: "Q"}
+	for statements, wantFailure := range map[string]bool{deny + "," + allow: false, allow: true} {
+		policy := `{"Statement":[` + statements + `]}`
+		s := applyToFakeServer(t, template, setting(id, wire.AttrPolicy, policy))
+		if got := s.stored[id].Get(wire.AttrPolicy); got != policy || (len(s.failed) > 0) != wantFailure {
+			t.Errorf("%s became %s, and %v failed", policy, got, s.failed)
+		}
+	}
+}

@@ -13,13 +13,13 @@ import (
 	"sqsd/cmd/internal/text"
 )
 
-// Loader holds what a queue file and its includes share: the budget and the warnings.
+// Loader holds what a queue file and its includes share: the budget, the warnings and the faults.
 type Loader struct {
-	// Warnings start with a file name and a line.
-	Warnings []string
-	warned   map[string]bool
-	used     budget
-	main     *File
+	// Warnings and Faults start with a file name and a line.
+	Warnings, Faults []string
+	recorded         map[string]bool
+	used             budget
+	main             *File
 }
 
 // File is the text of a queue file or of an include, with LF line endings.
@@ -40,7 +40,7 @@ func (f *File) lineOf(offset int) Pos {
 
 // Main returns the queue file itself, given its content.
 func (l *Loader) Main(name, content string) (_ *File, err error) {
-	l.warned = map[string]bool{}
+	l.recorded = map[string]bool{}
 	l.main, err = l.newFile(name, content)
 	return l.main, err
 }

@@ -31,20 +31,27 @@ func (p Pos) Errorf(format string, args ...any) error {
 }
 
 // Warnf records a warning at p.
-func (p Pos) Warnf(format string, args ...any) {
+func (p Pos) Warnf(format string, args ...any) { p.record(&p.file.loader.Warnings, format, args...) }
+
+func (p Pos) record(list *[]string, format string, args ...any) {
 	l := p.file.loader
-	warning := p.Errorf(format, args...).Error()
-	p.chargeBytes(2 * len(warning)) // formatted here and printed later
-	if !l.warned[warning] {
-		l.warned[warning] = true
-		l.Warnings = append(l.Warnings, warning)
+	text := p.Errorf(format, args...).Error()
+	p.chargeBytes(2 * len(text)) // formatted here and printed later
+	if !l.recorded[text] {
+		l.recorded[text] = true
+		*list = append(*list, text)
 	}
+}
+
+// IsUnresolved reports whether err comes from an unresolved value.
+func IsUnresolved(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.unresolved
 }
 
 // Skip records a warning that what is skipped and returns nil, if err comes from an unresolved value. It returns any other err.
 func Skip(err error, what string) error {
-	e, ok := errors.AsType[*Error](err)
-	if !ok || !e.unresolved {
+	if !IsUnresolved(err) {
 		return err
 	}
 	Warn(err, what)
@@ -55,6 +62,13 @@ func Skip(err error, what string) error {
 func Warn(err error, what string) {
 	if e, ok := errors.AsType[*Error](err); ok {
 		e.at.Warnf("skipping %s: %s", what, e.text)
+	}
+}
+
+// Fault is like [Warn] for something without which the file is incomplete.
+func Fault(err error, what string) {
+	if e, ok := errors.AsType[*Error](err); ok {
+		e.at.record(&e.at.file.loader.Faults, "skipping %s: %s", what, e.text)
 	}
 }
 
