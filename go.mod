@@ -6,6 +6,7 @@ go 1.26.0
 require (
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0 // sqsbench: latency percentiles in constant memory
 	github.com/KimMachineGun/automemlimit v1.0.2 // the memory limit of nested cgroups, v1 and v2
+	github.com/agnivade/levenshtein v1.2.2 // recognizes misspelt names of flags, variables and fields
 	github.com/anishathalye/porcupine v1.3.1 // the linearizability checker
 	github.com/aws/aws-lambda-go v1.55.1 // sqsdtest calls handlers as Lambda's runtime does, with its context
 	github.com/aws/aws-sdk-go-v2 v1.49.1 // "sqsd queue" and the tests use the official client

@@ -1,17 +1,20 @@
-// Package spelling suggests corrections for misspelt names. It has no dependencies, because every user of sqsdtest compiles it.
+// Package spelling recognizes misspelt names and suggests corrections. It ignores case.
 package spelling
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/agnivade/levenshtein"
+)
 
 const maxEdits = 2
 
-// DidYouMean returns a parenthesized suggestion of the names that resemble wrong, each preceded by prefix, or "" if none does. Ignoring
-// case, such a name starts with wrong or is at most two edits away.
+// DidYouMean returns a parenthesized suggestion of the names that resemble wrong, each preceded by prefix, or "" if none does. Such a name
+// starts with wrong or is at most two edits away.
 func DidYouMean(prefix, wrong string, names []string) string {
 	var near []string
-	wrong = strings.ToLower(wrong)
 	for _, name := range names {
-		if lower := strings.ToLower(name); strings.HasPrefix(lower, wrong) || within(maxEdits, lower, wrong) {
+		if strings.HasPrefix(strings.ToLower(name), strings.ToLower(wrong)) || edits(name, wrong) <= maxEdits {
 			near = append(near, prefix+name)
 		}
 	}
@@ -22,13 +25,19 @@ func DidYouMean(prefix, wrong string, names []string) string {
 	return " (did you mean " + strings.Join(near, " or ") + "?)"
 }
 
-// within reports whether the Levenshtein distance of a and b is at most edits.
-func within(edits int, a, b string) bool {
-	for a != "" && b != "" && a[0] == b[0] {
-		a, b = a[1:], b[1:]
+// Meant returns the name of which word is a misspelling, or "". Callers reject such a word, so it is stricter than [DidYouMean]: it allows
+// one edit for every three letters of a name, which keeps "host" from counting as "test".
+func Meant(word string, names []string) (nearest string) {
+	fewest := maxEdits + 1
+	for _, name := range names {
+		if n := edits(name, word); n < fewest && n <= len(name)/3 {
+			nearest = name
+			fewest = n
+		}
 	}
-	if a == "" || b == "" {
-		return len(a)+len(b) <= edits
-	}
-	return edits > 0 && (within(edits-1, a[1:], b) || within(edits-1, a, b[1:]) || within(edits-1, a[1:], b[1:]))
+	return nearest
+}
+
+func edits(a, b string) int {
+	return levenshtein.ComputeDistance(strings.ToLower(a), strings.ToLower(b))
 }

@@ -12,3 +12,14 @@ func TestOnlySimilarNamesAreSuggested(t *testing.T) {
 		}
 	}
 }
+
+func TestShortNamesAllowFewerEditsInAMisspelling(t *testing.T) {
+	for word, want := range map[string]string{
+		"ID": "id", "pid": "", "tests": "test", "host": "", "acces": "access", "accses": "access", "peer": "peers", "ports": "",
+		"tls-certs": "tls-cert", "queue": "queues", "queue-url": "",
+	} {
+		if got := Meant(word, []string{"id", "test", "access", "peers", "tls-cert", "queues"}); got != want {
+			t.Errorf("%s: got %q, want %q", word, got, want)
+		}
+	}
+}

@@ -12,6 +12,8 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
+
+	"sqsd/cmd/internal/spelling"
 )
 
 // DecodeJSON decodes the content of a file that holds one JSON value; name appears in errors. It returns the names of unknown fields, such
@@ -42,8 +44,7 @@ func DecodeJSON(name, content string, to any) (unknown []string, err error) {
 	return nil, fmt.Errorf("%s: line %d: %w", name, 1+strings.Count(before, "\n"), err)
 }
 
-// unknownFields returns the distinct member names in valid JSON that are not known. It stops at one that differs from a known name only in
-// case or in its last letter.
+// unknownFields returns the distinct member names in valid JSON that are not known. It stops at a misspelling of a known name.
 func unknownFields(dec *jsontext.Decoder, known []string) ([]string, error) {
 	unknown := map[string]bool{}
 	for {
@@ -57,10 +58,8 @@ func unknownFields(dec *jsontext.Decoder, known []string) ([]string, error) {
 			continue
 		}
 
-		for _, k := range known {
-			if strings.EqualFold(field, k) || strings.EqualFold(field, k[:len(k)-1]) || strings.EqualFold(field, k+"s") {
-				return nil, fmt.Errorf("unknown field %q (did you mean %q?)", field, k)
-			}
+		if meant := spelling.Meant(field, known); meant != "" {
+			return nil, fmt.Errorf("unknown field %q (did you mean %q?)", field, meant)
 		}
 
 		unknown[field] = true
