@@ -83,10 +83,9 @@ func TestInvalidEnvironmentVariableIsRejected(t *testing.T) {
 	}
 }
 
-// The warning matters most when the server fails to start.
-func TestMisspeltVariablesAreReportedWhenStartupFails(t *testing.T) {
+func TestMisspeltVariableStopsTheStartup(t *testing.T) {
 	t.Setenv("SQSD_OPENACCESS", "true")
-	if _, stderr := try(t, "--listen", "0.0.0.0:0"); !strings.Contains(stderr, "did you mean SQSD_OPEN_ACCESS?") {
-		t.Errorf("sqsd said only: %s", stderr)
+	if code, stderr := try(t); code != exitUsage || !strings.Contains(stderr, "rename it to SQSD_OPEN_ACCESS") {
+		t.Errorf("exit code %d: %s", code, stderr)
 	}
 }

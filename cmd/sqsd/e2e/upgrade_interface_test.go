@@ -82,20 +82,20 @@ func flagsInHelp(name, help string) (all []string) {
 func TestUpgradeKeepsEverySetting(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r *release) {
 		var lines, flags []string
-		t.Setenv("SQSD_NONE", "x") // proves that the server warns of unknown variables
+		t.Setenv("SQSD_UNKNOWN", "x") // proves that the server warns of unknown variables
 		for _, line := range commandLine(t, r.do, "sqsd") {
 			setting, ours := strings.CutPrefix(line, "sqsd --")
 			if !ours || setting == "help" || setting == "version" {
 				continue
 			}
 			name, value, _ := strings.Cut(setting, "=")
-			t.Setenv("SQSD_"+strings.ToUpper(strings.ReplaceAll(name, "-", "_")), value)
 			if value != "" {
+				t.Setenv("SQSD_"+strings.ToUpper(strings.ReplaceAll(name, "-", "_")), value)
 				lines, flags = append(lines, name+" "+value), append(flags, "-"+name, value)
 			}
 		}
 		p := start(t, "--data-dir", t.TempDir())
-		p.waitLog(t, "variable=SQSD_NONE")
+		p.waitLog(t, "variable=SQSD_UNKNOWN")
 		if complaints := strings.Count(p.stderr.String(), "ignoring unknown environment variable"); complaints != 1 {
 			t.Errorf("variables of release %s are ignored: %s", r.Version, p.stderr)
 		}

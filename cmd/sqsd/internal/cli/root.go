@@ -163,9 +163,8 @@ var errStopped = errors.New("stopped")
 func serve(cmd *cobra.Command, s *config.Settings) error {
 	invalid := s.Complete()
 	return cmdkit.RunService(cmd, s.Logger, func(logs *logbuffer.Buffer) error {
-		s.WarnUnknownVariables(logs.Logger, os.Environ())
+		s.WarnUnknownVariables(logs.Logger)
 		s.WarnDuplicates(logs.Logger)
-		s.WarnSuspiciousDataDir(logs.Logger)
 
 		switch {
 		case invalid != nil:

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"log/slog"
-	"maps"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,6 +19,9 @@ import (
 // Complete fills in the settings that no flag has set, first from environment variables and then from the configuration file, and validates
 // the result.
 func (s *Settings) Complete() error {
+	if err := s.checkVariableNames(); err != nil {
+		return err
+	}
 	if err := s.readEnvironment(); err != nil {
 		return err
 	}
@@ -40,42 +41,10 @@ func (s *Settings) Complete() error {
 	return err
 }
 
-const variablePrefix = "SQSD_"
-
-// AdminVariable is the environment variable for the --admin flag of the commands. It is not a server setting.
-const AdminVariable = variablePrefix + "ADMIN"
-
-// variable returns a setting's environment variable.
-func variable(setting string) string {
-	return variablePrefix + strings.ToUpper(strings.ReplaceAll(setting, "-", "_"))
-}
-
-func variables(settings []string) (all []string) {
-	for _, name := range settings {
-		all = append(all, variable(name))
-	}
-	return all
-}
-
-// allNames returns the current names of all settings, followed by the older names.
-func (s *Settings) allNames() []string {
-	return slices.AppendSeq(Names(s.Flags), maps.Keys(olderNames))
-}
-
-// readEnvironment reads the settings that no flag has set. A current name takes precedence over an older one.
-func (s *Settings) readEnvironment() error {
-	for _, name := range s.allNames() {
-		f := s.Flags.Lookup(name)
-		text := os.Getenv(variable(name))
-		if value.Unquote(text) == "" || f.Changed {
-			continue
-		}
-		if err := s.Flags.Set(name, text); err != nil {
-			return fmt.Errorf("%s: %w", variable(name), err)
-		}
-		s.places[f.Name] = variable(name)
-	}
-	return nil
+// neverEmpty lists the settings that name a server, keys or access. An empty variable or line leaves any other setting unset. Here, the
+// default would be another data directory, a separate cluster or no protection.
+var neverEmpty = []string{
+	"config", "data-dir", "peers", "join", "access", "credentials", "encryption-keys", "tls-cert", "tls-key", "peer-certs",
 }
 
 // maxConfig limits the size of a configuration file.
@@ -141,10 +110,12 @@ func (s *Settings) setLine(name, text string) error {
 		return fmt.Errorf("unknown setting %q%s: write each line as \"name value\"", name, spelling.DidYouMean("", name, Names(s.Flags)))
 	case value.Unquote(text) != "":
 		return s.Flags.Set(name, text)
-	case f.NoOptDefVal == "":
-		return fmt.Errorf("%s has no value: write each line as \"name value\"", name)
+	case text == "" && f.NoOptDefVal != "":
+		return s.Flags.Set(name, f.NoOptDefVal)
+	case slices.Contains(neverEmpty, name):
+		return fmt.Errorf("%s has no value: write the line as \"name value\", or remove it", name)
 	}
-	return s.Flags.Set(name, f.NoOptDefVal)
+	return nil
 }
 
 // parseLine returns the current name of a line's setting, and its value. After a space, # starts a comment, except within quotes.
@@ -181,30 +152,4 @@ func (s *Settings) given() map[string]bool {
 func Names(flags *pflag.FlagSet) (all []string) {
 	flags.VisitAll(func(f *pflag.Flag) { all = append(all, f.Name) })
 	return all
-}
-
-// WarnSuspiciousDataDir warns if the data directory's name looks like a quoting or expansion mistake. Such a name is accepted only if the
-// directory exists, because it may hold messages.
-func (s *Settings) WarnSuspiciousDataDir(logger *slog.Logger) {
-	if _, err := value.Clean(s.DataDir); err != nil || value.Unquote(s.DataDir) != s.DataDir {
-		logger.Warn("the data directory name looks like a quoting mistake; using it because it exists: stop the server, rename the "+
-			"directory and update --data-dir", "dir", fmt.Sprintf("%q", s.DataDir))
-	}
-}
-
-// serviceVariable matches the variables that Kubernetes and Docker inject for a service named sqsd or sqsd-….
-var serviceVariable = regexp.MustCompile(`^SQSD_([^=]*_)?(SERVICE_HOST|SERVICE_PORT|PORT_\d+_|PORT=[a-z]+://)`)
-
-// WarnUnknownVariables warns about SQSD_ environment variables that match no setting.
-func (s *Settings) WarnUnknownVariables(logger *slog.Logger, environment []string) {
-	known := variables(s.allNames())
-	current := variables(Names(s.Flags))
-	for _, entry := range environment {
-		name, _, _ := strings.Cut(entry, "=")
-		ours := strings.HasPrefix(strings.ToUpper(name), variablePrefix)
-		if !ours || slices.Contains(known, name) || name == AdminVariable || serviceVariable.MatchString(entry) {
-			continue
-		}
-		logger.Warn("ignoring unknown environment variable"+spelling.DidYouMean("", name, current), "variable", name)
-	}
 }

@@ -58,7 +58,8 @@ func TestConfigurationFileErrorsNameTheirLine(t *testing.T) {
 	for line, says := range map[string]string{
 		"data_dir /var/lib/sqsd": `unknown setting "data_dir" (did you mean data-dir?): write each line as "name value"`,
 		"region=eu-west-1":       `unknown setting "region=eu-west-1": write each line as "name value"`,
-		"data-dir":               `data-dir has no value: write each line as "name value"`,
+		"data-dir":               `data-dir has no value: write the line as "name value", or remove it`,
+		`seal-keys ""`:           `encryption-keys has no value: write the line as "name value", or remove it`,
 		"data-dir ~/x":           `invalid argument "~/x" for "--data-dir" flag: begins with ~, which only a shell expands: write the full path`,
 		"account 12":             `account "12": must be 12 digits`,
 		"listen 9324":            `--listen "9324": must be host:port, such as 127.0.0.1:9324`,
@@ -101,47 +102,15 @@ func TestSettingIsIndependentOfFileFormatting(t *testing.T) {
 		wantDir(fmt.Sprintf("%q", content), "--config", "sqsd.conf")
 	}
 	t.Setenv("SQSD_DATA_DIR", `"/my data"`)
-	t.Setenv("SQSD_CREDENTIALS", `""`)
+	t.Setenv("SQSD_ZONE", `""`)
 	wantDir("variables in quotes", "--region", " eu-west-1\r")
 }
 
-// A server that has already created a directory with such a name stores its messages there.
-func TestExistingDataDirectoryWithSuspiciousNameStaysInUse(t *testing.T) {
+func TestEmptyLinesLeaveTheirSettingsUnset(t *testing.T) {
 	t.Chdir(t.TempDir())
-	must(t, os.WriteFile("sqsd.conf", []byte("data-dir = x\n"), 0o600))
-	if _, err := parseSettings([]string{"--config", "sqsd.conf"}); err == nil ||
-		!strings.Contains(err.Error(), `sqsd.conf:1: invalid argument "= x"`) {
-		t.Errorf("a new one: %v", err)
-	}
-	must(t, os.Mkdir("= x", 0o700))
-	s, err := parseSettings([]string{"--config", "sqsd.conf"})
-	log := &strings.Builder{}
-	if s.WarnSuspiciousDataDir(slog.New(slog.NewTextHandler(log, nil))); err != nil || s.DataDir != "= x" ||
-		!strings.Contains(log.String(), "quoting mistake") {
-		t.Errorf("the data is in %q: %v; the log says %s", s.DataDir, err, log)
-	}
-}
-
-func TestMisspeltEnvironmentVariablesLogWarning(t *testing.T) {
-	for entry, says := range map[string]string{
-		"SQSD_DATADIR=/data":     "variable (did you mean SQSD_DATA_DIR?)\" variable=SQSD_DATADIR",
-		"SQSD_data_dir=/data":    "variable (did you mean SQSD_DATA_DIR?)\" variable=SQSD_data_dir",
-		"sqsd_data_dir=/data":    "variable (did you mean SQSD_DATA_DIR?)\" variable=sqsd_data_dir",
-		"SQSD_FLAVOUR=vanilla":   "unknown environment variable\" variable=SQSD_FLAVOUR",
-		"SQSD_PORT=9324":         "unknown environment variable\" variable=SQSD_PORT",
-		"SQSD_DATA_DIR=/data":    "",
-		"SQSD_SEAL_KEYS=/keys":   "",
-		"SQSDATA=/data":          "",
-		"SQSD_SERVICE_HOST=a":    "", // Kubernetes has a service that is called sqsd
-		"SQSD_PORT=tcp://a:1":    "",
-		"SQSD_PORT_1_TCP_PORT=":  "",
-		"SQSD_PEERS_PORT=tcp://": "",
-	} {
-		log := &strings.Builder{}
-		New().WarnUnknownVariables(slog.New(slog.NewTextHandler(log, nil)), []string{"PATH=/bin", entry})
-		if got := log.String(); !strings.Contains(got, says) || (got != "") != (says != "") {
-			t.Errorf("%s: the log says %q, want %q", entry, got, says)
-		}
+	must(t, os.WriteFile("sqsd.conf", []byte("zone\nregion ''\nopen-access \"\"\ntrust-clock\n"), 0o600))
+	if s, err := parseSettings([]string{"--config", "sqsd.conf"}); err != nil || s.Zone != "" || s.OpenAccess || !s.TrustClock {
+		t.Errorf("zone %q, open access %v, trust in the clock %v, error %v", s.Zone, s.OpenAccess, s.TrustClock, err)
 	}
 }
 

@@ -1,13 +1,12 @@
 // Package value parses values that users type in flags, environment variables and files.
 //
-// [Clean] strips the quotes and spaces around any value. [Duration], [Size] and [Host] each parse one kind of value. Ambiguous input is
-// rejected. Error texts are predicates that follow the value ("must be …") and show the accepted form.
+// [Clean] strips the quotes and spaces around any value. [Duration], [Size], [Path] and [URL] each parse one kind of value. Ambiguous
+// input is rejected. Error texts show the accepted form, and leave it to the caller to name the value.
 package value
 
 import (
 	"errors"
 	"fmt"
-	"os"
 	"regexp"
 	"strings"
 	"unicode"
@@ -78,31 +77,11 @@ const ideographicSpace = '\u3000'
 // joins reports whether r is a zero-width joiner or non-joiner, as used in Persian.
 func joins(r rune) bool { return r == '\u200c' || r == '\u200d' }
 
-// Path cleans a file system path. The part of it that exists is taken literally, whatever its name.
+// Path cleans a file system path.
 func Path(text string) (string, error) {
-	if _, err := os.Stat(text); err == nil {
-		return text, nil
+	text, err := Clean(text)
+	if strings.Contains(text, "://") {
+		return "", errors.New("is a URL: write a file system path")
 	}
-	cleaned, err := Clean(text)
-	if err != nil && isOddOnlyWhereItExists(text) {
-		return text, nil
-	}
-	if err == nil && strings.Contains(cleaned, "://") {
-		err = errors.New("is a URL: write a file system path")
-	}
-	return cleaned, err
-}
-
-// isOddOnlyWhereItExists reports whether Clean accepts the rest of a path after its deepest existing directory.
-func isOddOnlyWhereItExists(path string) bool {
-	for end := len(path) - 1; end > 0; end-- {
-		if !os.IsPathSeparator(path[end]) {
-			continue
-		}
-		if _, err := os.Stat(path[:end]); err == nil {
-			rest, err := Clean(path[end:])
-			return err == nil && rest == path[end:]
-		}
-	}
-	return false
+	return text, err
 }

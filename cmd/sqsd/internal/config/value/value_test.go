@@ -38,12 +38,12 @@ func TestShellSyntaxAndStrayCharactersAreRejected(t *testing.T) {
 	}
 }
 
-func TestExistingPathIsTakenLiterally(t *testing.T) {
+func TestPathDoesNotDependOnWhatExists(t *testing.T) {
 	t.Chdir(t.TempDir())
-	if err := os.Mkdir(`"old"`, 0o700); err != nil {
+	if err := os.Mkdir("'old'", 0o700); err != nil {
 		t.Fatal(err)
 	}
-	for text, want := range map[string]string{`"old"`: `"old"`, `"new"`: "new", `"old"/new/data`: `"old"/new/data`} {
+	for text, want := range map[string]string{"'old'": "old", `"new"`: "new", "./'old'": "./'old'"} {
 		if got, err := Path(text); err != nil || got != want {
 			t.Errorf("%s is read as %s, %v; want %s", text, got, err, want)
 		}

@@ -1,0 +1,98 @@
+package config
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"sqsd/cmd/internal/spelling"
+	"sqsd/cmd/sqsd/internal/config/value"
+)
+
+const variablePrefix = "SQSD_"
+
+// AdminVariable is the environment variable for the --admin flag of the commands. It is not a server setting.
+const AdminVariable = variablePrefix + "ADMIN"
+
+// variable returns a setting's environment variable.
+func variable(setting string) string {
+	return variablePrefix + strings.ToUpper(strings.ReplaceAll(setting, "-", "_"))
+}
+
+// allNames returns the current names of all settings, followed by the older names.
+func (s *Settings) allNames() []string {
+	return slices.AppendSeq(Names(s.Flags), maps.Keys(olderNames))
+}
+
+// readEnvironment reads the settings that no flag has set. A current name takes precedence over an older one.
+func (s *Settings) readEnvironment() error {
+	for _, name := range s.allNames() {
+		f := s.Flags.Lookup(name)
+		text, isSet := os.LookupEnv(variable(name))
+		switch isEmpty := value.Unquote(text) == ""; {
+		case !isSet || f.Changed:
+		case isEmpty && slices.Contains(neverEmpty, f.Name):
+			return fmt.Errorf("%s is empty: give it a value, or unset it", variable(name))
+		case !isEmpty:
+			if err := s.Flags.Set(name, text); err != nil {
+				return fmt.Errorf("%s: %w", variable(name), err)
+			}
+			s.places[f.Name] = variable(name)
+		}
+	}
+	return nil
+}
+
+// serviceVariable matches the variables that Kubernetes and Docker inject for a service named sqsd or sqsd-….
+var serviceVariable = regexp.MustCompile(`^SQSD_([^=]*_)?(SERVICE_HOST|SERVICE_PORT|PORT_\d+_|PORT=[a-z]+://)`)
+
+// unknownVariables returns the names of the SQSD_ variables that have no meaning.
+func (s *Settings) unknownVariables() (unknown []string) {
+	for _, entry := range os.Environ() {
+		name, _, _ := strings.Cut(entry, "=")
+		isOurs := strings.HasPrefix(strings.ToUpper(name), variablePrefix) && !serviceVariable.MatchString(entry)
+		isSetting := slices.ContainsFunc(s.allNames(), func(setting string) bool { return variable(setting) == name })
+		if isOurs && !isSetting && name != AdminVariable {
+			unknown = append(unknown, name)
+		}
+	}
+	return unknown
+}
+
+// fileSuffix matches what other programs append to a variable that names a file, as in SQSD_CREDENTIALS_FILE.
+var fileSuffix = regexp.MustCompile(`(?i)-(file|path)$`)
+
+// checkVariableNames rejects a variable that nearly matches a setting, unless the correct name would change nothing. Other variables may
+// belong to a deployment script or a newer release. Call it before the environment is read.
+func (s *Settings) checkVariableNames() error {
+	for _, name := range s.unknownVariables() {
+		word := strings.ReplaceAll(name[len(variablePrefix):], "_", "-")
+		meant := cmp.Or(spelling.Meant(word, s.allNames()), spelling.Meant(fileSuffix.ReplaceAllString(word, ""), s.allNames()))
+		if meant == "" {
+			continue
+		}
+
+		f := s.Flags.Lookup(meant)
+		if !f.Changed && os.Getenv(name) != os.Getenv(variable(f.Name)) {
+			return fmt.Errorf("unknown environment variable %s: rename it to %s to set --%s, or unset it", name, variable(f.Name), f.Name)
+		}
+	}
+	return nil
+}
+
+// WarnUnknownVariables warns about the SQSD_ variables that match no setting.
+func (s *Settings) WarnUnknownVariables(logger *slog.Logger) {
+	var known []string
+	for _, name := range Names(s.Flags) {
+		known = append(known, variable(name))
+	}
+
+	for _, name := range s.unknownVariables() {
+		logger.Warn("ignoring unknown environment variable"+spelling.DidYouMean("", name, known), "variable", name)
+	}
+}
