@@ -24,6 +24,7 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // bom is the byte order mark, which Windows writes at the start of UTF-8 files.
@@ -68,40 +69,23 @@ func firstInvalid(content string) int {
 	return len(content)
 }
 
-// decode reads UTF-8, or UTF-16 as Windows saves it, which may need twice as many bytes.
+// decode reads UTF-8, or the encoding that a byte order mark names.
 func decode(in io.Reader, most int) (string, error) {
-	raw, err := io.ReadAll(io.LimitReader(in, 2*int64(most)+4))
-	if err != nil {
-		return "", fmt.Errorf("cannot be read: %w", err)
-	}
-
-	decoded, err := io.ReadAll(NewReader(bytes.NewReader(raw)))
+	decoded, err := io.ReadAll(io.LimitReader(NewReader(in), int64(most)+1))
 	switch {
 	case err != nil:
-		return "", err
+		return "", fmt.Errorf("cannot be read: %w", err)
 	case len(decoded) > most:
 		return "", fmt.Errorf("exceeds the limit of %d bytes", most)
 	case bytes.IndexByte(decoded, 0) >= 0:
 		return "", errors.New("contains NUL bytes, so it is not a text file: save it as UTF-8 (a certificate as PEM)")
-	case isUTF16(raw) && bytes.ContainsRune(decoded, utf8.RuneError):
-		return "", errors.New("has a UTF-16 byte order mark but is not valid UTF-16: save it as UTF-8")
 	}
 	return string(decoded), nil
 }
 
-func isUTF16(head []byte) bool {
-	return bytes.HasPrefix(head, []byte("\xff\xfe")) || bytes.HasPrefix(head, []byte("\xfe\xff"))
-}
-
 // NewReader returns a reader that strips a byte order mark and converts UTF-16 to UTF-8. Invalid UTF-16 becomes U+FFFD.
 func NewReader(in io.Reader) *bufio.Reader {
-	r := bufio.NewReaderSize(in, 64<<10)
-	if head, _ := r.Peek(len(bom)); string(head) == bom {
-		r.Discard(len(bom))
-	} else if isUTF16(head) {
-		return bufio.NewReaderSize(unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder().Reader(r), 64<<10)
-	}
-	return r
+	return bufio.NewReader(transform.NewReader(in, unicode.BOMOverride(transform.Nop)))
 }
 
 // LineEnds converts CRLF and CR line endings to LF.

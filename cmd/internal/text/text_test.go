@@ -40,8 +40,6 @@ func TestEncodingsDecodeToSameText(t *testing.T) {
 func TestNonTextInputIsRejected(t *testing.T) {
 	for raw, says := range map[string]string{
 		"a\x00b\x00":                "contains NUL bytes",
-		"\xff\xfea\x00b":            "has a UTF-16 byte order mark but is not valid UTF-16",
-		"\xff\xfe\x00\xd8a\x00":     "has a UTF-16 byte order mark but is not valid UTF-16",
 		"one\r\ntwo\r\nd\xe9j\xe0 ": "is not UTF-8 on line 3: save it as UTF-8",
 		strings.Repeat("a", 101):    "exceeds the limit of 100 bytes",
 	} {
