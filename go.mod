@@ -23,6 +23,7 @@ require (
 	github.com/go-jose/go-jose/v4 v4.1.9 // verifies the tokens of OpenID Connect issuers
 	github.com/go-json-experiment/json v1.27.2 // strict JSON as SQS parses it: case-sensitive, no duplicate names, valid UTF-8
 	github.com/hanwen/go-fuse/v2 v2.12.1 // tests: slow and full disks that lose unsynced writes
+	github.com/joho/godotenv v1.5.1 // the .env files of the Serverless Framework
 	github.com/klauspost/compress v1.21.0 // zstd and faster gzip for backups; Pebble already depends on it
 	github.com/peterbourgon/ff/v3 v3.4.0 // sqsbench: flags from environment variables
 	github.com/prometheus/client_golang v1.25.0 // Prometheus metrics

@@ -31,6 +31,7 @@ type Service struct {
 	file    *tree.File
 	stage   *tree.Value
 	files   map[string]*tree.Value // by the path in file()
+	dotenv  map[string]*tree.Value // by path
 	err     error
 	lenient bool
 }
@@ -39,7 +40,7 @@ const defaultStage = "dev"
 
 // Load prepares the parsed configuration in root, which it modifies.
 func Load(file *tree.File, root *tree.Value, in Inputs) *Service {
-	s := &Service{Root: root, in: in, file: file, files: map[string]*tree.Value{}}
+	s := &Service{Root: root, in: in, file: file, files: map[string]*tree.Value{}, dotenv: map[string]*tree.Value{}}
 	root.Interpolate("${", s.expand)
 	s.stage = root.NewString(cmp.Or(in.Stage, defaultStage)) // provider.stage may itself refer to the stage
 	if in.Stage == "" {
@@ -161,16 +162,6 @@ func (s *Service) param(at tree.Pos, name string) *tree.Value {
 		if v := firstSet(s.Root.Get("stages", stage, "params", name), s.Root.Get("params", stage, name)); v != nil {
 			return v
 		}
-	}
-	return nil
-}
-
-func (s *Service) env(at tree.Pos, name string) *tree.Value {
-	if text, ok := s.in.LookupEnv(name); ok {
-		return at.NewString(text)
-	}
-	if s.Root.Get("useDotenv").Text() == "true" {
-		return at.Unresolvedf("the environment variable %s is not set, and .env files are not read", name)
 	}
 	return nil
 }

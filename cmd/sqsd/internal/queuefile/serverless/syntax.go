@@ -98,6 +98,8 @@ func (e *expander) variable(needed bool) *tree.Value {
 		wanted := needed && found == nil
 		switch v, ref := e.alternative(wanted); {
 		case !wanted:
+		case v.Kind() == tree.Unresolved && ref.source == "env" && ref.address != "": // the variable may be set, so no fallback applies
+			found = v
 		case v.Kind() == tree.Unresolved:
 			unresolved = v
 			missing = append(missing, ref)
