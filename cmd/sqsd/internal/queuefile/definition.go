@@ -73,6 +73,8 @@ type Definition struct {
 	External bool
 	// InactiveTags lists the [wire.SettingTags] of a queue on a server that are not in effect until they are set again.
 	InactiveTags []string
+	// Initial holds the attributes that a queue gets only if it is created. They are not compared with an existing queue.
+	Initial wire.Pairs
 	// HasPartialPolicy is set if the Policy lacks Allow statements that could not be resolved. It must not replace an existing policy.
 	HasPartialPolicy bool
 

@@ -1,6 +1,8 @@
 package queuefile
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -23,6 +25,20 @@ func (r *reader) imported(at tree.Pos, name, why string) *tree.Value {
 		return at.NewString(text)
 	}
 	return at.Unresolvedf("%s: pass --%simport-value %s=VALUE", why, r.FlagPrefix, name)
+}
+
+const stackIDName = "AWS::StackId"
+
+// stackID returns the stack's ID from the options, or else derives one from the stack's name, so that every node and every run agree.
+func (t *template) stackID(at tree.Pos) *tree.Value {
+	if _, given := t.Imports[stackIDName]; given {
+		return t.imported(at, stackIDName, "")
+	}
+
+	sum := sha256.Sum256([]byte(t.stackName.Text()))
+	uuid := fmt.Sprintf("%x-%x-%x-%x-%x", sum[:4], sum[4:6], sum[6:8], sum[8:10], sum[10:16])
+	prefix := fmt.Sprintf("arn:aws:cloudformation:%s:%s:stack", t.account.Region, t.accountID())
+	return at.Join([]*tree.Value{at.NewString(prefix), t.stackName, at.NewString(uuid)}, "/")
 }
 
 // stackOutput evaluates Fn::GetStackOutput. sqsd has one account and region, so Region and RoleArn do not matter.

@@ -329,7 +329,9 @@ func (t *template) ref(at tree.Pos, name string, l *loop) *tree.Value {
 		return at.NewString("amazonaws.com")
 	case "AWS::StackName":
 		return t.stackName
-	case "AWS::StackId", "AWS::NotificationARNs":
+	case stackIDName:
+		return t.stackID(at)
+	case "AWS::NotificationARNs":
 		return at.Unresolvedf("%s needs AWS", name)
 	case "AWS::NoValue":
 		return nil

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"sqsd/cmd/internal/text"
+	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/cmd/sqsd/internal/queuefile/tree"
 	"sqsd/node/iam"
 )
@@ -52,8 +53,8 @@ var paramStart = regexp.MustCompile(`(?:^|[,\s]+)([\w.-]+)=`)
 // Set adds NAME=VALUE pairs that are separated by commas or spaces. A value may contain both, as a CommaDelimitedList does.
 func (p *Params) Set(text string) error { return p.add(paramStart, text) }
 
-func (p *Params) add(name *regexp.Regexp, text string) error {
-	starts := name.FindAllStringSubmatchIndex(text, -1)
+func (p *Params) add(pairStart *regexp.Regexp, text string) error {
+	starts := pairStart.FindAllStringSubmatchIndex(text, -1)
 	if len(starts) == 0 || starts[0][0] != 0 || strings.HasPrefix(text, "ParameterKey=") {
 		return errors.New("must have the form NAME=VALUE")
 	}
@@ -66,9 +67,24 @@ func (p *Params) add(name *regexp.Regexp, text string) error {
 		if i+1 < len(starts) {
 			end = starts[i+1][0]
 		}
-		(*p)[text[start[2]:start[3]]] = text[start[1]:end]
+
+		name := text[start[2]:start[3]]
+		cleaned, err := cleanParam(text[start[1]:end])
+		if err != nil {
+			return fmt.Errorf("the value of %s %w", name, err)
+		}
+		(*p)[name] = cleaned
 	}
 	return nil
+}
+
+// cleanParam treats a parameter like any other value, except that a separator may follow it and that it may be JSON, such as a filter.
+func cleanParam(text string) (string, error) {
+	text = value.Unquote(strings.TrimSuffix(strings.TrimSpace(text), ","))
+	if strings.HasPrefix(text, "{") || strings.HasPrefix(text, "[") {
+		return text, nil
+	}
+	return value.Clean(text)
 }
 
 // Read parses a queue file. ARNs in the result belong to account.
@@ -82,7 +98,14 @@ func Read(name string, account iam.Account, options Options) (*File, error) {
 
 // Parse is like [Read], given the file's content.
 func Parse(name, content string, account iam.Account, options Options) (*File, error) {
+	var err error
 	r := &reader{Options: options, account: account, lookupEnv: os.LookupEnv}
+	if r.Stage, err = value.Clean(options.Stage); err != nil {
+		return nil, fmt.Errorf("--%sstage %q %w", r.FlagPrefix, options.Stage, err)
+	}
+	if r.StackName, err = value.Clean(options.StackName); err != nil {
+		return nil, fmt.Errorf("--%sstack-name %q %w", r.FlagPrefix, options.StackName, err)
+	}
 	return r.read(name, content)
 }
 
@@ -134,6 +157,7 @@ func (r *reader) read(name, content string) (_ *File, err error) {
 	if err != nil {
 		return nil, err
 	}
+	r.keepDeadLetters()
 
 	if len(ordered)+len(r.topics)+len(loader.Faults) == 0 {
 		r.file.At(1).Warnf("found no queue to create")

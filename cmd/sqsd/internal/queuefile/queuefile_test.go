@@ -40,6 +40,9 @@ func describe(file *File, err error) string {
 		for _, p := range q.Attributes {
 			fmt.Fprintf(&out, "  %s: %s\n", p.Name, p.Value)
 		}
+		for _, p := range q.Initial {
+			fmt.Fprintf(&out, "  initial %s: %s\n", p.Name, p.Value)
+		}
 		for _, p := range q.Tags {
 			fmt.Fprintf(&out, "  tag %q: %q\n", p.Name, p.Value)
 		}
@@ -172,6 +175,29 @@ func TestParamsSplitOnlyBeforeAName(t *testing.T) {
 		if got.Set(text) == nil {
 			t.Errorf("%q was accepted", text)
 		}
+	}
+}
+
+func TestParamsAreCleanedLikeOtherValues(t *testing.T) {
+	for text, want := range map[string]string{
+		`Env="prod"`: "prod", "Env='prod',": "prod", "Env= prod ": "prod", "Env=prod\r": "prod", `Env='{"a": ["b"]}'`: `{"a": ["b"]}`,
+	} {
+		var got Params
+		if err := got.Set(text); err != nil || got["Env"] != want {
+			t.Errorf("%q: got %q, %v, want %q", text, got, err, want)
+		}
+	}
+	for _, text := range []string{`Env="prod`, "Env=prod;", "Env=prod # live", "Env=$STAGE", "Env=pr\u200bod"} {
+		if new(Params).Set(text) == nil {
+			t.Errorf("%q was accepted", text)
+		}
+	}
+}
+
+func TestStageIsCleanedLikeOtherValues(t *testing.T) {
+	const service = "service: s\nresources: {Resources: {Q: {Type: AWS::SQS::Queue, Properties: {QueueName: '${sls:stage}'}}}}"
+	if got := describe(Parse("serverless.yml", service, testAccount, Options{Stage: "'prod'\r"})); got != "prod\n" {
+		t.Errorf("got %s", got)
 	}
 }
 

@@ -22,6 +22,7 @@ type queue struct {
 	name             string
 	attributes, tags map[string]string
 	origins          []tree.Key // where the attributes are set
+	isImplied        bool       // the file only names it
 
 	definition       *Definition // set by add
 	visiting, placed bool        // used by order
@@ -150,10 +151,8 @@ func (r *reader) add(q *queue) error {
 			q.name, target)
 	}
 
-	for _, tag := range request.Tags {
-		if _, err := wire.CanonicalSetting(tag.Name, tag.Value); err != nil && wire.IsSettingTag(tag.Name) { // the API accepts a lenient one
-			q.Warnf("queue %q: the tag %s has no effect: %q is invalid (%v)", q.name, tag.Name, tag.Value, err)
-		}
+	if err := wire.CheckNewTags(request, nil); err != nil {
+		r.omit(q.Errorf("%s", err.Text), "sqsd: tags", q.id())
 	}
 
 	q.attributes = nil
@@ -172,7 +171,23 @@ func (r *reader) imply(at tree.Pos, name string) error {
 	if r.byName[name] != nil {
 		return nil
 	}
-	return r.add(newQueue(at, name))
+
+	q := newQueue(at, name)
+	q.isImplied = true
+	return r.add(q)
+}
+
+// keepDeadLetters gives the longest retention period to the dead-letter queues that the file does not declare. A message keeps its age
+// when it is dead-lettered, so a shorter period than the source's would delete it on arrival.
+func (r *reader) keepDeadLetters() {
+	for _, d := range r.defined {
+		if d == nil {
+			continue
+		}
+		if target := r.byName[d.DeadLetterQueue()]; target != nil && target.isImplied {
+			target.definition.Initial = wire.Pairs{{Name: wire.AttrMessageRetentionPeriod, Value: strconv.Itoa(wire.MaxRetentionSeconds)}}
+		}
+	}
 }
 
 func pairsOf(m map[string]string) (pairs wire.Pairs) {

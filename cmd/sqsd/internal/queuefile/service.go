@@ -122,6 +122,7 @@ func (t *template) readQueueConstruct(id string, construct, functions *tree.Valu
 	if fifo {
 		q.attributes[wire.AttrContentBasedDedup] = "true"
 	}
+	err = t.extend(dlq, construct.Get("extensions", "dlq"))
 
 	number := func(v *tree.Value, name string, byDefault int) (_ int, isKnown bool) {
 		if !v.IsSet() {
@@ -158,14 +159,27 @@ func (t *template) readQueueConstruct(id string, construct, functions *tree.Valu
 		err = cmp.Or(err, t.redriveTo(q, construct.Pos, dlq.name, strconv.Itoa(maxRetries)))
 	}
 
-	for _, name := range []string{"encryption", "extensions", "alarm"} {
+	err = cmp.Or(err, t.extend(q, construct.Get("extensions", "queue")))
+	for _, name := range []string{"encryption", "alarm"} {
 		if v := construct.Get(name); v.IsSet() {
 			v.Warnf("ignoring %s of construct %s", name, id)
 		}
 	}
-	warnAboutUnread(construct, "construct "+id, "worker", "batchSize", "maxConcurrency", "encryptionKey")
+	warnAboutUnread(construct, "construct "+id, "worker", "extensions", "batchSize", "maxConcurrency", "encryptionKey")
 	if err == nil {
 		err = cmp.Or(t.add(dlq), t.add(q))
 	}
 	return t.reject(err, "construct "+id, q.id(), dlq.id())
+}
+
+// extend sets the CloudFormation properties with which a construct overrides those of its queue.
+func (t *template) extend(q *queue, extension *tree.Value) error {
+	properties := t.eval(extension, nil).Get("Properties")
+	if name := properties.Get("QueueName"); name.IsSet() {
+		if err := name.Expect(tree.Scalar, "QueueName"); err != nil {
+			return err
+		}
+		q.name = name.Text()
+	}
+	return t.setProperties(q, properties)
 }

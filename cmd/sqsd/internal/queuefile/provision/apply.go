@@ -94,7 +94,7 @@ func Apply(ctx context.Context, file *queuefile.File, server Server, report Repo
 	each(a.redrives, a.setRedrive)
 	each(file.Topics, a.ensure)
 	if failed == nil {
-		a.grant(ctx) // before the subscriptions, so that no copy is refused in between
+		failed = a.grant(ctx) // before the subscriptions, so that no copy is refused in between
 	}
 	each(file.Subscriptions, a.ensure)
 	if failed == nil {
@@ -185,6 +185,10 @@ func withoutPartialPolicy(declared, current *queuefile.Definition) (*queuefile.D
 func (a *applier) isProtected(id queuefile.ID) bool { return a.Withhold != nil && !a.created[id] }
 
 func (a *applier) create(ctx context.Context, d *queuefile.Definition) error {
+	for _, p := range d.Initial {
+		d.Attributes = d.Attributes.With(p.Name, p.Value)
+	}
+
 	err := a.postponeRedrive(d)
 	if err == nil && !a.DryRun {
 		err = a.server.Create(ctx, d)
@@ -197,7 +201,7 @@ func (a *applier) create(ctx context.Context, d *queuefile.Definition) error {
 	a.created[d.ID] = true
 	a.report.Created(d.ID)
 	if d.External {
-		a.report.Warn(fmt.Sprintf("%s is neither declared nor on the server, so it gets default settings: apply its own stack to set them", d.ID))
+		a.report.Warn(fmt.Sprintf("%s is neither declared nor on the server, so it lacks its settings: apply its own stack to set them", d.ID))
 	}
 	return nil
 }

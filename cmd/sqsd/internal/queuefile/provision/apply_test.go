@@ -95,7 +95,7 @@ func TestApplyWarnsIfListingSubscriptionsIsDenied(t *testing.T) {
 	}
 }
 
-// fakeServer stores definitions, and rejects the creation of the queue "refused". As a reporter, it skips what fails.
+// fakeServer stores definitions, and does not create the queue "refused" or update "locked". As a reporter, it skips what fails.
 type fakeServer struct {
 	Reporter
 	stored map[queuefile.ID]*queuefile.Definition
@@ -115,6 +115,9 @@ func (s *fakeServer) Create(_ context.Context, d *queuefile.Definition) error {
 }
 
 func (s *fakeServer) Update(_ context.Context, change *queuefile.Definition) error {
+	if change.Queue == "locked" {
+		return fs.ErrPermission
+	}
 	s.stored[change.ID].Attributes = wire.SetAttributes(s.stored[change.ID].Attributes, change.Attributes...)
 	return nil
 }
@@ -151,6 +154,13 @@ func TestRejectedQueueSkipsWhatNeedsIt(t *testing.T) {
 	}
 }
 
+func TestRejectedGrantSkipsTheSubscription(t *testing.T) {
+	s := applyToFakeServer(t, "- {topic: news, subscriptions: [locked]}")
+	if got := strings.Join(s.failed, ", "); got != "queue locked, subscription of locked to news" {
+		t.Errorf("skipped %s", got)
+	}
+}
+
 func TestPartialPolicyNeverReplacesAnExistingOne(t *testing.T) {
 	const (
 		deny     = `{"Effect":"Deny","Principal":"*","Action":"sqs:PurgeQueue"}`
@@ -164,6 +174,16 @@ func TestPartialPolicyNeverReplacesAnExistingOne(t *testing.T) {
 		s := applyToFakeServer(t, template, setting(id, wire.AttrPolicy, policy))
 		if got := s.stored[id].Get(wire.AttrPolicy); got != policy || (len(s.failed) > 0) != wantFailure {
 			t.Errorf("%s became %s, and %v failed", policy, got, s.failed)
+		}
+	}
+}
+
+func TestOnlyANewImpliedDeadLetterQueueGetsTheLongestRetention(t *testing.T) {
+	existing := setting(queuefile.ID{Queue: "old"}, wire.AttrMessageRetentionPeriod, "60")
+	s := applyToFakeServer(t, "[{name: a, deadLetters: old}, {name: b, deadLetters: new}]", existing)
+	for name, want := range map[string]string{"old": "60", "new": "1209600", "b": ""} {
+		if got := s.stored[queuefile.ID{Queue: name}].Get(wire.AttrMessageRetentionPeriod); got != want {
+			t.Errorf("%s: got %q, want %q", name, got, want)
 		}
 	}
 }

@@ -54,8 +54,8 @@ func (a *applier) withGrants(declared, current *queuefile.Definition) *queuefile
 	return &wanted
 }
 
-// grant adds the missing grants to the queues' policies. A failure is a warning, because the server may not enforce policies.
-func (a *applier) grant(ctx context.Context) {
+// grant adds the missing grants to the queues' policies. A queue that rejects them is skipped, with its subscriptions.
+func (a *applier) grant(ctx context.Context) (failed error) {
 	var queues []string
 	missing := map[string][]string{}
 	for _, q := range a.file.Queues {
@@ -86,13 +86,20 @@ func (a *applier) grant(ctx context.Context) {
 	})
 
 	for _, e := range edits {
-		if e.Err != nil {
-			a.report.Warn(fmt.Sprintf("cannot allow topic %s in the policy of queue %s: %v", missing[e.Queue][0], e.Queue, e.Err))
-		} else {
+		id := queuefile.ID{Queue: e.Queue}
+		switch {
+		case e.Err == nil:
 			a.report.Granted(e.Queue, missing[e.Queue])
-			a.updated[queuefile.ID{Queue: e.Queue}] = true // the write may have replaced a concurrent grant
+			a.updated[id] = true // the write may have replaced a concurrent grant
+		case ctx.Err() != nil:
+			return ctx.Err()
+		default:
+			a.skipped[id] = true
+			err := fmt.Errorf("cannot allow topic %s in its policy: %w", missing[e.Queue][0], e.Err)
+			failed = cmp.Or(failed, a.report.Failed(a.state[id], err))
 		}
 	}
+	return failed
 }
 
 // Policy implements [delivery.PolicyStore], as does SetPolicy.

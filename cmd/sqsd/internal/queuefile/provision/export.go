@@ -164,7 +164,7 @@ func (e *exporter) policyOfTarget(ctx context.Context, source queuefile.ID, name
 		} else if err == nil {
 			reason = "does not exist"
 		}
-		e.warn(fmt.Sprintf("%s uses queue %s, which %s: where it is missing, the list creates it with default settings", source, name, reason))
+		e.warn(fmt.Sprintf("%s uses queue %s, which %s: where it is missing, the list creates it without its settings", source, name, reason))
 	}
 	return e.policies[name]
 }
