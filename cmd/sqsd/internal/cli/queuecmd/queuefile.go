@@ -110,9 +110,7 @@ func (s *session) warnOfIgnoredTags(cmd *cobra.Command, file *queuefile.File) {
 			setting, found := wire.LookupSetting(tag.Name)
 			canonical, _ := wire.CanonicalSetting(tag.Name, tag.Value)
 			needsAttribute := canonical != setting.InEffect("", tag.Value)
-			if !found {
-				tags[tag.Name] = tag.Value
-			} else if needsAttribute && !checked[tag.Name] {
+			if found && needsAttribute && !checked[tag.Name] {
 				checked[tag.Name] = true
 				tags[tag.Name] = tag.Value
 			}

@@ -1,6 +1,7 @@
 package provision
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -41,14 +42,29 @@ func portable(d *queuefile.Definition, warn func(string)) *queuefile.Definition 
 	}
 
 	for _, tag := range d.Tags {
-		tags := kept.Tags.With(tag.Name, tag.Value)
-		if err := wire.Validate(&wire.TagQueueRequest{QueueRef: wire.QueueRef{Name: d.Queue}, Tags: tags}); err != nil {
+		set := &wire.TagQueueRequest{QueueRef: wire.QueueRef{Name: d.Queue}, Tags: kept.Tags.With(tag.Name, unambiguous(d, tag))}
+		err := wire.Validate(set)
+		if err == nil && d.IsQueue() {
+			err = wire.CheckNewTags(set, nil)
+		}
+
+		if err != nil {
 			warn(fmt.Sprintf("omitting tag %s of %s: %s", tag.Name, d.ID, err.Text))
 		} else {
-			kept.Tags = tags
+			kept.Tags = set.Tags
 		}
 	}
 	return kept
+}
+
+// unambiguous returns a tag's value. It replaces a stored setting that a file may not have, such as 1h30, with its meaning.
+func unambiguous(d *queuefile.Definition, tag wire.Pair) string {
+	s, isSetting := wire.LookupSetting(tag.Name)
+	if !isSetting || !d.IsQueue() || s.Check(d.Queue, tag.Value) == nil {
+		return tag.Value
+	}
+	meaning, _ := s.Parse(d.Queue, tag.Value)
+	return cmp.Or(meaning, tag.Value)
 }
 
 // isImplied reports whether an attribute of d need not be written to a queue list.

@@ -75,3 +75,15 @@ func TestExportOmitsASettingThatDoesNotApplyToItsQueue(t *testing.T) {
 		t.Errorf("kept the tags %v, with the warning %q", kept.Tags, warning)
 	}
 }
+
+func TestExportWritesOnlyTagsThatAFileMayHave(t *testing.T) {
+	q := &queuefile.Definition{
+		ID:   queuefile.ID{Queue: "q"},
+		Tags: wire.Pairs{{Name: wire.SizeLimitTag, Value: "1.500MiB"}, {Name: "sqsd:max-inflight", Value: "1"}},
+	}
+	var warning string
+	kept := portable(q, func(text string) { warning = text })
+	if !slices.Equal(kept.Tags, wire.Pairs{{Name: wire.SizeLimitTag, Value: "1572864"}}) || !strings.Contains(warning, "sqsd:max-inflight") {
+		t.Errorf("the tags are %v, and the warning is %q", kept.Tags, warning)
+	}
+}
