@@ -62,7 +62,7 @@ func TestQueueFileIsAppliedInTestMode(t *testing.T) {
 func TestNodeSkipsAnInvalidQueueAndDoctorNamesIt(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--queues", writeQueues(t, "- name: jobs\n- {name: mail, delay: 1}\n"))
 	p.wantQueueOutput(t, nil, "show", "jobs")
-	p.wantOutput(t, "doctor", exitFailure, `line 2: skipping queue mail: unknown key "delay"`)
+	p.wantOutput(t, "doctor", exitFailed, `line 2: skipping queue mail: unknown key "delay"`)
 }
 
 func TestApplyFailsAfterSkippingAnUnresolvedQueue(t *testing.T) {
@@ -70,7 +70,7 @@ func TestApplyFailsAfterSkippingAnUnresolvedQueue(t *testing.T) {
 	file := writeQueues(t, "Resources: {A: {Type: AWS::SQS::Queue}, "+
 		"B: {Type: AWS::SQS::Queue, Properties: {MessageRetentionPeriod: !ImportValue Days}}}")
 	said, code := p.queueCommand(t, "apply", file)
-	if code != exitFailure || !strings.Contains(said, "A: new") || strings.Contains(said, "B: new") {
+	if code != exitFailed || !strings.Contains(said, "A: new") || strings.Contains(said, "B: new") {
 		t.Errorf("exit code %d: %s", code, said)
 	}
 }

@@ -3,4 +3,5 @@
 //
 //	syntax.go   the syntax of ${source(argument):address, fallback}
 //	sources.go  the sources: self, opt, sls, env, param, file, aws and strToBool
+//	dotenv.go   environment variables, also from .env files
 package serverless
