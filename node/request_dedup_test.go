@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"fmt"
 	"reflect"
 	"slices"
 	"strconv"
@@ -311,7 +312,7 @@ func TestRetryGetsResponseIfDedupRecordExpiresDuringLookup(t *testing.T) {
 }
 
 // The same bytes decode differently with another method or protocol, so requests with the same Call can differ.
-func TestRetryWithMoreMessagesIsStored(t *testing.T) {
+func TestRetryWithAnotherNumberOfMessagesIsStored(t *testing.T) {
 	batch := func(ids ...string) wire.Request {
 		req := &wire.SendMessageBatchRequest{QueueRef: refTo("q")}
 		for _, id := range ids {
@@ -320,11 +321,17 @@ func TestRetryWithMoreMessagesIsStored(t *testing.T) {
 		return req
 	}
 
-	w := newDedupWorld(t, "q")
-	w.do(w.leader(), attempt(1, batch("a")))
-	w.do(w.leader(), attempt(2, batch("a", "b")))
-	if n := w.stored("q"); n != "3" {
-		t.Errorf("the queue has %s messages, want 3", n)
+	for _, retry := range [][]string{{"x"}, {"x", "y", "z"}} {
+		w := newDedupWorld(t, "q")
+		w.do(w.leader(), attempt(1, batch("a", "b")))
+		other := batch("c")
+		other.By().Attempt = wire.Attempt{Call: 8, Number: 1}
+		w.do(w.leader(), other)
+
+		w.do(w.leader(), attempt(2, batch(retry...)))
+		if got, want := w.stored("q"), fmt.Sprint(3+len(retry)); got != want {
+			t.Errorf("the queue has %s messages, want %s", got, want)
+		}
 	}
 }
 

@@ -53,7 +53,10 @@ const (
 const maxSharing = 16
 
 // recentSends holds two generations of sends. The older one is discarded as a whole.
-type recentSends struct{ newer, older sendGeneration }
+type recentSends struct {
+	newer, older sendGeneration
+	pending      []messageID // those of the send that is being applied
+}
 
 type sendGeneration struct {
 	began     wire.Time
@@ -70,6 +73,7 @@ type recentSend struct {
 	latest     sendRequest // the highest attempt that was acknowledged with them
 	first      uint32      // index of its first message ID
 	sendLimits             // those of the queue at the time, which tell the batch entries that it rejected
+	count      uint8       // of its message IDs
 	isBatch    bool
 	isPublish  bool
 	shared     bool // another send with the same Call was stored, so a retry could belong to either
@@ -89,12 +93,14 @@ func (s *recentSend) isReplayedBy(a wire.Attempt) bool {
 	return a.Replays(s.stored.attempt(a.Call)) || a.Replays(s.latest.attempt(a.Call))
 }
 
-// remember records a send. Its message IDs follow through rememberID.
+// remember records a send, with the message IDs that rememberID has collected.
 func (m *Machine) remember(q *queue, req wire.Request) {
 	a := req.By().Attempt
 	if a.Number == 0 || q.isFIFO {
 		return
 	}
+	ids := m.recent.pending
+	m.recent.pending = ids[:0]
 
 	s := &m.recent
 	if s.newer.calls == nil || m.now-s.newer.began >= generationSpan || len(s.newer.ids) >= maxGenerationIDs {
@@ -115,13 +121,15 @@ func (m *Machine) remember(q *queue, req wire.Request) {
 
 	_, isBatch := req.(*wire.SendMessageBatchRequest)
 	request := sendRequest{a.Via, a.Number}
-	s.newer.calls[a.Call] = recentSend{request, request, uint32(len(s.newer.ids)), q.sendLimits(), isBatch, q.isTopic(), shared}
+	first := uint32(len(s.newer.ids))
+	s.newer.calls[a.Call] = recentSend{request, request, first, q.sendLimits(), uint8(len(ids)), isBatch, q.isTopic(), shared}
+	s.newer.ids = append(s.newer.ids, ids...)
 }
 
-// rememberID adds a message ID to the send that remember has just recorded.
+// rememberID adds a message ID to the send that is being applied.
 func (m *Machine) rememberID(a wire.Attempt, id messageID) {
 	if a.Number != 0 {
-		m.recent.newer.ids = append(m.recent.newer.ids, id)
+		m.recent.pending = append(m.recent.pending, id)
 	}
 }
 
@@ -142,12 +150,12 @@ func (m *Machine) OriginalResponse(req wire.Request) (resp wire.Response, until 
 
 		isRetry := !shared && !sent.shared && a.Follows(sent.latest.attempt(a.Call))
 		if sent.isReplayedBy(a) || isRetry {
-			return sent.response(req, g.ids[sent.first:]), g.expiry()
+			return sent.response(req, g.ids[sent.first:][:sent.count]), g.expiry()
 		}
 
 		for _, sent := range g.displaced[a.Call] {
 			if sent.isReplayedBy(a) {
-				return sent.response(req, g.ids[sent.first:]), g.expiry()
+				return sent.response(req, g.ids[sent.first:][:sent.count]), g.expiry()
 			}
 		}
 		shared = true
@@ -166,21 +174,21 @@ func (m *Machine) AcknowledgeRetry(a wire.Attempt) {
 	}
 }
 
-// response rebuilds the original response. It returns nil if req is a different action with the same body, or has more messages than there
-// are IDs: a client can make different requests share a Call.
+// response rebuilds the original response. It returns nil if req is a different action with the same body, or has another number of
+// messages: a client can make different requests share a Call.
 func (s *recentSend) response(req wire.Request, ids []messageID) wire.Response {
 	batch, ok := req.(*wire.SendMessageBatchRequest)
 	publish, isPublish := req.(*wire.PublishRequest)
 	if ok != s.isBatch || isPublish != s.isPublish {
 		return nil
 	}
-	if isPublish && len(publish.Entries) > len(ids) {
+	if isPublish && len(publish.Entries) != len(ids) {
 		return nil
 	}
 
 	if isPublish {
 		resp := &wire.PublishResponse{}
-		for _, id := range ids[:len(publish.Entries)] {
+		for _, id := range ids {
 			resp.Messages = append(resp.Messages, wire.SendMessageResponse{MessageID: id.String()})
 		}
 		return resp
@@ -208,6 +216,9 @@ func (s *recentSend) response(req wire.Request, ids []messageID) wire.Response {
 			ID: e.ID, SendMessageResponse: wire.SendMessageResponse{MessageID: ids[0].String()},
 		})
 		ids = ids[1:]
+	}
+	if len(ids) > 0 {
+		return nil
 	}
 	return resp
 }

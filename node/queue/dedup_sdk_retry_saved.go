@@ -2,6 +2,7 @@ package queue
 
 import (
 	"maps"
+	"math"
 	"slices"
 
 	"sqsd/node/codec"
@@ -68,6 +69,12 @@ func (g *sendGeneration) code(c *codec.Coder, layout codec.Format) {
 		all = append(all, savedSend{call, g.calls[call]})
 	}
 
+	for i := range all {
+		if all[i].count == 0 { // index would give it the next send's IDs
+			all[i].first = uint32(len(g.ids))
+		}
+	}
+
 	codec.List(c, &all, 8, codec.Unbounded, func(c *codec.Coder, s *savedSend) { s.code(c, layout) })
 	if c.Reading() && len(all) > 0 && !g.index(all) {
 		c.Fail(codec.ErrNumber)
@@ -78,9 +85,19 @@ func (g *sendGeneration) code(c *codec.Coder, layout codec.Format) {
 func (g *sendGeneration) index(all []savedSend) bool {
 	g.calls = make(map[uint64]recentSend, len(all))
 	g.displaced = map[uint64][]recentSend{}
+	starts := []uint32{uint32(len(g.ids))}
+	for _, s := range all {
+		starts = append(starts, s.first)
+	}
+	slices.Sort(starts)
+
 	for i, s := range all {
 		if isOutOfOrder := i > 0 && s.call < all[i-1].call; isOutOfOrder || int(s.first) > len(g.ids) {
 			return false
+		}
+		// A send's IDs end where the next one's begin.
+		if next, _ := slices.BinarySearch(starts, s.first+1); next < len(starts) {
+			s.count = uint8(min(starts[next]-s.first, math.MaxUint8))
 		}
 		if previous, ok := g.calls[s.call]; ok {
 			g.displaced[s.call] = append(g.displaced[s.call], previous)

@@ -170,10 +170,10 @@ func goldenLongDelayRecords() []codec.Record {
 }
 
 func goldenSavedSends(maxDelay int32) *SavedSends {
-	sent := recentSend{stored: sendRequest{300, 1}, latest: sendRequest{301, 2}, first: 1, isBatch: true, shared: true}
+	sent := recentSend{stored: sendRequest{300, 1}, latest: sendRequest{301, 2}, first: 1, count: 1, isBatch: true, shared: true}
 	sent.sendLimits = sendLimits{1024, maxDelay}
 	return &SavedSends{41, recentSends{newer: sendGeneration{
-		goldenSent, map[uint64]recentSend{7: sent}, map[uint64][]recentSend{7: {{isPublish: true}}}, []messageID{goldenID, {9}},
+		goldenSent, map[uint64]recentSend{7: sent}, map[uint64][]recentSend{7: {{count: 1, isPublish: true}}}, []messageID{goldenID, {9}},
 	}}}
 }
 

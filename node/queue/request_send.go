@@ -13,8 +13,8 @@ func (m *Machine) sendMessage(q *queue, req *wire.SendMessageRequest) Result {
 	if err := q.validate(&req.NewMessage); err != nil {
 		return rejected(err)
 	}
-	m.remember(q, req) // lets the leader recognize an SDK's retry on a standard queue (dedup_sdk_retry.go)
 	resp := m.send(q, &req.Caller, &req.NewMessage, keyOfEntry(0))
+	m.remember(q, req) // lets the leader recognize an SDK's retry on a standard queue (dedup_sdk_retry.go)
 	return Result{Response: &resp}
 }
 
@@ -22,8 +22,6 @@ func (m *Machine) sendMessageBatch(q *queue, req *wire.SendMessageBatchRequest) 
 	if err := m.validateBatch(q, req.Entries); err != nil {
 		return rejected(wire.RejectBatch(err))
 	}
-
-	m.remember(q, req)
 
 	resp := &wire.SendMessageBatchResponse{}
 	for i := range req.Entries {
@@ -37,6 +35,8 @@ func (m *Machine) sendMessageBatch(q *queue, req *wire.SendMessageBatchRequest) 
 			resp.Successful = append(resp.Successful, wire.SendMessageBatchResult{ID: e.ID, SendMessageResponse: sent})
 		}
 	}
+
+	m.remember(q, req)
 	return Result{Response: resp}
 }
 

@@ -25,7 +25,6 @@ func (m *Machine) publish(t *queue, req *wire.PublishRequest) Result {
 		return Result{Response: t.filters(m.format)}
 	}
 
-	m.remember(t, req) // with rememberID, lets the leader recognize an SDK's retry on a standard topic (dedup_sdk_retry.go)
 	version, _ := t.attributes.Get(wire.AttrSignatureVersion)
 	resp := &wire.PublishResponse{}
 	shards := []uint32{}
@@ -55,6 +54,7 @@ func (m *Machine) publish(t *queue, req *wire.PublishRequest) Result {
 		resp.Messages = append(resp.Messages, wire.SendMessageResponse{MessageID: n.MessageID, SequenceNumber: n.SequenceNumber})
 	}
 
+	m.remember(t, req) // with rememberID, lets the leader recognize an SDK's retry on a standard topic (dedup_sdk_retry.go)
 	result := Result{Response: resp}
 	for _, shard := range shards {
 		result.Deliveries = append(result.Deliveries, m.endOf(shard|deliveryLane))
