@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"sqsd/node/codec"
@@ -28,7 +29,7 @@ func (r *Replica) rejectsFork(from NodeID, m *raftpb.Message) bool {
 	case m.GetType() == raftpb.MsgApp && r.isReplaying() && m.GetIndex() < r.raft.BasicStatus().GetCommit():
 		return true
 	case m.GetType() == raftpb.MsgApp:
-		if r.contradictsApplied(m) || r.continuesOtherLeader(m) {
+		if r.contradictsApplied(m) || r.hasOtherLeader(m) {
 			r.markForked(m)
 		}
 		return r.checksums.forked
@@ -162,31 +163,52 @@ func (r *Replica) contradictsApplied(m *raftpb.Message) bool {
 	return err == nil && (own[0].GetTerm() != term || !bytes.Equal(own[0].GetData(), m.Entries[overlap-1].GetData()))
 }
 
-// continuesOtherLeader reports whether an append continues an earlier term of this log with an entry of another leader. Raft matches logs
-// by their terms, so it sends no entry that both have. It sends those of its own term from the first, and contradictsApplied compares them.
-func (r *Replica) continuesOtherLeader(m *raftpb.Message) bool {
-	if len(m.Entries) == 0 || m.Entries[0].GetTerm() == m.GetTerm() {
-		return false
-	}
-	if len(r.unsynced.writes) > 0 { // a write may be replacing the end of the log
-		return false
-	}
-
-	own, err := r.log.Entries(m.GetIndex(), m.GetIndex()+1, 0)
-	if err != nil || own[0].GetTerm() != m.Entries[0].GetTerm() {
-		return false
+// hasOtherLeader reports whether an append and this log have entries of different leaders in one term. Raft matches logs by their terms, so
+// it would take those entries for the same.
+func (r *Replica) hasOtherLeader(m *raftpb.Message) bool {
+	differs := func(index, term, theirs uint64) bool {
+		if theirs == 0 {
+			return false
+		}
+		ours := r.leaderOfEntry(index, term)
+		return ours != 0 && ours != theirs
 	}
 
-	ours, hasOurs := r.proposerBoot(own[0])
-	theirs, hasTheirs := r.proposerBoot(m.Entries[0])
-	return hasOurs && hasTheirs && ours != theirs
+	if last := min(endOfAppend(m), r.log.Last()); last > m.GetIndex() {
+		e := m.Entries[last-m.GetIndex()-1]
+		if differs(last, e.GetTerm(), r.proposerBoot(e)) {
+			return true
+		}
+	}
+	return differs(m.GetIndex(), m.GetLogTerm(), varintField(m, previousLeaderField))
 }
 
-// proposerBoot returns the boot nonce of the leader that has proposed an entry. Raft's own entries have none.
-func (r *Replica) proposerBoot(e *raftpb.Entry) (boot uint64, ok bool) {
-	if store.EntryFormat(e) == 0 {
-		return 0, false
+// probesEarlierTerm reports whether m is an append that looks for the point at which a follower's log joins that of an earlier term.
+func (r *Replica) probesEarlierTerm(m *raftpb.Message) bool {
+	return m.GetType() == raftpb.MsgApp && m.GetLogTerm() < m.GetTerm() && r.progressOf(MemberID(m.GetTo())).State == tracker.StateProbe
+}
+
+// leaderOfEntry returns the boot nonce of the leader that has written an entry. It is 0 if the log lacks the entry, or does not tell.
+func (r *Replica) leaderOfEntry(index, term uint64) uint64 {
+	if index > r.log.Written() || r.log.Restarting() { // a write is replacing the entry
+		return 0
 	}
-	header, _, err := store.ReadEntry(e.GetData(), r.cfg.Format)
-	return header.Boot, err == nil
+	if own, err := r.log.Term(index); err != nil || own != term {
+		return 0
+	}
+
+	if own, err := r.log.Entries(index, index+1, 0); err == nil && own[0].GetTerm() == term && r.proposerBoot(own[0]) != 0 {
+		return r.proposerBoot(own[0])
+	}
+	history := r.historyOf(r.state) // the entry is raft's own, or the log begins after it
+	return history.Leader(term)
+}
+
+// proposerBoot returns the boot nonce of the leader that has proposed an entry. Raft's own entries have 0.
+func (r *Replica) proposerBoot(e *raftpb.Entry) uint64 {
+	if store.EntryFormat(e) == 0 {
+		return 0
+	}
+	header, _, _ := store.ReadEntry(e.GetData(), r.cfg.Format) // applying the entry reports an error
+	return header.Boot
 }

@@ -228,6 +228,19 @@ func TestForkIsNoticedInAnEarlierTermWithTwoLeaders(t *testing.T) {
 	wantForgottenSends(t, w.replicas[0])
 }
 
+// Both leaders of the term wrote the same number of entries, so the later term continues node 1's log without a conflict.
+func TestForkIsNoticedWhereTwoLeadersOfATermEndAtTheSameIndex(t *testing.T) {
+	w := forkedWorld(t, 0, false, true)
+	for w.leader().log.Last() < w.replicas[0].log.Last() {
+		w.do(w.leader(), sendTo("q", "other"))
+	}
+	w.elect(w.restartOn(2, w.replicas[1].env.Disk))
+	w.do(w.leader(), &wire.DeleteQueueRequest{QueueRef: refTo("q")})
+
+	w.reconnect()
+	wantForgottenSends(t, w.replicas[0])
+}
+
 func wantForgottenSends(t *testing.T, r *Replica) {
 	t.Helper()
 	if total, _ := r.Total(); !r.Status().Forked || total.Visible != forgottenSends {

@@ -69,6 +69,8 @@ const (
 	historyField protowire.Number = 1009
 	// snapshotCanWaitField is 1 beside snapshotIndexField if the shard has a quorum without that member.
 	snapshotCanWaitField protowire.Number = 1010
+	// previousLeaderField is in the appends that probe an earlier term: the boot nonce of the leader of the entry before them.
+	previousLeaderField protowire.Number = 1011
 )
 
 // appendFields appends the additional fields of a message. Every message that reveals the leader carries the shard's format, because the
@@ -82,6 +84,9 @@ func (r *Replica) appendFields(frame []byte, m *raftpb.Message) []byte {
 	}
 	if isFromLeader(m) && r.applied.Format < codec.FormatSendAttempts && r.upgradeTerm == m.GetTerm() {
 		frame = appendVarintField(frame, upgradeField, 1)
+	}
+	if r.probesEarlierTerm(m) {
+		frame = appendVarintField(frame, previousLeaderField, r.leaderOfEntry(m.GetIndex(), m.GetLogTerm()))
 	}
 
 	if m.GetType() == raftpb.MsgHeartbeatResp && r.namespaceDiffers() {

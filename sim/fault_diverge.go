@@ -21,7 +21,7 @@ import (
 // No other replica may be reported as diverged, unless a snapshot has spread the checksum before its sender knew. The replacement is a
 // membership change, so the operator makes no other one meanwhile.
 //
-// Blind spots: a diverged replica differs only in its checksum, or in empty entries (phase_fork.go).
+// Blind spots: a diverged replica differs only in its checksum, in empty entries, or in an entry's leader (phase_fork.go).
 
 var faultDiverge = &faultKind{
 	name: "diverge", about: "the node restarts with a replica that differs from the others",
@@ -66,13 +66,14 @@ type divergence struct {
 	shard      node.ShardID
 	generation uint64 // the generation of the replica's state
 
-	noticedIn uint64 // the node's boot when it last noticed
-	last      uint64 // the replica's last index at that time
-	sent      uint64 // its applied index when it last sent a snapshot without having noticed
-	spread    bool   // another replica has installed that snapshot, so the two can outvote a correct one
-	forked    bool   // see forkLog
-	saved     bool
-	over      bool
+	noticedIn  uint64 // the node's boot when it last noticed
+	last       uint64 // the replica's last index at that time
+	sent       uint64 // its applied index when it last sent a snapshot without having noticed
+	spread     bool   // another replica has installed that snapshot, so the two can outvote a correct one
+	forked     bool   // see forkLog
+	forgedBoot uint64 // see forgeOtherLeader
+	saved      bool
+	over       bool
 
 	outvoted []node.MemberID // the replicas that were reported as diverged
 }

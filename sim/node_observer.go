@@ -31,6 +31,7 @@ func (o replicaObserver) Applied(at node.Position, format node.Format, cmd wire.
 		return
 	}
 
+	at.Boot = w.faults.divergence.trueBoot(at.Boot)
 	commit := &model.Commit{
 		At: w.seen.Log.Position(at), Format: byte(format), Request: inspect.ModelCommand(cmd, w.imports.restoredMessage),
 		Response: inspect.ModelResponse(result.Response), Err: result.Err,

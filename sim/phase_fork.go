@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -18,7 +19,7 @@ import (
 
 // If a quorum forgets committed entries, no guarantee holds for them, but the replica that still has them must not acknowledge the new
 // leader's entries in their place, and must be saved before it is rebuilt. If its node rejoins first, it must stay in quarantine. Some runs
-// end with such a replica. The forgotten entries are empty, so the checks of the history still apply.
+// end with such a replica. The forgotten entries are empty, or differ only in their leader, so the checks of the history still apply.
 
 const (
 	probeForkSaved node.Probe = "trial: replica with forgotten entries saved"
@@ -30,7 +31,7 @@ func (t *failoverTrial) forkLog(p *process, shard int) bool {
 	w := p.world
 	id := node.ShardID(shard)
 	r := engine.NewRandom(w.plan.environment(), "fork")
-	const truncatePercent, returnPercent, rejoinPercent = 40, 10, 12
+	const truncatePercent, returnPercent, rejoinPercent, oneLeaderPercent = 40, 10, 12, 50
 	truncates := w.plan.cluster.checkpoint <= 1000 && w.plan.cluster.keep <= 3 && r.Chance(truncatePercent)
 	returns := truncates || r.Chance(returnPercent)
 	rejoins := !returns && r.Chance(rejoinPercent) && w.plan.cluster.moving == 0 && p.loss == nil && w.disaster.strikes == 0
@@ -58,12 +59,18 @@ func (t *failoverTrial) forkLog(p *process, shard int) bool {
 		}
 	}
 
-	p.commitEmptyEntries(id, common, end)
+	var forgedBoot uint64
+	if keepsLog && !r.Chance(oneLeaderPercent) {
+		forgedBoot = p.forgeOtherLeader(common)
+	}
+	if forgedBoot == 0 {
+		p.commitEmptyEntries(id, common, end)
+	}
 	if rejoins && p.rejoinForked(common, r.Chance(50)) {
 		return true
 	}
 
-	d := &divergence{at: p, shard: id, generation: p.generation(id), forked: true}
+	d := &divergence{at: p, shard: id, generation: p.generation(id), forked: true, forgedBoot: forgedBoot}
 	w.faults.divergence = d
 	w.on.RaftSent.Subscribe(func(m event.RaftMessage) {
 		if m.Shard == id && m.To == common.Member && m.Kind == raftpb.MsgHeartbeat && m.Commit > common.Last {
@@ -126,6 +133,35 @@ func (p *process) commitEmptyEntries(shard node.ShardID, s node.Status, end uint
 	}
 	log.SetHardState(&b, &raftpb.HardState{Term: &s.Term, Vote: log.HardState().Vote, Commit: &end})
 	p.disk.Log.Tamper(&b)
+}
+
+// forgeOtherLeader attributes the last entry of a stopped leader's term to another process, as if a forgotten vote had elected two leaders
+// that wrote equally many entries. It returns that process's boot, or 0 if the log lacks such an entry.
+func (p *process) forgeOtherLeader(s node.Status) (boot uint64) {
+	all := commandsIn(p.disk.Log.Durable(), s.Shard)
+	nextTerm := slices.IndexFunc(p.world.seen.Log.Terms[s.Shard], func(term uint64) bool { return term > s.Term })
+	log, _, err := nodestore.OpenLog(s.Shard, p.disk.Log.Durable(), 0, node.NextFormat)
+	if err != nil || len(all) == 0 || all[len(all)-1].GetIndex() != uint64(nextTerm-1) {
+		return 0
+	}
+
+	last := all[len(all)-1]
+	header, _, _ := nodestore.ReadEntry(last.Data, node.NextFormat) // the scan has checked it
+	commands := last.Data[len(codec.Append(nil, &header)):]
+	header.Boot++
+
+	var b disk.Batch
+	log.Append(&b, []*raftpb.Entry{{Index: last.Index, Term: last.Term, Data: append(codec.Append(nil, &header), commands...)}})
+	p.disk.Log.Tamper(&b)
+	return header.Boot
+}
+
+// trueBoot undoes forgeOtherLeader, so that the entry can be compared with the canonical log.
+func (d *divergence) trueBoot(boot uint64) uint64 {
+	if d != nil && d.forgedBoot != 0 && boot == d.forgedBoot {
+		return boot - 1
+	}
+	return boot
 }
 
 // forgetCommit makes a stopped replica's forgotten entries look uncommitted, and ends them with a copy of an earlier command, if the log

@@ -76,6 +76,14 @@ func (s *State) History() (History, error) {
 	return History{starts, leaders}, errors.Join(startsErr, err)
 }
 
+// Leader returns the EntryHeader.Boot of a term's entries, or 0 if there is no record of it.
+func (h *History) Leader(term uint64) uint64 {
+	if f := h.leaders[term%rememberedTerms]; f.term == term {
+		return f.value
+	}
+	return 0
+}
+
 // Excludes reports whether the records prove that an entry is not part of this history.
 func (h *History) Excludes(term, index uint64) bool {
 	return slices.ContainsFunc(h.starts[:], func(start termFact) bool { return (start.term > term) != (start.value > index) })
