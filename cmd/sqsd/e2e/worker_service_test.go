@@ -91,7 +91,7 @@ func TestWorkerLogsJSON(t *testing.T) {
 		http.Error(w, "no database", http.StatusInternalServerError)
 	})
 	worker := p.startWorker(t, "jobs", "--url", target, "--log-format", "json", "--log-level", "warn")
-	worker.waitLog(t, `"reason":"HTTP status 500: no database"`)
+	worker.waitLog(t, `"reason":"HTTP status 500 `)
 	worker.wantStop(t)
 	for line := range strings.Lines(worker.stderr.String()) {
 		var entry struct{ Level string }

@@ -20,11 +20,14 @@ type Results []error
 // FailAll returns the results of a batch that has failed as a whole. With a nil error, it has succeeded.
 func FailAll(batch []wire.Message, err error) Results { return slices.Repeat(Results{err}, len(batch)) }
 
+// ErrTooLarge is the error of a response above [MaxPayloadBytes].
+var ErrTooLarge = fmt.Errorf("the response exceeds %d MiB", MaxPayloadBytes>>20)
+
 // ReadResponse reads a response of up to [MaxPayloadBytes].
 func ReadResponse(r io.Reader) ([]byte, error) {
 	response, err := io.ReadAll(io.LimitReader(r, MaxPayloadBytes+1))
 	if len(response) > MaxPayloadBytes {
-		return nil, fmt.Errorf("the response exceeds %d MiB", MaxPayloadBytes>>20)
+		return nil, ErrTooLarge
 	}
 	return response, err
 }

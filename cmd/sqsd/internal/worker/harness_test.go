@@ -33,6 +33,7 @@ type fixture struct {
 	calls            atomic.Int64
 	mu               sync.Mutex
 	log              strings.Builder
+	level            slog.LevelVar
 }
 
 func withQueue(t *testing.T, name string, test func(f *fixture)) {
@@ -40,7 +41,8 @@ func withQueue(t *testing.T, name string, test func(f *fixture)) {
 		f := &fixture{T: t, server: sqsdtest.Start(t)}
 		f.Config = Config{
 			SQS: sqs.NewFromConfig(f.server.Config()), QueueURL: name, Explain: func(err error) error { return err },
-			Logger: slog.New(slog.NewTextHandler(f, nil)), Target: &url.URL{Scheme: "http", Host: "target.invalid", Path: "/secret"},
+			Logger:   slog.New(slog.NewTextHandler(f, &slog.HandlerOptions{Level: &f.level})),
+			Target:   &url.URL{Scheme: "http", Host: "target.invalid", Path: "/secret"},
 			Protocol: Lambda{ReportBatchItemFailures: true, AllowEmptyResponse: true}, BatchSize: 10, Concurrency: 1, Timeout: DefaultTimeout,
 			Headers: func() Headers { return Headers{} }, Metrics: NewMetrics(1), MaxHold: MaxTimeout,
 		}

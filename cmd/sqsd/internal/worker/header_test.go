@@ -2,6 +2,7 @@ package worker
 
 import (
 	"fmt"
+	"log/slog"
 	"net/http"
 	"reflect"
 	"strings"
@@ -89,6 +90,7 @@ func TestLogOmitsASecretThatTheTargetEchoes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withQueue(t, "jobs", func(f *fixture) {
+				f.level.Set(slog.LevelDebug)
 				f.useHeaderFile("Authorization: Bearer " + secret)
 				f.send("a1")
 				f.start(handler)

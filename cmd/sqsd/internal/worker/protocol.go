@@ -42,11 +42,21 @@ type response struct {
 	config *Config
 }
 
+// A response may repeat a message, as validation errors and exceptions do. So no reason of a failure quotes one, and only
+// [response.excerpt] reaches the log, at the level debug.
+const seeDebug = "--log-level debug shows the response"
+
 func (r *response) asError() error {
-	status := fmt.Sprintf("HTTP status %d", r.status)
 	if r.status < http.StatusMultipleChoices { // a redirect, as to a login page, has not handled the message
-		status += " (with --url, --success-status can accept it)"
-	} else if to, err := url.Parse(r.sent.redact(r.header.Get("Location"))); err == nil && to.Host+to.Path != "" {
+		return fmt.Errorf("HTTP status %d (with --url, --success-status can accept it)", r.status)
+	}
+	return fmt.Errorf("HTTP status %d (%s)", r.status, seeDebug)
+}
+
+// excerpt describes a response without the worker's secrets.
+func (r *response) excerpt() string {
+	status := fmt.Sprintf("HTTP status %d", r.status)
+	if to, err := url.Parse(r.sent.redact(r.header.Get("Location"))); err == nil && to.Host+to.Path != "" {
 		// These parts and the target's own path may be secrets.
 		to.User = nil
 		to.RawQuery = ""
@@ -56,7 +66,7 @@ func (r *response) asError() error {
 		}
 		status += " (redirect to " + r.sent.quote(to.String()) + ")"
 	}
-	return errors.New(strings.TrimSuffix(status+": "+r.sent.quote(string(r.body)), ": "))
+	return strings.TrimSuffix(status+": "+r.sent.quote(string(r.body)), ": ")
 }
 
 // failAll returns the result of a status that is not a success.
@@ -114,23 +124,30 @@ var errEmptyResponse = errors.New("the response is empty, so the function may no
 var errUnexpectedFailures = errors.New("the response lists failures, so the whole batch failed: pass --report-batch-item-failures " +
 	"(without ReportBatchItemFailures, AWS would delete the batch)")
 
+var (
+	errFunction     = fmt.Errorf("function error (%s)", seeDebug)
+	errNotJSON      = fmt.Errorf("the response is not JSON (%s)", seeDebug)
+	errInvalidBatch = fmt.Errorf(`%w: expected "batchItemFailures": [{"itemIdentifier": ID}], with messageIds of the batch (%s)`,
+		lambda.ErrInvalidResponse, seeDebug)
+)
+
 func (l Lambda) result(batch []wire.Message, r *response) result {
-	err := functionError(r)
+	var err error
 	isEmpty := len(bytes.TrimSpace(r.body)) == 0
 	errs := make(lambda.Results, len(batch))
 	switch {
-	case err != nil: // with any status: the emulator reports a function that exits as 502
+	case isFunctionError(r): // with any status: the emulator reports a function that exits as 502
+		err = errFunction
 	case r.status != http.StatusOK:
 		return r.failAll(batch)
 	case isEmpty && !l.AllowEmptyResponse: // the emulator can respond like this if it is stopped during a call
 		err = errEmptyResponse
 	case !isEmpty && !json.Valid(r.body): // the emulator reports a timeout as 200 with plain text
-		err = fmt.Errorf("the response is not JSON: %s", r.sent.quote(string(r.body)))
+		err = errNotJSON
 	case l.ReportBatchItemFailures:
 		errs = lambda.BatchResults(batch, r.body)
 		if errors.Is(errs[0], lambda.ErrInvalidResponse) {
-			// The error quotes and truncates the body, so the secrets must be removed first.
-			err = cmp.Or(lambda.BatchResults(batch, []byte(r.sent.redact(string(r.body))))[0], lambda.ErrInvalidResponse)
+			err = errInvalidBatch
 		}
 	case lambda.IsBatchResponse(r.body) && cmp.Or(lambda.BatchResults(batch, r.body)...) != nil:
 		err = errUnexpectedFailures
@@ -145,20 +162,11 @@ func (l Lambda) result(batch []wire.Message, r *response) result {
 	return result{outcome: succeeded, errs: errs, functionRan: true}
 }
 
-// functionError returns the function's exception, if any. It reads the body too, because emulators omit the header.
-func functionError(r *response) error {
+// isFunctionError reports whether the function has thrown an exception. It reads the body too, because emulators omit the header.
+func isFunctionError(r *response) bool {
 	var body struct{ ErrorType, ErrorMessage any }
 	_ = json.Unmarshal(r.body, &body) // any other JSON is a result
 
-	var parts []string
-	for _, part := range []any{body.ErrorType, body.ErrorMessage} {
-		if part != nil && part != "" {
-			parts = append(parts, fmt.Sprint(part))
-		}
-	}
-
-	if parts == nil && r.header.Values("X-Amz-Function-Error") == nil {
-		return nil
-	}
-	return fmt.Errorf("function error: %s", r.sent.quote(cmp.Or(strings.Join(parts, ": "), string(r.body))))
+	isSet := func(value any) bool { return value != nil && value != "" }
+	return isSet(body.ErrorType) || isSet(body.ErrorMessage) || r.header.Values("X-Amz-Function-Error") != nil
 }

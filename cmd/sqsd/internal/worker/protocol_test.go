@@ -15,7 +15,7 @@ import (
 func TestOutcomeOfStatus(t *testing.T) {
 	rejections, _ := ParseRejections(DefaultRejections)
 	for want, statuses := range map[outcome][]int{
-		rejected: {400, 409, 412, 413, 415, 422, 431}, throttled: {429}, unavailable: {401, 502, 503, 504}, faulted: {204, 302, 403, 404, 500},
+		rejected: {400, 409, 412, 413, 415, 422, 431}, throttled: {429}, unavailable: {401, 502, 503, 504}, faulted: {202, 302, 403, 404, 500},
 	} {
 		for _, status := range statuses {
 			if got := (&response{status: status, config: &Config{Rejections: rejections}}).failAll(nil).outcome; got != want {
@@ -119,4 +119,48 @@ func TestTaskPathKeepsHostAndQuery(t *testing.T) {
 			t.Errorf("%q: got %s", path, got)
 		}
 	}
+}
+
+func TestOnlyTheDebugLogQuotesAResponse(t *testing.T) {
+	for name, target := range map[string]http.HandlerFunc{
+		"rejection":      respond(422, `{"input": "private"}`),
+		"redirect":       respond(307, "", "Location", "/orders/private"),
+		"bad redirect":   respond(307, "", "Location", "http://[private"),
+		"error type":     respond(200, `{"errorType": "private"}`),
+		"error message":  respond(200, `{"errorMessage": "private\n\u001b"}`),
+		"not JSON":       respond(200, "private"),
+		"not an object":  respond(200, `"private"`),
+		"unknown ID":     respond(200, `{"batchItemFailures": [{"itemIdentifier": "private"}]}`),
+		"malformed list": respond(200, `{"batchItemFailures": "private"}`),
+		"malformed header": func(w http.ResponseWriter, _ *http.Request) {
+			conn, _, _ := http.NewResponseController(w).Hijack()
+			defer conn.Close()
+			conn.Write([]byte("HTTP/1.1 200 OK\r\nprivate\r\n\r\n"))
+		},
+	} {
+		for level, want := range map[slog.Level]bool{slog.LevelInfo: false, slog.LevelDebug: true} {
+			t.Run(name+" at "+level.String(), func(t *testing.T) {
+				withQueue(t, "q", func(f *fixture) {
+					f.level.Set(level)
+					f.send("private")
+					f.start(target)
+					f.stop()
+					f.wantLogged("message failed", 1)
+					if got := strings.Contains(f.log.String(), "private"); got != want {
+						f.Errorf("the log quotes the response: %t", got)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestDebugLogOmitsTheSecretsOfARedirect(t *testing.T) {
+	withQueue(t, "q", func(f *fixture) {
+		f.level.Set(slog.LevelDebug)
+		f.send("a1")
+		f.start(respond(307, "", "Location", "https://target.invalid/secret/?secret"))
+		f.wantLogged("to https://target.invalid/.../)", 1)
+		f.wantLogged("secret", 0)
+	})
 }

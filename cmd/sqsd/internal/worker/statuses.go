@@ -2,19 +2,28 @@ package worker
 
 import (
 	"fmt"
-	"net/http"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 )
 
-// Statuses is a set of HTTP statuses, as inclusive ranges. The zero value contains only 200.
+// Statuses is a set of HTTP statuses, as inclusive ranges. The zero value stands for defaultSuccess.
 type Statuses [][2]int
+
+// defaultSuccess has the statuses which say that the work is done. With 202 it is not, and applications for Beanstalk use that for a retry.
+var defaultSuccess = Statuses{{200, 201}, {204, 204}}
+
+func (s Statuses) orDefault() Statuses {
+	if len(s) == 0 {
+		return defaultSuccess
+	}
+	return s
+}
 
 // Has reports whether the set contains a status.
 func (s Statuses) Has(status int) bool {
-	return (len(s) == 0 && status == http.StatusOK) || slices.ContainsFunc(s, func(r [2]int) bool { return r[0] <= status && status <= r[1] })
+	return slices.ContainsFunc(s.orDefault(), func(r [2]int) bool { return r[0] <= status && status <= r[1] })
 }
 
 var statusRange = regexp.MustCompile(`^\s*(?:(\d\d\d)(?:\s*-\s*(\d\d\d))?|(\d)(?:xx|XX))\s*$`)
@@ -57,12 +66,8 @@ func (s *Statuses) add(list string, lowest, highest int, example string) error {
 }
 
 func (s Statuses) String() string {
-	if len(s) == 0 {
-		return strconv.Itoa(http.StatusOK)
-	}
-
 	var items []string
-	for _, r := range s {
+	for _, r := range s.orDefault() {
 		item := strconv.Itoa(r[0])
 		if r[1] > r[0] {
 			item += "-" + strconv.Itoa(r[1])

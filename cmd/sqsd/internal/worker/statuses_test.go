@@ -48,3 +48,15 @@ func TestSuccessStatusOverridesItsUsualMeaning(t *testing.T) {
 		})
 	}
 }
+
+func TestWebhookSucceedsByDefaultIfItHasDoneTheWork(t *testing.T) {
+	for status, stored := range map[int]string{200: "", 201: "", 204: "", 202: "a1:1"} {
+		withQueue(t, "jobs", func(f *fixture) {
+			f.useURL()
+			f.send("a1")
+			f.start(respond(status, ""))
+			f.wantCalls(1)
+			f.wantStored(stored)
+		})
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptrace"
@@ -146,7 +147,11 @@ func (t *target) post(req *request) result {
 		if !t.down.isOngoing() { // only a probe ends an outage
 			t.seen.Store(&observation{time.Now(), true})
 		}
-		return t.Protocol.result(req.messages, resp)
+		r := t.Protocol.result(req.messages, resp)
+		if r.err() != nil {
+			t.logResponse(req, resp.excerpt())
+		}
+		return r
 	case !connected.Load():
 		t.seen.Store(nil)
 		return result{outcome: unsent, errs: lambda.FailAll(req.messages, err)}
@@ -158,7 +163,21 @@ func (t *target) post(req *request) result {
 	if t.isSilent.Swap(true) {
 		t.seen.Store(nil)
 	}
+	if mayQuoteResponse(err) {
+		t.logResponse(req, t.Headers().quote(err.Error()))
+		err = fmt.Errorf("it is malformed (%s)", seeDebug)
+	}
 	return result{outcome: faulted, errs: lambda.FailAll(req.messages, fmt.Errorf("no valid response: %w", err))}
+}
+
+// mayQuoteResponse is false only for the errors that are known not to. Those of the HTTP parser quote the line that it rejects.
+func mayQuoteResponse(err error) bool {
+	_, isNetwork := errors.AsType[*net.OpError](err)
+	return !isNetwork && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) && !errors.Is(err, lambda.ErrTooLarge)
+}
+
+func (t *target) logResponse(req *request, excerpt string) {
+	t.Logger.Debug("the response to a failed call", "id", req.messages[0].MessageID, "response", excerpt)
 }
 
 func (t *target) exchange(ctx context.Context, req *request) (*response, error) {

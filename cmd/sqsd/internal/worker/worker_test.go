@@ -35,20 +35,18 @@ func TestSuccessfulCallDeletesMessages(t *testing.T) {
 
 func TestFailureKeepsMessageAndLogsOneLine(t *testing.T) {
 	for reason, target := range map[string]http.HandlerFunc{
-		"function error: {}":              respond(200, `{}`, "X-Amz-Function-Error", "Unhandled"),
-		"KeyError":                        respond(200, `{"errorType":"KeyError","errorMessage":"","requestId":"1"}`),
-		`a\nb\x1b`:                        respond(200, `{"errorMessage":"a\nb\u001b"}`),
-		"Task timed out":                  respond(200, `Task timed out after 3.00 seconds`),
-		"Runtime.ExitError":               respond(502, `{"errorType":"Runtime.ExitError"}`),
-		"--allow-empty-response":          respond(200, ``),
-		"status 202":                      respond(202, ``),
-		"to https://target.invalid/.../)": respond(307, ``, "Location", "https://target.invalid/secret/?secret"),
-		"status 500":                      respond(500, ``),
-		"exceeds 6 MiB":                   respond(200, strings.Repeat(" ", lambda.MaxPayloadBytes+1)),
-		"unexpected EOF":                  respond(200, `{}`, "Content-Length", "9"),
-		"--report-batch-item-failures":    function(func(string) bool { return false }),
-		"no valid response":               func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
-		"no response within 500ms":        func(http.ResponseWriter, *http.Request) { time.Sleep(time.Second) },
+		"function error":               respond(200, `{}`, "X-Amz-Function-Error", "Unhandled"),
+		"--log-level debug":            respond(502, `{"errorType":"Runtime.ExitError"}`),
+		"not JSON":                     respond(200, `Task timed out after 3.00 seconds`),
+		"--allow-empty-response":       respond(200, ``),
+		"status 202":                   respond(202, ``),
+		"status 307":                   respond(307, ``, "Location", "https://target.invalid/secret/?secret"),
+		"status 500":                   respond(500, ``),
+		"exceeds 6 MiB":                respond(200, strings.Repeat(" ", lambda.MaxPayloadBytes+1)),
+		"unexpected EOF":               respond(200, `{}`, "Content-Length", "9"),
+		"--report-batch-item-failures": function(func(string) bool { return false }),
+		"no valid response":            func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
+		"no response within 500ms":     func(http.ResponseWriter, *http.Request) { time.Sleep(time.Second) },
 	} {
 		withQueue(t, "q", func(f *fixture) {
 			f.Protocol, f.Timeout = Lambda{}, 500*time.Millisecond
@@ -235,15 +233,6 @@ func TestBeanstalkRequest(t *testing.T) {
 		})
 		f.wantStored("")
 		f.wantLogged("attribute=lines", 1)
-	})
-}
-
-func TestBeanstalkDeletesOnlyAfter200(t *testing.T) {
-	withQueue(t, "q", func(f *fixture) {
-		f.Protocol = Beanstalk{ContentType: "text/plain", Logger: f.Logger}
-		f.send("a1")
-		f.start(respond(204, ""))
-		f.wantStored("a1:1")
 	})
 }
 
