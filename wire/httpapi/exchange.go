@@ -15,8 +15,8 @@ import (
 // ExchangeRequest is STS's AssumeRoleWithWebIdentity (sqs-semantics 1.10). It needs no signature, and never reaches the backend.
 type ExchangeRequest struct {
 	wire.Caller
-	Role        string // the name in RoleArn
-	SessionName string
+	Role        string        // the name in RoleArn
+	SessionName string        // empty if the client leaves it to the token
 	Token       string        // a secret: no log or error may contain it
 	Duration    time.Duration // 0 if the client leaves it to the role
 
@@ -47,6 +47,12 @@ var (
 	sessionNamePattern = regexp.MustCompile(`^[\w+=,.@-]{2,64}$`)
 )
 
+// SessionNameRule describes the names that [IsSessionName] accepts.
+const SessionNameRule = "2 to 64 letters, digits and _+=,.@-"
+
+// IsSessionName reports whether a text can name a session.
+func IsSessionName(name string) bool { return sessionNamePattern.MatchString(name) }
+
 // mayBeExchange reports whether an unsigned request is worth reading although no policy can allow it.
 func (h *Handler) mayBeExchange(r *http.Request) bool {
 	isForm := strings.HasPrefix(strings.ToLower(Field(r.Header, "Content-Type")), formContentType)
@@ -76,8 +82,8 @@ func decodeExchange(f *wire.Form) (call, *wire.Error) {
 	switch {
 	case !roleARNPattern.MatchString(req.roleARN):
 		return invalid("RoleArn must have the form arn:aws:iam::ACCOUNT:role/NAME, without a path.")
-	case !sessionNamePattern.MatchString(req.SessionName):
-		return invalid("RoleSessionName must be 2 to 64 letters, digits and _+=,.@-.")
+	case req.SessionName != "" && !IsSessionName(req.SessionName):
+		return invalid("RoleSessionName must be %s.", SessionNameRule)
 	case req.Token == "" || len(req.Token) > maxIdentityToken:
 		return invalid("WebIdentityToken must have 1 to %d characters.", maxIdentityToken)
 	case f.Has("Policy") || f.Has("PolicyArns"): // ignoring them would grant too much

@@ -32,7 +32,16 @@ const (
 )
 
 // Claims are the verified claims of a token.
-type Claims struct{ Issuer, Subject string }
+type Claims struct {
+	Issuer, Subject string
+	Limits          Limits
+}
+
+// payload has the claims that sqsd reads.
+type payload struct {
+	jwt.Claims
+	Limits
+}
 
 // Verify checks that an issuer has signed a token for an audience, and that it is valid now. Errors name the claim at fault, and never
 // contain the token.
@@ -54,7 +63,7 @@ func (k *Keyring) Verify(ctx context.Context, issuerName, audience, text string,
 	case err != nil:
 		return Claims{}, err
 	case s.claims != nil:
-		return Claims{s.claims.Issuer, s.claims.Subject}, checkClaims(s.claims, audience, now())
+		return Claims{s.claims.Issuer, s.claims.Subject, s.claims.Limits}, checkClaims(&s.claims.Claims, audience, now())
 	case s.isKeyKnown:
 		if issuer.Source != File { // the issuer may have given a new key the same ID
 			k.refresh(e)
@@ -69,8 +78,8 @@ func (k *Keyring) Verify(ctx context.Context, issuerName, audience, text string,
 
 // signature is the result of checking one.
 type signature struct {
-	claims     *jwt.Claims // nil unless a key of the issuer has made it
-	keyID      string      // for errors
+	claims     *payload // nil unless a key of the issuer has made it
+	keyID      string   // for errors
 	isKeyKnown bool
 }
 
@@ -105,7 +114,7 @@ func (k *Keyring) checkSignature(text, issuerURL string, keys []jose.JSONWebKey)
 }
 
 // parseToken returns a token and its unverified claims.
-func parseToken(text string) (*jwt.JSONWebToken, *jwt.Claims, *wire.Error) {
+func parseToken(text string) (*jwt.JSONWebToken, *payload, *wire.Error) {
 	if err := checkTokenShape(text); err != nil {
 		return nil, nil, err
 	}
@@ -115,7 +124,7 @@ func parseToken(text string) (*jwt.JSONWebToken, *jwt.Claims, *wire.Error) {
 		return nil, nil, invalid("The header alg is %q, but must be one of %v.", wire.Truncate(string(other.Got), maxClaimEcho), algorithms)
 	}
 
-	claims := &jwt.Claims{}
+	claims := &payload{}
 	if err != nil || token.UnsafeClaimsWithoutVerification(claims) != nil {
 		return nil, nil, malformed()
 	}

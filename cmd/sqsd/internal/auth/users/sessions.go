@@ -42,8 +42,13 @@ func (r *Registry) Exchange(ctx context.Context, req *httpapi.ExchangeRequest) (
 		return nil, wire.Errorf(wire.AccessDenied, "The claim sub is %q, which matches no subject of the role %s.", claims.Subject, role.Name)
 	}
 
-	length := min(role.Session(), cmp.Or(req.Duration, role.Session()))
-	c := role.Open(wire.Session{Name: req.SessionName, Subject: claims.Subject, Ends: r.Now().Add(length)}, rand.Reader)
+	requested := min(role.Session(), cmp.Or(req.Duration, role.Session()))
+	name, length, err := claims.Limits.Apply(r.account.Load().RoleARN(role.Name), req.SessionName, requested)
+	if err != nil {
+		return nil, err
+	}
+
+	c := role.Open(wire.Session{Name: name, Subject: claims.Subject, Ends: r.Now().Add(length)}, rand.Reader)
 	return &httpapi.Exchanged{
 		Session: c.Session, RoleID: c.KeyID, AccessKey: c.AccessKey, Secret: c.Secret, SessionToken: c.Token,
 		Issuer: claims.Issuer, Audience: role.Audience,
