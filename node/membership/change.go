@@ -89,7 +89,11 @@ func (r *Reconciler) removeKnown(ctx context.Context, id node.NodeID, report fun
 			return err
 		}
 	}
-	return fmt.Errorf("there is no node %d in this cluster", id)
+	return unknownNode(id)
+}
+
+func unknownNode(id node.NodeID) error {
+	return fmt.Errorf("there is no node %d in this cluster: sqsd members lists the IDs and addresses", id)
 }
 
 // remove removes a node from all shards. The node then only forwards requests.
@@ -142,6 +146,8 @@ func (r *Reconciler) changeHere(q request, all []node.Status) response {
 	switch {
 	case q.Node != r.cfg.Self && r.cfg.Network.Reaches(q.Node):
 		return response{State: elsewhere, Leader: q.Node}
+	case q.Node != r.cfg.Self && !r.knows(q.Node):
+		return response{State: rejected, Text: unknownNode(q.Node).Error()}
 	case q.Node != r.cfg.Self:
 		return response{State: rejected, Text: fmt.Sprintf("node %d is unreachable", q.Node)}
 	}

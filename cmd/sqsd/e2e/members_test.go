@@ -56,7 +56,9 @@ func TestRemovedNodeReportsItsRemovalAndForwardsRequests(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 3)
 	nodes := m.start(t, 2)
-	m.wantFailure(t, 1, "remove 9", "there is no node 9 in this cluster")
+	for _, change := range []string{"remove", "drain", "undrain"} {
+		m.wantFailure(t, 1, change+" 9", "there is no node 9 in this cluster")
+	}
 	if _, asked, _ := m.ask(t, 1, "remove", "3"); !strings.Contains(asked, "lose quorum if 1 of them fail") {
 		t.Errorf("before the removal it says %q", asked)
 	}

@@ -77,7 +77,7 @@ func (s *session) changeMembers(change, short string) *cobra.Command {
 			}
 			defer resp.Body.Close()
 
-			return s.explainAbsence(cmd.Context(), id, follow(cmd.Context(), cmd.OutOrStdout(), resp.Body))
+			return follow(cmd.Context(), cmd.OutOrStdout(), resp.Body)
 		},
 	}
 
@@ -89,17 +89,6 @@ func (s *session) changeMembers(change, short string) *cobra.Command {
 		cmd.Flags().BoolVar(&sure, "yes", false, "skip the confirmation prompt")
 	}
 	return cmd
-}
-
-// explainAbsence corrects the error for a node that does not exist, which servers report as unreachable.
-func (s *session) explainAbsence(ctx context.Context, id node.NodeID, err error) error {
-	var now membership.ClusterStatus
-	if err == nil || !strings.Contains(err.Error(), fmt.Sprintf("node %d is unreachable", id)) ||
-		s.admin.GetJSON(ctx, "/members", &now) != nil ||
-		slices.ContainsFunc(now.Nodes, func(n membership.MemberStatus) bool { return n.ID == id }) {
-		return err
-	}
-	return fmt.Errorf("there is no node %d in this cluster: sqsd members lists the IDs and addresses", id)
 }
 
 // resolveNode returns the ID of the node that an argument names.

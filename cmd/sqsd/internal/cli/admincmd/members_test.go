@@ -39,19 +39,6 @@ func TestNameSelectsOnlyOneNode(t *testing.T) {
 	}
 }
 
-func TestNonexistentNodeIsNotReportedAsUnreachable(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		json.MarshalWrite(w, membership.ClusterStatus{Nodes: []membership.MemberStatus{{ID: 2}}})
-	}))
-	defer server.Close()
-	s := session{admin: adminclient.Client{URL: server.URL, Target: &adminclient.Target{}}}
-	for id, want := range map[node.NodeID]string{2: "node 2 is unreachable", 127: "there is no node 127"} {
-		if err := s.explainAbsence(t.Context(), id, fmt.Errorf("node %d is unreachable", id)); !strings.HasPrefix(err.Error(), want) {
-			t.Errorf("got %q, want %q", err, want)
-		}
-	}
-}
-
 func TestFollowReportsWhyProgressStreamEnded(t *testing.T) {
 	interrupted, interrupt := context.WithCancel(t.Context())
 	interrupt()
