@@ -62,6 +62,9 @@ type userChange struct {
 	Key      string              `json:"key,omitempty"`
 	For      string              `json:"for,omitempty"`
 	Policies []map[string]string `json:"policies,omitempty"`
+
+	IfNotExists     bool `json:"ifNotExists,omitempty"`
+	AcceptsPolicies bool `json:"acceptsPolicies,omitempty"`
 }
 
 // changeUsers returns the key that the change has created, if any.
@@ -90,7 +93,8 @@ func (c *cluster) changeUsers(ctx context.Context, change userChange) (key, erro
 
 // addUser adds a user with a policy and a key.
 func (c *cluster) addUser(ctx context.Context, name string, policy map[string]string) (k key, err error) {
-	for _, change := range []userChange{{Do: "AddUser"}, {Do: "SetPolicies", Policies: []map[string]string{policy}}, {Do: "CreateKey"}} {
+	add := userChange{Do: "AddUser", IfNotExists: true, AcceptsPolicies: true} // it may be retried, or find shards down
+	for _, change := range []userChange{add, {Do: "SetPolicies", Policies: []map[string]string{policy}}, {Do: "CreateKey"}} {
 		change.User = name
 		if k, err = c.changeUsers(ctx, change); err != nil {
 			break

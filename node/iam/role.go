@@ -16,16 +16,26 @@ func (a Account) RoleARN(name string) string { return userARN + a.ID + ":" + Rol
 func Like(pattern, text string) bool { return like(pattern, text) }
 
 // NamesRole reports whether a policy refers to a role, as a principal or in a condition, other than by a pattern that covers all users too.
-// It reads every string of the text, so that it also covers a policy that is only partly valid.
-func (a Account) NamesRole(policy, role string) bool {
-	roleARN := strings.ToLower(a.RoleARN(role))
-	anyUser := a.UserARN("\x00")
+func (a Account) NamesRole(policy, role string) bool { return a.names(policy, a.RoleARN(role), "") }
+
+// NamesUser is like [Account.NamesRole] for a user, which a condition on aws:username can also name.
+func (a Account) NamesUser(policy, user string) bool { return a.names(policy, a.UserARN(user), user) }
+
+// names reads every string of a policy's text, so that it also covers a policy that is only partly valid.
+func (a Account) names(policy, arn, userName string) bool {
+	const anybody = "\x00" // only a wildcard matches this name
 	for dec := jsontext.NewDecoder(strings.NewReader(policy), jsontext.AllowDuplicateNames(true)); ; {
 		token, err := dec.ReadToken()
 		if err != nil {
 			return false
 		}
-		if pattern := strings.ToLower(token.String()); like(pattern, roleARN) && !like(pattern, anyUser) {
+
+		pattern := strings.ToLower(token.String())
+		singlesOut := func(one, all string) bool { return like(pattern, strings.ToLower(one)) && !like(pattern, all) }
+		if singlesOut(arn, a.UserARN(anybody)) {
+			return true
+		}
+		if userName != "" && singlesOut(userName, anybody) && strings.Contains(strings.ToLower(string(dec.StackPointer())), "/aws:username") {
 			return true
 		}
 	}

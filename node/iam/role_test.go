@@ -23,3 +23,20 @@ func TestUserName(t *testing.T) {
 		}
 	}
 }
+
+func TestNamesUser(t *testing.T) {
+	account := Account{ID: "000000000000"}
+	for element, want := range map[string]bool{
+		`"Principal": {"AWS": "arn:aws:iam::000000000000:user/Ann"}`:        true,
+		`"Condition": {"ArnLike": {"aws:PrincipalArn": "*:user/A*"}}`:       true,
+		`"Condition": {"StringEquals": {"aws:UserName": ["bob", "Ann"]}}`:   true,
+		`"Condition": {"StringLike": {"aws:username": "*"}}`:                false,
+		`"Principal": {"AWS": ["*", "arn:aws:iam::000000000000:user/*"]}`:   false,
+		`"Principal": {"AWS": "arn:aws:iam::000000000000:role/Ann"}`:        false,
+		`"Sid": "Ann", "Principal": {"AWS": "arn:aws:iam::*:user/Annette"}`: false,
+	} {
+		if got := account.NamesUser(`{"Statement": [{`+element+`}]}`, "Ann"); got != want {
+			t.Errorf("%s: got %t", element, got)
+		}
+	}
+}

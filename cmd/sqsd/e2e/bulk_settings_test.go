@@ -16,7 +16,7 @@ func TestUserImportSaysWhatItChanges(t *testing.T) {
 		p.users(t, words)
 	}
 	for _, flag := range []string{" --dry-run", ""} {
-		p.wantOutput(t, "user import "+file+flag, exitOK, "gone: new, with 1 access key", "same: exists and is left unchanged\n",
+		p.wantOutput(t, "user import "+file+flag, exitFailed, "gone: new, with 1 access key", "same: exists and is left unchanged\n",
 			"shop: exists and is left unchanged; not imported: different policies, access key "+revoked, "deletes no user")
 		if list := p.wantOutput(t, "user list", exitOK, "later"); strings.Contains(list, "gone") != (flag == "") {
 			t.Errorf("after user import%s: %s", flag, list)

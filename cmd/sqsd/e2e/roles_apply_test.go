@@ -103,3 +103,12 @@ func TestRoleApplyChangesNothingIfTheFileIsMalformed(t *testing.T) {
 	}
 	wantParts(t, p.trySend(t, session), succeeded)
 }
+
+func TestRoleApplyFindsAPolicyBesideItsFile(t *testing.T) {
+	p, _ := startWithRole(t)
+	command := applyCommand(t, `{"shop": {"serviceAccounts": ["shop/api"], "policies": ["send.json"]}}`)
+	dir := filepath.Dir(strings.Fields(command)[4])
+	const policy = `{"Statement": {"Effect": "Allow", "Action": "sqs:SendMessage", "Resource": "*"}}`
+	must(t, os.WriteFile(filepath.Join(dir, "send.json"), []byte(policy), 0o600))
+	p.wantOutput(t, command, exitOK, "send.json")
+}

@@ -61,13 +61,13 @@ func TestSlowCommandDoesNotRestoreAWithdrawnKey(t *testing.T) {
 	}
 }
 
-func TestRevocationEndsSessionsAndWarnsWhileTheIssuerIsDown(t *testing.T) {
+func TestRevocationEndsSessionsButFailsWhileTheIssuerIsDown(t *testing.T) {
 	p, issuer := startWithRole(t, "--admin-listen", "127.0.0.1:0")
 	session := p.assumeRole(t, issuer)
 	issuer.Down.Store(true)
 	const warning = "its stored keys still start sessions"
 
-	p.wantOutput(t, "role revoke shop", exitOK, "status 503", warning)
+	p.wantOutput(t, "role revoke shop", exitFailed, "status 503", warning)
 	wantParts(t, p.trySend(t, session), "ExpiredToken")
 
 	console, root := p.consoleClient(t), p.addUser(t, "root", "admin")

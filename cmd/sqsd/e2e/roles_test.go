@@ -200,7 +200,7 @@ func TestDryRunOfAnImportNamesTheRolesOfAnotherIssuer(t *testing.T) {
 	first.users(t, "user export "+file)
 	second, _ := startWithRole(t)
 	second.users(t, "role remove shop")
-	second.wantOutput(t, "user import --dry-run "+file, exitOK, "role shop: not imported, because issuer idp is another one here")
+	second.wantOutput(t, "user import --dry-run "+file, exitFailed, "role shop: not imported, because issuer idp is another one here")
 }
 
 func TestSessionsAndRolesMoveWithTheUsers(t *testing.T) {
@@ -222,7 +222,7 @@ func TestImportNamesTheDifferencesOfAnExistingRole(t *testing.T) {
 	p.users(t, "user export "+file)
 	p.wantOutput(t, "user import "+file, exitOK, "role shop: exists and is left unchanged\n")
 	p.users(t, "role set shop --subject other --policy readonly")
-	p.wantOutput(t, "user import "+file, exitOK, "or subjects", "different policies", "different session key")
+	p.wantOutput(t, "user import "+file, exitFailed, "or subjects", "different policies", "different session key")
 }
 
 func TestSessionsAndRolesSurviveARecovery(t *testing.T) {

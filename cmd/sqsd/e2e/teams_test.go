@@ -284,7 +284,8 @@ func TestQuotasMoveWithTheUsers(t *testing.T) {
 	first.users(t, "quota set mail- --max-queues 1")
 	first.users(t, "user export "+file)
 	second.users(t, "quota set shop- --max-bytes 2GB")
-	second.wantOutput(t, "user import "+file, exitOK, "quota for mail-*: new", "quota for shop-*: exists and is left unchanged; not imported")
+	second.wantOutput(t, "user import "+file, exitFailed, "quota for mail-*: new",
+		"quota for shop-*: exists and is left unchanged; not imported")
 	second.wantOutput(t, "quota list", exitOK, "0 of 1", "0 bytes of 2.0 GB")
 }
 

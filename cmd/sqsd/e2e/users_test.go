@@ -224,7 +224,7 @@ func TestUsersKeepTheirKeysWhenImportedIntoANewCluster(t *testing.T) {
 	for _, lost := range []*process{old[0], old[2]} {
 		lost.stop(t)
 	}
-	old[1].users(t, "user export "+file) // the others are lost
+	old[1].wantOutput(t, "user export "+file, exitFailed, "wrote 2 users", "may lack recent changes") // the others are lost
 	info, err := os.Stat(file)
 	must(t, err)
 	if system.HasFileModes && info.Mode().Perm() != 0o600 {
@@ -235,7 +235,7 @@ func TestUsersKeepTheirKeysWhenImportedIntoANewCluster(t *testing.T) {
 	p.users(t, "user add gone")
 	p.users(t, "user disable gone")
 	for range 2 { // the import is idempotent
-		p.users(t, "user import "+file)
+		p.wantOutput(t, "user import "+file, exitFailed, "was imported except for gone")
 	}
 	createQueue(t, p.by(admin), "q")
 	if said := p.users(t, "user list"); !strings.Contains(said, "gone  disabled") {

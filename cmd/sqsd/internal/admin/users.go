@@ -23,9 +23,11 @@ type Users struct {
 	// RoleARNPrefix and a role's name are its ARN.
 	RoleARNPrefix string `json:"roleArnPrefix,omitempty"`
 	// Warnings are the side effects of a change.
-	Warnings []string   `json:"warnings,omitempty"`
-	NewKey   *users.Key `json:"made,omitempty"` // a key that was just created; no other response has its secret
-	User     string     `json:"user,omitempty"` // the owner of NewKey
+	Warnings []string `json:"warnings,omitempty"`
+	// Incomplete is set if the change has done only a part of its job. The warnings say which.
+	Incomplete bool       `json:"incomplete,omitzero"`
+	NewKey     *users.Key `json:"made,omitempty"` // a key that was just created; no other response has its secret
+	User       string     `json:"user,omitempty"` // the owner of NewKey
 	// StaleShards lists unreachable shards, which may still have the previous users. Open is true if authentication is off on this node.
 	StaleShards []node.ShardID `json:"behind,omitempty"`
 	Open        bool           `json:"open,omitzero"`
@@ -70,6 +72,7 @@ func (n *Node) changeUsers(r *http.Request) (Users, error) {
 		return Users{}, wire.Errorf(wire.InvalidParameterValue, "the body must be a user change in JSON, up to %d bytes", maxChangeBytes)
 	}
 
+	n.CheckNewUser(r.Context(), &c)
 	var warnings []string
 	if c.CreatesRoles() {
 		var rejected *wire.Error
@@ -86,7 +89,7 @@ func (n *Node) changeUsers(r *http.Request) (Users, error) {
 	}
 	n.Audit.Operator(r, c.String(), nil)
 	warnings = append(warnings, c.Warnings()...)
-	return Users{Warnings: warnings, NewKey: made, User: c.User, StaleShards: behind, Open: n.Unsigned()}, nil
+	return Users{Warnings: warnings, Incomplete: c.IsIncomplete(), NewKey: made, User: c.User, StaleShards: behind, Open: n.Unsigned()}, nil
 }
 
 // explain evaluates whether an access key may perform an action on a queue or topic, and why.

@@ -88,6 +88,7 @@ func showUsers(v *visit) page {
 func (v *visit) changeUsers(u *usersPage) (err *wire.Error) {
 	c := &users.Change{Do: v.PostFormValue("do"), User: v.PostFormValue("user"), Key: v.PostFormValue("key"), For: v.PostFormValue("for")}
 	c.Role = v.PostFormValue("role")
+	c.AcceptsPolicies = v.PostFormValue("accept-policies") != ""
 	if c.CreatesRoles() {
 		return wire.Errorf(wire.InvalidParameterValue, "Create roles with sqsd role set.")
 	}
@@ -109,6 +110,7 @@ func (v *visit) changeUsers(u *usersPage) (err *wire.Error) {
 		return err
 	}
 
+	v.cfg.CheckNewUser(v.Context(), c)
 	u.Made, u.Behind, err = v.cfg.Users.Change(v.Context(), v.caller.Identity, c)
 	u.For = c.User
 	if err == nil {

@@ -36,17 +36,23 @@ type Change struct {
 	Role            string        `json:"role,omitempty"`
 	Trust           roles.Trust   `json:"trust,omitzero"`
 	SetsPolicies    bool          `json:"setsPolicies,omitzero"`
-	AcceptsPolicies bool          `json:"acceptsPolicies,omitzero"` // of queues and topics that name a new role
+	AcceptsPolicies bool          `json:"acceptsPolicies,omitzero"` // of queues and topics that name a new role or user
 	Issuer          oidc.Issuer   `json:"issuer,omitzero"`
 	Roles           []*Role       `json:"roles,omitempty"` // with Issuers, from another cluster
 	Issuers         []oidc.Issuer `json:"issuers,omitempty"`
 
+	// IfNotExists makes AddUser succeed without a change if the user exists.
+	IfNotExists bool `json:"ifNotExists,omitzero"`
+	// Inherits says which stored policies name the user of AddUser, which then does not add it.
+	Inherits string `json:"-"`
 	// Replaces, if set, has the user's policies from which Policies was derived. SetPolicies fails if they have changed since.
 	Replaces *[]Policy `json:"-"`
 
-	made     *Key // the key that the change adds
-	fetch    *keyFetch
-	warnings []string
+	made         *Key // the key that the change adds
+	hasAdded     bool // an earlier attempt has proposed the new user
+	fetch        *keyFetch
+	warnings     []string
+	isIncomplete bool
 }
 
 // String is for the audit log.
@@ -219,9 +225,26 @@ func (d *draft) addUser(c *Change) error {
 	if !userPattern.MatchString(c.User) {
 		return errors.New("a user name must be 1 to 64 letters, digits and _+=,.@-")
 	}
+
+	if u, err := d.user(c.User); err == nil {
+		isApplied := c.hasAdded && len(u.Keys)+len(u.Policies) == 0 // by an attempt whose response was lost
+		if isApplied || c.IfNotExists {
+			return nil
+		}
+		return fmt.Errorf("user %s already exists: choose another name, or add --if-not-exists to keep that user with its keys and policies",
+			c.User)
+	}
+	if c.Inherits != "" {
+		return fmt.Errorf("%s. %s", c.Inherits, AcceptAdvice)
+	}
+
 	d.insert(&User{Name: c.User})
+	c.hasAdded = true
 	return nil
 }
+
+// AcceptAdvice follows the list of the stored policies that name a new user or role.
+const AcceptAdvice = "Those statements would start to apply: review them, and add --accept-policies"
 
 func (d *draft) importUsers(c *Change) error {
 	for _, u := range c.Users {

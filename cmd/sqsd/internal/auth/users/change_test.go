@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"sqsd/node/queue"
 )
 
 // keysOf describes each key of a user: valid, expired, or valid until some time.
@@ -45,7 +47,7 @@ func TestKeysExpireOnSchedule(t *testing.T) {
 			{Change{Do: "RotateKey", Key: "shop", For: "1h"}, 0, "ended 1h0m0s good"},
 			{Change{Do: "RevokeKey", Key: "last"}, 0, "ended 1h0m0s ended"},
 			{Change{Do: "CreateKey", User: "shop", For: "2h"}, time.Hour, "ended ended ended 1h0m0s"},
-			{Change{Do: "AddUser", User: "shop"}, 90 * time.Minute, "ended"}, // the others are forgotten
+			{Change{Do: "EnableUser", User: "shop"}, 90 * time.Minute, "ended"}, // the others are forgotten
 		} {
 			if step.Key == "last" {
 				step.Key = last.ID
@@ -54,7 +56,7 @@ func TestKeysExpireOnSchedule(t *testing.T) {
 				last = made
 			}
 			if time.Sleep(step.sleep); step.sleep == 90*time.Minute {
-				change(t, r, Change{Do: "AddUser", User: "shop"})
+				change(t, r, Change{Do: "EnableUser", User: "shop"})
 			}
 			if got := keysOf(t, r); got != step.keys {
 				t.Errorf("after %v the keys are %q, want %q", step.Change, got, step.keys)
@@ -74,6 +76,8 @@ func TestInvalidChangeIsRejected(t *testing.T) {
 			says string
 		}{
 			{Change{Do: "Nonsense"}, `unknown user operation "Nonsense"`},
+			{Change{Do: "AddUser", User: "shop"}, "user shop already exists"},
+			{Change{Do: "AddUser", User: "ann", Inherits: "queue q names it"}, "queue q names it. Those statements"},
 			{Change{Do: "AddUser", User: "a b"}, "a user name must be"},
 			{Change{Do: "ImportUsers", Users: []*User{nil}}, "invalid user list"},
 			{Change{Do: "ImportUsers", Users: []*User{{Name: "a", Keys: []*Key{nil}}}}, "invalid user list"},
@@ -112,5 +116,20 @@ func TestKeyEndsForAllItsHolders(t *testing.T) {
 				t.Errorf("after %s for %q, the key still works as %s", end.Do, end.For, user.Name())
 			}
 		})
+	}
+}
+
+func TestRetriedAdditionSucceedsOnlyIfTheUserHasNoAccess(t *testing.T) {
+	for document, succeeds := range map[string]bool{
+		`{"users": [{"name": "ann"}, {"name": "bob"}]}`:                 true,
+		`{"users": [{"name": "ann", "policies": [{"name": "admin"}]}]}`: false,
+	} {
+		c := Change{Do: "AddUser", User: "ann"}
+		if _, err := c.next(queue.Users{}, time.Now()); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.next(queue.Users{Version: 2, Document: document}, time.Now()); (err == nil) != succeeds {
+			t.Errorf("after %s: %v", document, err)
+		}
 	}
 }

@@ -37,6 +37,15 @@ func (c *Change) addsRoles() bool { return c.CreatesRoles() || c.Do == "SetIssue
 // Warnings returns the side effects of the applied change.
 func (c *Change) Warnings() []string { return c.warnings }
 
+// IsIncomplete reports whether the applied change has left out a part of its job. A warning says which.
+func (c *Change) IsIncomplete() bool { return c.isIncomplete }
+
+// leaveOut is like warn, for a part of the change that is not made.
+func (c *Change) leaveOut(format string, args ...any) {
+	c.isIncomplete = true
+	c.warn(format, args...)
+}
+
 // warn adds a warning once, although the change may be applied several times.
 func (c *Change) warn(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); !slices.Contains(c.warnings, text) {
@@ -109,10 +118,8 @@ func (d *draft) setRole(c *Change) error {
 	if len(trust.Subjects) == 0 {
 		trust.Subjects = r.Subjects
 	}
-	for _, subject := range trust.Subjects {
-		if admitsAnyOwner(subject) {
-			c.warn("subject %q names no owner or namespace in full, so anybody who uses the issuer may be able to assume role %s", subject, r.Name)
-		}
+	if err := d.checkSubjects(c, r, trust); err != nil {
+		return err
 	}
 
 	before := r.Key
@@ -133,6 +140,28 @@ func (d *draft) setRole(c *Change) error {
 	}
 
 	return d.checkRole(r)
+}
+
+// publicIssuers sign tokens for anybody who registers an account.
+var publicIssuers = []string{"https://token.actions.githubusercontent.com", "https://gitlab.com"}
+
+// checkSubjects rejects a new subject with which the role would admit strangers. At any other issuer, all owners may be trusted. A stored
+// subject stays valid, so that the role's other settings can be changed.
+func (d *draft) checkSubjects(c *Change, r *Role, trust roles.Trust) error {
+	at, found := d.findIssuer(trust.Issuer)
+	isPublic := found && slices.Contains(publicIssuers, d.Issuers[at].URL)
+	for _, subject := range trust.Subjects {
+		isStored := trust.Issuer == r.Issuer && slices.Contains(r.Subjects, subject)
+		switch {
+		case !admitsAnyOwner(subject):
+		case isPublic && !isStored:
+			return fmt.Errorf("subject %q would admit strangers, because anybody can get tokens from %s: "+
+				"end the owner's name before the first wildcard, as in repo:acme/*", subject, d.Issuers[at].URL)
+		default:
+			c.warn("subject %q names no owner or namespace in full, so anybody who uses the issuer may be able to assume role %s", subject, r.Name)
+		}
+	}
+	return nil
 }
 
 func (d *Document) checkRole(r *Role) error {
@@ -248,7 +277,7 @@ func (d *draft) importRole(c *Change, r *Role) error {
 
 	issuer, _ := d.findIssuer(r.Issuer)
 	if slices.ContainsFunc(c.Issuers, func(i oidc.Issuer) bool { return i.Name == r.Issuer && !i.IsSameParty(d.Issuers[issuer]) }) {
-		c.warn("role %s is not imported, because issuer %s is another one here: to trust it, run sqsd role set", r.Name, r.Issuer)
+		c.leaveOut("role %s is not imported, because issuer %s is another one here: to trust it, run sqsd role set", r.Name, r.Issuer)
 		return nil
 	}
 	d.Roles = slices.Insert(d.Roles, at, r)

@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"sqsd/cmd/sqsd/internal/auth/oidc"
+	"sqsd/node/roles"
 )
 
 func TestSubjectsThatAdmitAnyOwner(t *testing.T) {
@@ -32,6 +35,24 @@ func TestSessionLengthIsADurationOrSeconds(t *testing.T) {
 	} {
 		if got := fmt.Sprint(parseSession(text)); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %s", text, got, want)
+		}
+	}
+}
+
+func TestPublicIssuerRejectsANewSubjectThatAdmitsStrangers(t *testing.T) {
+	for _, c := range []struct {
+		issuer, subject string
+		isRejected      bool
+	}{
+		{"github", "repo:acme*", true}, {"github", "repo:acme/*", false}, {"github", "repo:stored*", false}, {"own", "repo:acme*", false},
+	} {
+		d := draft{Document: Document{
+			Issuers: []oidc.Issuer{{Name: "github", URL: publicIssuers[0]}, {Name: "own", URL: "https://git.example.org"}},
+			Roles:   []*Role{{Role: roles.Role{Name: "ci", Trust: roles.Trust{Issuer: "github", Subjects: []string{"repo:stored*"}}}}},
+		}}
+		err := d.setRole(&Change{Role: "ci", Trust: roles.Trust{Issuer: c.issuer, Subjects: []string{c.subject}}})
+		if (err != nil) != c.isRejected {
+			t.Errorf("%s at %s: %v", c.subject, c.issuer, err)
 		}
 	}
 }

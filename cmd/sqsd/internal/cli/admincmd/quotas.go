@@ -38,7 +38,11 @@ or new queues are rejected, and nothing is deleted. A limit that the command doe
 				return err
 			}
 			prefix, _ := quota.ParsePrefix(c.Prefix) // the node has accepted it
-			return s.showQuotas(cmd, func(q *admin.Quota) bool { return q.Prefix == prefix })
+			incomplete, err := s.showQuotas(cmd, func(q *admin.Quota) bool { return q.Prefix == prefix })
+			if incomplete != nil { // the quota is set in any case
+				cmdkit.Warn(cmd, incomplete.Error())
+			}
+			return err
 		},
 	}
 
@@ -61,26 +65,27 @@ func (s *session) listQuotas() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List the quotas and their use", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return s.showQuotas(cmd, func(*admin.Quota) bool { return true })
+			return errors.Join(s.showQuotas(cmd, func(*admin.Quota) bool { return true }))
 		},
 	}
 }
 
-func (s *session) showQuotas(cmd *cobra.Command, isShown func(*admin.Quota) bool) error {
+// showQuotas prints some quotas. incomplete names the shards that their totals omit.
+func (s *session) showQuotas(cmd *cobra.Command, isShown func(*admin.Quota) bool) (incomplete, err error) {
 	var now admin.Quotas
 	if err := s.admin.GetJSON(cmd.Context(), "/quotas", &now); err != nil {
 		if rejection, ok := errors.AsType[adminclient.Rejection](err); ok && rejection.Status == http.StatusNotFound {
-			return errors.New("the node runs a release without quotas: upgrade it")
+			return nil, errors.New("the node runs a release without quotas: upgrade it")
 		}
-		return err
+		return nil, err
 	}
 
 	if now.Incomplete != "" {
-		cmdkit.Warn(cmd, "the totals are incomplete: "+now.Incomplete)
+		incomplete = errors.New("the totals are incomplete: " + now.Incomplete)
 	}
 
 	now.All = slices.DeleteFunc(now.All, func(q admin.Quota) bool { return !isShown(&q) })
-	return s.output.Print(cmd, now, func(w io.Writer) {
+	return incomplete, s.output.Print(cmd, now, func(w io.Writer) {
 		fmt.Fprintln(w, "PREFIX\tSIZE\tQUEUES\tSTATE\tLARGEST QUEUE")
 		for _, q := range now.All {
 			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", q.Pattern(), q.SizeText(), q.QueuesText(), q.State(), cmp.Or(q.LargestText(), "-"))
@@ -99,20 +104,21 @@ func (s *session) importQuotas(cmd *cobra.Command, saved []quota.Quota) error {
 	return nil
 }
 
-// printQuotaPlan says what an import does with each quota of a file.
-func printQuotaPlan(w io.Writer, saved, current []quota.Quota) {
+// addQuotas says what an import does with each quota of a file.
+func (p *importPlan) addQuotas(saved, current []quota.Quota) {
 	existing := map[string]quota.Quota{}
 	for _, q := range current {
 		existing[q.Prefix] = q
 	}
 
 	for _, q := range saved {
-		outcome := leftUnchanged()
-		if now, exists := existing[q.Prefix]; !exists {
-			outcome = "new"
-		} else if now != q {
-			outcome = leftUnchanged("different limits")
+		switch now, exists := existing[q.Prefix]; {
+		case !exists:
+			p.add("quota for "+q.Pattern(), "new")
+		case now != q:
+			p.keep("quota for "+q.Pattern(), "different limits")
+		default:
+			p.keep("quota for " + q.Pattern())
 		}
-		fmt.Fprintf(w, "quota for %s: %s\n", q.Pattern(), outcome)
 	}
 }

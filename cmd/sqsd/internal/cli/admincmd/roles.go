@@ -63,7 +63,7 @@ New policies apply at once. Another issuer or audience, or a removed subject, en
 			c.Trust.Subjects = append(c.Trust.Subjects, subjects...)
 			c.Role = roleName(args[0])
 			c.SetsPolicies = len(policies) > 0
-			if c.Policies, err = readPolicies(cmd, slices.DeleteFunc(policies, func(p string) bool { return p == "" })); err != nil {
+			if c.Policies, err = readPolicies(cmd, "", slices.DeleteFunc(policies, func(p string) bool { return p == "" })); err != nil {
 				return err
 			}
 
@@ -105,13 +105,14 @@ func (s *session) showRoles(cmd *cobra.Command, isShown func(*users.Role) bool) 
 		Roles     []*users.Role `json:"roles"`
 		ARNPrefix string        `json:"arnPrefix"`
 	}{slices.DeleteFunc(now.Roles, func(r *users.Role) bool { return !isShown(r) }), now.RoleARNPrefix}
-	return s.output.Print(cmd, shown, func(w io.Writer) {
+	err := s.output.Print(cmd, shown, func(w io.Writer) {
 		fmt.Fprintln(w, "ROLE\tISSUER\tAUDIENCE\tSUBJECTS\tPOLICIES\tSESSION\tLAST USED")
 		for _, r := range shown.Roles {
 			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%v\t%s\n", shown.ARNPrefix+r.Name, r.Issuer, text.Escape(r.Audience),
 				text.Escape(strings.Join(r.Subjects, ", ")), cmp.Or(policyNames(r.Policies), "-"), r.Session(), cmp.Or(r.LastUsed, "-"))
 		}
 	})
+	return cmp.Or(err, checkShards(&now))
 }
 
 // issuer is the command "sqsd issuer".
@@ -190,12 +191,13 @@ func (s *session) showIssuers(cmd *cobra.Command, isShown func(oidc.Issuer) bool
 	shown := struct {
 		Issuers []oidc.Issuer `json:"issuers"`
 	}{slices.DeleteFunc(now.Issuers, func(i oidc.Issuer) bool { return !isShown(i) })}
-	return s.output.Print(cmd, shown, func(w io.Writer) {
+	err := s.output.Print(cmd, shown, func(w io.Writer) {
 		fmt.Fprintln(w, "ISSUER\tURL\tSOURCE\tKEYS")
 		for _, i := range shown.Issuers {
 			fmt.Fprintf(w, "%s\t%s\t%s\t%d\n", i.Name, text.Escape(i.URL), i.Source, i.KeyCount())
 		}
 	})
+	return cmp.Or(err, checkShards(&now))
 }
 
 // importRoles adds the issuers and roles of a user export whose names are free.
@@ -229,26 +231,28 @@ func (s *session) warnOfRoles(cmd *cobra.Command, all []*users.Role) error {
 	return nil
 }
 
-// printRolePlan says what an import does with each issuer and role of a file.
-func printRolePlan(w io.Writer, saved, current *admin.Users) {
+// addRoles says what an import does with each issuer and role of a file.
+func (p *importPlan) addRoles(saved, current *admin.Users) {
 	for _, i := range saved.Issuers {
-		outcome := "new"
-		if isOtherIssuer(i.Name, saved, current) {
-			outcome = leftUnchanged("different URL, source, CA or keys")
-		} else if slices.ContainsFunc(current.Issuers, func(other oidc.Issuer) bool { return other.Name == i.Name }) {
-			outcome = leftUnchanged()
+		switch {
+		case isOtherIssuer(i.Name, saved, current):
+			p.keep("issuer "+i.Name, "different URL, source, CA or keys")
+		case slices.ContainsFunc(current.Issuers, func(other oidc.Issuer) bool { return other.Name == i.Name }):
+			p.keep("issuer " + i.Name)
+		default:
+			p.add("issuer "+i.Name, "new")
 		}
-		fmt.Fprintf(w, "issuer %s: %s\n", text.Escape(i.Name), outcome)
 	}
 
 	for _, r := range saved.Roles {
-		outcome := "new"
-		if at := slices.IndexFunc(current.Roles, func(other *users.Role) bool { return other.Name == r.Name }); at >= 0 {
-			outcome = leftUnchanged(roleDifferences(r, current.Roles[at])...)
-		} else if isOtherIssuer(r.Issuer, saved, current) {
-			outcome = "not imported, because issuer " + r.Issuer + " is another one here"
+		switch at := slices.IndexFunc(current.Roles, func(other *users.Role) bool { return other.Name == r.Name }); {
+		case at >= 0:
+			p.keep("role "+r.Name, roleDifferences(r, current.Roles[at])...)
+		case isOtherIssuer(r.Issuer, saved, current):
+			p.leaveOut("role "+r.Name, "not imported, because issuer "+r.Issuer+" is another one here")
+		default:
+			p.add("role "+r.Name, "new")
 		}
-		fmt.Fprintf(w, "role %s: %s\n", text.Escape(r.Name), text.Escape(outcome))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -53,8 +54,8 @@ func (s *session) applyRoles() *cobra.Command {
 
   {"shop": {"serviceAccounts": ["shop/checkout"], "policies": ["producer"], "session": "1h", "acceptPolicies": false}}
 
-These are all the fields; a missing one means its default. A policy is a built-in name, a file or a document. As in the
-chart's values, the roles can also be below a sole key "roles".`,
+These are all the fields; a missing one means its default. A policy is a built-in name, a document, or a path relative
+to the directory of FILE. As in the chart's values, the roles can also be below a sole key "roles".`,
 		Example: "  sqsd role apply roles.json --issuer cluster",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			changes, err := readRoles(cmd, args[0], issuer)
@@ -107,7 +108,7 @@ func readRoles(cmd *cobra.Command, file, issuer string) (changes []users.Change,
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(declared)) {
-		c, err := declared[name].change(cmd, name, issuer)
+		c, err := declared[name].change(cmd, filepath.Dir(file), name, issuer)
 		if err != nil {
 			return nil, fmt.Errorf("%s: role %s: %w", file, name, err)
 		}
@@ -135,7 +136,7 @@ func unwrapRoles(file []byte) ([]byte, error) {
 }
 
 // change states every field, because an empty one would keep the role's earlier value.
-func (r declaredRole) change(cmd *cobra.Command, name, issuer string) (c users.Change, err error) {
+func (r declaredRole) change(cmd *cobra.Command, dir, name, issuer string) (c users.Change, err error) {
 	c = users.Change{
 		Do: "SetRole", Role: name, Trust: roles.Trust{Issuer: issuer, Audience: users.DefaultAudience},
 		For: cmp.Or(string(r.Session), roles.DefaultSession.String()), SetsPolicies: true, AcceptsPolicies: r.AcceptPolicies,
@@ -157,7 +158,7 @@ func (r declaredRole) change(cmd *cobra.Command, name, issuer string) (c users.C
 			continue
 		}
 
-		named, err := readPolicies(cmd, []string{policyName})
+		named, err := readPolicies(cmd, dir, []string{policyName})
 		if err != nil {
 			return c, err
 		}

@@ -2,6 +2,7 @@ package admincmd
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"net/url"
@@ -27,13 +28,27 @@ import (
 // user is the command "sqsd user".
 func (s *session) user() *cobra.Command {
 	root := cmdkit.Group(&cobra.Command{Use: "user", Short: "Manage the cluster's users and their policies"},
-		s.listUsers(), s.setPolicies(), s.exportUsers(), s.importUsers(),
-		s.changeUser("add", "AddUser", "Add a user, who has no permissions until it has a policy"),
+		s.listUsers(), s.setPolicies(), s.exportUsers(), s.importUsers(), s.addUser(),
 		s.changeUser("disable", "DisableUser", "Disable a user: all its requests are denied"),
 		s.changeUser("enable", "EnableUser", "Enable a disabled user"),
 		s.changeUser("remove", "RemoveUser", "Remove a user and all its access keys"))
 	s.addFlags(root.PersistentFlags())
 	return root
+}
+
+func (s *session) addUser() *cobra.Command {
+	c := users.Change{Do: "AddUser"}
+	cmd := &cobra.Command{
+		Use: "add NAME", Short: "Add a user, who has no permissions until it has a policy", Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			c.User = args[0]
+			return s.changeUsers(cmd, c)
+		},
+	}
+
+	cmd.Flags().BoolVar(&c.IfNotExists, "if-not-exists", false, "succeed if the user exists, and leave its keys and policies as they are")
+	cmd.Flags().BoolVar(&c.AcceptsPolicies, "accept-policies", false, "add the user although stored queue or topic policies already name it")
+	return cmd
 }
 
 func (s *session) changeUser(use, do, short string) *cobra.Command {
@@ -52,7 +67,7 @@ func (s *session) setPolicies() *cobra.Command {
 ` + strings.Join(iam.BuiltInNames(), ", ") + ". Without POLICY, the user loses all its policies.",
 		Example: "  sqsd user policy shop producer reports.json", Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			policies, err := readPolicies(cmd, args[1:])
+			policies, err := readPolicies(cmd, "", args[1:])
 			if err != nil {
 				return err
 			}
@@ -61,11 +76,15 @@ func (s *session) setPolicies() *cobra.Command {
 	}
 }
 
-// readPolicies resolves the names of built-in policies and of policy files.
-func readPolicies(cmd *cobra.Command, names []string) (all []users.Policy, _ error) {
+// readPolicies resolves the names of built-in policies and of policy files. A relative path starts at dir.
+func readPolicies(cmd *cobra.Command, dir string, names []string) (all []users.Policy, _ error) {
 	for _, name := range names {
 		p := users.Policy{Name: filepath.Base(name)}
 		if _, ready := iam.BuiltIn(name); !ready {
+			if !filepath.IsAbs(name) && dir != "" {
+				name = filepath.Join(dir, name)
+			}
+
 			var err error
 			if p.Text, err = text.ReadFile(name, maxPolicy); err != nil {
 				return nil, fmt.Errorf("%s is neither a built-in policy nor a readable file: %w; the built-in policies are %s", name, err,
@@ -116,17 +135,27 @@ func (s *session) changeUsers(cmd *cobra.Command, c users.Change) error {
 			return err
 		}
 	}
-	return checkInForce(cmd, &now)
+
+	err = checkInForce(cmd, &now)
+	if now.Incomplete {
+		err = errors.Join(err, errors.New("only a part of the change was made: see the warning"))
+	}
+	return err
 }
 
 // notInForce is the error of a change that is stored, but has not reached all shards.
 type notInForce struct{ error }
 
-// checkInForce fails if shards still have the previous user database.
+// checkInForce is like checkShards, but also says if the node ignores all users.
 func checkInForce(cmd *cobra.Command, now *admin.Users) error {
 	if now.Open {
 		fmt.Fprintln(cmd.ErrOrStderr(), "Authentication is off on this node: enable it with --access enforce or --credentials.")
 	}
+	return checkShards(now)
+}
+
+// checkShards fails if shards may still have a previous user database.
+func checkShards(now *admin.Users) error {
 	if len(now.StaleShards) > 0 {
 		stale := users.DescribeStale(now.StaleShards)
 		return notInForce{fmt.Errorf("%s; shards are updated as soon as they are reachable: check with sqsd user list", stale)}
@@ -182,8 +211,8 @@ func (s *session) exportUsers() *cobra.Command {
 	return interruptible(&cobra.Command{
 		Use: "export FILE", Short: "Export the users, access keys, roles and quotas, which backups do not include", Args: cobra.ExactArgs(1),
 		Long: `Writes all users with their policies and access keys, the roles, their issuers and the quotas to a file for sqsd user import.
-The file contains secret keys: anyone who can read it can act as these users and roles. The command also works on a node whose
-cluster has lost quorum.
+The file contains secret keys: anyone who can read it can act as these users and roles. On a node whose cluster has lost
+quorum, the command writes what that node knows, and exits with 1.
 
 ` + outputHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -210,7 +239,7 @@ cluster has lost quorum.
 			}
 			fmt.Fprintf(out.summary, "wrote %s and their secret keys to %s: store it securely\n", written, out)
 			if len(now.StaleShards) > 0 {
-				fmt.Fprintln(cmd.ErrOrStderr(), "Warning: this node could not reach the other nodes, so recent changes may be missing.")
+				return errors.New("this node could not reach the other nodes, so the export may lack recent changes, such as a revocation")
 			}
 			return nil
 		},

@@ -22,8 +22,10 @@ func (s *session) importUsers() *cobra.Command {
 	var dryRun bool
 	cmd := interruptible(&cobra.Command{
 		Use: "import FILE", Short: "Import users and their access keys from a file written by sqsd user export", Args: cobra.ExactArgs(1),
-		Long: "Adds the users, roles and quotas in a file written by sqsd user export. Existing ones are not changed, and nothing is " +
-			"deleted.\n\n" + inputHelp,
+		Long: `Adds the users, roles and quotas in a file written by sqsd user export. Existing ones are not changed, and nothing is
+deleted. If the cluster therefore differs from the file, the command names the differences, imports the rest, and exits with 1.
+
+` + inputHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var saved userFile
 			name := inputName(args[0])
@@ -43,22 +45,23 @@ func (s *session) importUsers() *cobra.Command {
 				return err
 			}
 
+			plan := planImport(&saved, &now)
 			if dryRun {
-				printImportPlan(cmd.OutOrStdout(), &saved.Users, &now)
+				plan.print(cmd.OutOrStdout())
 				isSkipped := func(r *users.Role) bool { return isOtherIssuer(r.Issuer, &saved.Users, &now) }
 				if err := s.warnOfRoles(cmd, slices.DeleteFunc(saved.Roles, isSkipped)); err != nil {
 					return err
 				}
 				fmt.Fprintln(cmd.ErrOrStderr(), "Dry run: nothing was changed.")
-				return nil
+				return plan.checkComplete("would be")
 			}
 
-			printImportPlan(cmd.ErrOrStderr(), &saved.Users, &now) // scripts may parse standard output
+			plan.print(cmd.ErrOrStderr()) // scripts may parse standard output
 			err := s.changeUsers(cmd, users.Change{Do: "ImportUsers", Users: saved.All})
 			if _, isStored := errors.AsType[notInForce](err); err == nil || isStored {
 				err = errors.Join(err, s.importQuotas(cmd, saved.Quotas), s.importRoles(cmd, &saved.Users))
 			}
-			if err != nil {
+			if err = cmp.Or(err, plan.checkComplete("was")); err != nil {
 				return err
 			}
 
@@ -90,39 +93,71 @@ func (f *userFile) read(name string, in io.Reader) error {
 	return nil
 }
 
-func printImportPlan(w io.Writer, saved, current *admin.Users) {
-	printRolePlan(w, saved, current)
-	printQuotaPlan(w, saved.Quotas, current.Quotas)
-	printUserPlan(w, saved.All, current.All)
+// importPlan says what an import does with each entry of a file.
+type importPlan struct {
+	lines   []string
+	leftOut []string // the entries that the cluster will not have as the file does
 }
 
-// printUserPlan says what an import does with each user of a file.
-func printUserPlan(w io.Writer, saved, current []*users.User) {
+func planImport(saved *userFile, current *admin.Users) *importPlan {
+	p := &importPlan{}
+	for _, field := range saved.ignored {
+		p.leftOut = append(p.leftOut, fmt.Sprintf("the field %q", field))
+	}
+
+	p.addRoles(&saved.Users, current)
+	p.addQuotas(saved.Quotas, current.Quotas)
+	p.addUsers(saved.All, current.All)
+	return p
+}
+
+func (p *importPlan) add(entry, outcome string) { p.lines = append(p.lines, entry+": "+outcome) }
+
+func (p *importPlan) leaveOut(entry, outcome string) {
+	p.add(entry, outcome)
+	p.leftOut = append(p.leftOut, entry)
+}
+
+// keep adds an entry that the cluster already has.
+func (p *importPlan) keep(entry string, differences ...string) {
+	const outcome = "exists and is left unchanged"
+	if len(differences) == 0 {
+		p.add(entry, outcome)
+		return
+	}
+	p.leaveOut(entry, outcome+"; not imported: "+strings.Join(differences, ", "))
+}
+
+func (p *importPlan) addUsers(saved, current []*users.User) {
 	existing := map[string]*users.User{}
 	for _, u := range current {
 		existing[u.Name] = u
 	}
 
 	for _, u := range saved {
-		var outcome string
 		if existing[u.Name] == nil {
 			existing[u.Name] = u
-			outcome = "new, with " + plural.Count(len(validKeys(u)), "access key")
+			p.add(u.Name, "new, with "+plural.Count(len(validKeys(u)), "access key"))
 		} else {
-			outcome = leftUnchanged(notImported(u, existing[u.Name])...)
+			p.keep(u.Name, notImported(u, existing[u.Name])...)
 		}
-		fmt.Fprintf(w, "%s: %s\n", u.Name, text.Escape(outcome))
+	}
+}
+
+func (p *importPlan) print(w io.Writer) {
+	for _, line := range p.lines {
+		fmt.Fprintln(w, text.Escape(line))
 	}
 	fmt.Fprintln(w, "The import deletes no user, policy or access key.")
 }
 
-// leftUnchanged is the outcome for something that the cluster already has.
-func leftUnchanged(differences ...string) string {
-	outcome := "exists and is left unchanged"
-	if len(differences) > 0 {
-		outcome += "; not imported: " + strings.Join(differences, ", ")
+// checkComplete fails if the plan leaves something out. tense is "was" or "would be".
+func (p *importPlan) checkComplete(tense string) error {
+	if len(p.leftOut) == 0 {
+		return nil
 	}
-	return outcome
+	return fmt.Errorf("the file %s imported except for %s: to replace an existing entry, remove it first",
+		tense, text.Escape(strings.Join(p.leftOut, ", ")))
 }
 
 // notImported lists what a file says about an existing user, and the cluster does not.

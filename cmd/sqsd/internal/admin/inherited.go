@@ -8,14 +8,29 @@ import (
 	"strings"
 
 	"sqsd/cmd/sqsd/internal/auth/users"
-	"sqsd/node/iam"
 	"sqsd/wire"
 )
 
-// A policy from AWS may name a role, which matches nobody until a role of that name exists.
+// A stored policy may name a user or role that does not exist, because the policy came from AWS, or has outlived it. Whoever gets that name
+// next inherits the access.
 
-// maxNamed limits the queues and topics that a message about a new role lists.
+// maxNamed limits the queues and topics that a message about a new user or role lists.
 const maxNamed = 20
+
+// CheckNewUser records in a change that adds a user which stored policies name that user. The change itself decides, because only it knows
+// whether the user is new.
+func (n *Node) CheckNewUser(ctx context.Context, c *users.Change) {
+	if c.Do != "AddUser" || c.AcceptsPolicies {
+		return
+	}
+
+	policies, err := n.storedPolicies(ctx)
+	if named := naming(policies, n.Authorizer.Account().NamesUser, c.User); named != "" {
+		c.Inherits = fmt.Sprintf("user %s is named by the policies of %s", c.User, named)
+	} else if err != nil {
+		c.Inherits = fmt.Sprintf("some policies may name user %s, but cannot be read: %v", c.User, err)
+	}
+}
 
 // announceRoles returns a warning for each new role of a change that stored policies name. Unless the change accepts those policies or is
 // an import, it rejects the change instead.
@@ -29,8 +44,7 @@ func (n *Node) announceRoles(ctx context.Context, c *users.Change) (warnings []s
 
 	warnings = n.roleWarnings(ctx, names)
 	if len(warnings) > 0 && c.Do == "SetRole" && !c.AcceptsPolicies {
-		return nil, wire.Errorf(wire.InvalidParameterValue, "%s. Those statements would start to apply: review them, and add --accept-policies",
-			strings.Join(warnings, "; "))
+		return nil, wire.Errorf(wire.InvalidParameterValue, "%s. %s", strings.Join(warnings, "; "), users.AcceptAdvice)
 	}
 	return warnings, nil
 }
@@ -48,7 +62,7 @@ func (n *Node) roleWarnings(ctx context.Context, names []string) (warnings []str
 				warnings = append(warnings, fmt.Sprintf("some policies may name a new role, but cannot be read: %v", err))
 			}
 		}
-		if named := naming(policies, n.Authorizer.Account(), name); named != "" {
+		if named := naming(policies, n.Authorizer.Account().NamesRole, name); named != "" {
 			warnings = append(warnings, fmt.Sprintf("role %s is named by the policies of %s", name, named))
 		}
 	}
@@ -77,10 +91,10 @@ func (n *Node) storedPolicies(ctx context.Context) ([]storedPolicy, error) {
 	return all, errors.Join(queuesErr, topicsErr)
 }
 
-func naming(policies []storedPolicy, account iam.Account, role string) string {
+func naming(policies []storedPolicy, names func(policy, name string) bool, name string) string {
 	var all []string
 	for _, p := range policies {
-		if account.NamesRole(p.text, role) {
+		if names(p.text, name) {
 			all = append(all, p.of.String())
 		}
 	}
