@@ -5,14 +5,13 @@ import (
 	"net/http"
 
 	"sqsd/cmd/sqsd/internal/api/limit"
-	"sqsd/node/cluster"
 	"sqsd/node/settings"
 )
 
 // trusted restricts a route to clients that may read messages. With authentication on, being local is not enough, because any OS user
 // can connect to the loopback address.
 func (n *Node) trusted(h http.Handler) http.Handler {
-	signed, unsigned := ownerOnly(h), only(n.Trusts, "this route accepts only local requests, unless the node runs with --open-access", h)
+	signed, unsigned := ownerOnly(h), only(n.Trusts, n.Trust.rule(), h)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if n.Test == nil && !isAtSocket(r) && n.Settings.View().Own.Access == settings.Unsigned { // the cluster may be stricter by now
 			if err := n.Settings.Await(r.Context()); err != nil {
@@ -28,12 +27,37 @@ func (n *Node) trusted(h http.Handler) http.Handler {
 	})
 }
 
-// ownerOnly restricts a route to the node's OS user and root, which are the only users that can open the admin socket.
-func ownerOnly(h http.Handler) http.Handler {
-	return only(func(r *http.Request) bool { return isAtSocket(r) && isLocal(r) },
-		"this route requires the node's OS user or root: run the command on the node's machine, as that user or with sudo, "+
-			"and pass --data-dir", h)
+// listing restricts a route that names queues, topics or quotas. Unlike [Node.trusted], it does not wait for the cluster's settings,
+// because the operator of the last survivor needs to know what is unavailable.
+func (n *Node) listing(h http.Handler) http.Handler {
+	h = limitListing(h)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case n.maySeeNames(r):
+			h.ServeHTTP(w, r)
+		case n.Unsigned():
+			http.Error(w, n.Trust.rule(), http.StatusForbidden)
+		default:
+			http.Error(w, ownerRule, http.StatusForbidden)
+		}
+	})
 }
+
+// maySeeNames reports whether a client may learn the names of all queues, topics and quotas.
+func (n *Node) maySeeNames(r *http.Request) bool {
+	if n.Unsigned() {
+		return n.Trusts(r)
+	}
+	return isOwner(r)
+}
+
+const ownerRule = "this route requires the node's OS user or root: run the command on the node's machine, as that user or with sudo, " +
+	"and pass --data-dir"
+
+// ownerOnly restricts a route to the node's OS user and root, which are the only users that can open the admin socket.
+func ownerOnly(h http.Handler) http.Handler { return only(isOwner, ownerRule, h) }
+
+func isOwner(r *http.Request) bool { return isAtSocket(r) && isLocal(r) }
 
 func only(may func(*http.Request) bool, message string, h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -46,20 +70,6 @@ func only(may func(*http.Request) bool, message string, h http.Handler) http.Han
 		defer conn.Release(true)
 		h.ServeHTTP(w, r)
 	})
-}
-
-// Trusts reports whether an unauthenticated request may read messages.
-func (n *Node) Trusts(r *http.Request) bool { return n.OpenAccess || isLocal(r) }
-
-// isLocal reports whether a request both comes from and is addressed to this machine. That excludes proxied requests and DNS rebinding.
-func isLocal(r *http.Request) bool {
-	from, _, _ := net.SplitHostPort(r.RemoteAddr)
-	to, _, err := net.SplitHostPort(r.Host)
-	if err != nil {
-		to = r.Host
-	}
-	return (isAtSocket(r) || cluster.IsLoopback(from)) && cluster.IsLoopback(to) &&
-		r.Header.Get("X-Forwarded-For") == "" && r.Header.Get("Forwarded") == ""
 }
 
 // APIPath is the path at which the admin socket serves the SQS and SNS APIs.

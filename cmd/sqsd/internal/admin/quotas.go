@@ -1,8 +1,8 @@
 package admin
 
 import (
+	"context"
 	"fmt"
-	"net/http"
 	"strconv"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -29,8 +29,9 @@ func QuotasOf(totals []quota.Total) []Quota {
 	return all
 }
 
-func (n *Node) listQuotas(r *http.Request) (Quotas, error) {
-	totals, err := n.Meter.Measure(r.Context())
+// Quotas measures the use of all quotas.
+func (n *Node) Quotas(ctx context.Context) (Quotas, error) {
+	totals, err := n.Meter.Measure(ctx)
 	now := Quotas{All: QuotasOf(totals)}
 	if err != nil {
 		now.Incomplete = err.Error()

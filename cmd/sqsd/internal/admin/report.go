@@ -2,6 +2,7 @@ package admin
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -81,6 +82,34 @@ type Report struct {
 	FailedReloads []string `json:"failedReloads,omitempty"`
 	// QueueFileFaults describes the entries of --queues that the node has skipped. Release 0.8.0 omits it.
 	QueueFileFaults []string `json:"queueFileFaults,omitempty"`
+}
+
+// HiddenDetails stands for a text that may name queues or topics.
+const HiddenDetails = "sqsd doctor on a node, as its OS user or root, shows the details"
+
+// withoutNames returns a copy that names no queue or topic.
+func (r Report) withoutNames() *Report {
+	if o := r.Overload; o != nil {
+		r.Overload = &Overload{Age: o.Age, Rejections: o.Rejections}
+	}
+	if d := r.DecryptFailure; d != nil {
+		r.DecryptFailure = &DecryptFailure{Age: d.Age}
+	}
+	if p := r.IgnoredProxy; p != nil {
+		r.IgnoredProxy = &auth.IgnoredProxy{Address: p.Address, Key: p.Key}
+	}
+	if r.PolicyFaults != "" { // they quote resources
+		r.PolicyFaults = HiddenDetails
+	}
+	if len(r.QueueFileFaults) > 0 {
+		r.QueueFileFaults = []string{HiddenDetails}
+	}
+
+	r.MissingKeys = slices.Clone(r.MissingKeys)
+	for i := range r.MissingKeys {
+		r.MissingKeys[i].Queue = ""
+	}
+	return &r
 }
 
 // DroppedLogs counts the log lines that a node has dropped since it started.

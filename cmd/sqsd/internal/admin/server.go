@@ -54,6 +54,7 @@ const MetricsGrace = 50 * time.Millisecond
 // Node holds the components and settings of the local node that the admin API exposes. All pointers must be set before [Server.Open].
 type Node struct {
 	*daemon.Daemon
+	Trust
 	ID             node.NodeID
 	Format         node.Format // the newest format that this binary supports
 	MaxConnections int         // limit of the SQS endpoint
@@ -61,7 +62,6 @@ type Node struct {
 	Replicas       int         // --replicas, or 0
 	Machine        string      // --machine, or empty
 	Zone           string      // --zone, or empty
-	OpenAccess     bool        // --open-access: remote clients are trusted like local ones
 	Loops          *eventloop.Loops
 	Flow           *flow.Controller
 	Authorizer     *auth.Authorizer
@@ -217,7 +217,7 @@ func (o *Server) Open(n Node) {
 	all.Handle("GET /access", n.trusted(jsonHandler(n.explain)))
 	all.Handle("GET /debug/pprof/", n.trusted(profiles()))
 	all.Handle("GET /trace", n.trusted(http.HandlerFunc(o.trace)))
-	all.Handle("GET /quotas", limitListing(jsonHandler(n.listQuotas)))
+	all.Handle("GET /quotas", n.listing(jsonHandler(func(r *http.Request) (Quotas, error) { return n.Quotas(r.Context()) })))
 	all.Handle("GET /users", n.trusted(jsonHandler(n.listUsers)))
 	all.Handle("POST /users", n.trusted(jsonHandler(n.changeUsers)))
 	all.Handle("GET /users/secrets", ownerOnly(jsonHandler(n.exportUsers)))
@@ -234,14 +234,20 @@ func (o *Server) Open(n Node) {
 	all.Handle("POST /recovery", ownerOnly(http.HandlerFunc(n.recoverShards)))
 	all.Handle("POST /recovery/resume", ownerOnly(http.HandlerFunc(n.resumeShards)))
 
-	corruption := jsonHandler(func(*http.Request) ([]queue.Corruption, error) { return o.corrupt, nil })
+	corruption := n.listing(jsonHandler(func(*http.Request) ([]queue.Corruption, error) { return o.corrupt, nil }))
 	all.Handle("GET /corruption", corruption)
 	all.Handle("GET /damage", corruption) // its older name
 	n.HandleQueues(all, n.Gather)
 	n.HandleTopics(all, n.Gather)
-	all.Handle("GET /status", jsonHandler(func(r *http.Request) (Status, error) { return o.Status(r.Context()) }))
+	all.Handle("GET /status", jsonHandler(o.statusFor))
 	all.Handle("GET /safe-to-stop", jsonHandler(n.safeToStop))
 	all.Handle("GET /metrics/queues", limitListing(promhttp.HandlerFor(queues, promhttp.HandlerOpts{})))
+}
+
+// MountFindings serves the result of find to any client, so it must name no queue, topic or quota. Package doctor, which imports this
+// one, provides it.
+func MountFindings[T any](o *Server, find func(context.Context) T) {
+	o.all.Handle("GET /findings", limitListing(jsonHandler(func(r *http.Request) (T, error) { return find(r.Context()), nil })))
 }
 
 // MountConsole serves the console on the admin endpoint.

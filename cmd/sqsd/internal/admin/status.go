@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"net/http"
 	"slices"
 	"strconv"
@@ -66,6 +67,8 @@ type Status struct {
 	// LeaderZones is the cluster's --leader-zone. LeaderZonesWait means that the format of some shards still ignores it.
 	LeaderZones     []string `json:"leaderZones,omitempty"`
 	LeaderZonesWait bool     `json:"leaderZonesWait,omitzero"`
+	// NamesHidden is set if the reader may not see the names of all queues and topics, so the nodes' reports omit them.
+	NamesHidden bool `json:"namesHidden,omitzero"`
 	// All has the totals of every reachable shard.
 	All []host.Total `json:"-"`
 }
@@ -177,6 +180,27 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 	return now, nil
 }
 
+// statusFor returns what the client of a request may see of the cluster's status.
+func (o *Server) statusFor(r *http.Request) (Status, error) {
+	now, err := o.Status(r.Context())
+	if !o.node.maySeeNames(r) {
+		now = now.WithoutNames()
+	}
+	return now, err
+}
+
+// WithoutNames returns a copy that names no queue or topic.
+func (s Status) WithoutNames() Status {
+	s.NamesHidden = true
+	s.Nodes = slices.Clone(s.Nodes)
+	for i, n := range s.Nodes {
+		if n.Report != nil {
+			s.Nodes[i].Report = n.Report.withoutNames()
+		}
+	}
+	return s
+}
+
 // addTotal adds what a shard reports to the cluster's status.
 func (s *Status) addTotal(t *host.Total) {
 	s.Queues += t.Queues
@@ -263,9 +287,9 @@ func (n *NodeStatus) explain(failure error) {
 
 // HandleQueues registers the routes that list the queues.
 func (n *Node) HandleQueues(mux *http.ServeMux, catalog Catalog) {
-	mux.Handle("GET /queues", limitListing(jsonHandler(func(r *http.Request) ([]Queue, error) { return n.queues(r, catalog) })))
+	mux.Handle("GET /queues", n.listing(jsonHandler(func(r *http.Request) ([]Queue, error) { return n.queues(r, catalog) })))
 	summarize := func(r *http.Request) (QueueSummary, error) { return n.summarize(r, catalog) }
-	mux.Handle("GET /queues/summary", limitListing(jsonHandler(summarize)))
+	mux.Handle("GET /queues/summary", n.listing(jsonHandler(summarize)))
 }
 
 // queues lists the queues with their message counts. It fails if a shard has no reachable replica, unless the request has partial=true.
@@ -276,16 +300,25 @@ func (n *Node) queues(r *http.Request, catalog Catalog) ([]Queue, error) {
 		return nil, wire.Errorf(wire.InvalidParameterValue, "limit is %q, but must be a positive integer", r.FormValue("limit"))
 	}
 	all, err := catalog.Queues(r.Context(), limit, r.FormValue("ages") != "false")
-	if _, some := errors.AsType[*gather.PartialError](err); some && r.FormValue("partial") == "true" {
-		err = nil
+	if r.FormValue("partial") == "true" {
+		err = unlessPartial(err)
 	}
+	return n.describeQueues(all), err
+}
 
+// Queues lists the queues of the reachable shards.
+func (n *Node) Queues(ctx context.Context) ([]Queue, error) {
+	all, err := n.Gather.Queues(ctx, math.MaxInt, true)
+	return n.describeQueues(all), unlessPartial(err)
+}
+
+func (n *Node) describeQueues(all []node.QueueStatus) []Queue {
 	list := []Queue{}
 	now := n.Now()
 	for i := range all {
 		list = append(list, n.describe(&all[i], now))
 	}
-	return list, err
+	return list
 }
 
 // Now returns the time on the clock of the queues, which tests can advance.

@@ -42,7 +42,7 @@ type Catalog interface {
 // HandleTopics registers the route that lists the topics, or the named one, with their counters and subscriptions. It handles unreachable
 // shards as /queues does.
 func (n *Node) HandleTopics(mux *http.ServeMux, catalog Catalog) {
-	mux.Handle("GET /topics", limitListing(jsonHandler(func(r *http.Request) ([]delivery.Topic, error) {
+	mux.Handle("GET /topics", n.listing(jsonHandler(func(r *http.Request) ([]delivery.Topic, error) {
 		all, err := catalog.Topics(r.Context())
 		name := r.FormValue("name")
 		all = slices.DeleteFunc(all, func(t queue.TopicStatus) bool { return name != "" && t.Name != name })
@@ -57,18 +57,33 @@ func (n *Node) HandleTopics(mux *http.ServeMux, catalog Catalog) {
 			sendsToIt := func(s queue.SubscriptionStatus) bool { return s.Queue == target || s.DeadLetterQueue == target }
 			all = slices.DeleteFunc(all, func(t queue.TopicStatus) bool { return !slices.ContainsFunc(t.Subscriptions, sendsToIt) })
 		}
-		if len(all) == 0 { // saves the listing of all queues
-			return nil, nil
-		}
-
-		queues, err := catalog.Queues(r.Context(), math.MaxInt, false)
-		return n.describeTopics(all, queues, err == nil), nil
+		return n.describeTopics(r.Context(), catalog, all), nil
 	})))
 }
 
-// describeTopics compares the subscriptions of topics with the cluster's queues, which are sorted by name. It reports a queue as missing
-// only if that list is complete.
-func (n *Node) describeTopics(topics []queue.TopicStatus, queues []node.QueueStatus, isComplete bool) []delivery.Topic {
+// Topics lists the topics of the reachable shards.
+func (n *Node) Topics(ctx context.Context) ([]delivery.Topic, error) {
+	all, err := n.Gather.Topics(ctx)
+	return n.describeTopics(ctx, n.Gather, all), unlessPartial(err)
+}
+
+// unlessPartial returns nil if an error only says that some shards are unreachable.
+func unlessPartial(err error) error {
+	if _, some := errors.AsType[*gather.PartialError](err); some {
+		return nil
+	}
+	return err
+}
+
+// describeTopics compares the subscriptions of topics with the cluster's queues. It reports a queue as missing only if all shards have
+// responded.
+func (n *Node) describeTopics(ctx context.Context, catalog Catalog, topics []queue.TopicStatus) []delivery.Topic {
+	if len(topics) == 0 { // saves the listing of all queues
+		return nil
+	}
+
+	queues, err := catalog.Queues(ctx, math.MaxInt, false)
+	isComplete := err == nil
 	rules := n.Authorizer.DeliveryRules(n.MaxQueueBytes())
 	list := make([]delivery.Topic, len(topics))
 	for i, t := range topics {

@@ -83,6 +83,9 @@ func (v *Server) newTransport() *transport.Transport {
 			if string(request) == users.UsageQuery {
 				return v.users.UsageResponse()
 			}
+			if response, ok := v.sessions.Respond(request); ok {
+				return response
+			}
 			return d.Respond(ctx, request)
 		},
 		HTTP:       http.HandlerFunc(v.servePeer),

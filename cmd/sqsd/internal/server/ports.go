@@ -55,7 +55,7 @@ func (v *Server) openEndpoint(ctx context.Context) (err error) {
 	v.endpoint = api.New(api.Config{
 		Audit: v.audit.Request, Await: v.daemon.AwaitConfirmed, WebOrigins: v.cfg.WebOrigins,
 		MaxConnections: v.files.SQS, Certificate: v.tls, Gate: v.sqsGate, Flow: v.flow, Clients: v.clients, CallerName: v.callerName,
-		Trusts: (&admin.Node{OpenAccess: v.cfg.OpenAccess}).Trusts, Metrics: v.admin.Metrics(), Logger: v.logger,
+		Trusts: v.cfg.trust().Trusts, Metrics: v.admin.Metrics(), Logger: v.logger,
 		OnProxied: v.observeProxied,
 	})
 	v.daemon.Settings.Observe(v.configureEndpoint)
@@ -195,4 +195,9 @@ func listenWithin(wait time.Duration, setting, address string) (net.Listener, er
 		return nil, fmt.Errorf("%s %s: %w", setting, address, err)
 	}
 	return l, nil
+}
+
+// trust says which clients the node's endpoints trust while authentication is off.
+func (c *Config) trust() admin.Trust {
+	return admin.Trust{OpenAccess: c.OpenAccess, WebOrigins: c.WebOrigins}
 }

@@ -16,6 +16,7 @@ import (
 	"sqsd/cmd/internal/system"
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/admin/console"
+	"sqsd/cmd/sqsd/internal/admin/doctor"
 	"sqsd/cmd/sqsd/internal/api"
 	"sqsd/cmd/sqsd/internal/api/limit"
 	"sqsd/cmd/sqsd/internal/api/startup"
@@ -114,6 +115,7 @@ type Server struct {
 	clients    *clients.Table
 	lister     *clients.Lister
 	console    *console.Console // nil if there is none
+	sessions   console.Sessions
 	dir        *datadir.Dir
 	space      *datadir.Space
 	sizes      sizes
@@ -263,7 +265,7 @@ func (v *Server) openReplicas(ctx context.Context) error {
 
 	n := admin.Node{
 		ID: v.dir.Node, Format: v.cfg.MaxFormat, MaxConnections: v.cfg.MaxConnections, MaxQueues: v.cfg.MetricsQueues,
-		OpenAccess: v.cfg.OpenAccess, Replicas: v.cfg.Replicas, Zone: v.cfg.Zone, Daemon: d, Loops: loops, Authorizer: v.authorizer,
+		Trust: v.cfg.trust(), Replicas: v.cfg.Replicas, Zone: v.cfg.Zone, Daemon: d, Loops: loops, Authorizer: v.authorizer,
 		Users: v.users, Transport: v.peers, Dir: v.dir, Space: v.space, DataSize: v.disk.Size,
 		Audit: v.audit, Logs: v.logs, EncryptionKeys: v.keys, Watched: v.watched, Flow: v.flow,
 		Certificates: []*certs.Pair{v.tls, v.peerTLS}, Machine: v.cfg.Machine, Clients: v.lister, Proxies: v.proxies,
@@ -273,6 +275,12 @@ func (v *Server) openReplicas(ctx context.Context) error {
 	}
 
 	v.admin.Open(n)
+	admin.MountFindings(v.admin, func(ctx context.Context) []doctor.Finding {
+		f := &doctor.Facts{}
+		f.Status, f.Err = v.admin.Status(ctx)
+		f.Inspect(ctx, &n)
+		return doctor.ExamineWithoutNames(f)
+	})
 	v.openConsole(n)
 	return nil
 }
@@ -297,7 +305,9 @@ func (v *Server) openConsole(n admin.Node) {
 	if v.adminPort == nil || v.cfg.Console == console.None {
 		return
 	}
-	v.console = console.New(console.Config{Node: n, Catalog: n.Gather, Status: v.admin.Status, Rights: v.cfg.Console, Logger: v.logger})
+	v.console = console.New(console.Config{
+		Node: n, Catalog: n.Gather, Status: v.admin.Status, Rights: v.cfg.Console, Sessions: &v.sessions, Logger: v.logger,
+	})
 	v.admin.MountConsole(v.console)
 }
 

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -90,7 +91,7 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 	v.files = limit.DivideFiles(system.MaxFiles(), cfg.MaxConnections) // without a warning, which every test run would print
 	v.endpoint = api.New(api.Config{
 		SQS: cfg.SQS, TrustForwarded: cfg.TrustForwarded, WebOrigins: cfg.WebOrigins, MaxConnections: v.files.SQS, Certificate: tls,
-		Trusts: (&admin.Node{OpenAccess: cfg.OpenAccess}).Trusts, Metrics: prometheus.NewRegistry(), Logger: logger,
+		Trusts: cfg.trust().Trusts, Metrics: prometheus.NewRegistry(), Logger: logger,
 		Audit:       func(*http.Request, *httpapi.Observed) {}, // test mode has no audit log
 		ControlPath: testserver.ControlPath, Control: control, Console: mounted,
 		Flow: cfg.newFlow(logger), Clients: table,
@@ -126,7 +127,7 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 func (v *TestServer) openAdmin(table *clients.Table) *clients.Lister {
 	policies := iam.NewCache(iam.Account{ID: v.cfg.SQS.Account, Region: v.cfg.SQS.Region})
 	n := admin.Node{
-		OpenAccess: v.cfg.OpenAccess, Users: users.New(policies.Account, v.logger),
+		Trust: v.cfg.trust(), Users: users.New(policies.Account, v.logger),
 		Audit: audit.New(slog.New(slog.DiscardHandler)), Test: v.queues,
 	}
 	n.Authorizer = auth.New(auth.Config{
@@ -148,7 +149,9 @@ func (v *TestServer) openAdmin(table *clients.Table) *clients.Lister {
 	n.HandleQueues(mux, v.queues)
 	n.HandleTopics(mux, v.queues)
 	if v.cfg.Console != console.None {
-		v.console = console.New(console.Config{Node: n, Catalog: v.queues, Rights: v.cfg.Console, Logger: v.logger})
+		v.console = console.New(console.Config{
+			Node: n, Catalog: v.queues, Rights: v.cfg.Console, Sessions: &console.Sessions{}, Logger: v.logger,
+		})
 		admin.MountConsole(mux, v.console)
 	}
 
@@ -202,7 +205,7 @@ func (v *TestServer) Serve(ctx context.Context) error {
 // exchangeAnyToken lets an application keep the configuration of its role in tests, where no signature is checked.
 func exchangeAnyToken(_ context.Context, req *httpapi.ExchangeRequest) (*httpapi.Exchanged, *wire.Error) {
 	return &httpapi.Exchanged{
-		Session: wire.Session{Name: req.SessionName, Subject: "test", Ends: time.Now().Add(roles.DefaultSession)},
+		Session: wire.Session{Name: cmp.Or(req.SessionName, "test"), Subject: "test", Ends: time.Now().Add(roles.DefaultSession)},
 		RoleID:  "test", AccessKey: "test-mode-access-key", Secret: "test", SessionToken: "test", Issuer: "test", Audience: "test",
 	}, nil
 }

@@ -42,7 +42,7 @@ func (c *Console) caller(r *http.Request) caller {
 			return caller{}
 		}
 	} else {
-		key, ok := c.sessions.find(r)
+		key, ok := c.logins.find(r)
 		if !ok {
 			return caller{}
 		}

@@ -19,10 +19,11 @@ import (
 // Config configures a console. All fields are required.
 type Config struct {
 	admin.Node
-	Catalog Catalog
-	Status  func(context.Context) (admin.Status, error) // returns the cluster status; not used in test mode
-	Rights  Rights                                      // the upper limit for every caller, from --console
-	Logger  *slog.Logger
+	Catalog  Catalog
+	Status   func(context.Context) (admin.Status, error) // returns the cluster status; not used in test mode
+	Rights   Rights                                      // the upper limit for every caller, from --console
+	Sessions *Sessions
+	Logger   *slog.Logger
 }
 
 // Catalog serves the queries that span all queues or topics. On a regular node it is a *gather.Gatherer.
@@ -37,7 +38,7 @@ type Catalog interface {
 type Console struct {
 	cfg         Config
 	templates   map[string]*template.Template
-	sessions    *sessions
+	logins      *logins
 	watch       *watch
 	statusCache *statusCache
 	removals    sync.Map // node ID to progress text, for removals started in this console
@@ -55,7 +56,7 @@ const maxPages, maxPreviews = 8, 2
 // New returns a console that serves the paths under /console/.
 func New(cfg Config) *Console {
 	now := func() time.Time { return cfg.Users.Now() }
-	c := &Console{cfg: cfg, sessions: newSessions(cfg.ID, cfg.Users.Lookup, now), watch: newWatch(cfg.Catalog),
+	c := &Console{cfg: cfg, logins: &logins{cfg.Sessions, now, cfg.Users.Lookup, cookieName(cfg.ID)}, watch: newWatch(cfg.Catalog),
 		statusCache: &statusCache{status: cfg.Status}, pages: make(admin.Slots, maxPages), previews: make(admin.Slots, maxPreviews)}
 
 	mux := http.NewServeMux()
@@ -153,7 +154,7 @@ func (c *Console) serve(needed Rights, render func(*visit) page) http.Handler {
 			redirect(w, "login")
 			return
 		default:
-			c.write(w, v, page{template: "denied", title: "Remote access denied", status: http.StatusForbidden})
+			c.write(w, v, page{template: "denied", title: "Remote access denied", data: c.cfg.OpenAccess, status: http.StatusForbidden})
 			return
 		}
 

@@ -1,141 +1,93 @@
 package console
 
 import (
-	"context"
-	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
-	"crypto/subtle"
-	"encoding/base64"
 	"fmt"
-	"net/http"
-	"strconv"
 	"strings"
+	"sync"
 	"time"
-
-	"sqsd/node"
-	"sqsd/wire"
-	"sqsd/wire/httpapi"
-	"sqsd/wire/sigv4"
 )
 
-// sessionLifetime is how long a login lasts.
-const sessionLifetime = 12 * time.Hour
+const (
+	// sessionLifetime is how long a login lasts.
+	sessionLifetime = 12 * time.Hour
+	// maxSessions limits the sessions of one access key. A further login ends the oldest.
+	maxSessions = 256
+)
 
-// sessions manages logins without server-side state. A cookie holds the access key and an expiry. It is signed with a per-process key and
-// with the secret key, so changing or removing an access key ends its sessions.
-type sessions struct {
-	now    func() time.Time
-	keys   keys
-	cookie string // the cookie's name. Browsers share cookies between the ports of a host, so each node needs its own
-	signer [sha256.Size]byte
+// Sessions has the console's sessions on one node. They exist only in memory, so a restart ends them. The zero value is empty, and safe for
+// concurrent use.
+type Sessions struct {
+	mu   sync.Mutex
+	byID map[string]session
 }
 
-// keys looks up the credentials of an access key; see sigv4.Config.
-type keys func(ctx context.Context, accessKey string) (sigv4.Credential, *wire.Error)
-
-func newSessions(id node.NodeID, keys keys, now func() time.Time) *sessions {
-	s := &sessions{keys: keys, now: now, cookie: fmt.Sprintf("sqsd-console-%d", id)}
-	rand.Read(s.signer[:])
-	return s
+type session struct {
+	accessKey, secret string
+	ends              time.Time
 }
 
-// lookup returns the credentials of an access key that may log in now. Keys with a session token may not.
-func (s *sessions) lookup(ctx context.Context, accessKey string) (credential sigv4.Credential, ok bool) {
-	credential, err := s.keys(ctx, accessKey)
-	return credential, err == nil && credential.Secret != "" && credential.SessionToken == "" && !credential.Expired(s.now())
+// sessionID identifies the session of a token without revealing the token, to a peer or by the timing of a lookup.
+func sessionID(token string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(token))) }
+
+// add starts a session, and returns its token.
+func (s *Sessions) add(accessKey, secret string, now time.Time) (token string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.byID == nil {
+		s.byID = map[string]session{}
+	}
+	s.prune(accessKey, now)
+
+	token = rand.Text()
+	s.byID[sessionID(token)] = session{strings.Clone(accessKey), secret, now.Add(sessionLifetime)}
+	return token
 }
 
-// start starts a session if the secret is correct.
-func (s *sessions) start(w http.ResponseWriter, r *http.Request, accessKey, secret string) bool {
-	right, ok := s.lookup(r.Context(), accessKey)
-	if !ok || subtle.ConstantTimeCompare([]byte(right.Secret), []byte(secret)) == 0 {
-		return false
+// prune removes the expired sessions, and the oldest one of an access key that is at its limit.
+func (s *Sessions) prune(accessKey string, now time.Time) {
+	var count int
+	var oldest string
+	for id, other := range s.byID {
+		switch {
+		case !now.Before(other.ends):
+			delete(s.byID, id)
+		case other.accessKey == accessKey:
+			count++
+			if oldest == "" || other.ends.Before(s.byID[oldest].ends) {
+				oldest = id
+			}
+		}
 	}
 
-	right.MarkUsed()
-	end := s.now().Add(sessionLifetime)
-	until := strconv.FormatInt(end.Unix(), 10)
-	s.set(w, r, until+"."+s.sign(until, accessKey, right.Secret)+"."+accessKey, int(sessionLifetime.Seconds()))
-	return true
-}
-
-// end logs the user out.
-func (s *sessions) end(w http.ResponseWriter, r *http.Request) { s.set(w, r, "", -1) }
-
-// set writes the cookie without a path, so the browser defaults to the console's, wherever a proxy mounts it.
-func (s *sessions) set(w http.ResponseWriter, r *http.Request, value string, seconds int) {
-	http.SetCookie(w, &http.Cookie{
-		Name: s.cookie, Value: value, MaxAge: seconds, HttpOnly: true, SameSite: http.SameSiteStrictMode,
-		Secure: r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https",
-	})
-}
-
-// find returns the access key of a request's session.
-func (s *sessions) find(r *http.Request) (accessKey string, ok bool) {
-	cookie, err := r.Cookie(s.cookie)
-	if err != nil {
-		return "", false
+	if count >= maxSessions {
+		delete(s.byID, oldest)
 	}
-
-	part := strings.SplitN(cookie.Value, ".", 3)
-	if len(part) != 3 {
-		return "", false
-	}
-
-	until, err := strconv.ParseInt(part[0], 10, 64)
-	credential, known := s.lookup(r.Context(), part[2])
-	if err != nil || !known || s.now().Unix() >= until || !hmac.Equal([]byte(part[1]), []byte(s.sign(part[0], part[2], credential.Secret))) {
-		return part[2], false
-	}
-	credential.MarkUsed()
-	return part[2], true
 }
 
-func (s *sessions) sign(until, accessKey, secret string) string {
-	mac := hmac.New(sha256.New, s.signer[:])
-	fmt.Fprintf(mac, "%s\n%s\n%s", until, accessKey, secret)
-	return base64.RawURLEncoding.EncodeToString(mac.Sum(nil))
+func (s *Sessions) get(token string, now time.Time) (_ session, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	found, ok := s.byID[sessionID(token)]
+	return found, ok && now.Before(found.ends)
 }
 
-// showLogin shows the login form.
-func (c *Console) showLogin(w http.ResponseWriter, r *http.Request) { c.renderLogin(w, r, "", "") }
-
-// loginPage asks for an access key and its secret.
-type loginPage struct {
-	Key     string // the access key of the failed attempt
-	NoUsers bool   // no user has a key yet
+func (s *Sessions) end(id string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.byID, id)
 }
 
-func (c *Console) renderLogin(w http.ResponseWriter, r *http.Request, key, problem string) {
-	if c.cfg.Unsigned() {
-		redirect(w, "./")
-		return
+// A node that handles a logout sends endRequest and a session's ID to the peer that has the session. Releases must agree on these texts.
+const endRequest, endResponse = "end console session ", "ended"
+
+// Respond handles a peer's request to end a session. It returns false for any other request.
+func (s *Sessions) Respond(request []byte) (response []byte, ok bool) {
+	id, ok := strings.CutPrefix(string(request), endRequest)
+	if !ok {
+		return nil, false
 	}
-	p := page{template: "login", title: "Log in", problem: problem, data: loginPage{key, c.cfg.Users.IsEmpty()}}
-	if problem != "" {
-		p.status = http.StatusForbidden
-	}
-	c.write(w, &visit{Request: r, Console: c}, p)
-}
-
-// maxLoginBytes limits the body of a login request, which is unauthenticated.
-const maxLoginBytes = 4 << 10
-
-func (c *Console) login(w http.ResponseWriter, r *http.Request) {
-	r.Body = http.MaxBytesReader(w, r.Body, maxLoginBytes)
-	if !c.cfg.Unsigned() && c.sessions.start(w, r, r.FormValue("key"), r.FormValue("secret")) {
-		redirect(w, "./")
-		return
-	}
-
-	denied := wire.Errorf(wire.UnrecognizedClient,
-		"Invalid access key ID or secret. Expired keys and keys with a session token cannot log in.")
-	c.cfg.Audit.Request(r, &httpapi.Observed{Caller: r.FormValue("key"), Err: denied})
-	c.renderLogin(w, r, r.FormValue("key"), denied.Text)
-}
-
-func (c *Console) logout(w http.ResponseWriter, r *http.Request) {
-	c.sessions.end(w, r)
-	redirect(w, "login")
+	s.end(id)
+	return []byte(endResponse), true
 }

@@ -37,8 +37,11 @@ func (c *statusCache) get(ctx context.Context) (admin.Status, error) {
 // findings returns the problems of nodes and shards, and those of some quotas and sizes of queues, which the caller must be allowed to
 // see. Other problems of queues are in the queue list.
 func (v *visit) findings(queues []node.QueueStatus, quotas []admin.Quota) []doctor.Finding {
-	f := &doctor.Facts{QuotaList: quotas, HideNames: v.cfg.Authorizer.Restricts(&v.caller.Caller)}
+	f := &doctor.Facts{QuotaList: quotas}
 	f.Status, f.Err = v.statusCache.get(v.Context())
+	if v.cfg.Authorizer.Restricts(&v.caller.Caller) {
+		f.Status = f.WithoutNames()
+	}
 	if queues == nil && f.IsShortOfSpace() {
 		queues, _ = v.visibleQueues()
 	}

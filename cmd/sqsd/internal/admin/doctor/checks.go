@@ -340,7 +340,7 @@ func overloaded(f *Facts) []string {
 			return ""
 		}
 		return fmt.Sprintf("%v ago", seconds(o.Age).Round(time.Second)) +
-			when(len(o.Heaviest) > 0 && !f.HideNames, ", mostly by %s", strings.Join(o.Heaviest, ", ")) +
+			when(len(o.Heaviest) > 0 && !f.NamesHidden, ", mostly by %s", strings.Join(o.Heaviest, ", ")) +
 			when(o.Rejections > 0, " (%d rejected since startup)", o.Rejections)
 	})(f)
 }
@@ -350,7 +350,7 @@ func missingKeys(f *Facts) []string {
 	return nodes(func(r *admin.Report) string {
 		var keys []string
 		for _, m := range r.MissingKeys {
-			keys = append(keys, "key "+m.Key+when(!f.HideNames, " for queue %s", m.Queue)+when(m.Queues > 1, " (%d queues in all)", m.Queues))
+			keys = append(keys, "key "+m.Key+when(!f.NamesHidden, " for queue %s", m.Queue)+when(m.Queues > 1, " (%d queues in all)", m.Queues))
 		}
 		return strings.Join(keys, ", ")
 	})(f)
@@ -363,13 +363,13 @@ func undecryptable(f *Facts) []string {
 		if d == nil || seconds(d.Age) > recentDecryptFailure {
 			return ""
 		}
-		return fmt.Sprintf("%v ago", seconds(d.Age).Round(time.Second)) + when(!f.HideNames, " in queue %s (%s)", d.Queue, d.Reason)
+		return fmt.Sprintf("%v ago", seconds(d.Age).Round(time.Second)) + when(!f.NamesHidden, " in queue %s (%s)", d.Queue, d.Reason)
 	})(f)
 }
 
 func queueFileFaults(f *Facts) []string {
 	return nodes(func(r *admin.Report) string {
-		if f.HideNames {
+		if f.NamesHidden {
 			return when(len(r.QueueFileFaults) > 0, "its log names them")
 		}
 		return strings.Join(r.QueueFileFaults, "; ")

@@ -370,7 +370,7 @@ func TestRecentOverloadShowsItsCausesOnlyToAuthorizedReaders(t *testing.T) {
 		false: "node 1: 1m30s ago, mostly by queue jobs, topic news (7 rejected since startup)",
 		true:  "node 1: 1m30s ago (7 rejected since startup)",
 	} {
-		f.HideNames = hide
+		f.NamesHidden = hide
 		if got := overloaded(f); !slices.Equal(got, []string{want}) {
 			t.Errorf("got %q, want %q", got, want)
 		}
@@ -404,7 +404,7 @@ func TestRecentDecryptFailureShowsItsQueueOnlyToAuthorizedReaders(t *testing.T) 
 	f.Nodes[1].Report.DecryptFailure = &admin.DecryptFailure{Age: 601}
 	f.Nodes[2].Report.DecryptFailure = &admin.DecryptFailure{Age: 5, Queue: "jobs", Reason: "no key"}
 	for hide, want := range map[bool]string{false: "node 3: 5s ago in queue jobs (no key)", true: "node 3: 5s ago"} {
-		f.HideNames = hide
+		f.NamesHidden = hide
 		if got := undecryptable(f); !slices.Equal(got, []string{want}) {
 			t.Errorf("got %q, want %q", got, want)
 		}

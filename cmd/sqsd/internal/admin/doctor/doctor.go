@@ -17,7 +17,6 @@ type Facts struct {
 	TopicList []delivery.Topic
 	QuotaList []admin.Quota
 	Idle      map[string]bool // queues with a backlog and no receives while they were observed
-	HideNames bool            // the reader may not see the queues and topics that the nodes' reports name
 
 	verdict         *health.Verdict
 	presented       map[subject]bool

@@ -46,7 +46,7 @@ func ignoredProxies(f *Facts) []string {
 			return ""
 		}
 		return fmt.Sprintf("requests from %s have a proxy's headers, which %s ignores", p.Address, p.Key) +
-			when(!f.HideNames, " in the policy of %s", p.Owner)
+			when(!f.NamesHidden, " in the policy of %s", p.Owner)
 	})(f)
 }
 

@@ -69,7 +69,7 @@ func (f *Facts) largestQueues() string {
 
 	names := admin.NameLargest(slices.DeleteFunc(slices.Clone(f.sizes()), func(q admin.Queue) bool { return elsewhere[q.Shard] }))
 	return when(names != "", "; find the clients of the largest queues%s with sqsd queue clients: %s",
-		when(f.HideNames, " that you may see"), names)
+		when(f.NamesHidden, " that you may see"), names)
 }
 
 // limitedQueues returns a check that lists the matching queues with their sizes and limits. forSources describes the effect on the

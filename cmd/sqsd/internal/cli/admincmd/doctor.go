@@ -8,7 +8,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -17,6 +16,7 @@ import (
 	"sqsd/cmd/sqsd/internal/admin/doctor"
 	"sqsd/cmd/sqsd/internal/cli/adminclient"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/node/health"
 	"sqsd/node/plural"
 )
@@ -39,17 +39,13 @@ func (s *session) doctor() *cobra.Command {
 				return s.examineCluster(cmd, f)
 			}
 
-			if f.Err == nil {
-				// Release 0.2.0 lists no queues while shards are unreachable, which is a finding of its own.
-				if err := errors.Join(s.lookIntoQueues(cmd, f), s.listAllTopics(cmd, f), s.listAllQuotas(cmd, f)); len(f.Unknown) == 0 {
-					f.Err = err
-				}
+			found, err := s.examine(cmd.Context(), f)
+			if err != nil {
+				return err
 			}
-
-			found := doctor.Examine(f)
 			return s.report(cmd, found, found, exitFindings, func(w io.Writer) {
 				if !hasProblems(found) {
-					fmt.Fprintf(w, "no problems found in %s and %s\n", plural.Count(f.NodeCount(), "node"), plural.Count(len(f.QueueList), "queue"))
+					fmt.Fprintf(w, "no problems found in %s and %s\n", plural.Count(f.NodeCount(), "node"), plural.Count(f.Queues, "queue"))
 				}
 			})
 		},
@@ -60,11 +56,21 @@ func (s *session) doctor() *cobra.Command {
 	return cmd
 }
 
+// examine runs all checks. If this client may not list the queues, the node runs them, and withholds the names.
+func (s *session) examine(ctx context.Context, f *doctor.Facts) (found []doctor.Finding, err error) {
+	if f.NamesHidden {
+		err = s.admin.GetJSON(ctx, "/findings", &found)
+		return found, err
+	}
+
+	f.Inspect(ctx, lister{&s.admin})
+	return doctor.Examine(f), nil
+}
+
 // examineCluster reports only what the operator of the nodes is responsible for, so that no application's backlog can block maintenance.
 func (s *session) examineCluster(cmd *cobra.Command, f *doctor.Facts) error {
-	if f.IsShortOfSpace() && s.listAllQueues(cmd, f) == nil { // to name the largest
-		f.Sizes = f.QueueList
-		f.QueueList = nil
+	if f.IsShortOfSpace() {
+		f.Sizes, _ = lister{&s.admin}.Queues(cmd.Context()) // only to name the largest
 	}
 
 	found := slices.DeleteFunc(doctor.Examine(f), func(found doctor.Finding) bool { return found.Problem == doctor.DroppedCopies })
@@ -101,7 +107,7 @@ func (s *session) examineTestServer(cmd *cobra.Command) error {
 	}
 
 	f.Idle = map[string]bool{}
-	for _, q := range f.QueueList { // tests should not wait for watchTime
+	for _, q := range f.QueueList { // tests should not wait while doctor watches the queues
 		f.Idle[q.Name] = q.BlockedBy.IsRoutine()
 	}
 
@@ -116,59 +122,22 @@ func (s *session) examineTestServer(cmd *cobra.Command) error {
 
 const testModeNote = "the server runs in test mode (--test), so it has no nodes, shards or disks to check"
 
-// watchTime is how long doctor observes queues that have old messages or are at a limit.
-const watchTime = 2 * time.Second
+// lister implements [doctor.Lister] with the admin API.
+type lister struct{ admin *adminclient.Client }
 
-// lookIntoQueues fetches the queues' statistics. If some need watching, it samples them again to detect whether they deliver.
-func (s *session) lookIntoQueues(cmd *cobra.Command, f *doctor.Facts) error {
-	if err := s.listAllQueues(cmd, f); err != nil {
-		return err
-	}
-
-	f.Idle = map[string]bool{}
-	received := map[string]uint64{} // of queues in which messages wait
-	for _, q := range f.QueueList {
-		if doctor.NeedsWatching(&q) {
-			received[q.Name] = q.Received
-		}
-	}
-
-	if len(received) == 0 || !cmdkit.Sleep(cmd.Context(), watchTime) {
-		return nil
-	}
-	if err := s.listAllQueues(cmd, f); err != nil {
-		return err
-	}
-
-	for _, q := range f.QueueList {
-		before, waited := received[q.Name]
-		f.Idle[q.Name] = waited && doctor.NeedsWatching(&q) && q.Received == before
-	}
-	return nil
+func (l lister) Queues(ctx context.Context) (all []admin.Queue, err error) {
+	err = l.admin.GetJSON(ctx, fmt.Sprint("/queues?partial=true&limit=", math.MaxInt32), &all)
+	return all, err
 }
 
-// listAllQueues fetches every queue of the reachable shards, allowing for some that were created since the status.
-func (s *session) listAllQueues(cmd *cobra.Command, f *doctor.Facts) error {
-	return s.admin.GetJSON(cmd.Context(), fmt.Sprintf("/queues?partial=true&limit=%d", f.Queues+admin.MaxQueues), &f.QueueList)
+func (l lister) Topics(ctx context.Context) (all []delivery.Topic, err error) {
+	err = l.admin.GetJSON(ctx, "/topics?partial=true", &all)
+	return all, err
 }
 
-// listAllTopics fetches the topics of the reachable shards. A server that reports none may predate the route.
-func (s *session) listAllTopics(cmd *cobra.Command, f *doctor.Facts) error {
-	if f.Topics == 0 {
-		return nil
-	}
-	return s.admin.GetJSON(cmd.Context(), "/topics?partial=true", &f.TopicList)
-}
-
-func (s *session) listAllQuotas(cmd *cobra.Command, f *doctor.Facts) error {
-	if f.Quotas == 0 {
-		return nil
-	}
-
-	var now admin.Quotas
-	err := s.admin.GetJSON(cmd.Context(), "/quotas", &now)
-	f.QuotaList = now.All
-	return err
+func (l lister) Quotas(ctx context.Context) (now admin.Quotas, err error) {
+	err = l.admin.GetJSON(ctx, "/quotas", &now)
+	return now, err
 }
 
 // report prints what a command has checked, and then its findings, which determine the exit code.

@@ -51,8 +51,11 @@ func (s *session) status() *cobra.Command {
 
 			namesLargest := len(found) > 0 && f.IsShortOfSpace()
 			namesUnavailable := len(f.Leaderless) > 0
-			if (namesLargest || namesUnavailable) && s.listAllQueues(cmd, f) == nil {
-				_ = s.listAllTopics(cmd, f) // their shards are reported in any case
+			if namesLargest || namesUnavailable { // their nodes and shards are reported in any case
+				f.QueueList, _ = lister{&s.admin}.Queues(cmd.Context())
+				if f.Topics > 0 {
+					f.TopicList, _ = lister{&s.admin}.Topics(cmd.Context())
+				}
 				found = doctor.Urgent(doctor.Examine(f))
 			}
 
@@ -64,6 +67,9 @@ func (s *session) status() *cobra.Command {
 			return s.report(cmd, all, found, cmdkit.ExitUnhealthy, func(w io.Writer) {
 				printStatus(w, &f.Status, time.Now())
 				printQueueSummary(w, &all.QueueSummary)
+				if f.NamesHidden {
+					fmt.Fprintln(w, "\nOn a node, as its OS user or root, this command also lists paused and blocked queues.")
+				}
 			})
 		},
 	}
@@ -83,7 +89,7 @@ func (s *session) clusterFacts(cmd *cobra.Command) *doctor.Facts {
 // queueSummary fetches what the status lacks about queues. It is empty for release 0.4.0 and earlier, and while shards are unreachable,
 // when it would only delay the status.
 func (s *session) queueSummary(ctx context.Context, f *doctor.Facts) (summary admin.QueueSummary) {
-	if f.Queues > 0 && len(f.Unknown) == 0 {
+	if f.Queues > 0 && len(f.Unknown) == 0 && !f.NamesHidden {
 		ctx, cancel := context.WithTimeout(ctx, cmdkit.AdviceTimeout)
 		defer cancel()
 		_ = s.admin.GetJSON(ctx, "/queues/summary", &summary)
