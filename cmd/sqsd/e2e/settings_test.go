@@ -78,7 +78,7 @@ func TestCredentialsFileOnOneNodeAddsOnlyLocalUsers(t *testing.T) {
 	queue := createQueue(t, c.nodes[0].member("admin"), "q")
 	text, err := os.ReadFile(file)
 	must(t, err)
-	odd := c.restart(t, "--credentials", privateFile(t, strings.Replace(string(text), "policy = readonly\n", "", 1)+
+	odd := c.restart(t, "--credentials", privateFile(t, strings.Replace(string(text), "policy = readonly\n", "policy = admin\n", 1)+
 		"[local]\naws_access_key_id = local\naws_secret_access_key = local\n"))
 
 	send(t, odd.member("producer"), queue, "a")

@@ -80,8 +80,7 @@ session() { # name, the caller's name in its ARN, server flags…
 	server=
 }
 
-(umask 077 && printf '[deploy]\naws_access_key_id = deploy\naws_secret_access_key = secret\npolicy = operator, sns.json\n' >"$work/keys.ini")
-echo '{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "sns:*", "Resource": "*"}]}' >"$work/sns.json"
+(umask 077 && printf '[deploy]\naws_access_key_id = deploy\naws_secret_access_key = secret\npolicy = operator, sns:operator\n' >"$work/keys.ini")
 for name in ${1:-open authenticated}; do
 	case $name in
 	open) session open root ;;

@@ -16,6 +16,9 @@ import (
 	"sqsd/wire/httpapi"
 )
 
+const adminOnlyText = "Only administrators can manage the cluster. Give the user the policy admin, with sqsd user policy, " +
+	"or add \"policy = admin\" to its profile in the credentials file."
+
 // Config configures a console. All fields are required.
 type Config struct {
 	admin.Node
@@ -145,7 +148,7 @@ func (c *Console) serve(needed Rights, render func(*visit) page) http.Handler {
 		switch {
 		case v.caller.Rights >= needed:
 		case v.caller.Rights >= ReadWrite:
-			c.write(w, v, failed(http.StatusForbidden, "Only administrators (users that no policy restricts) can manage the cluster."))
+			c.write(w, v, failed(http.StatusForbidden, adminOnlyText))
 			return
 		case v.caller.Rights >= ReadOnly:
 			c.write(w, v, failed(http.StatusForbidden, readOnlyText))

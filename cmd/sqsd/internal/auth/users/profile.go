@@ -16,16 +16,17 @@ import (
 type profile struct {
 	name      string // for logs; it means nothing to clients
 	accessKey string
-	policy    string // comma-separated policy names; empty for full access
+	policy    string // comma-separated policy names; empty for the default
 	sigv4.Credential
 
 	line int // its first line
 }
 
-// policies returns the names of the profile's policies. A profile without any has full access.
+// policies returns the names of the profile's policies. A file in AWS's own format names none. Its keys may then use all queues and topics,
+// but like any key on AWS they obey a Deny.
 func (p *profile) policies() []string {
 	if p.policy == "" {
-		return []string{"admin"}
+		return []string{"operator", "sns:operator"}
 	}
 	return strings.FieldsFunc(p.policy, func(r rune) bool { return r == ',' || r == ' ' })
 }
@@ -57,7 +58,7 @@ var (
 	accessKeyPattern = regexp.MustCompile(`^[A-Za-z0-9_.-]+$`)
 	visiblePattern   = regexp.MustCompile(`^[!-~]+$`)
 	placeholder      = regexp.MustCompile(`^(\$\{.*\}|\$\(.*\)|\{\{.*\}\}|<[\w.:/-]*>)$`) // anyone could sign with it
-	policyPattern    = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9_.-]*( *, *[A-Za-z0-9_-][A-Za-z0-9_.-]*)*$`)
+	policyPattern    = regexp.MustCompile(`^[\w-][\w.:-]*( *, *[\w-][\w.:-]*)*$`)
 )
 
 // parseProfiles parses a credentials file. Each profile has a name in brackets, an access key, a secret and policy names. Temporary
@@ -168,7 +169,7 @@ func (p *parser) set(name, given string) error {
 		}
 	case policySetting:
 		pair.policy = given
-		err = check(given, policyPattern, maxPolicyBytes, "letters, digits and _.-, with commas between several names")
+		err = check(given, policyPattern, maxPolicyBytes, "letters, digits and _.:-, with commas between several names")
 	default:
 		return p.errorf("unknown setting: the valid settings are %s, %s, %s, %s and %s",
 			accessKeySetting, secretSetting, tokenSetting, expirationSetting, policySetting)

@@ -2,10 +2,12 @@ package users
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"sqsd/node/iam"
 	"sqsd/wire/sigv4"
 )
 
@@ -133,4 +135,18 @@ func FuzzParseProfiles(f *testing.F) {
 			keys[p.accessKey] = true
 		}
 	})
+}
+
+func TestProfileWithoutPolicyIsAnOperatorOfQueuesAndTopics(t *testing.T) {
+	profiles, err := parseProfiles(aProfile("s"))
+	if err != nil || !slices.Equal(profiles[0].policies(), []string{"operator", "sns:operator"}) {
+		t.Errorf("got %+v, %v", profiles, err)
+	}
+}
+
+func TestProfileCanNameEveryBuiltInPolicy(t *testing.T) {
+	profiles, err := parseProfiles(aProfile("s") + "policy = " + strings.Join(iam.BuiltInNames(), ", "))
+	if err != nil || !slices.Equal(profiles[0].policies(), iam.BuiltInNames()) {
+		t.Errorf("got %+v, %v", profiles, err)
+	}
 }
