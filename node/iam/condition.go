@@ -161,6 +161,8 @@ func keyAdvice(keyName string) string {
 	switch {
 	case startsWith("aws:sourcevpc", "aws:vpc"):
 		return "name the network with aws:SourceIp"
+	case startsWith("aws:principalisawsservice"):
+		return `only a topic's copy comes from a service, so write "Null": {"aws:SourceArn": "true"} to match all other requests`
 	case startsWith("aws:principal", "aws:userid"):
 		return "name the callers with aws:PrincipalArn or aws:PrincipalAccount"
 	case startsWith("aws:resource", "aws:request", "aws:tagkeys"):

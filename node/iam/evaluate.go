@@ -32,6 +32,8 @@ const (
 type Finding struct {
 	Effect    Effect
 	Statement string
+	// ParseError replaces Statement if the policy denies everything because it cannot be parsed.
+	ParseError string
 }
 
 // Decision is the combined result of all policies, and the kind of the deciding policy.
@@ -61,6 +63,7 @@ func Decide(identity, resource Finding) Decision {
 // Policy is a parsed policy.
 type Policy struct {
 	statements []statement
+	parseError string // see denyAll
 	// Warning reports an element that can never match, or is nil.
 	Warning error
 }
@@ -99,7 +102,7 @@ func (p *Policy) RequiredFormat() (format codec.Format, element string) {
 func (p *Policy) Evaluate(c *Request) (found Finding) {
 	for i := range p.statements {
 		if s := &p.statements[i]; s.effect > found.Effect && s.appliesTo(c) {
-			found = Finding{s.effect, s.name}
+			found = Finding{s.effect, s.name, p.parseError}
 		}
 	}
 	return found

@@ -93,8 +93,9 @@ func mayDeny(value jsontext.Value) bool {
 
 // denyAll replaces a policy that cannot be parsed, since any request could match one of its Deny statements.
 func denyAll(parseErr error) *Policy {
-	return &Policy{statements: []statement{{
-		name: "(none: the policy cannot be parsed: " + parseErr.Error() + ")", effect: Deny,
-		actions: slices.Concat(permissions, topicPermissions), resources: resources{not: true},
-	}}, Warning: fmt.Errorf("the policy cannot be parsed, so it denies every request except from admins: %w", parseErr)}
+	return &Policy{
+		statements: []statement{{effect: Deny, actions: slices.Concat(permissions, topicPermissions), resources: resources{not: true}}},
+		parseError: parseErr.Error(),
+		Warning:    fmt.Errorf("the policy cannot be parsed, so it denies every request except from admins: %w", parseErr),
+	}
 }

@@ -53,8 +53,8 @@ func TestUserPoliciesAreCombined(t *testing.T) {
 		t.Fatal(err)
 	}
 	for action, want := range map[string]Finding{
-		"SendMessage": {Allow, "1 of producer"}, "ReceiveMessage": {Allow, "1 of consumer"},
-		"DeleteMessage": {Deny, "no of file.json"}, "PurgeQueue": {},
+		"SendMessage": {Effect: Allow, Statement: "1 of producer"}, "ReceiveMessage": {Effect: Allow, Statement: "1 of consumer"},
+		"DeleteMessage": {Effect: Deny, Statement: "no of file.json"}, "PurgeQueue": {},
 	} {
 		if got := u.Evaluate(&Request{Permission: Permission{Action: action, Name: "jobs"}, By: &wire.Access{}}); got != want {
 			t.Errorf("%s: %+v", action, got)

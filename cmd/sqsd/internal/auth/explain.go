@@ -88,6 +88,8 @@ func reason(need iam.Permission, d iam.Decision) string {
 	switch {
 	case d.Effect == iam.ImplicitDeny:
 		return "no policy allows " + need.QualifiedAction()
+	case d.ParseError != "":
+		return "the " + d.Kind + " policy denies everything, because it cannot be parsed: " + d.ParseError
 	case d.Kind == iam.ResourceBased:
 		return "statement " + d.Statement + " of the " + need.Resource().Kind.String() + " policy " + does + " " + need.QualifiedAction()
 	}

@@ -3,6 +3,7 @@ package delivery
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"sqsd/node/iam"
 	"sqsd/wire"
@@ -16,6 +17,10 @@ func Grant(policy, queueARN, topicARN string) (string, error) {
 	policies := iam.NewCache(iam.Account{ID: account, Region: region})
 	if allows(policies, topic, name, policy) {
 		return policy, nil
+	}
+
+	if why := policies.DecideDelivery(topic, name, policy, time.Now()).ParseError; why != "" {
+		return policy, fmt.Errorf("the policy of queue %s cannot be parsed: %s", name, why)
 	}
 
 	granted, err := wire.GrantTopics(policy, queueARN, append(wire.GrantedTopics(policy), topicARN))

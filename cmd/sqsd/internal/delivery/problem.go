@@ -13,10 +13,11 @@ type Problem struct {
 	Cause      queue.Cause `json:"cause"`
 	When       When        `json:"when"`
 	DeadLetter bool        `json:"ofDeadLetterQueue,omitzero"`
-	Statement  string      `json:"statement,omitempty"` // the Sid or number of a Deny statement, if that is the cause
-	Limit      uint64      `json:"limit,omitzero"`      // in bytes, if the cause is a size
-	Text       string      `json:"text"`                // a clause, such as "queue mail does not exist"
-	Remedy     string      `json:"remedy"`              // an imperative clause; empty if a past cause has been corrected
+	Statement  string      `json:"statement,omitempty"`  // the Sid or number of a Deny statement, if that is the cause
+	ParseError string      `json:"parseError,omitempty"` // of a policy that therefore denies everything
+	Limit      uint64      `json:"limit,omitzero"`       // in bytes, if the cause is a size
+	Text       string      `json:"text"`                 // a clause, such as "queue mail does not exist"
+	Remedy     string      `json:"remedy"`               // an imperative clause; empty if a past cause has been corrected
 }
 
 // String returns the problem and its remedy as one line.
@@ -90,6 +91,10 @@ func (p *Problem) predicate() string {
 	switch {
 	case p.When == Past:
 		return cmp.Or(pastTense[p.Cause], "refused a copy for a cause that was not recorded")
+	case p.ParseError != "" && p.When == IfEnforced:
+		return "has a policy that cannot be parsed, so it refuses every copy under --access enforce: " + p.ParseError
+	case p.ParseError != "":
+		return "has a policy that cannot be parsed: " + p.ParseError
 	case p.When == IfEnforced:
 		return cause + ", so it refuses every copy under --access enforce"
 	case p.When == IfLarge:
@@ -120,6 +125,8 @@ func (r route) remedy(p Problem) string {
 		return create
 	case cause == queue.NoQueue:
 		return fmt.Sprintf("%s, or sqsd topic unsubscribe %s %s", create, r.topic.Name, r.Queue)
+	case p.ParseError != "":
+		return "correct the policy with sqsd queue set " + r.queue() + " Policy=JSON"
 	case p.Statement != "":
 		return "exempt the topic from that statement, which overrides any grant, with sqsd queue set " + r.queue() + " Policy=JSON"
 	case cause == queue.Denied:

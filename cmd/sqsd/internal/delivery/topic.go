@@ -169,7 +169,7 @@ func (r Rules) problems(to route, find Lookup) (all []Problem) {
 
 	if r.Enforcement != Unenforced {
 		found := r.Policies.DecideDelivery(to.topic.Name, to.queue(), q.Policy, time.Now())
-		denied := Problem{Cause: queue.Denied, When: IfEnforced, Statement: found.Statement}
+		denied := Problem{Cause: queue.Denied, When: IfEnforced, Statement: found.Statement, ParseError: found.ParseError}
 		if r.Enforcement == Enforced {
 			denied.When = Always
 		}
