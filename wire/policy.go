@@ -290,6 +290,13 @@ func samePolicy(a, b string) bool {
 	return errX == nil && errY == nil && slices.Equal(x.normalized(), y.normalized())
 }
 
+// Equivalent reports whether two statements are the same, ignoring their IDs and the order of lists.
+func (s *PolicyStatement) Equivalent(other PolicyStatement) bool {
+	x := Policy{Statement: []PolicyStatement{*s}}
+	y := Policy{Statement: []PolicyStatement{other}}
+	return slices.Equal(x.normalized(), y.normalized())
+}
+
 // normalized returns the policy's version and a canonical string for each statement, sorted.
 func (p *Policy) normalized() []string {
 	all := []string{"version " + p.Version}

@@ -217,7 +217,8 @@ func lintCondition(operator, key, value string) error {
 		return errors.New("the key has an extra space")
 	case strings.Contains(operator, "Date") && !strings.Contains(value, "${"):
 		at, err := PolicyTime(value)
-		if err == nil && (at.Year() < 2000 || at.Year() > 9999) {
+		isSeconds := !strings.Contains(strings.TrimPrefix(value, "-"), "-")
+		if err == nil && isSeconds && (at.Year() < 2000 || at.Year() > 9999) {
 			err = fmt.Errorf("%s would be %s; %w", value, at.UTC().Format("January 2006"), errInvalidTime)
 		}
 		return err

@@ -11,7 +11,8 @@
 // Policies do not apply to administrators, so an administrator can always correct a policy that locks everyone else out.
 //
 // The parser rejects every element that it does not support; [Account.StoredPolicy] handles a policy that was stored nevertheless. Other
-// accounts, services and resources may be named; they match nothing here.
+// accounts, services and resources may be named; they match nothing here, so [Account.CheckRestrictions] rejects them where a new
+// policy relies on a match to deny.
 //
 // Quoted titles in comments and tests refer to pages of the AWS documentation. The package reads neither clocks nor files, and only
 // [Cache] has a lock.

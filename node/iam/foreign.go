@@ -21,24 +21,31 @@ func (a Account) findForeign(d *wire.Policy, p *Policy, ofQueue bool) error {
 			continue
 		}
 
-		lists := restrictions(&d.Statement[i])
+		lists := namesIn(restrictions(&d.Statement[i]))
 		if isIdle {
 			lists = append(lists, d.Statement[i].Resource)
 		}
+		if err := a.checkLocal(lists); err != nil {
+			return fmt.Errorf("statement %s: %w", s.name, err)
+		}
+	}
+	return nil
+}
 
-		for _, list := range lists {
-			for _, word := range list {
-				local := a.localize(string(word))
-				if slices.ContainsFunc(list, func(w wire.PolicyWord) bool { return a.namesLocally(string(w), local) }) {
-					continue
-				}
-
-				why := "belongs to another account or region"
-				if plainRole(string(word)) != string(word) {
-					why = "names a role's path or session"
-				}
-				return fmt.Errorf("statement %s: %s %s, so it never matches: write %s", s.name, wire.Clip(string(word)), why, wire.Clip(local))
+// checkLocal reports the first foreign name whose list lacks its local counterpart.
+func (a Account) checkLocal(lists [][]wire.PolicyWord) error {
+	for _, list := range lists {
+		for _, word := range list {
+			local := a.localize(string(word))
+			if slices.ContainsFunc(list, func(w wire.PolicyWord) bool { return a.namesLocally(string(w), local) }) {
+				continue
 			}
+
+			why := "belongs to another account or region"
+			if plainRole(string(word)) != string(word) {
+				why = "names a role's path or session"
+			}
+			return fmt.Errorf("%s %s, so it never matches: write %s", wire.Clip(string(word)), why, wire.Clip(local))
 		}
 	}
 	return nil
@@ -49,24 +56,15 @@ func (s *statement) coversAnything() bool {
 	return len(s.actions) > 0 && (q.not || len(q.names[wire.QueueKind])+len(q.names[wire.TopicKind]) > 0)
 }
 
-// restrictions returns the lists of a statement in which a value that never matches allows more than its author intended.
-func restrictions(c *wire.PolicyStatement) [][]wire.PolicyWord {
-	denies := c.Effect == "Deny"
-	lists := [][]wire.PolicyWord{c.NotResource}
-	principals := c.NotPrincipal
-	if denies {
-		lists[0] = c.Resource
-		principals = c.Principal
-	}
-
-	if principals != nil {
+// namesIn returns the lists of a statement that can name an account or a region.
+func namesIn(c *wire.PolicyStatement) [][]wire.PolicyWord {
+	lists := [][]wire.PolicyWord{c.Resource, c.NotResource}
+	if principals := cmp.Or(c.Principal, c.NotPrincipal); principals != nil {
 		lists = append(lists, (*principals)["AWS"])
 	}
 	for _, operator := range slices.Sorted(maps.Keys(c.Condition)) {
-		if isNegated := strings.Contains(operator, "Not"); isNegated != denies {
-			for _, key := range slices.Sorted(maps.Keys(c.Condition[operator])) {
-				lists = append(lists, c.Condition[operator][key])
-			}
+		for _, key := range slices.Sorted(maps.Keys(c.Condition[operator])) {
+			lists = append(lists, c.Condition[operator][key])
 		}
 	}
 	return lists

@@ -16,7 +16,7 @@ func TestUserCommandsApplyAFileWithAnUnknownFieldOrInvalidResource(t *testing.T)
 	}{
 		{"user import", `{"users": [{"name": "shop", "note": "x"}, {"name": "shop"}]}`, `ignoring the unknown field "note"`, exitFailed},
 		{
-			"user policy shop", `{"Statement":{"Effect":"Deny","Action":"*","Resource":"arn:aws:sqs:*:*:jobs "}}`,
+			"user policy shop", `{"Statement":{"Effect":"Allow","Action":"*","Resource":"arn:aws:sqs:*:*:jobs "}}`,
 			"statement 1: invalid resource", exitOK,
 		},
 	} {

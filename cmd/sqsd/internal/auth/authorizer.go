@@ -230,23 +230,9 @@ func (a *Authorizer) attributeOf(ctx context.Context, r wire.Resource, name stri
 		return "", nil
 	}
 
-	var req wire.Request = &wire.GetQueueAttributesRequest{QueueRef: wire.QueueRef{Name: r.Name}}
-	if r.Kind == wire.TopicKind {
-		req = &wire.GetTopicAttributesRequest{TopicRef: wire.TopicRef{Name: r.Name}}
-	}
-	resp, err := a.cfg().Backend.Do(ctx, req)
-	if err != nil && err.Code != wire.QueueDoesNotExist && err.Code != wire.NotFound {
-		return "", err
-	}
-
-	var text string
-	switch got := resp.(type) {
-	case *wire.GetQueueAttributesResponse:
-		text, _ = got.Attributes.Get(name)
-	case *wire.PairsResponse:
-		text, _ = got.Pairs.Get(name)
-	}
-	return text, nil
+	attributes, err := wire.ReadAttributes(ctx, a.cfg().Backend, r)
+	text, _ := attributes.Get(name)
+	return text, err
 }
 
 // Decide evaluates one permission of a caller against the identity policies and the policy of its queue or topic.
@@ -294,21 +280,9 @@ func (a *Authorizer) PolicyWarning(r wire.Resource, policy string) string {
 	return warning.Error()
 }
 
-// checkPolicy rejects a new policy of a queue or topic that sqsd cannot evaluate.
+// checkPolicy rejects a new policy of a queue or topic that sqsd cannot evaluate, or whose restrictions cannot match.
 func (a *Authorizer) checkPolicy(ctx context.Context, req wire.Request) *wire.Error {
-	var attributes wire.Pairs
-	switch req := req.(type) {
-	case *wire.CreateQueueRequest:
-		attributes = req.Attributes
-	case *wire.SetQueueAttributesRequest:
-		attributes = req.Attributes
-	case *wire.CreateTopicRequest:
-		attributes = req.Attributes
-	case *wire.SetTopicAttributesRequest:
-		attributes = wire.Pairs{req.Attribute}
-	}
-
-	text, _ := attributes.Get(wire.AttrPolicy)
+	text, _ := wire.AttributesOf(req).Get(wire.AttrPolicy)
 	if text == "" {
 		return nil
 	}
@@ -317,6 +291,14 @@ func (a *Authorizer) checkPolicy(ctx context.Context, req wire.Request) *wire.Er
 	if err == nil {
 		err = a.cfg().Users.CheckSupported(ctx, p)
 	}
+	if r := req.Resource(); err == nil && a.Account().CheckRestrictions(r, text) != nil {
+		stored, unavailable := a.PolicyOf(ctx, r)
+		if unavailable != nil {
+			return unavailable
+		}
+		err = a.Account().CheckRestrictions(r, text, stored)
+	}
+
 	if err != nil && req.Resource().Kind == wire.TopicKind {
 		return wire.Invalid(wire.AttrPolicy, "%v.", err)
 	} else if err != nil {

@@ -66,15 +66,7 @@ func (a *Authorizer) sourcesOf(ctx context.Context, deadLetterQueue string, subs
 // deadLetterPermissions returns the permission for a redrive policy that crosses the boundary of a quota. SQS requires none, but a team
 // could then escape its own quota and fill that of another.
 func (a *Authorizer) deadLetterPermissions(ctx context.Context, req wire.Request) ([]iam.Permission, *wire.Error) {
-	var attributes wire.Pairs
-	switch req := req.(type) {
-	case *wire.CreateQueueRequest:
-		attributes = req.Attributes
-	case *wire.SetQueueAttributesRequest:
-		attributes = req.Attributes
-	}
-
-	text, _ := attributes.Get(wire.AttrRedrivePolicy)
+	text, _ := wire.AttributesOf(req).Get(wire.AttrRedrivePolicy)
 	target := deadLetterTarget(text)
 	if target == "" || !a.cfg().Users.CrossesQuota(req.Resource().Name, target) {
 		return nil, nil

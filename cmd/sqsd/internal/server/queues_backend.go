@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -105,6 +106,12 @@ func (f *queueFileLoader) listSubscriptions(ctx context.Context, topic wire.Topi
 }
 
 func (f *queueFileLoader) Create(ctx context.Context, d *queuefile.Definition) error {
+	if f.rules.Enforcement != delivery.Unenforced {
+		if err := f.file.Account.CheckRestrictions(d.Resource(), d.Get(wire.AttrPolicy)); err != nil {
+			return fmt.Errorf("its Policy: %w", err)
+		}
+	}
+
 	var req wire.Request
 	switch {
 	case d.IsQueue():

@@ -38,6 +38,9 @@ func (r *Registry) Change(ctx context.Context, accessKey string, c *Change) (mad
 			return before, wire.Errorf(wire.AccessDenied, "Only admins can change users and quotas.")
 		}
 
+		if err := c.checkRestrictions(*r.account.Load(), before); err != nil {
+			return before, wire.Errorf(wire.InvalidParameterValue, "%v", err)
+		}
 		if err := c.fetchKeys(ctx, before); err != nil {
 			return before, wire.Errorf(wire.InvalidParameterValue, "%v", err)
 		}
