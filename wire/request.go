@@ -40,9 +40,10 @@ type Caller struct {
 type Access struct {
 	// Principal is the ARN of the caller. It is empty if the request was not signed.
 	Principal string
-	// Address is the client's IP address, and Secure is true if the client used TLS.
+	// Address is the client's IP address. It is zero if a proxy hides it, and for a copy from a topic, which has none.
 	Address netip.Addr
-	Secure  bool
+	// Secure is true if the client used TLS.
+	Secure bool
 	// Allowed is true if the caller's identity policies allow the request. The resource policy can still deny an allowed request, or allow
 	// one that they do not cover.
 	Allowed bool

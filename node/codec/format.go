@@ -10,15 +10,15 @@ type Format uint8
 
 // The released formats never change.
 const (
-	Format1 Format = 1 // release 0.1.0
-	Format2 Format = 2
-	Format3 Format = 3 // release 0.2.0
-	Format4 Format = 4 // release 0.3.0
-	Format5 Format = 5 // release 0.4.0
-	Format6 Format = 6 // release 0.5.0
-	Format7 Format = 7 // release 0.6.0
-	Format8 Format = 8 // release 0.7.0
-	Format9 Format = 9 // release 0.8.0
+	Format1  Format = 1 // release 0.1.0
+	Format2  Format = 2
+	Format3  Format = 3  // release 0.2.0
+	Format4  Format = 4  // release 0.3.0
+	Format5  Format = 5  // release 0.4.0
+	Format6  Format = 6  // release 0.5.0
+	Format7  Format = 7  // release 0.6.0
+	Format8  Format = 8  // release 0.7.0
+	Format9  Format = 9  // release 0.8.0
 	Format10 Format = 10 // unreleased
 
 	// OldestFormat is the oldest format that this binary reads.
@@ -215,6 +215,9 @@ const (
 	// FormatListedDeduplication restores only the deduplication IDs that a backup lists. An imported message can look just sent although
 	// it is old, if its retention period was restarted or its source's time was ahead.
 	FormatListedDeduplication = Format9
+
+	// FormatHiddenAddresses guarantees that a leader treats a caller without an address as one who could have any.
+	FormatHiddenAddresses = Format10
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.

@@ -31,6 +31,9 @@ func (k *condition) holds(c *Request, effect Effect) bool {
 	if v.unknown {
 		return effect == Allow
 	}
+	if v.hidden && len(k.tests) > 0 { // Null has no tests, and needs no value
+		return effect == Deny
+	}
 
 	matches := slices.ContainsFunc(k.tests, func(t test) bool { return t(v) }) != k.not
 	if v.mayBeAbsent && matches != k.ifAbsent {
@@ -46,6 +49,8 @@ type value struct {
 	address netip.Addr
 	time    time.Time
 	unknown bool // see AnyEndpoint
+	// hidden means that the request has a value, but that it could be any. A condition then never allows, and always denies.
+	hidden bool
 	// mayBeAbsent means that a policy may also expect the request to lack the key. The stricter result then applies.
 	mayBeAbsent bool
 }
@@ -76,7 +81,7 @@ var keys = map[string]key{
 	"aws:sourceaccount":    {text, sourceAccount},
 	"aws:sourceowner":      {text, sourceAccount},
 	"aws:sourcearn":        {text, func(c Request) (value, bool) { return value{text: c.By.SourceARN}, c.By.SourceARN != "" }},
-	"aws:sourceip":         {address, func(c Request) (value, bool) { return value{address: c.By.Address}, c.By.Address.IsValid() }},
+	"aws:sourceip":         {address, sourceIP},
 	"aws:username":         {text, userName},
 	"sns:endpoint": {text, func(c Request) (value, bool) {
 		return value{text: c.Endpoint, unknown: c.Endpoint == AnyEndpoint}, c.Endpoint != ""
@@ -90,6 +95,11 @@ func sourceAccount(c Request) (value, bool) {
 		return value{}, false
 	}
 	return value{text: strings.Split(c.By.SourceARN, ":")[4]}, true
+}
+
+// sourceIP is absent only for a copy. Every client has an address, although a proxy may hide it.
+func sourceIP(c Request) (value, bool) {
+	return value{address: c.By.Address, hidden: !c.By.Address.IsValid()}, c.By.SourceARN == ""
 }
 
 // userName is absent for a role, as on AWS.

@@ -36,11 +36,18 @@ func AccessOf(mode string, signed bool) Access {
 // NoKey is the active key while messages are not encrypted.
 const NoKey = "off"
 
+// The values of Settings.SourceAddress.
+const (
+	OfClient = "client"
+	OfProxy  = "proxy"
+)
+
 // Settings are the cluster-wide settings. They hold no secrets.
 type Settings struct {
 	Account, Region    string
 	Access             Access
 	TrustForwarded     bool
+	SourceAddress      string // whose address policies test; OfProxy after an explicit --trust-forwarded=false
 	AutoCreateQueues   bool
 	MaxQueueBytes      uint64
 	DeletedQueueWindow time.Duration
@@ -70,6 +77,7 @@ func (s *Settings) fields() []field {
 		{name: "region", value: &s.Region},
 		{name: "access", value: &s.Access},
 		{name: "trust-forwarded", value: &s.TrustForwarded},
+		{name: "trust-forwarded:source address", value: &s.SourceAddress},
 		{name: "auto-create-queues", value: &s.AutoCreateQueues, isHarmless: true},
 		{name: "max-queue-bytes", value: &s.MaxQueueBytes},
 		{name: "deleted-queue-window", value: &s.DeletedQueueWindow, isHarmless: true},

@@ -33,7 +33,7 @@ func (h *Handler) createAndRetry(r *http.Request, req wire.Request, requestID st
 
 	create := &wire.CreateQueueRequest{Caller: wire.Caller{Identity: req.By().Identity}, QueueName: req.Resource().Name}
 	if h.config.Policies {
-		create.Access = NewAccess(r)
+		create.Access = h.config.Access(r)
 	}
 	if wire.IsFIFO(create.QueueName) {
 		create.Attributes = wire.Pairs{{Name: wire.AttrFIFOQueue, Value: "true"}}

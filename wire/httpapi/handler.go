@@ -32,6 +32,8 @@ type Config struct {
 	// Policies is set if the backend evaluates access policies. Requests then carry a [wire.Access], and unsigned requests also reach the
 	// backend.
 	Policies bool
+	// Access returns what policies know about the client of a request. It defaults to [NewAccess], which suits only direct clients.
+	Access func(*http.Request) *wire.Access
 	// AutoCreateQueues creates a missing queue, with default attributes, when a request names it.
 	AutoCreateQueues bool
 	// maxBodyBytes limits a request body; 0 means [wire.DefaultMaxBodyBytes]. Tests lower it.
@@ -77,6 +79,9 @@ func NewHandler(backend wire.Backend, config Config) (*Handler, error) {
 		return nil, fmt.Errorf("body limit %d: must not be negative", config.maxBodyBytes)
 	}
 	config.maxBodyBytes = cmp.Or(config.maxBodyBytes, wire.DefaultMaxBodyBytes)
+	if config.Access == nil {
+		config.Access = NewAccess
+	}
 	if config.requestID == nil {
 		config.requestID = randomUUID
 	}
@@ -265,7 +270,7 @@ func (h *Handler) read(w http.ResponseWriter, r *http.Request, flow Flow, protoc
 	}
 
 	if h.config.Policies {
-		c.caller.Access = NewAccess(r)
+		c.caller.Access = h.config.Access(r)
 	}
 	caller := c.caller
 	c, err = protocol.decode(r, body.Bytes())

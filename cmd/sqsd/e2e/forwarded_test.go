@@ -3,8 +3,7 @@ package e2e
 import (
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -82,32 +81,13 @@ func (p *process) sendWithHeaders(t *testing.T, queue string, headers ...string)
 	return resp.StatusCode
 }
 
-func TestIgnoredProxyIsReportedIfAPolicyTestsAddresses(t *testing.T) {
+func TestPolicyTestsTheAddressOfAProxyOnlyIfToldSo(t *testing.T) {
 	skipIfShort(t)
-	p := startAtNewestFormat(t, 1, "--access", "enforce")
-	createOpenQueue(t, p.by(p.addUser(t, "shop", "operator")), "internal", `"IpAddress": {"aws:SourceIp": "127.0.0.0/8"}`)
-
-	if status := p.sendWithHeaders(t, "internal", "X-Forwarded-For", "203.0.113.9"); status != http.StatusOK {
-		t.Fatalf("status %d: a header that any client can send must not reject a request", status)
+	for flags, want := range map[string]int{"": http.StatusForbidden, "--trust-forwarded=false": http.StatusOK} {
+		p := startAtNewestFormat(t, 1, strings.Fields("--access enforce "+flags)...)
+		createOpenQueue(t, p.by(p.addUser(t, "shop", "operator")), "internal", `"IpAddress": {"aws:SourceIp": "127.0.0.0/8"}`)
+		if status := p.sendWithHeaders(t, "internal", "X-Forwarded-For", "203.0.113.9"); status != want {
+			t.Errorf("with %q: status %d, want %d", flags, status, want)
+		}
 	}
-	p.waitLog(t, "a policy tests the connection of a proxy")
-	printed, _ := p.tryUsers(t, "doctor")
-	wantParts(t, printed, "requests from 127.0.0.1", "aws:SourceIp", "queue internal", "--trust-forwarded")
-}
-
-func TestIgnoredProxyIsReportedIfAUserPolicyTestsAddresses(t *testing.T) {
-	skipIfShort(t)
-	p := startAtNewestFormat(t, 1, "--access", "enforce")
-	file := filepath.Join(t.TempDir(), "internal.json")
-	must(t, os.WriteFile(file, []byte(`{"Statement": {"Effect": "Allow", "Action": "sqs:*", "Resource": "*",
-		"Condition": {"IpAddress": {"aws:SourceIp": "127.0.0.0/8"}}}}`), 0o600))
-	key := p.addUser(t, "shop", file)
-
-	createQueue(t, p.as(key.AccessKeyId, key.SecretAccessKey, "", func(o *sqs.Options) {
-		o.HTTPClient = roundTrip(func(r *http.Request) (*http.Response, error) {
-			r.Header.Set("X-Forwarded-For", "203.0.113.9")
-			return http.DefaultTransport.RoundTrip(r)
-		})
-	}), "jobs")
-	p.waitLog(t, "user shop")
 }

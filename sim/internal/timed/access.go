@@ -32,6 +32,7 @@ const (
 	anonymous     = ""
 
 	office, warehouse, branch, internet = "10.1.2.3", "10.2.0.1", "2001:db8::7", "203.0.113.9"
+	behindProxy                         = ""
 )
 
 // clause is an element of a statement, and the requests that it covers.
@@ -116,9 +117,15 @@ func (c *client) statement(effect string) clause {
 	who := engine.OneOf(c.random, principalClauses...)
 	what := engine.OneOf(c.random, actionClauses...)
 	when := engine.OneOf(c.random, conditionClauses...)
+	holds := func(r wire.Request) bool {
+		if strings.Contains(when.text, "aws:SourceIp") && !r.By().Access.Address.IsValid() { // the caller could be anywhere
+			return effect == "Deny"
+		}
+		return when.covers(r)
+	}
 	return clause{
 		fmt.Sprintf(`{"Effect":%q,%s,%s,"Condition":{%s}}`, effect, who.text, what.text, when.text),
-		func(r wire.Request) bool { return who.covers(r) && what.covers(r) && when.covers(r) },
+		func(r wire.Request) bool { return who.covers(r) && what.covers(r) && holds(r) },
 	}
 }
 
@@ -130,9 +137,9 @@ func (c *client) requestOfAnyCaller() wire.Request {
 
 	principal := engine.OneOf(r, shop, billing, anonymous)
 	_, req.By().Identity, _ = strings.Cut(principal, "/")
+	address, _ := netip.ParseAddr(engine.OneOf(r, office, warehouse, branch, internet, behindProxy))
 	req.By().Access = &wire.Access{
-		Principal: principal, Address: netip.MustParseAddr(engine.OneOf(r, office, warehouse, branch, internet)),
-		Secure: r.Chance(50), Allowed: principal != anonymous && r.Chance(50),
+		Principal: principal, Address: address, Secure: r.Chance(50), Allowed: principal != anonymous && r.Chance(50),
 	}
 	return req
 }

@@ -66,8 +66,6 @@ type Report struct {
 	PolicyFaults string `json:"policyFaults,omitempty"`
 	// IssuerFailures lists the issuers whose keys the node cannot fetch.
 	IssuerFailures string `json:"issuerFailures,omitempty"`
-	// IgnoredProxy is nil unless a policy has recently tested the connection of a proxy. Release 0.7.0 omits it.
-	IgnoredProxy *auth.IgnoredProxy `json:"ignoredProxy,omitzero"`
 	// CertificateExpires is the earliest expiry of the node's certificates, or zero if it has none.
 	CertificateExpires time.Time `json:"certificateExpires,omitzero"`
 	// Overload is nil if the node has not been overloaded since it started, or does not report it.
@@ -94,9 +92,6 @@ func (r Report) withoutNames() *Report {
 	}
 	if d := r.DecryptFailure; d != nil {
 		r.DecryptFailure = &DecryptFailure{Age: d.Age}
-	}
-	if p := r.IgnoredProxy; p != nil {
-		r.IgnoredProxy = &auth.IgnoredProxy{Address: p.Address, Key: p.Key}
 	}
 	if r.PolicyFaults != "" { // they quote resources
 		r.PolicyFaults = HiddenDetails
@@ -179,7 +174,6 @@ func (o *Server) report(all []node.Status) Report {
 		DroppedLogs:        o.node.droppedLogs(),
 		FailedReloads:      o.node.Watched.Failed(),
 		QueueFileFaults:    o.node.QueueFileFaults(),
-		IgnoredProxy:       o.node.Proxies.Finding(),
 		Files:              system.MaxFiles(),
 		PolicyFaults:       strings.Join(o.node.Users.PolicyWarnings(), "; "),
 		IssuerFailures:     strings.Join(o.node.Users.Issuers().Failures(), "; "),

@@ -65,7 +65,6 @@ type Node struct {
 	Loops          *eventloop.Loops
 	Flow           *flow.Controller
 	Authorizer     *auth.Authorizer
-	Proxies        *auth.ProxyWatch
 	Users          *users.Registry
 	Transport      *transport.Transport
 	Dir            *datadir.Dir

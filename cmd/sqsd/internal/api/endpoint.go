@@ -18,7 +18,6 @@ import (
 	"sqsd/cmd/sqsd/internal/api/pace"
 	"sqsd/cmd/sqsd/internal/api/socket"
 	"sqsd/cmd/sqsd/internal/api/startup"
-	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/cmd/sqsd/internal/clients"
 	"sqsd/node/flow"
@@ -53,7 +52,6 @@ type Config struct {
 	Await          func(context.Context) *wire.Error // then holds them until Reconfigure has had the current settings; may be nil
 	Clients        *clients.Table                    // records requests; nil for a table that nothing reads
 	CallerName     func(accessKey string) string     // names the holder of a key; may be nil without authentication
-	OnProxied      func(auth.Proxied)                // receives the allowed requests whose proxy headers were ignored; may be nil
 	Metrics        prometheus.Registerer
 	Logger         *slog.Logger
 	// In test mode, Console serves the paths below ControlPath+"console/", and Control the others below ControlPath. Otherwise all are unset.
@@ -100,7 +98,7 @@ func New(cfg Config) *Endpoint {
 		ErrorLog:          limit.ErrorLog(cfg.Logger),
 	}
 
-	forwarded := IgnoreForwarded
+	forwarded := NoticeForwarded
 	if cfg.TrustForwarded {
 		forwarded = TrustForwarded
 	}

@@ -7,11 +7,12 @@ import (
 	"net/netip"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 
 	"sqsd/cmd/sqsd/internal/api/limit"
-	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/node/settings"
+	"sqsd/wire"
 	"sqsd/wire/httpapi"
 )
 
@@ -20,7 +21,10 @@ type Forwarded uint8
 
 // The treatments of the headers.
 const (
-	IgnoreForwarded Forwarded = iota
+	// NoticeForwarded believes only that there is a proxy, so policies do not take its connection for the client's.
+	NoticeForwarded Forwarded = iota
+	// IgnoreForwarded lets policies test the connection, even if it is a proxy's.
+	IgnoreForwarded
 	TrustForwarded
 	// DoubtForwarded rejects requests that have them, because either reading could satisfy a policy's condition by mistake.
 	DoubtForwarded
@@ -88,36 +92,39 @@ func forwardedFor(list string) (client netip.Addr, ok bool) {
 	return client, err == nil
 }
 
-// reportProxied passes a request to Config.OnProxied if policies saw the connection of its proxy in place of the client's. It skips failed
-// requests, so that a client without access cannot raise a warning.
-func (e *Endpoint) reportProxied(r *http.Request, c *httpapi.Observed) {
-	front := e.front.Load()
-	if e.cfg.OnProxied == nil || c.Err != nil || front.forwarded != IgnoreForwarded || !front.sqs.Policies {
-		return
+// access implements httpapi.Config.Access.
+func (f Forwarded) access(r *http.Request) *wire.Access {
+	a := httpapi.NewAccess(r)
+	if f == IgnoreForwarded {
+		return a
 	}
 
-	proxied := auth.Proxied{HidesAddress: hidesAddress(r), HidesPlainHTTP: r.TLS != nil && r.Header.Get("X-Forwarded-Proto") == "http"}
-	if !proxied.HidesAddress && !proxied.HidesPlainHTTP {
-		return
+	isReplaced := r.Context().Value(forwardedKey{}) != nil // by trustForwarded
+	if !isReplaced && hidesAddress(r.Header, a.Address) {
+		a.Address = netip.Addr{}
 	}
-
-	proxied.AccessKey = c.Caller
-	proxied.Resource = resourceOf(c)
-	proxied.Proxy = httpapi.NewAccess(r).Address
-	e.cfg.OnProxied(proxied)
+	if r.Header.Get("X-Forwarded-Proto") == "http" {
+		a.Secure = false
+	}
+	return a
 }
 
-// hidesAddress reports whether a request says that its client has another address than its connection. A sidecar hides nothing, because
-// it shares its client's address.
-func hidesAddress(r *http.Request) bool {
-	lists := r.Header["X-Forwarded-For"]
-	if lists == nil {
-		lists = r.Header["X-Real-Ip"]
-	}
-	if len(lists) == 0 {
-		return r.Header["Forwarded"] != nil
-	}
+// ConsoleAccess returns what policies know about a client of the admin endpoint. It never trusts a proxy's headers, because
+// --trust-forwarded says only that a proxy guards the SQS endpoint.
+func (e *Endpoint) ConsoleAccess(r *http.Request) *wire.Access {
+	return e.front.Load().forwarded.access(r)
+}
 
-	client, ok := forwardedFor(lists[len(lists)-1])
-	return ok && !client.IsLoopback() && client.Unmap() != httpapi.NewAccess(r).Address
+// hidesAddress reports whether a request's headers say that its client may have another address than its connection. A sidecar hides
+// nothing, because it shares its client's address. Every entry counts, because a client can add its own to those of a proxy.
+func hidesAddress(h http.Header, connection netip.Addr) bool {
+	for _, list := range slices.Concat(h["X-Forwarded-For"], h["X-Real-Ip"]) {
+		for entry := range strings.SplitSeq(list, ",") {
+			client, _ := forwardedFor(entry)
+			if !client.IsLoopback() && client.Unmap() != connection {
+				return true
+			}
+		}
+	}
+	return h["Forwarded"] != nil
 }

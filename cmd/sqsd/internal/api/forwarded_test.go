@@ -8,7 +8,6 @@ import (
 	"slices"
 	"testing"
 
-	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
 )
@@ -92,43 +91,51 @@ func FuzzForwarded(f *testing.F) {
 	})
 }
 
-func TestOnlyAllowedRequestsThatHideTheirClientAreReportedAsProxied(t *testing.T) {
-	const header, outside = "X-Forwarded-For", "203.0.113.9"
-	for _, c := range []struct {
-		name, header, value string
-		mode                Forwarded
-		err                 *wire.Error
-		noPolicies, want    bool
+func TestPoliciesDoNotTakeAProxysConnectionForTheClients(t *testing.T) {
+	const forwardedFor, outside, connection, hidden = "X-Forwarded-For", "203.0.113.9", "192.0.2.1", "invalid IP"
+	for name, c := range map[string]struct {
+		mode        Forwarded
+		headers     []string
+		wantAddress string
+		wantPlain   bool
 	}{
-		{name: "another address", header: header, value: outside, want: true},
-		{name: "nginx's header", header: "X-Real-IP", value: outside, want: true},
-		{name: "the standard header", header: "Forwarded", value: "for=" + outside, want: true},
-		{name: "plain HTTP before the proxy", header: "X-Forwarded-Proto", value: "http", want: true},
-		{name: "TLS before the proxy", header: "X-Forwarded-Proto", value: "https"},
-		{name: "a sidecar", header: header, value: "127.0.0.1"},
-		{name: "the connection's address", header: header, value: outside + ", 192.0.2.1"},
-		{name: "a trusted proxy", header: header, value: outside, mode: TrustForwarded},
-		{name: "a denied client", header: header, value: outside, err: wire.Errorf(wire.AccessDenied, "no")},
-		{name: "policies are off", header: header, value: outside, noPolicies: true},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			var got, want []auth.Proxied
-			e := &Endpoint{cfg: Config{OnProxied: func(p auth.Proxied) { got = append(got, p) }}}
-			e.Reconfigure(httpapi.Config{Policies: !c.noPolicies}, c.mode)
-			r := httptest.NewRequest(http.MethodPost, "https://inner/", nil)
-			r.Header.Set(c.header, c.value)
+		"a direct client":             {wantAddress: connection},
+		"another address":             {headers: []string{forwardedFor, outside}, wantAddress: hidden},
+		"no address":                  {headers: []string{forwardedFor, "unknown"}, wantAddress: hidden},
+		"nginx's header":              {headers: []string{"X-Real-IP", outside, forwardedFor, "127.0.0.1"}, wantAddress: hidden},
+		"the standard header":         {headers: []string{"Forwarded", "for=" + outside}, wantAddress: hidden},
+		"a proxy before a sidecar":    {headers: []string{forwardedFor, outside, forwardedFor, "127.0.0.1"}, wantAddress: hidden},
+		"a sidecar":                   {headers: []string{forwardedFor, "127.0.0.1"}, wantAddress: connection},
+		"the connection's address":    {headers: []string{forwardedFor, connection}, wantAddress: connection},
+		"plain HTTP before the proxy": {headers: []string{"X-Forwarded-Proto", "http"}, wantAddress: connection, wantPlain: true},
+		"TLS before the proxy":        {headers: []string{"X-Forwarded-Proto", "https"}, wantAddress: connection},
 
-			e.reportProxied(r, &httpapi.Observed{Caller: "AKIA", Topic: "events", Err: c.err})
-			if c.want {
-				isScheme := c.header == "X-Forwarded-Proto"
-				want = append(want, auth.Proxied{
-					AccessKey: "AKIA", Resource: wire.Topic("events"), Proxy: netip.MustParseAddr("192.0.2.1"),
-					HidesAddress: !isScheme, HidesPlainHTTP: isScheme,
-				})
-			}
-			if !slices.Equal(got, want) {
-				t.Errorf("reported %+v, want %+v", got, want)
-			}
-		})
+		"an ignored proxy":                {IgnoreForwarded, []string{forwardedFor, outside, "X-Forwarded-Proto", "http"}, connection, false},
+		"a trusted proxy":                 {TrustForwarded, []string{forwardedFor, "10.0.0.1, " + outside}, outside, false},
+		"a trusted proxy, another header": {TrustForwarded, []string{"X-Real-IP", outside}, hidden, false},
+	} {
+		e := &Endpoint{}
+		e.Reconfigure(httpapi.Config{}, c.mode)
+		var got *wire.Access
+		observe := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { got = e.front.Load().sqs.Access(r) })
+
+		r := httptest.NewRequest(http.MethodPost, "https://inner/", nil)
+		for header := range slices.Chunk(c.headers, 2) {
+			r.Header.Add(header[0], header[1])
+		}
+		e.forwarded(observe).ServeHTTP(httptest.NewRecorder(), r)
+		if got.Address.String() != c.wantAddress || got.Secure == c.wantPlain {
+			t.Errorf("%s: policies see %+v", name, got)
+		}
+	}
+}
+
+func TestConsoleNeverTrustsTheAddressInAHeader(t *testing.T) {
+	e := &Endpoint{}
+	e.Reconfigure(httpapi.Config{}, TrustForwarded)
+	r := httptest.NewRequest(http.MethodGet, "/console/", nil)
+	r.Header.Set("X-Forwarded-For", "10.0.0.1")
+	if got := e.ConsoleAccess(r).Address; got.IsValid() {
+		t.Errorf("policies see the address %s", got)
 	}
 }

@@ -84,7 +84,6 @@ func (m *metrics) startAtZero() {
 
 func (e *Endpoint) observe(r *http.Request, c *httpapi.Observed) {
 	e.observeAs(r, c, e.userOf(c.Caller))
-	e.reportProxied(r, c)
 }
 
 // observeAs counts and times a user's call, and writes it to the applicable logs.

@@ -17,6 +17,7 @@ type front struct {
 // Reconfigure replaces Config.SQS and Config.TrustForwarded for later requests.
 func (e *Endpoint) Reconfigure(sqs httpapi.Config, forwarded Forwarded) {
 	sqs.Flow = flowOf
+	sqs.Access = forwarded.access
 	e.front.Store(&front{sqs, forwarded, sync.OnceValues(func() (http.Handler, error) {
 		observing := sqs
 		observing.Observe = e.observe

@@ -7,6 +7,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/auth/audit"
 	"sqsd/cmd/sqsd/internal/auth/users"
+	"sqsd/node/codec"
 	"sqsd/node/iam"
 	"sqsd/node/settings"
 	"sqsd/wire"
@@ -23,7 +24,7 @@ const (
 	Enforce Mode = "enforce" // denied requests are rejected
 )
 
-// Config holds the dependencies of an Authorizer. Audit is used only in mode [Log]; all other fields are required.
+// Config holds the dependencies of an Authorizer. Audit is used only in mode [Log]; all other fields but Format are required.
 type Config struct {
 	Mode     Mode
 	Policies *iam.Cache
@@ -31,6 +32,7 @@ type Config struct {
 	Unsigned bool // authentication is off, so every caller is an administrator
 	Backend  wire.Backend
 	Audit    *audit.Log
+	Format   func() codec.Format // a format that all other nodes support
 
 	inDoubt bool // see settings.View.DoubtsAccess
 }
@@ -94,9 +96,14 @@ func (a *Authorizer) lookup(accessKey string) (iam.User, *wire.Error) {
 // Do implements wire.Backend.
 func (a *Authorizer) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
 	inDoubt := a.cfg().inDoubt
+	isProxied := lacksAddress(req.By())
 	resp, err := a.do(ctx, req)
-	if inDoubt && err != nil && err.Code == wire.AccessDenied { // a retry may succeed
+	switch {
+	case err == nil || err.Code != wire.AccessDenied:
+	case inDoubt: // a retry may succeed
 		return nil, settings.Unavailable(settings.ErrModeInDoubt)
+	case isProxied && a.Mode() == Enforce:
+		return nil, explainProxy(err)
 	}
 	return resp, err
 }
@@ -134,6 +141,9 @@ func (a *Authorizer) do(ctx context.Context, req wire.Request) (wire.Response, *
 	default:
 		needs := append(iam.PrecheckedPermissions(req), iam.PermissionOf(req))
 		if err := a.checkPermissions(ctx, req, needs); err != nil && err.Code == wire.AccessDenied {
+			if lacksAddress(by) {
+				err = explainProxy(err)
+			}
 			a.cfg().Audit.Unenforced(by.Access.Address, httpapi.ObserveRequest(req, err))
 		}
 		by.Access = nil
@@ -162,7 +172,8 @@ func (a *Authorizer) authorize(ctx context.Context, req wire.Request, user *iam.
 	need := iam.PermissionOf(req)
 	needs := iam.PrecheckedPermissions(req)
 	by.Access.Principal = user.ARN
-	if users.IsReplicatedKey(by.Identity) && need.Name == "" {
+	hasNoLeaderCheck := users.IsReplicatedKey(by.Identity) && need.Name == ""
+	if hasNoLeaderCheck || a.leaderMayMisjudge(ctx, by, need) {
 		needs = append(needs, need)
 	}
 	if err := a.checkPermissions(ctx, req, needs); err != nil || users.IsReplicatedKey(by.Identity) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/cmd/sqsd/internal/delivery"
@@ -76,5 +77,27 @@ func TestDenialIsRetryableWhileTheModeIsInDoubt(t *testing.T) {
 func TestDeniedCopyIsNotReportedAsDroppedWhileTheModeIsInDoubt(t *testing.T) {
 	if got := New(Config{Mode: Enforce, inDoubt: true}).DeliveryRules(0).Enforcement; got != delivery.Possible {
 		t.Errorf("enforcement is %v, want %v", got, delivery.Possible)
+	}
+}
+
+func TestDenyThatCannotMatchIsAcceptedOnlyIfItIsStored(t *testing.T) {
+	const policy = `{"Statement":{"Effect":"Deny","Action":"sqs:*","Principal":{"AWS":"arn:aws:iam::000000000000:users/shop"}}}`
+	for stored, wantAccepted := range map[string]bool{policy: true, "": false} {
+		leader := &lenientLeader{policy: stored}
+		a := Operator{New(Config{Mode: Enforce, Policies: iam.NewCache(testAccount), Users: operatorRegistry(t), Backend: leader})}
+
+		_, err := a.Do(t.Context(), &wire.CreateQueueRequest{QueueName: "jobs", Attributes: wire.Pairs{{Name: wire.AttrPolicy, Value: policy}}})
+		if leader.executed != wantAccepted || (err == nil) != wantAccepted {
+			t.Errorf("with the stored policy %q: executed %t, error %v", stored, leader.executed, err)
+		}
+	}
+}
+
+func TestDenialByAnUnparsablePolicyNamesTheElementAndItsReplacement(t *testing.T) {
+	const policy = `{"Statement":{"Effect":"Deny","Principal":"*","Action":"sqs:*","Condition":{"Bool":{"aws:PrincipalIsAWSService":false}}}}`
+	got := deliveryReason(iam.NewCache(testAccount).DecideDelivery("events", "jobs", policy, time.Time{}))
+	const want = "the resource-based policy denies everything, because it cannot be parsed: statement 1: the condition key"
+	if !strings.HasPrefix(got, want) || !strings.Contains(got, "aws:SourceArn") {
+		t.Errorf("the reason is %q", got)
 	}
 }

@@ -80,6 +80,10 @@ func (a *Authorizer) explain(ctx context.Context, by *wire.Caller, needs []iam.P
 	if e.Allowed && needs[0].Endpoint == iam.AnyEndpoint {
 		e.Reason += "; name a queue to evaluate any conditions on sns:Endpoint"
 	}
+	testsAddress := user.HasCondition(sourceIP) || a.cfg().Policies.Policy(policy).HasCondition(sourceIP)
+	if !e.Allowed && testsAddress && lacksAddress(by) {
+		e.Reason += "; name an address to evaluate the conditions on " + sourceIP
+	}
 	return e, nil
 }
 

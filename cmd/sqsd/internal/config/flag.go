@@ -79,6 +79,19 @@ func (s *Settings) addSwitch(name string, target *bool, usage string) {
 	s.addFlag(&pflag.Flag{Name: name, Usage: usage, Value: v, DefValue: v.text, NoOptDefVal: "true"})
 }
 
+// addOptionalSwitch declares a switch that is nil unless it is given.
+func (s *Settings) addOptionalSwitch(name string, target **bool, usage string) {
+	isOn := new(bool)
+	s.addSwitch(name, isOn, usage)
+
+	v := s.Flags.Lookup(name).Value.(*setting)
+	parse := v.parse
+	v.parse = func(text string) error {
+		*target = isOn
+		return parse(text)
+	}
+}
+
 func anyText(target *string) func(string) error {
 	return func(text string) error {
 		*target = text

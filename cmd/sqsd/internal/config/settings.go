@@ -89,8 +89,9 @@ func (s *Settings) addSecuritySettings() {
 	s.addPath("tls-key", &s.TLSKey, "", "private key `file` for --tls-cert")
 	s.addPath("encryption-keys", &s.EncryptionKeys, "",
 		"`file` of keys, one per line, for encrypting messages at rest; must be the same on all nodes")
-	s.addSwitch("trust-forwarded", &s.TrustForwarded,
-		"trust X-Forwarded-Proto and X-Forwarded-Host; use only if all requests come through a proxy that sets them")
+	s.addOptionalSwitch("trust-forwarded", &s.TrustForwarded,
+		"trust the X-Forwarded-* headers; use only if all requests come through a proxy that sets them. With false, policies test the "+
+			"proxy's address (default: the address of a proxy's client is unknown)")
 	s.add("web-origins", s.setWebOrigins, "",
 		"`list` of origins whose web pages may send requests when authentication is off: http://localhost:3000,… or * for all")
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net"
 
-	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/node/daemon"
 	"sqsd/wire"
 )
@@ -60,9 +59,6 @@ type backend struct{ v *Server }
 func (b backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
 	return b.v.authorizer.Do(ctx, req)
 }
-
-// observeProxied is api.Config.OnProxied. Like the authorizer, the watch is created after the endpoint.
-func (v *Server) observeProxied(request auth.Proxied) { v.proxies.Observe(request) }
 
 // health implements [admin.Health].
 type health struct{ v *Server }

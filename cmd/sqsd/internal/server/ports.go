@@ -56,7 +56,6 @@ func (v *Server) openEndpoint(ctx context.Context) (err error) {
 		Audit: v.audit.Request, Await: v.daemon.AwaitConfirmed, WebOrigins: v.cfg.WebOrigins,
 		MaxConnections: v.files.SQS, Certificate: v.tls, Gate: v.sqsGate, Flow: v.flow, Clients: v.clients, CallerName: v.callerName,
 		Trusts: v.cfg.trust().Trusts, Metrics: v.admin.Metrics(), Logger: v.logger,
-		OnProxied: v.observeProxied,
 	})
 	v.daemon.Settings.Observe(v.configureEndpoint)
 	return v.openPorts()

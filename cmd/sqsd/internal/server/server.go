@@ -66,8 +66,8 @@ type Config struct {
 	QueuesOptions  queuefile.Options
 	OpenAccess     bool           // serve remote clients without authentication; excludes Signed
 	SQS            httpapi.Config // account, region and public URL
-	TrustForwarded bool
-	WebOrigins     []string // origins allowed to send requests when authentication is off
+	TrustForwarded *bool          // nil if the flag is not given
+	WebOrigins     []string       // origins allowed to send requests when authentication is off
 	MaxConnections int
 	MemoryBudget   int // in bytes; 0 derives it from the container's limit
 	Zone           string
@@ -99,7 +99,6 @@ type Server struct {
 	tls        *certs.Pair // for the SQS and admin endpoints; nil for plain HTTP
 	peerTLS    *certs.Pair // for mutual TLS; nil for plain TCP between nodes
 	authorizer *auth.Authorizer
-	proxies    *auth.ProxyWatch
 	listener   net.Listener
 	adminPort  net.Listener // nil if there is none
 	scrapePort net.Listener // of the metrics endpoint; nil if there is none
@@ -254,13 +253,12 @@ func (v *Server) openReplicas(ctx context.Context) error {
 	loops.Start()
 
 	v.authorizer = auth.New(auth.Config{
-		Users: v.users, Audit: v.audit,
+		Users: v.users, Audit: v.audit, Format: v.formatOfPeers,
 		Backend: &fanout.Backend{
 			Next: &encrypt.Backend{Backend: d.Host, Keys: v.keys}, Format: d.Host.FormatFor, Elapsed: goroutine.Runtime{}.Elapsed,
 		},
 	})
 	d.Settings.Observe(v.authorizer.Reconfigure)
-	v.proxies = auth.NewProxyWatch(v.authorizer, v.logger, time.Now)
 	v.lister = clients.NewLister(v.clients, v.authorizer, v.peers, v.otherNodes)
 
 	n := admin.Node{
@@ -268,7 +266,7 @@ func (v *Server) openReplicas(ctx context.Context) error {
 		Trust: v.cfg.trust(), Replicas: v.cfg.Replicas, Zone: v.cfg.Zone, Daemon: d, Loops: loops, Authorizer: v.authorizer,
 		Users: v.users, Transport: v.peers, Dir: v.dir, Space: v.space, DataSize: v.disk.Size,
 		Audit: v.audit, Logs: v.logs, EncryptionKeys: v.keys, Watched: v.watched, Flow: v.flow,
-		Certificates: []*certs.Pair{v.tls, v.peerTLS}, Machine: v.cfg.Machine, Clients: v.lister, Proxies: v.proxies,
+		Certificates: []*certs.Pair{v.tls, v.peerTLS}, Machine: v.cfg.Machine, Clients: v.lister,
 		QueueFileFaults: v.queues.faults,
 		API:             v.endpoint.ForOperators(auth.Operator{Authorizer: v.authorizer}, v.publicURL()),
 		Endpoint:        admin.Endpoint{URL: v.publicURL(), Address: localAddress(v.listener)},
@@ -307,6 +305,7 @@ func (v *Server) openConsole(n admin.Node) {
 	}
 	v.console = console.New(console.Config{
 		Node: n, Catalog: n.Gather, Status: v.admin.Status, Rights: v.cfg.Console, Sessions: &v.sessions, Logger: v.logger,
+		Access: v.endpoint.ConsoleAccess,
 	})
 	v.admin.MountConsole(v.console)
 }

@@ -26,13 +26,19 @@ import (
 func (v *Server) vote() {
 	v.daemon.Settings.Configure(func(own *settings.Local) {
 		own.Access = settings.AccessOf(string(v.cfg.Access), v.cfg.Signed())
-		own.TrustForwarded = v.cfg.TrustForwarded
+		own.TrustForwarded = v.cfg.trustsForwarded()
+		own.SourceAddress = settings.OfClient
+		if v.cfg.TrustForwarded != nil && !own.TrustForwarded {
+			own.SourceAddress = settings.OfProxy
+		}
 		own.AutoCreateQueues = v.cfg.SQS.AutoCreateQueues
 		if v.cfg.Queues != "" {
 			own.QueueFile = digestOf(v.queues.file)
 		}
 	})
 }
+
+func (c *Config) trustsForwarded() bool { return c.TrustForwarded != nil && *c.TrustForwarded }
 
 // digestOf identifies what a queue file creates, however it is written.
 func digestOf(f *queuefile.File) string {
@@ -81,12 +87,14 @@ func (v *Server) configureEndpoint(s *settings.View) {
 	}
 
 	// Only this node's operator knows whether a proxy guards its listener, so it does not adopt that setting.
-	forwarded := api.IgnoreForwarded
+	forwarded := api.NoticeForwarded
 	switch {
 	case s.TrustForwarded != s.Own.TrustForwarded && access == settings.Enforced:
 		forwarded = api.DoubtForwarded
 	case s.Own.TrustForwarded:
 		forwarded = api.TrustForwarded
+	case s.SourceAddress == settings.OfProxy && s.Own.SourceAddress == settings.OfProxy:
+		forwarded = api.IgnoreForwarded
 	}
 	v.endpoint.Reconfigure(sqs, forwarded)
 }
@@ -114,4 +122,12 @@ func (v *Server) setAuthorizers(c *node.Config) {
 	}
 	c.AuthorizeDelivery = v.daemon.Settings.AllowsDelivery
 	c.OnDeniedDelivery = auth.DeliveryAuditor(v.daemon.Settings, v.daemon.Now, v.audit)
+}
+
+// formatOfPeers returns a format that all other nodes support. Unlike clusterFormat, it is cheap enough for every request.
+func (v *Server) formatOfPeers() node.Format {
+	if v.peerPort == nil {
+		return node.NewestFormat
+	}
+	return v.daemon.Host.ClusterFormat()
 }

@@ -90,7 +90,7 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 
 	v.files = limit.DivideFiles(system.MaxFiles(), cfg.MaxConnections) // without a warning, which every test run would print
 	v.endpoint = api.New(api.Config{
-		SQS: cfg.SQS, TrustForwarded: cfg.TrustForwarded, WebOrigins: cfg.WebOrigins, MaxConnections: v.files.SQS, Certificate: tls,
+		SQS: cfg.SQS, TrustForwarded: cfg.trustsForwarded(), WebOrigins: cfg.WebOrigins, MaxConnections: v.files.SQS, Certificate: tls,
 		Trusts: cfg.trust().Trusts, Metrics: prometheus.NewRegistry(), Logger: logger,
 		Audit:       func(*http.Request, *httpapi.Observed) {}, // test mode has no audit log
 		ControlPath: testserver.ControlPath, Control: control, Console: mounted,

@@ -7,7 +7,6 @@ import (
 	"sqsd/node/iam"
 	"sqsd/node/queue"
 	"sqsd/wire"
-	"sqsd/wire/httpapi"
 )
 
 // Rights is a level of access to the console. Policies may restrict a caller further.
@@ -46,7 +45,7 @@ func (c *Console) caller(r *http.Request) caller {
 		if !ok {
 			return caller{}
 		}
-		by = wire.Caller{Identity: key, Access: httpapi.NewAccess(r)}
+		by = wire.Caller{Identity: key, Access: c.cfg.Access(r)}
 	}
 
 	name := c.cfg.Users.User(by.Identity).Name()

@@ -24,6 +24,7 @@ type Config struct {
 	admin.Node
 	Catalog  Catalog
 	Status   func(context.Context) (admin.Status, error) // returns the cluster status; not used in test mode
+	Access   func(*http.Request) *wire.Access            // what policies know about a client; not used in test mode
 	Rights   Rights                                      // the upper limit for every caller, from --console
 	Sessions *Sessions
 	Logger   *slog.Logger

@@ -6,13 +6,11 @@ import (
 	"strings"
 
 	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/cmd/sqsd/internal/delivery"
 )
 
 // notices are the checks for conditions that the operator may have chosen. They do not affect the exit code.
 var notices = []check{
-	{"a policy tests the connection of a proxy instead of its clients, so it may admit all of them", auth.ProxyAdvice, false, ignoredProxies},
 	{"the format upgrade is not complete, so newer features are off",
 		"it follows as soon as all nodes are up and run this version; remove any --max-format once you no longer need a rollback", false,
 		upgrading},
@@ -36,18 +34,6 @@ var notices = []check{
 	{delivery.ChangedFilter, delivery.ChangedFilterAdvice, false, changedFilters},
 	{"some access keys work only on some nodes",
 		"unless they are meant to be node-local, add them to all --credentials files or remove them from all", false, partialProfiles},
-}
-
-// ignoredProxies is a notice, because a client can send the headers itself, and a policy may name a gateway on purpose.
-func ignoredProxies(f *Facts) []string {
-	return nodes(func(r *admin.Report) string {
-		p := r.IgnoredProxy
-		if p == nil {
-			return ""
-		}
-		return fmt.Sprintf("requests from %s have a proxy's headers, which %s ignores", p.Address, p.Key) +
-			when(!f.NamesHidden, " in the policy of %s", p.Owner)
-	})(f)
 }
 
 func soleBootstrapMembers(f *Facts) []string {
