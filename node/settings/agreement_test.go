@@ -22,10 +22,12 @@ var (
 	right = Settings{
 		Account: "000000000000", Region: "us-east-1", Access: Enforced, PurgeWindow: time.Minute, DeletedQueueWindow: time.Minute,
 		ReplaceAfter: time.Hour, QueueFile: "1", Profiles: []string{"shop:1"}, Keys: []string{"a", "b"}, ActiveKey: "a", DedupKey: "a",
+		SourceAddress: OfClient,
 	}
 	wrong = Settings{
 		Account: "111111111111", Region: "eu-west-1", Access: Unsigned, TrustForwarded: true, AutoCreateQueues: true, MaxQueueBytes: 1,
 		LeaderZones: []string{"far"}, QueueFile: "2", Profiles: []string{"old:1", "shop:2"}, Keys: []string{"x"}, ActiveKey: "x", DedupKey: "x",
+		SourceAddress: OfProxy, EncryptedDisks: true,
 	}
 )
 
@@ -222,7 +224,7 @@ func TestMismatchesNameProfilesWithoutTheirHashes(t *testing.T) {
 }
 
 func TestTieBlocksOnlyOnSafetyCriticalSettingsAndReportsFlag(t *testing.T) {
-	harmless := []string{"auto-create-queues", "deleted-queue-window", "purge-window", "replace-after", "queues"}
+	harmless := []string{"auto-create-queues", "deleted-queue-window", "purge-window", "replace-after", "queues", "encrypted-disks"}
 	for name, value := range wrong.values() {
 		if value == present { // the elements of a set cannot tie
 			continue
@@ -265,6 +267,8 @@ func TestEarlierReleasesOutvoteNodeOnReportedSettings(t *testing.T) {
 func releasedValues() Values {
 	v := right.values()
 	delete(v, "leader-zone")
+	delete(v, "trust-forwarded:source address")
+	delete(v, "encrypted-disks")
 	return v
 }
 

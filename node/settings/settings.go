@@ -48,6 +48,7 @@ type Settings struct {
 	Access             Access
 	TrustForwarded     bool
 	SourceAddress      string // whose address policies test; OfProxy after an explicit --trust-forwarded=false
+	EncryptedDisks     bool
 	AutoCreateQueues   bool
 	MaxQueueBytes      uint64
 	DeletedQueueWindow time.Duration
@@ -78,6 +79,7 @@ func (s *Settings) fields() []field {
 		{name: "access", value: &s.Access},
 		{name: "trust-forwarded", value: &s.TrustForwarded},
 		{name: "trust-forwarded:source address", value: &s.SourceAddress},
+		{name: "encrypted-disks", value: &s.EncryptedDisks, isHarmless: true},
 		{name: "auto-create-queues", value: &s.AutoCreateQueues, isHarmless: true},
 		{name: "max-queue-bytes", value: &s.MaxQueueBytes},
 		{name: "deleted-queue-window", value: &s.DeletedQueueWindow, isHarmless: true},

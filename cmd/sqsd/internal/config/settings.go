@@ -89,6 +89,8 @@ func (s *Settings) addSecuritySettings() {
 	s.addPath("tls-key", &s.TLSKey, "", "private key `file` for --tls-cert")
 	s.addPath("encryption-keys", &s.EncryptionKeys, "",
 		"`file` of keys, one per line, for encrypting messages at rest; must be the same on all nodes")
+	s.addSwitch("encrypted-disks", &s.EncryptedDisks,
+		"declare that the disks of all nodes are encrypted, so that queues and topics may report encryption without --encryption-keys")
 	s.addOptionalSwitch("trust-forwarded", &s.TrustForwarded,
 		"trust the X-Forwarded-* headers; use only if all requests come through a proxy that sets them. With false, policies test the "+
 			"proxy's address (default: the address of a proxy's client is unknown)")

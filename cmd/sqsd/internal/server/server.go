@@ -64,6 +64,7 @@ type Config struct {
 	EncryptionKeys string    // key file; empty disables encryption at rest
 	Queues         string    // queue file; optional
 	QueuesOptions  queuefile.Options
+	EncryptedDisks bool
 	OpenAccess     bool           // serve remote clients without authentication; excludes Signed
 	SQS            httpapi.Config // account, region and public URL
 	TrustForwarded *bool          // nil if the flag is not given
@@ -254,9 +255,9 @@ func (v *Server) openReplicas(ctx context.Context) error {
 
 	v.authorizer = auth.New(auth.Config{
 		Users: v.users, Audit: v.audit, Format: v.formatOfPeers,
-		Backend: &fanout.Backend{
+		Backend: &encrypt.Attributes{View: d.Settings.View, Next: &fanout.Backend{
 			Next: &encrypt.Backend{Backend: d.Host, Keys: v.keys}, Format: d.Host.FormatFor, Elapsed: goroutine.Runtime{}.Elapsed,
-		},
+		}},
 	})
 	d.Settings.Observe(v.authorizer.Reconfigure)
 	v.lister = clients.NewLister(v.clients, v.authorizer, v.peers, v.otherNodes)

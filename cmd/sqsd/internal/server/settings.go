@@ -31,6 +31,7 @@ func (v *Server) vote() {
 		if v.cfg.TrustForwarded != nil && !own.TrustForwarded {
 			own.SourceAddress = settings.OfProxy
 		}
+		own.EncryptedDisks = v.cfg.EncryptedDisks
 		own.AutoCreateQueues = v.cfg.SQS.AutoCreateQueues
 		if v.cfg.Queues != "" {
 			own.QueueFile = digestOf(v.queues.file)

@@ -249,6 +249,9 @@ func TestExportAndApplyReproduceAServer(t *testing.T) {
 			if strings.Contains(warnings, "uses queue "+name+", which does not exist") {
 				delete(copied, "queue "+name)
 			}
+			if q := original["queue "+name]; q != nil && q["KmsMasterKeyId"] == "" { // an export never turns encryption off
+				q["SqsManagedSseEnabled"] = "true"
+			}
 		}
 		copied.want(t, original)
 	})

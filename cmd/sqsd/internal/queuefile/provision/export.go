@@ -74,6 +74,8 @@ func isImplied(d *queuefile.Definition, p wire.Pair, defaults wire.Pairs) bool {
 		return true
 	case slices.Contains(derivedAttributes, p.Name), strings.HasPrefix(p.Name, "Approximate"): // not a setting
 		return true
+	case p == wire.Pair{Name: wire.AttrManagedSSE, Value: "false"}: // sqsd reports it without keys; on AWS it would turn encryption off
+		return true
 	}
 	return p.Name == wire.AttrPolicy && hasDefaultPolicy(d)
 }

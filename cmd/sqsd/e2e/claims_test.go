@@ -1,0 +1,59 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// These tests cover settings that would look like a protection without being one.
+
+const mistypedDeny = `{"Statement":{"Effect":"Deny","Action":"sqs:*","Principal":{"AWS":"arn:aws:iam::000000000000:users/shop"}}}`
+
+func TestUnencryptedServerRejectsARequestForEncryption(t *testing.T) {
+	p := startAtNewestFormat(t, 1, "--access", "enforce")
+	p.wantOutput(t, "queue create plain", exitOK)
+	p.wantOutput(t, "topic create plain", exitOK)
+	for _, command := range []string{
+		"queue create new --set SqsManagedSseEnabled=true", "queue create new --set KmsMasterKeyId=k", "topic create new --set KmsMasterKeyId=k",
+		"queue set plain SqsManagedSseEnabled=true", "queue set plain KmsMasterKeyId=k", "topic set plain KmsMasterKeyId=k",
+	} {
+		p.wantOutput(t, command, exitFailed, "--encryption-keys", "--encrypted-disks")
+	}
+}
+
+func TestStoredEncryptionAttributesMayBeRepeatedButAreReportedOnlyIfTrue(t *testing.T) {
+	skipIfShort(t)
+	file := privateFile(t, "- name: managed\n- name: keyed\n  attributes: {KmsMasterKeyId: alias/payroll}\n")
+	for flags, wantClaims := range map[string]bool{"--access enforce": false, "--access enforce --encrypted-disks": true, "": true} {
+		p := startAtNewestFormat(t, 1, append(strings.Fields(flags), "--queues", file)...)
+		for _, command := range []string{
+			"queue create managed", "queue set managed SqsManagedSseEnabled=true", "queue create keyed --set KmsMasterKeyId=alias/payroll",
+		} {
+			p.wantOutput(t, command, exitOK)
+		}
+
+		managed := p.wantOutput(t, "queue show managed", exitOK)
+		keyed := p.wantOutput(t, "queue show keyed", exitOK)
+		if strings.Contains(managed, "true") != wantClaims || strings.Contains(keyed, "alias/payroll") != wantClaims {
+			t.Errorf("with %q, the queues report\n%s\n%s", flags, managed, keyed)
+		}
+	}
+}
+
+func TestQueueFileSkipsAQueueWhoseDenyCannotMatch(t *testing.T) {
+	file := privateFile(t, "- name: payroll\n  attributes: {Policy: '"+mistypedDeny+"'}\n- name: jobs\n")
+	p := startAtNewestFormat(t, 1, "--access", "enforce", "--queues", file)
+	p.waitLog(t, "would not restrict access as written")
+	p.wantOutput(t, "doctor", exitFailed, "payroll", "users/shop")
+	wantQueues(t, p.by(p.addUser(t, "shop", "operator")), "jobs")
+}
+
+func TestUserPolicyWhoseDenyCannotMatchIsRejected(t *testing.T) {
+	p := startAtNewestFormat(t, 1, "--access", "enforce")
+	file := filepath.Join(t.TempDir(), "shop.json")
+	must(t, os.WriteFile(file, []byte(`{"Statement":{"Effect":"Deny","Action":"sqs:*","Resource":"arn:aws:sqs:*:123456789012:pay"}}`), 0o600))
+	p.addUser(t, "shop", "operator")
+	p.wantOutput(t, "user policy shop operator "+file, exitFailed, "write arn:aws:sqs:*:000000000000:pay")
+}
