@@ -66,7 +66,7 @@ func TestNodeSkipsAnInvalidQueueAndDoctorNamesIt(t *testing.T) {
 }
 
 func TestApplyFailsAfterSkippingAnUnresolvedQueue(t *testing.T) {
-	p := start(t, "--test")
+	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	file := writeQueues(t, "Resources: {A: {Type: AWS::SQS::Queue}, "+
 		"B: {Type: AWS::SQS::Queue, Properties: {MessageRetentionPeriod: !ImportValue Days}}}")
 	said, code := p.queueCommand(t, "apply", file)
