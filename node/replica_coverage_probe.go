@@ -11,6 +11,7 @@ const (
 	ProbeMessagesReleased    Probe = "messages of a disconnected client released"
 	ProbeSendDeduplicated    Probe = "retried send recognized"
 	ProbeQueueSizeLimit      Probe = "send rejected by its queue's size limit"
+	ProbeSubscriberLimit     Probe = "publish: rejected by a subscriber's size limit"
 	ProbeSmallQueueAdmitted  Probe = "send to a small queue accepted although disks are low"
 	ProbeSendRejectedLowDisk Probe = "send rejected because a disk is nearly full"
 	ProbeLeaderAnnounced     Probe = "leader announced to a non-member"
@@ -109,6 +110,7 @@ const (
 // Probes lists every [Probe], in order of declaration.
 var Probes = [...]Probe{
 	ProbeKeptForRetry, ProbeMessagesReleased, ProbeSendDeduplicated, ProbeQueueSizeLimit, ProbeSmallQueueAdmitted, ProbeSendRejectedLowDisk,
+	ProbeSubscriberLimit,
 	ProbeLeaderAnnounced, ProbeForwardStaleTerm, ProbeForwardDuplicated, ProbeForwardToNonLeader, ProbeOrphanedPollEnded,
 	ProbePolledQueueReplaced, ProbeReceiveOvertaken, ProbeResponseHeld,
 	ProbeFollowerResponded, ProbeNoticeIgnoredMemory, ProbeNoticeIgnoredDiverged, ProbeReadAwaitsAnnounced, ProbeNoticeWithheld,

@@ -21,7 +21,7 @@ func (s *service) admit(req wire.Request) *wire.Error {
 
 	switch req := req.(type) {
 	case *wire.PublishRequest:
-		return s.admitPublish(req.Name)
+		return s.admitPublish(req)
 	case wire.SendRequest:
 		return s.admitSend(req.Resource().Name)
 	case *queue.AcceptCommand:
@@ -75,13 +75,17 @@ func (s *service) admitSend(queueName string) *wire.Error {
 	return nil
 }
 
-func (s *service) admitPublish(topic string) *wire.Error {
+func (s *service) admitPublish(req *wire.PublishRequest) *wire.Error {
+	topic := req.Name
 	if shard, full := s.machine.FullOutbox(topic, s.cfg.MaxPendingDeliveries); full {
 		return wire.ReasonPendingDeliveries.Err(s.cfg.MaxPendingDeliveries, shard, topic)
 	}
 
 	_, exists := s.machine.SizeOf(wire.Topic(topic))
 	if err := s.cfg.Meter.AdmitSend(wire.Topic(topic), 0); err != nil && exists {
+		return err
+	}
+	if err := s.admitCopies(req); err != nil {
 		return err
 	}
 
@@ -101,6 +105,41 @@ func (s *service) admitPublish(topic string) *wire.Error {
 		}
 	}
 	return nil
+}
+
+// admitCopies rejects a Publish if a queue that would store one of its copies has reached twice its size limit. A queue cannot enforce
+// that bound itself: it would have to drop the copy, or leave it in an outbox that other topics share.
+func (s *service) admitCopies(req *wire.PublishRequest) *wire.Error {
+	if s.applied.Format < codec.FormatKeptOverflow {
+		return nil
+	}
+
+	for queueName, deadLetterQueue := range s.machine.Subscribers(req) {
+		own, deadLetters := s.sizeOf(queueName), s.sizeOf(deadLetterQueue)
+		if !own.IsOverfull() && !deadLetters.IsOverfull() {
+			continue // policies are expensive
+		}
+		if q := s.destination(req.Name, own, deadLetters); q.IsOverfull() {
+			s.probe(ProbeSubscriberLimit)
+			return wire.ReasonSubscriberLimit.Err(q.Key, q.Limit, req.Name)
+		}
+	}
+	return nil
+}
+
+// destination returns which of a subscription's queues would store a copy. It is zero if neither would.
+func (s *service) destination(topic string, own, deadLetters quota.Size) quota.Size {
+	accepts := func(q quota.Size) bool {
+		return q.Key != "" && (s.cfg.AuthorizeDelivery == nil || s.cfg.AcceptDenied || s.cfg.AuthorizeDelivery(topic, q.Key, q.Policy))
+	}
+
+	switch {
+	case accepts(deadLetters) && (own.IsFull() || !accepts(own)):
+		return deadLetters
+	case accepts(own):
+		return own
+	}
+	return quota.Size{}
 }
 
 // lowNodeFilledBy returns a node that is low on disk space, and that a queue or its dead letters are large enough to have filled, or 0.
@@ -157,7 +196,7 @@ func (s *service) localSize(queueName string) (_ quota.Size, exists bool) {
 
 func (r *Replica) entryOf(size queue.Size) quota.Entry {
 	limit, _ := wire.SizeLimit(size.Limit, r.cfg.MaxQueueBytes)
-	return quota.Entry{Key: size.Key, DeadLetterQueue: size.DeadLetterQueue, Limit: limit}
+	return quota.Entry{Key: size.Key, DeadLetterQueue: size.DeadLetterQueue, Limit: limit, Policy: size.Policy}
 }
 
 // Sizes reports the shard's queues and topics to a [quota.Meter]. It may be called between Advances.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"sqsd/node/codec"
 	"sqsd/node/flow"
 	"sqsd/node/queue"
 	"sqsd/wire"
@@ -230,6 +231,9 @@ func (s *service) admitDeliveries(c *pending, now wire.Time) {
 	queue.Downgrade(accept, s.applied.Format) // the decision must not depend on what the log omits
 	accept.Judge(s.authorizeDelivery)
 	s.machine.RefuseExcess(accept, s.cfg.MaxQueueBytes, now)
+	if s.applied.Format >= codec.FormatKeptOverflow {
+		accept.KeepOverflow()
+	}
 	queue.Downgrade(accept, s.applied.Format)
 
 	s.countPending(c.raw, -1)

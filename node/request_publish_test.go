@@ -102,24 +102,98 @@ func TestPublishRetryIsDeliveredOnce(t *testing.T) {
 }
 
 func TestRejectedDeliveryIsCountedAndLogged(t *testing.T) {
-	for name, configure := range map[string]func(*Config){
-		"policy":     func(c *Config) { c.AuthorizeDelivery = func(_, _, _ string) bool { return false } },
-		"size limit": func(c *Config) { c.MaxQueueBytes = 1 },
+	w := newTopicWorld(t, func(c *Config) { c.AuthorizeDelivery = func(_, _, _ string) bool { return false } })
+	w.do(w.leader(), publishNews())
+	w.run(DefaultConfig().Tick)
+	for _, r := range w.replicas {
+		if got, want := r.Status().FanOut, (queue.FanOut{Published: 1, Dropped: 1}); got != want {
+			t.Errorf("node %d counts %+v, want %+v", r.cfg.Node, got, want)
+		}
+	}
+	if log := strings.Join(w.warnings, "\n"); !strings.Contains(log, "dropped a message from topic news: queue q") {
+		t.Errorf("the warnings are %q", log)
+	}
+}
+
+// publishUntilRejected returns how many messages the topic has acknowledged, at most 20, and its error.
+func (w *world) publishUntilRejected(req func() *wire.PublishRequest) (acknowledged int, err *wire.Error) {
+	for ; acknowledged < 20; acknowledged++ {
+		var result Result
+		w.leader().Submit(&Call{Request: req(), Done: func(r Result) { result = r }})
+		w.settle()
+		if result.Err != nil {
+			return acknowledged, result.Err
+		}
+	}
+	return acknowledged, nil
+}
+
+func TestTopicStopsAtTwiceTheLimitOfTheQueueThatStoresItsCopies(t *testing.T) {
+	for _, c := range []struct {
+		deadLetterQueue, denies string
+		wantOwn, wantDead       int
+		stoppedBy               string
+	}{
+		{"", "", 6, 0, "queue mail"},
+		{"dead", "", 3, 6, "queue dead"},
+		{"missing", "", 6, 0, "queue mail"},
+		{"dead", "dead", 6, 0, "queue mail"},
+		{"dead", "mail", 0, 6, "queue dead"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			w := newTopicWorld(t, configure)
-			w.do(w.leader(), sendTo("q", "fills the queue"))
-			w.do(w.leader(), publishNews())
-			w.run(DefaultConfig().Tick)
-			for _, r := range w.replicas {
-				if got, want := r.Status().FanOut, (queue.FanOut{Published: 1, Dropped: 1}); got != want {
-					t.Errorf("node %d counts %+v, want %+v", r.cfg.Node, got, want)
-				}
-			}
-			if log := strings.Join(w.warnings, "\n"); !strings.Contains(log, "dropped a message from topic news: queue q") {
-				t.Errorf("the warnings are %q", log)
-			}
+		w := newConfiguredWorld(t, 3, func(cfg *Config) {
+			cfg.MaxQueueBytes = 3
+			cfg.AuthorizeDelivery = func(_, _, policy string) bool { return policy == "" }
 		})
+		w.run(DefaultConfig().CallTimeout) // wait for the format upgrade
+		for _, name := range []string{"dead", "mail"} {
+			create := &wire.CreateQueueRequest{QueueName: name}
+			if name == c.denies {
+				create.Attributes = wire.Pairs{{Name: wire.AttrPolicy, Value: "{}"}}
+			}
+			w.do(w.leader(), create)
+		}
+		const arn = "arn:aws:sqs:us-east-1:000000000000:"
+		subscribe := &wire.SubscribeRequest{TopicRef: wire.TopicRef{Name: "news"}, Endpoint: arn + "mail"}
+		if c.deadLetterQueue != "" {
+			subscribe.Attributes = wire.Pairs{{Name: wire.AttrRedrivePolicy, Value: `{"deadLetterTargetArn":"` + arn + c.deadLetterQueue + `"}`}}
+		}
+		w.do(w.leader(), &wire.CreateTopicRequest{Name: "news"}, subscribe)
+
+		acknowledged, err := w.publishUntilRejected(publishNews)
+		queues := w.leader().Queues("", 2)
+		if dead, own := queues[0].Visible, queues[1].Visible; own != c.wantOwn || dead != c.wantDead || acknowledged != own+dead {
+			t.Errorf("%+v: %d messages were acknowledged, %d delivered and %d dead-lettered", c, acknowledged, own, dead)
+		}
+		if err == nil || !strings.Contains(err.Text, c.stoppedBy+" has reached twice its limit") {
+			t.Errorf("%+v: the error is %v", c, err)
+		}
+	}
+}
+
+func TestSubscriberDoesNotStopTheMessagesThatItFiltersOut(t *testing.T) {
+	w := newTopicWorld(t, func(c *Config) { c.MaxQueueBytes = 1 })
+	filtered := &wire.SubscribeRequest{TopicRef: wire.TopicRef{Name: "other"}, Endpoint: "arn:aws:sqs:us-east-1:000000000000:q"}
+	filtered.Attributes = wire.Pairs{{Name: wire.AttrFilterPolicy, Value: `{"k":["v"]}`}}
+	w.do(w.leader(), sendTo("q", "fills the queue"), &wire.CreateTopicRequest{Name: "other"}, filtered)
+
+	var digest uint64
+	publish := func(excluded ...uint32) func() *wire.PublishRequest {
+		return func() *wire.PublishRequest {
+			req := publishNews()
+			req.Name = "other"
+			req.Filters = digest
+			req.Entries[0].Excluded = excluded
+			return req
+		}
+	}
+	w.leader().Submit(&Call{Request: publish()(), Done: func(r Result) { digest = r.Response.(*wire.FiltersResponse).Digest }})
+	w.settle()
+
+	if _, err := w.publishUntilRejected(publish(0)); err != nil {
+		t.Errorf("a message for other subscribers failed with %v", err)
+	}
+	if _, err := w.publishUntilRejected(publish()); err.Reason() != wire.ReasonSubscriberLimit {
+		t.Errorf("a message for the full queue got %v", err)
 	}
 }
 

@@ -18,6 +18,7 @@ const (
 	saysLogBacklog      phrase = "too many requests are waiting to be written to the log"
 	saysSizeLimit       phrase = "reached its limit"
 	saysDeadLetterLimit phrase = "until dead letters are redriven"
+	saysSubscriberLimit phrase = " has reached twice its limit"
 	saysQuota           phrase = "the quota for"
 	saysPendingCopies   phrase = "deliveries are waiting for shard"
 	saysThrottledCopy   phrase = "sends outpace its copy"
@@ -30,7 +31,7 @@ const (
 // definitePhrases identify the 503s after which a simulated client's request must have had no effect.
 var definitePhrases = []phrase{
 	saysOverload, saysLogBacklog, saysSizeLimit, saysPendingCopies, saysThrottledCopy, saysChangingFilters, saysLowSpace, saysShutdown,
-	saysDeadLetterLimit, saysQuota,
+	saysDeadLetterLimit, saysSubscriberLimit, saysQuota,
 	"request was not executed", "request had no effect", "message was not published", "cannot evaluate a filter policy",
 	"does not know the queue's shard", "once all nodes are upgraded", "waits for the import of a backup",
 }

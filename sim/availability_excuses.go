@@ -123,7 +123,7 @@ func init() {
 		{ExcuseLoad, reachedLimit((*availability).isExplainedByLoad), Band{0.01, 1.5}, Band{0, 1.5},
 			"the offered load and a call timeout, or the deadline of the pending copies"},
 		{ExcuseSizeLimit, reachedLimit((*availability).isAtLimit), Band{0.1, 6}, Band{0, 6},
-			"while the queue or its dead-letter queue is full, and the lag of a measurement"},
+			"while the queue, its dead-letter queue or a subscriber is full, and the lag of a measurement"},
 		{ExcuseTopicLimit, reachedLimit((*availability).isTopicLimit), Band{0, 1}, Band{0, 1},
 			"four filter changes, or the deadline of the pending copies"},
 		{excuseTinyLimits, reachedLimit((*availability).isSlowedByLimits), rare, rare, "the client's timeout, and never an unknown outcome"},

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"sqsd/wire"
@@ -23,6 +24,10 @@ func (a *availability) isAtLimit(op *operation) bool {
 	case saysDeadLetterLimit.matches(err):
 		wasFull := func(name string) bool { return w.seen.Sizes.WasAtLimit(name, w.measuredSince(call)) }
 		return slices.ContainsFunc(w.seen.Sizes.DeadLetterQueues(key, call), wasFull)
+	case saysSubscriberLimit.matches(err):
+		before, _, _ := strings.Cut(err.Text, string(saysSubscriberLimit))
+		_, name, _ := strings.Cut(before, "queue ")
+		return w.seen.Sizes.WasAtTwiceLimit(name, w.measuredSince(call))
 	case saysLowSpace.matches(err):
 		wasLow := func(f *cause) bool {
 			return f.kind() == lowSpace && f.overlaps(w.measuredSince(call)-w.noticeTime(), w.Now())
@@ -34,7 +39,7 @@ func (a *availability) isAtLimit(op *operation) bool {
 
 // namesSharedLimit reports whether an error names a limit that several queues reach together.
 func namesSharedLimit(err *wire.Error) bool {
-	return saysQuota.matches(err) || saysDeadLetterLimit.matches(err) || saysLowSpace.matches(err)
+	return saysQuota.matches(err) || saysDeadLetterLimit.matches(err) || saysSubscriberLimit.matches(err) || saysLowSpace.matches(err)
 }
 
 func (w *World) dependsOnOtherQueues(req wire.Request, since time.Duration) bool {

@@ -24,7 +24,7 @@ import (
 
 var teamsWorkload = workload{probes: rarities{
 	probeQuota: {Default: 60}, probeDeadLetterLimit: {Default: 60}, probeDeadLettersOnLowDisk: {Default: 150},
-	probeReplay: {Default: 60}, probeQuotaOnLowDisk: {Default: 150},
+	probeReplay: {Default: 60}, probeQuotaOnLowDisk: {Default: 150}, probeSlowSubscriber: {Default: 150},
 }}
 
 const (
@@ -33,6 +33,7 @@ const (
 	probeDeadLettersOnLowDisk node.Probe = "trial: low disks stop the source of dead letters"
 	probeReplay               node.Probe = "trial: a full dead-letter queue is replayed into its source"
 	probeQuotaOnLowDisk       node.Probe = "trial: a large queue within its quota uses low disks"
+	probeSlowSubscriber       node.Probe = "trial: a subscriber without a consumer stops its topic"
 )
 
 // measurementLag is how old the sizes of other shards' queues may be in a healthy cluster.
@@ -77,6 +78,9 @@ func (t *failoverTrial) shareCluster() bool {
 	s.failMessages(2)
 	s.reachQuota()
 	s.reachDeadLetterLimit()
+	if w.plan.cluster.maxQueue > 0 { // otherwise the checks do not expect a queue to refuse copies
+		s.overflowSubscriber()
+	}
 	if w.plan.cluster.smallQueue > 0 {
 		s.runLowOnSpace()
 	}
@@ -100,12 +104,20 @@ func (s *teamsTrial) createQueues() {
 		QueueRef: refTo(failingQueue), Attributes: wire.Pairs{{Name: wire.AttrRedrivePolicy, Value: redrive}},
 	})
 	for _, pair := range [][2]string{{failingTopic, failingQueue}, {healthyTopic, healthyQueue}} {
-		s.accept(&wire.CreateTopicRequest{Name: pair[0]})
-		s.accept(&wire.SubscribeRequest{
-			TopicRef: topicRef(pair[0]), Protocol: "sqs", Endpoint: arnOf(pair[1]),
-			SubscriptionChange: wire.SubscriptionChange{Attributes: wire.Pairs{{Name: wire.AttrRawDelivery, Value: "true"}}},
-		})
+		s.createTopic(pair[0], pair[1], nil)
 	}
+}
+
+func (s *teamsTrial) createTopic(name, subscriber string, attributes wire.Pairs) {
+	s.accept(&wire.CreateTopicRequest{Name: name})
+	s.accept(&wire.SubscribeRequest{
+		TopicRef: topicRef(name), Protocol: "sqs", Endpoint: arnOf(subscriber),
+		SubscriptionChange: wire.SubscriptionChange{Attributes: attributes.With(wire.AttrRawDelivery, "true")},
+	})
+}
+
+func (s *teamsTrial) limit(name string, bytes int) {
+	s.accept(&wire.TagQueueRequest{QueueRef: refTo(name), Tags: wire.Pairs{{Name: wire.SizeLimitTag, Value: strconv.Itoa(bytes)}}})
 }
 
 func (*teamsTrial) creation(name string) wire.Request {
@@ -170,24 +182,20 @@ func (s *teamsTrial) reachQuota() {
 }
 
 func (s *teamsTrial) reachDeadLetterLimit() {
-	limitTo := func(bytes int) {
-		s.accept(&wire.TagQueueRequest{QueueRef: refTo(s.deadLetters), Tags: wire.Pairs{{Name: wire.SizeLimitTag, Value: strconv.Itoa(bytes)}}})
-	}
-
-	limitTo(2 * s.large)
+	s.limit(s.deadLetters, 2*s.large)
 	s.startMeasuring()
 	s.reject(s.send(failingQueue, tinyMessage), saysDeadLetterLimit)
 	s.useHealthyQueue()
 
-	limitTo(3 * s.large)
+	s.limit(s.deadLetters, 3*s.large)
 	s.pause()
 	s.accept(s.send(failingQueue, tinyMessage))
 	s.consume(failingQueue)
 	s.count(probeDeadLetterLimit)
 
-	limitTo(2 * s.large)
+	s.limit(s.deadLetters, 2*s.large)
 	s.replayDeadLetter()
-	limitTo(0)
+	s.limit(s.deadLetters, 0)
 }
 
 // replayDeadLetter holds a message of the full dead-letter queue. The source may then grow by that message and the limit, and no further.
@@ -209,6 +217,45 @@ func (s *teamsTrial) replayDeadLetter() {
 	s.accept(s.send(failingQueue, tinyMessage))
 	s.consume(failingQueue)
 	s.count(probeReplay)
+}
+
+// overflowSubscriber publishes to a queue without a consumer. The subscription's dead-letter queue is missing at first.
+func (s *teamsTrial) overflowSubscriber() {
+	const topic, subscriber, overflow = "team-a-news", "team-a-slow", "team-a-overflow"
+	s.accept(s.creation(subscriber))
+	s.limit(subscriber, 2*tinyMessage)
+	s.createTopic(topic, subscriber, wire.Pairs{{Name: wire.AttrRedrivePolicy, Value: subscriptionRedrive(overflow)}})
+	publish := func() {
+		s.pause()
+		s.accept(s.publish(topic))
+	}
+	wantStopped := func(after time.Duration) {
+		s.world.Until(s.world.Now()+after, nil)
+		s.reject(s.publish(topic), saysSubscriberLimit)
+		s.useHealthyQueue()
+	}
+
+	s.elections = s.world.seen.Leaders.Elections
+	for range 4 {
+		publish()
+	}
+	wantStopped(4 * measurementLag) // an idle period must not lift the limit
+
+	s.accept(s.creation(overflow))
+	s.limit(overflow, tinyMessage)
+	publish()
+	publish()
+	wantStopped(measurementLag)
+
+	for range 4 {
+		s.consume(subscriber)
+	}
+	publish() // the dead-letter queue is not needed any more
+
+	s.accept(&wire.DeleteTopicRequest{TopicRef: topicRef(topic)})
+	s.accept(&wire.DeleteQueueRequest{QueueRef: refTo(subscriber)})
+	s.accept(&wire.DeleteQueueRequest{QueueRef: refTo(overflow)})
+	s.count(probeSlowSubscriber)
 }
 
 func (s *teamsTrial) runLowOnSpace() {

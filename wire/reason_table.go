@@ -56,6 +56,7 @@ const (
 	ReasonDeadLetterLimit // The queue's dead-letter queue has reached its size limit.
 	ReasonByteQuota       // The queues with the name's prefix hold as many bytes as their quota allows.
 	ReasonQueueQuota      // The name's prefix has as many queues and topics as its quota allows.
+	ReasonSubscriberLimit // A queue that would store a copy of the message has reached twice its size limit.
 )
 
 // reasons has each reason's outcome and text, followed by other texts that mean the same, mostly from earlier releases. The first match
@@ -90,6 +91,9 @@ var reasons = [...]reasonInfo{
 	ReasonDeadLetterLimit: describe(rejected,
 		notAvailable("dead-letter queue %s holds about %d bytes and its limit is %d, so sends to queue %s are rejected until dead letters "+
 			"are redriven or deleted")),
+	ReasonSubscriberLimit: describe(rejected,
+		notAvailable("queue %s has reached twice its limit of %d bytes, so topic %s rejects messages until that queue shrinks; consume "+
+			"its messages, raise its tag "+SizeLimitTag+", or give the subscription a dead-letter queue that has room")),
 	ReasonByteQuota: describe(rejected,
 		notAvailable("the quota for %s allows %d bytes and its queues hold about %d, so sends are rejected until messages are deleted; "+
 			"an administrator can raise it with sqsd quota set")),

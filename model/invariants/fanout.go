@@ -13,6 +13,7 @@ import (
 // any. Copies are told apart by queue and body. Where redrive policies and move tasks make that ambiguous, it checks only that a copy is
 // in a queue that it can have reached.
 func checkFanOut(s *index) (vs []*model.Violation) {
+	s.overflow = overflowOf(s.h)
 	for _, p := range s.publishes {
 		vs = collect(vs, cmp.Or(s.extraCopy(p), s.missingCopy(p)), p.publish.ID)
 	}
@@ -145,11 +146,13 @@ func (s *index) mayBeDuplicate(p *published) bool {
 func (s *index) isLost(p *published, b *subscriber) bool {
 	first := []string{b.queue}
 
-	if !s.acceptsCopy(b.queue, p) {
-		mayReject := func(queue string) bool { return !s.acceptsCopy(queue, p) }
-		if slices.Contains(b.values(wire.AttrRedrivePolicy, model.Never), "") || slices.ContainsFunc(b.deadLetterQueues, mayReject) {
-			return false
-		}
+	isAccepted := s.acceptsCopy(b.queue, p)
+	mayReject := func(queue string) bool { return !s.acceptsCopy(queue, p) }
+	mayLackDeadLetterQueue := slices.Contains(b.values(wire.AttrRedrivePolicy, model.Never), "")
+	if !isAccepted && (mayLackDeadLetterQueue || slices.ContainsFunc(b.deadLetterQueues, mayReject)) {
+		return false
+	}
+	if !isAccepted || s.h.Config.MaxQueueBytes > 0 {
 		first = append(first, b.deadLetterQueues...)
 	}
 
@@ -161,10 +164,40 @@ func (s *index) isLost(p *published, b *subscriber) bool {
 	})
 }
 
-// acceptsCopy reports whether a queue had no reason to reject a copy, unless it was deleted after the Publish.
+// overflow is what the log shows of the copies that exceeded a size limit.
+type overflow struct {
+	mayDrop bool           // copies were made or delivered in a format that drops them, or there is no log
+	refused map[idKey]bool // by subscribed queue and published ID
+}
+
+func overflowOf(h *model.History) overflow {
+	o := overflow{mayDrop: h.Config.MaxQueueBytes > 0 && len(h.Commits) == 0, refused: map[idKey]bool{}}
+	for _, c := range h.Commits {
+		accept, _ := c.Request.(*model.Accept)
+		_, isPublish := c.Request.(*wire.PublishRequest)
+		isDelivery := accept != nil && accept.Deliveries
+		if (isPublish || isDelivery) && h.Config.MaxQueueBytes > 0 && !spec.KeepsOverflow(c.Format) {
+			o.mayDrop = true
+		}
+		if got, ok := c.Response.(*model.Outcomes); ok && isDelivery && slices.Contains(got.Causes, model.QueueFull) {
+			for _, t := range accept.Transfers {
+				o.refused[idKey{t.Target, t.MessageID}] = o.refused[idKey{t.Target, t.MessageID}] || t.Refused
+			}
+		}
+	}
+	return o
+}
+
+// mayHaveReturned reports whether a queue's copy may be overflow that came back from a dead-letter queue, and so lost its place.
+func (s *index) mayHaveReturned(p *published, b *subscriber) bool {
+	wasRefused := func(id string) bool { return s.overflow.refused[idKey{b.queue, id}] }
+	return len(b.deadLetterQueues) > 0 && len(s.overflow.refused) > 0 && (len(p.ids) == 0 || slices.ContainsFunc(p.ids, wasRefused))
+}
+
+// acceptsCopy reports whether a queue had no reason to drop a copy, unless it was deleted after the Publish.
 func (s *index) acceptsCopy(queue string, p *published) bool {
 	q := s.byQueue[queue]
-	if q == nil || !q.existsFor(&p.publish) || s.h.Config.MaxQueueBytes > 0 || wire.MessageSize(p.content) > wire.MinMaximumMessageSize {
+	if q == nil || !q.existsFor(&p.publish) || s.overflow.mayDrop || wire.MessageSize(p.content) > wire.MinMaximumMessageSize {
 		return false
 	}
 
@@ -191,6 +224,9 @@ func (s *index) copiesOutOfOrder(b *subscriber) *model.Violation {
 
 	var overtaken []anomaly
 	for _, earlier := range copies {
+		if s.mayHaveReturned(earlier.copyOf, b) {
+			continue
+		}
 		for _, later := range copies {
 			if earlier.group() == later.group() && earlier.copyOf.precedes(later.copyOf) && later.receipts[0].precedes(earlier.receipts[0]) {
 				v := violated(model.FanOut, q.name, later.id, "delivered before message %s, which was published to topic %s earlier", earlier.id,

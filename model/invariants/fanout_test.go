@@ -55,6 +55,18 @@ func TestFanOut(t *testing.T) {
 	})
 }
 
+func TestSizeLimitExcusesALostCopyOnlyBeforeFormat10(t *testing.T) {
+	for format, want := range map[byte]int{9: 0, 10: 1} {
+		c := fanOutCase("", "", "", "a")
+		h := c.History()
+		h.Config.MaxQueueBytes = 1
+		h.Commits = []model.Commit{{Format: format, Request: publish("b").Req}}
+		if got := invariants.Check(h); len(got) != want {
+			t.Errorf("format %d: got the violations %v, want %d", format, got, want)
+		}
+	}
+}
+
 func TestReorderedCopiesRequireLostReceive(t *testing.T) {
 	// "b" overtakes "a" at second 10. "d" overtakes "c", which is published at the given time, at second 22.
 	swapped := func(name string, violates model.Guarantee, published float64, lost ...Timed) Case {

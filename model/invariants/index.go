@@ -33,6 +33,7 @@ type index struct {
 	publishes   []*published
 	published   map[string]*published // by body
 	subscribers []*subscriber
+	overflow    overflow // set by checkFanOut
 
 	arrivals   []int64 // sorted; see findArrivals
 	longDelays int     // the number of messages that have one

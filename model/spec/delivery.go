@@ -17,6 +17,7 @@ type topicCopy struct {
 	queue, deadLetterQueue string
 	subscriptionID         string // empty for a raw delivery
 	refusedBy              string // the subscribed queue, if the copy is a dead letter that can be redriven
+	isOverflow             bool   // it is a dead letter because of a size limit, and refusedBy takes it back if need be
 	format                 byte   // format of the log entry that added the copy to its outbox
 }
 
@@ -38,6 +39,18 @@ func (s *Spec) sendCopy(c topicCopy) {
 	c.format = s.format
 	h.copies = append(h.copies, &c)
 	s.holdIfBehind(&h.handover)
+}
+
+// redirected returns a refused copy with the queue that it tries next, or "".
+func (c topicCopy) redirected() topicCopy {
+	if c.isOverflow {
+		c.queue, c.refusedBy = c.refusedBy, ""
+	} else {
+		c.queue, c.refusedBy = c.deadLetterQueue, c.queue
+	}
+	c.deadLetterQueue = ""
+	c.isOverflow = false
+	return c
 }
 
 func (s *Spec) forwardCopy(c topicCopy, from uint32) {
@@ -187,7 +200,8 @@ func (s *Spec) undelivered() *model.Violation {
 }
 
 // pendingCopies returns the copies that a backup lists although they have not arrived, in publishing order. A copy that its queue has
-// rejected, or whose queue is not in the backup, belongs to its dead-letter queue.
+// rejected, or whose queue is not in the backup, belongs to the queue that it would try next.
+// Overflow stays if no dead-letter queue takes it.
 func (s *Spec) pendingCopies(a *model.Backup) (all []topicCopy) {
 	takes := func(name, topic string) bool { // a partial backup keeps the copies for a queue that may be in a missing shard
 		if i := slices.IndexFunc(a.Queues, func(q model.BackupQueue) bool { return q.Name == name }); i >= 0 {
@@ -201,11 +215,20 @@ func (s *Spec) pendingCopies(a *model.Backup) (all []topicCopy) {
 		for number := h.settled; number < len(h.copies); number++ {
 			c := *h.copies[number]
 			hasOutcome := number < s.shards.Spec(to).arrived(&h.handover) && !slices.Contains(a.Missing, to)
-			if (hasOutcome && h.outcomes[number] != forwarded) || !takes(c.queue, c.topic) {
-				c.refusedBy = c.queue
-				c.queue = c.deadLetterQueue
+			got := forwarded
+			if hasOutcome {
+				got = h.outcomes[number]
 			}
-			if takes(c.queue, c.topic) && !(hasOutcome && h.outcomes[number] == taken) {
+			if got == taken {
+				continue
+			}
+
+			isRefused := got != forwarded || !takes(c.queue, c.topic)
+			isKept := got == outcome(model.QueueFull) && !c.isOverflow && !takes(c.deadLetterQueue, c.topic)
+			if isRefused && !isKept {
+				c = c.redirected()
+			}
+			if takes(c.queue, c.topic) {
 				all = append(all, c)
 			}
 		}

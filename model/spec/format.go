@@ -55,4 +55,9 @@ const (
 	formatMigratedTasks = 9 // a move task stops waiting for transfers when its queue arrives in a new shard
 
 	formatListedDeduplication = 9 // an imported message does not count as a recent send
+
+	formatKeptOverflow = 10 // a size limit drops no copy
 )
+
+// KeepsOverflow reports whether a format stores the copies that exceed a size limit and have no dead-letter queue.
+func KeepsOverflow(format byte) bool { return format >= formatKeptOverflow }

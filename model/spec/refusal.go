@@ -24,6 +24,8 @@ func (s *Spec) refusal(req *model.Accept, c *topicCopy, ahead []*topicCopy, lead
 		return model.DeniedByPolicy
 	case s.copySize(c) > q.number(wire.AttrMaximumMessageSize):
 		return model.MessageTooLarge
+	case c.deadLetterQueue == "" && s.format >= formatKeptOverflow:
+		return ""
 	}
 	if may, must := s.isFullFor(req, q, c, ahead); must || (may && leaderRefuses) {
 		return model.QueueFull
@@ -106,8 +108,13 @@ func (s *Spec) countAccepted(c *topicCopy) {
 	}
 }
 
-// refuse sends a rejected copy to its dead-letter queue, or drops it.
+// refuse sends a rejected copy to its dead-letter queue, or drops it. Overflow returns to the subscribed queue instead.
 func (s *Spec) refuse(c topicCopy, why model.Cause) {
+	if c.isOverflow {
+		s.sendCopy(c.redirected())
+		return
+	}
+
 	n := s.countsOf(&c)
 	if c.refusedBy == "" {
 		n.RefusedAt, n.Refusal = s.now, why
@@ -123,11 +130,11 @@ func (s *Spec) refuse(c topicCopy, why model.Cause) {
 	}
 
 	s.fanOutCounts.DeadLettered++
-	if s.format >= formatCopyRedrive {
-		c.refusedBy = c.queue
+	c = c.redirected()
+	c.isOverflow = why == model.QueueFull && s.format >= formatKeptOverflow
+	if s.format < formatCopyRedrive {
+		c.refusedBy = ""
 	}
-	c.queue = c.deadLetterQueue
-	c.deadLetterQueue = ""
 	s.sendCopy(c)
 }
 

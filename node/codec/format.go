@@ -218,6 +218,9 @@ const (
 
 	// FormatHiddenAddresses guarantees that a leader treats a caller without an address as one who could have any.
 	FormatHiddenAddresses = Format10
+	// FormatKeptOverflow lets a size limit redirect a topic's copy to a dead-letter queue, but never drop it. A leader rejects Publishes
+	// at twice the limit instead.
+	FormatKeptOverflow = Format10
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.

@@ -98,8 +98,12 @@ func (a *Backup) destination(d pendingDelivery, o *outboxEntry) (queueName, sour
 	switch {
 	case !d.outcome.IsRejected() && accepts(o.Target):
 		return o.Target, o.record.source
-	case accepts(o.deadLetterQueue):
-		return o.deadLetterQueue, o.Target
+	case accepts(o.fallback) && o.isDeadLetter():
+		return o.fallback, ""
+	case accepts(o.fallback):
+		return o.fallback, o.Target
+	case d.outcome.Cause() == Full && accepts(o.Target):
+		return o.Target, o.record.source
 	}
 	return "", ""
 }

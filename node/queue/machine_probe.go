@@ -13,7 +13,7 @@ var Probes = [...]string{
 	ProbeReturned, ProbeReturnDeleted, ProbeReturnPurged, ProbeReturnExpired, ProbeTaskWaits, ProbeTaskWaitsForFlight, ProbeTaskFailed,
 	ProbeCancelling,
 	ProbeFreshPicked, ProbeWithdrawn, ProbeMigrated, ProbeMigrationAbandoned, ProbeArrived, ProbeForwarded,
-	ProbeDuplicatePublish, ProbeDeliveryForwarded, ProbeDeliveryDeadLettered, ProbeTransferHeld,
+	ProbeDuplicatePublish, ProbeDeliveryForwarded, ProbeDeliveryDeadLettered, ProbeTransferHeld, ProbeOverflowReturned,
 	ProbeBackoff, ProbePausedReceive, ProbePauseEnded, ProbeLimitedReceive, ProbeRetriedNow,
 }
 
@@ -83,6 +83,7 @@ const (
 	ProbeDuplicatePublish     = "topic: duplicate message"
 	ProbeDeliveryForwarded    = "topic: copy forwarded to a later shard"
 	ProbeDeliveryDeadLettered = "topic: copy sent to its dead-letter queue"
+	ProbeOverflowReturned     = "topic: overflow returned by its dead-letter queue"
 )
 
 func (m *Machine) probe(name string) {

@@ -239,12 +239,14 @@ type Size struct {
 	Bytes           uint64
 	Limit           string // see wire.SizeLimitOf
 	DeadLetterQueue string
+	Policy          string
 	// Received counts all receives so far. InFlightBytes takes the messages in flight to be of average size.
 	Received, InFlightBytes uint64
 }
 
 func (q *queue) size() Size {
 	size := Size{Key: q.name, Bytes: q.bytes(), Limit: q.sizeLimit(), DeadLetterQueue: q.redrive.target, Received: q.Received}
+	size.Policy, _ = q.attributes.Get(wire.AttrPolicy)
 	if inFlight := q.inFlight.len(); inFlight > 0 {
 		size.InFlightBytes = size.Bytes / uint64(q.stored()) * uint64(inFlight)
 	}

@@ -15,8 +15,10 @@ import (
 
 // delivery is the part of a [Transfer] that only a copy has.
 type delivery struct {
-	deadLetterQueue string // empty if the subscription has none, or if the copy is already addressed to it
-	notification    string // see wire.Notification; empty if the subscription has RawMessageDelivery
+	// fallback gets the copy if its target refuses it. It is the subscription's dead-letter queue, if any. For a dead letter it is empty,
+	// unless only a size limit has refused the copy: then it is the subscribed queue.
+	fallback     string
+	notification string // see wire.Notification; empty if the subscription has RawMessageDelivery
 	// recordAhead lets an outbox store a message once for all recipients. If it is nonzero, the entry that many positions ahead holds the
 	// record. Entries are settled in order, so the holder is deleted last. For example, three adjacent copies have 2, 1 and 0.
 	recordAhead uint32
@@ -24,7 +26,7 @@ type delivery struct {
 }
 
 func (d *delivery) code(c *codec.Coder) {
-	c.String(&d.deadLetterQueue)
+	c.String(&d.fallback)
 	c.String(&d.notification)
 	c.Uint32(&d.recordAhead)
 	d.refusal.code(c, Full)
@@ -123,7 +125,10 @@ func (c *AcceptCommand) Judge(allows func(topic, queue string) bool) {
 func (v *Transfer) IsRefused() bool { return v.refusal != NoCause }
 
 // Drops reports whether a transfer is a copy that is lost if it is rejected.
-func (v *Transfer) Drops() bool { return v.Reason == Delivery && v.deadLetterQueue == "" }
+func (v *Transfer) Drops() bool { return v.Reason == Delivery && v.fallback == "" }
+
+// isDeadLetter reports whether a copy is addressed to its subscription's dead-letter queue.
+func (v *Transfer) isDeadLetter() bool { return v.record.source != "" }
 
 // deliveredTo returns the message that a queue gets.
 func (v *Transfer) deliveredTo(queueName string) message {
@@ -164,7 +169,7 @@ func (m *Machine) acceptDelivery(q *queue, v *Transfer, timing Timing, key idKey
 }
 
 // settleDelivery handles the outcome of a copy that was removed from its outbox. The copy is complete, dropped, forwarded to the
-// queue's next shard, or redirected to the dead-letter queue.
+// queue's next shard, or redirected to its fallback.
 func (m *Machine) settleDelivery(o *outboxEntry, to uint32, number uint64, outcome Outcome) {
 	t, _ := m.topics.Get(o.Source)
 	if outcome != Forwarded {
@@ -174,19 +179,34 @@ func (m *Machine) settleDelivery(o *outboxEntry, to uint32, number uint64, outco
 	switch {
 	case outcome == Accepted:
 		m.countFanOut(t, FanOut{Delivered: 1})
-	case outcome.IsRejected() && o.deadLetterQueue == "", !m.loadRecord(o, to, number):
+	case outcome.IsRejected() && o.fallback == "", !m.loadRecord(o, to, number):
 		m.countFanOut(t, FanOut{Dropped: 1})
 	case outcome == Forwarded:
 		m.probe(ProbeDeliveryForwarded)
 		m.passOn(o, m.config.NextShard(o.Target, TargetShard(to))|deliveryLane)
 	default:
-		m.probe(ProbeDeliveryDeadLettered)
-		m.countFanOut(t, FanOut{DeadLettered: 1})
-		if m.format >= codec.FormatRefusals {
-			o.record.source = o.Target // where a redrive moves it
-		}
-		o.Target = o.deadLetterQueue
-		o.deadLetterQueue = ""
+		m.redirect(t, &o.Transfer, outcome.Cause())
 		m.addTransfer(o, m.originalRoute(&o.Transfer, m.entryShard(o.Target)|deliveryLane))
+	}
+}
+
+// redirect addresses a refused copy to its fallback. The topic is nil if it has been deleted.
+func (m *Machine) redirect(t *queue, v *Transfer, why Cause) {
+	refusedBy := v.Target
+	v.Target = v.fallback
+	v.fallback = ""
+	if v.isDeadLetter() {
+		m.probe(ProbeOverflowReturned)
+		v.record.source = ""
+		return
+	}
+
+	m.probe(ProbeDeliveryDeadLettered)
+	m.countFanOut(t, FanOut{DeadLettered: 1})
+	if m.format >= codec.FormatRefusals {
+		v.record.source = refusedBy // where a redrive moves it
+	}
+	if why == Full && m.format >= codec.FormatKeptOverflow {
+		v.fallback = refusedBy
 	}
 }

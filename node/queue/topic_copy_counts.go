@@ -41,7 +41,7 @@ func layoutCopies(c *codec.Coder, n *Copies) {
 }
 
 func (n *Copies) add(v *Transfer, why Cause, now wire.Time) {
-	switch isDeadLetter := v.record.source != ""; {
+	switch isDeadLetter := v.isDeadLetter(); {
 	case why == Filtered:
 		n.Filtered++
 	case why == NoCause && !isDeadLetter:
@@ -53,7 +53,7 @@ func (n *Copies) add(v *Transfer, why Cause, now wire.Time) {
 			n.RefusedAt = now
 			n.Refusal = why
 		}
-		if v.deadLetterQueue == "" {
+		if v.fallback == "" {
 			n.Dropped++
 			n.DroppedAt = now
 			n.DropCause = why

@@ -5,7 +5,7 @@ import (
 	"sqsd/wire"
 )
 
-// After an outage, a topic's copies arrive faster than any consumer expects. A size limit must drop neither those late copies nor the
+// After an outage, a topic's copies arrive faster than any consumer expects. A size limit must refuse neither those late copies nor the
 // ones that follow while the consumer works them off. Late copies therefore bypass the limit, and do not count against later copies.
 
 // lateAfter is the age at which an arriving copy is late. It is well above the latency of a healthy cluster.
@@ -96,6 +96,15 @@ func (m *Machine) RefuseExcess(c *AcceptCommand, defaultLimit uint64, now wire.T
 
 		if limit, _ := wire.SizeLimit(q.sizeLimit(), defaultLimit); limit > 0 && q.bytes() >= limit+q.catchUp.bytes {
 			v.refusal = Full
+		}
+	}
+}
+
+// KeepOverflow follows [Machine.RefuseExcess] from codec.FormatKeptOverflow. It admits the excess that cannot go to a dead-letter queue.
+func (c *AcceptCommand) KeepOverflow() {
+	for i := range c.Transfers {
+		if v := &c.Transfers[i]; v.refusal == Full && (v.fallback == "" || v.isDeadLetter()) {
+			v.refusal = NoCause
 		}
 	}
 }

@@ -123,3 +123,25 @@ func TestClockOffsetIgnoresRoundTripSpanningClockCorrection(t *testing.T) {
 		}
 	}
 }
+
+func TestOverflowReturnsIfItsDeadLetterQueueIsMissing(t *testing.T) {
+	s := limitedSubscriber{newFanOutCluster(t)}
+	s.subscribe("other", deadLettersTo("near"))
+	for _, body := range []string{"fills the queue", "overflows"} {
+		s.apply(0, publishOf(body))
+		s.want["other"] = append(s.want["other"], body)
+		for s.shards[0].Transfers() > 0 {
+			cmd := s.shards[0].NextTransfers(1|deliveryLane, 1)
+			s.shards[1].RefuseExcess(cmd, 1, s.now)
+			cmd.KeepOverflow()
+			got := s.apply(1, cmd).(*AcceptResponse)
+			s.checkBackup()
+			s.apply(0, &SettleCommand{To: cmd.To, First: got.First, Outcomes: got.Outcomes})
+			s.checkBackup()
+		}
+	}
+
+	if got, want := s.copiesOf("other"), (Copies{Delivered: 2, Refusal: Full, RefusedAt: s.now}); got != want {
+		t.Errorf("the subscription counts %+v, want %+v", got, want)
+	}
+}

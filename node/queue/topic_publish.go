@@ -116,33 +116,61 @@ func (m *Machine) publishOnce(t *queue, r *message, e *wire.PublishEntry, key id
 func (m *Machine) recipients(t *queue, e *wire.PublishEntry, id messageID) []*subscription {
 	counters := FanOut{Published: 1}
 	recipients := make([]*subscription, 0, len(t.subscriptions))
-	filters := uint32(0)
-	skip := func(i int, why Cause) {
-		v := Transfer{Source: t.resource().Name, Target: t.subscriptions[i].queue, record: message{id: id}}
-		m.countCopyAt(t, i, &v, why)
-	}
-
-	for i, s := range t.subscriptions {
-		excluded := false
-		if s.filter.Policy != "" {
-			_, excluded = slices.BinarySearch(e.Excluded, filters)
-			filters++
-		}
-
-		switch {
-		case excluded:
-			counters.Filtered++
-			skip(i, Filtered)
-		case s.raw && e.EnvelopeOnly:
-			counters.Dropped++
-			skip(i, TooManyAttributes)
-		default:
+	for i, why := range t.selection(e) {
+		s := t.subscriptions[i]
+		switch why {
+		case NoCause:
 			recipients = append(recipients, s)
+			continue
+		case Filtered:
+			counters.Filtered++
+		default:
+			counters.Dropped++
 		}
+		m.countCopyAt(t, i, &Transfer{Source: t.resource().Name, Target: s.queue, record: message{id: id}}, why)
 	}
 
 	m.countFanOut(t, counters)
 	return recipients
+}
+
+// selection yields the index of each subscription, and why it gets no copy of a message, or NoCause.
+func (t *queue) selection(e *wire.PublishEntry) iter.Seq2[int, Cause] {
+	return func(yield func(int, Cause) bool) {
+		filters := uint32(0)
+		for i, s := range t.subscriptions {
+			why := NoCause
+			if s.raw && e.EnvelopeOnly {
+				why = TooManyAttributes
+			}
+			if s.filter.Policy != "" {
+				if _, isExcluded := slices.BinarySearch(e.Excluded, filters); isExcluded {
+					why = Filtered
+				}
+				filters++
+			}
+			if !yield(i, why) {
+				return
+			}
+		}
+	}
+}
+
+// Subscribers yields the queue and the dead-letter queue, if any, for each copy that a Publish would make now.
+func (m *Machine) Subscribers(req *wire.PublishRequest) iter.Seq2[string, string] {
+	return func(yield func(queueName, deadLetterQueue string) bool) {
+		t, ok := m.topics.Get(req.Name)
+		if !ok || t.filterDigest(m.format) != req.Filters {
+			return
+		}
+		for e := range req.Entries {
+			for i, why := range t.selection(&req.Entries[e]) {
+				if s := t.subscriptions[i]; why == NoCause && !yield(s.queue, s.deadLetterQueue) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // fanOut appends the copies of one message to the outboxes. It returns shards, extended by those that the copies depend on to arrive.
@@ -165,7 +193,7 @@ func (m *Machine) fanOut(t *queue, recipients []*subscription, r *message, n wir
 
 		o := outboxEntry{serial: m.outboxes.transfers, Transfer: Transfer{
 			Source: t.resource().Name, Target: s.queue, Reason: Delivery, record: message{id: r.id},
-			delivery: delivery{deadLetterQueue: s.deadLetterQueue, recordAhead: uint32(last - i)},
+			delivery: delivery{fallback: s.deadLetterQueue, recordAhead: uint32(last - i)},
 		}}
 		if i == last {
 			o.record = *r

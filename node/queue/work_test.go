@@ -388,6 +388,7 @@ func queryRows(s *workShard) {
 		{"IsRetry", []any{s.attempt("deleted")}},
 		{"Policy SizeOf", []any{s.q.Resource()}},
 		{"Targets", []any{s.topic.Name}},
+		{"Subscribers", []any{s.publishing()}},
 		{"Statuses", []any{"", func(Status) bool { return false }}},
 		{"TopicStatuses", []any{"", 10}},
 		{"Copies FanOutBytes", []any{s.publishing(), 100}},

@@ -34,7 +34,7 @@ func (c *cluster) set(name, deadLetterQueue string, bytes, limit uint64) {
 	if i < 0 {
 		i, r.Catalog, r.Bytes = len(r.Catalog), append(r.Catalog, Entry{}), append(r.Bytes, 0)
 	}
-	r.Catalog[i], r.Bytes[i] = Entry{name, deadLetterQueue, limit}, bytes
+	r.Catalog[i], r.Bytes[i] = Entry{Key: name, DeadLetterQueue: deadLetterQueue, Limit: limit}, bytes
 }
 
 func (c *cluster) reports(_ context.Context, known []uint64) ([]Report, error) {
@@ -143,8 +143,10 @@ func TestSilentShardCountsForAMinute(t *testing.T) {
 
 func TestTotals(t *testing.T) {
 	parent := Report{
-		Catalog: []Entry{{"a-1", "dead", 0}, {"a-2", "dead", 0}, {Key: "~a-topic"}, {"b", "a-2", 0}},
-		Bytes:   []uint64{1, 10, 0, 1000},
+		Catalog: []Entry{
+			{Key: "a-1", DeadLetterQueue: "dead"}, {Key: "a-2", DeadLetterQueue: "dead"}, {Key: "~a-topic"}, {Key: "b", DeadLetterQueue: "a-2"},
+		},
+		Bytes: []uint64{1, 10, 0, 1000},
 	}
 	child := Report{Catalog: []Entry{{Key: "a-2", DeadLetterQueue: "dead"}, {Key: "dead"}}, Bytes: []uint64{4, 100}} // it is copying a-2
 	got := newUsage([]Quota{{Prefix: ""}, {Prefix: "a-"}, {Prefix: "a-1"}, {Prefix: "c"}}, history{{Report: parent}, {Report: child}}).totals

@@ -35,6 +35,7 @@ type Entry struct {
 	Key             string // see wire.Resource.Key
 	DeadLetterQueue string
 	Limit           uint64 // its size limit, or 0
+	Policy          string // decides whether a topic's copies can fill it
 }
 
 // OmitKnown sets the digest, and removes the catalog if the recipient has one with that digest.
@@ -44,6 +45,7 @@ func (r *Report) OmitKnown(known []uint64) {
 	for _, e := range r.Catalog {
 		line = append(append(line[:0], e.Key...), 0)
 		line = append(append(line, e.DeadLetterQueue...), 0)
+		line = append(append(line, e.Policy...), 0)
 		line = binary.LittleEndian.AppendUint64(line, e.Limit)
 		_, _ = hash.Write(line) // cannot fail
 	}

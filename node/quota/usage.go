@@ -20,6 +20,9 @@ type Size struct {
 // IsFull reports whether the queue has reached its size limit.
 func (s Size) IsFull() bool { return s.Limit > 0 && s.Bytes >= s.Limit }
 
+// IsOverfull reports whether the queue has reached twice its size limit, at which topics must stop adding to it.
+func (s Size) IsOverfull() bool { return s.Limit > 0 && s.Bytes/2 >= s.Limit }
+
 // Total is a quota with its use.
 type Total struct {
 	Quota `json:",inline"`
@@ -47,7 +50,7 @@ type Usage struct {
 	byPrefix map[string]*Total
 	lengths  []int
 
-	hasLowShard bool
+	hasLowShard, hasOverfullQueue bool
 	// Earlier measurements contribute to these; see growth.go.
 	beforeLowSpace  map[string]uint64 // the sizes of queues by name; nil while no shard is low on disk space
 	fullDeadLetters map[string]replay // by dead-letter queue
@@ -79,7 +82,9 @@ func (u *Usage) indexSizes(reports history) {
 		u.hasLowShard = u.hasLowShard || r.LowNode != 0
 		for i, e := range r.Catalog {
 			// During a split, two shards can report one queue.
-			u.sizes[e.Key] = Size{e, max(r.Bytes[i], u.sizes[e.Key].Bytes), r.LowNode}
+			size := Size{e, max(r.Bytes[i], u.sizes[e.Key].Bytes), r.LowNode}
+			u.sizes[e.Key] = size
+			u.hasOverfullQueue = u.hasOverfullQueue || size.IsOverfull()
 		}
 	}
 }
@@ -119,5 +124,5 @@ func (u *Usage) covering(name string) iter.Seq[*Total] {
 
 // mayReject reports whether a leader may reject a request because of this measurement or the next.
 func (u *Usage) mayReject() bool {
-	return len(u.totals) > 0 || u.hasLowShard || len(u.fullDeadLetters) > 0
+	return len(u.totals) > 0 || u.hasLowShard || u.hasOverfullQueue || len(u.fullDeadLetters) > 0
 }

@@ -245,6 +245,7 @@ func TestHAProxyRetriesA503UnlessEveryNodeWouldRejectIt(t *testing.T) {
 		wire.ReasonSplitThrottle.Err().Text:              1,
 
 		wire.ReasonDeadLetterLimit.Err("d", 2, 1, "q").Text: 1,
+		wire.ReasonSubscriberLimit.Err("q", 1, "t").Text:    1,
 		wire.ReasonByteQuota.Err("q*", 1, 2).Text:           1,
 		wire.ReasonQueueQuota.Err("q*", 1).Text:             1,
 	} {

@@ -117,9 +117,3 @@ func TestQueueFileSubscriptionsDeliverWithAccessControlEnforced(t *testing.T) {
 	p.waitLog(t, "topic news: queue closed has no policy")
 	p.waitLog(t, "topic news: queue small refuses messages above")
 }
-
-func TestApplyWarnsOfTheDefaultSizeLimit(t *testing.T) {
-	p, file := start(t, "--data-dir", t.TempDir(), "--max-queue-bytes", "1MiB"), filepath.Join(t.TempDir(), "queues.yaml")
-	must(t, os.WriteFile(file, []byte("- {topic: news, subscriptions: [{queue: mail, deadLetters: dead}]}"), 0o600))
-	wantParts(t, p.runClient(t, exitOK, "queue", "apply", file, "--admin", p.admin(t).endpoint), "dead-letter queue dead drops copies once")
-}

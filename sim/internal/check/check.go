@@ -24,7 +24,7 @@ const Groups = int(node.ControlShard) + 1
 var Probes = []node.Probe{
 	ProbeRefusedCopy, ProbeLostWrites, ProbeLostArrival, ProbeLostMigration, ProbeRecoveredEmpty, ProbeRecoveredParent, ProbeRecoveredGroup,
 	ProbeQuarantineDeleted, ProbeLateCopy, ProbeAllowedCopy, ProbeDeniedCopy, ProbeLargeCopy, ProbeRefusedForwarded, ProbeRefusedInFormat4,
-	ProbeRefusedTwice, ProbeJudgedAgain, ProbeRecoveredTarget,
+	ProbeRefusedTwice, ProbeStoredOverflow, ProbeJudgedAgain, ProbeRecoveredTarget,
 }
 
 // Config has the settings of a run that the checks depend on.

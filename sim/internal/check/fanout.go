@@ -22,6 +22,7 @@ type FanOut struct {
 	arrived        map[route]uint64 // the number of the next copy
 	outboxes       byReplica[outboxRecord]
 	responded      map[string]publish             // by message ID: publishes whose response should have waited for all copies
+	overflowed     map[string][]string            // by message ID: the queues whose size limit has refused it
 	fullAt         map[node.ShardID]time.Duration // when the shard last had as many pending copies as the plan allows
 	pendingAt      map[node.ShardID]time.Duration // when it last had any
 	outrunAt       map[node.ShardID]time.Duration // when it last settled copies and still had a long backlog
@@ -52,7 +53,7 @@ func checkFanOut(env *env, log *Log, leaders *Leaders) *FanOut {
 	f := &FanOut{
 		env: env, log: log, leaders: leaders, arrived: map[route]uint64{}, outboxes: byReplica[outboxRecord]{},
 		responded: map[string]publish{}, fullAt: map[node.ShardID]time.Duration{}, pendingAt: map[node.ShardID]time.Duration{},
-		deadLetterARNs: map[string][]string{}, outrunAt: map[node.ShardID]time.Duration{},
+		deadLetterARNs: map[string][]string{}, outrunAt: map[node.ShardID]time.Duration{}, overflowed: map[string][]string{},
 	}
 
 	env.on.Sent.Subscribe(f.noteRequest)
@@ -77,7 +78,11 @@ func (f *FanOut) noteCommitted(e event.Command) {
 		r := route{req.From, c.At.Shard}
 		for n := max(f.arrived[r], req.First); n < got.First+uint64(len(got.Accepted)); n++ {
 			f.arrived[r] = n + 1
-			f.checkArrival(r, &e.Request.(*queue.AcceptCommand).Transfers[n-req.First])
+			t := &e.Request.(*queue.AcceptCommand).Transfers[n-req.First]
+			f.checkArrival(r, t)
+			if e.Result.Response.(*queue.AcceptResponse).Outcomes[n-got.First].Cause() == queue.Full {
+				f.overflowed[t.MessageID()] = append(f.overflowed[t.MessageID()], t.Target)
+			}
 		}
 	}
 }
@@ -85,7 +90,9 @@ func (f *FanOut) noteCommitted(e event.Command) {
 // checkArrival checks a copy that has reached a shard.
 func (f *FanOut) checkArrival(r route, t *queue.Transfer) {
 	p, responded := f.responded[t.MessageID()]
-	if !responded || (t.Drops() && f.isDeadLetterTarget(t.Source, t.Target)) { // the response does not wait for dead letters
+	overflowed := f.overflowed[t.MessageID()]
+	mayBeDeadLetter := (t.Drops() || len(overflowed) > 0) && f.isDeadLetterTarget(t.Source, t.Target)
+	if !responded || mayBeDeadLetter || slices.Contains(overflowed, t.Target) { // the response waits only for a copy's first queue
 		return
 	}
 

@@ -15,6 +15,7 @@ import (
 const (
 	ProbeRefusedCopy      node.Probe = "publish: copy refused by its queue's size limit"
 	ProbeLateCopy         node.Probe = "publish: late copy exceeds its queue's size limit"
+	ProbeStoredOverflow   node.Probe = "publish: copy without a dead-letter queue exceeds a size limit"
 	ProbeAllowedCopy      node.Probe = "publish: copy allowed by its queue's policy"
 	ProbeDeniedCopy       node.Probe = "publish: copy refused by its queue's policy"
 	ProbeLargeCopy        node.Probe = "publish: copy refused by its queue's MaximumMessageSize"
@@ -90,6 +91,7 @@ func (r *refusals) check(t *queue.Transfer, why queue.Cause, at model.Position) 
 	r.probeIf(why == queue.Denied, ProbeDeniedCopy)
 	r.probeIf(why == queue.TooLarge, ProbeLargeCopy)
 	r.probeIf(isAccepted && wasFull && at.Time-t.Sent() >= lateMillis, ProbeLateCopy)
+	r.probeIf(isAccepted && wasFull && at.Time-t.Sent() < lateMillis && t.Drops(), ProbeStoredOverflow)
 	r.probeIf(isAccepted && r.env.EnforcesPolicies, ProbeAllowedCopy)
 	r.probeIf(!isAccepted && isDeadLetter, ProbeRefusedTwice)
 	r.probeIf(t.IsRefused() && why == queue.UnknownCause, ProbeRefusedInFormat4)

@@ -22,10 +22,11 @@ type Sizes struct {
 
 // sizeAt is the size of a queue from an instant on.
 type sizeAt struct {
-	from  time.Duration
-	bytes int
-	full  bool // it is at its limit
-	shard int  // the shard that reported it
+	from     time.Duration
+	bytes    int
+	full     bool // it is at its limit
+	overfull bool // it is at twice its limit
+	shard    int  // the shard that reported it
 
 	deadLetterQueue string
 }
@@ -82,6 +83,7 @@ func (s *Sizes) follow(e event.Progress) {
 			limit, _ := wire.SizeLimit(queues[i].SizeLimit, uint64(s.env.MaxQueueBytes))
 			now.bytes = int(queues[i].Bytes)
 			now.full = limit > 0 && queues[i].Bytes >= limit
+			now.overfull = limit > 0 && queues[i].Bytes >= 2*limit
 			now.deadLetterQueue = queues[i].DeadLetterQueue
 		}
 
@@ -133,6 +135,11 @@ func (s *Sizes) Range(queue string, since time.Duration) (least, most int) {
 // WasAtLimit reports whether a leader may have seen a queue at its size limit since an instant.
 func (s *Sizes) WasAtLimit(queue string, since time.Duration) bool {
 	return slices.ContainsFunc(s.since(queue, since), func(size sizeAt) bool { return size.full })
+}
+
+// WasAtTwiceLimit is like WasAtLimit for the size at which a queue stops its topics.
+func (s *Sizes) WasAtTwiceLimit(queue string, since time.Duration) bool {
+	return slices.ContainsFunc(s.since(queue, since), func(size sizeAt) bool { return size.overfull })
 }
 
 // DeadLetterQueues returns the dead-letter queues that a leader may have seen a queue use since an instant.

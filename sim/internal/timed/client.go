@@ -123,7 +123,8 @@ func (c *client) finish(o *call, r node.Result) {
 	c.Trace.Hash(engine.KindResponse, uint64(c.now), xxhash.Sum64String(text))
 
 	isRejected := r.Err != nil && r.Err.Code == wire.ServiceUnavailable
-	isAtLimit := r.Err.Reason() == wire.ReasonQueueSizeLimit || r.Err.Reason() == wire.ReasonDeadLetterLimit
+	reason := r.Err.Reason()
+	isAtLimit := reason == wire.ReasonQueueSizeLimit || reason == wire.ReasonDeadLetterLimit || reason == wire.ReasonSubscriberLimit
 	if isRejected && !isAtLimit {
 		o.violate(model.Live, "%s failed with %q", o.Request.Action(), r.Err.Text)
 	}

@@ -79,17 +79,32 @@ func (t *Topic) DryRun(ctx context.Context, req *wire.PublishRequest, read Attri
 		case s.Raw && e.EnvelopeOnly:
 			v.Outcome = Dropped
 			v.Reasons = []Problem{route{t, s, false}.problem(queue.TooManyAttributes, Always, 0)}
+		case s.StopsTopic():
+			return nil, t.stoppedBy(s)
 		case v.offer(route{t, s, false}, e, read):
 			v.Outcome = Delivered
 		case s.DeadLetterQueue != "" && v.offer(route{t, s, true}, e, read):
 			v.Outcome = DeadLettered
 			v.DeadLetterQueue = s.DeadLetterQueue
+		case t.keepsOverflow() && v.isOverflow():
+			v.Outcome = Delivered
 		default:
 			v.Outcome = Dropped
 		}
 	}
 
 	return verdicts, ctx.Err()
+}
+
+// stoppedBy returns the error with which the topic would reject a message for a subscription that stops it.
+func (t *Topic) stoppedBy(s *Subscription) *wire.Error {
+	p := s.Problems[slices.IndexFunc(s.Problems, func(p Problem) bool { return p.When == StopsTopic })]
+	return wire.ReasonSubscriberLimit.Err(route{t, s, p.DeadLetter}.queue(), p.Limit, t.Name)
+}
+
+// isOverflow reports whether the subscribed queue has no other reason than its size limit to refuse the copy.
+func (v *Verdict) isOverflow() bool {
+	return !slices.ContainsFunc(v.Reasons, func(p Problem) bool { return !p.DeadLetter && p.Cause != queue.Full && p.When != IfEnforced })
 }
 
 // filterRules returns the rules by which the topic's filters are evaluated. It assumes the newest if nothing is known of its format.
@@ -131,7 +146,7 @@ func (v *Verdict) offer(to route, e *wire.PublishEntry, read Attributes) (accept
 	}
 
 	for _, p := range problems {
-		if p.DeadLetter != to.deadLetter || p.When == IfFull || (p.When == IfLarge && size <= p.Limit) {
+		if p.DeadLetter != to.deadLetter || (p.When == IfLarge && size <= p.Limit) {
 			continue
 		}
 		if p.When == IfLarge {

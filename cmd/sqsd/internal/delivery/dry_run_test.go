@@ -32,6 +32,8 @@ func TestDryRunExplainsOutcomePerSubscription(t *testing.T) {
 		{subscription{Queue: "closed"}, Enforced, Dropped, "sqsd topic subscribe news closed"},
 		{subscription{Queue: "small"}, Enforced, Dropped, "14 bytes, and this one has 15"},
 		{subscription{Queue: "full", DeadLetterQueue: "open"}, Enforced, DeadLettered, "size limit of 10 bytes"},
+		{subscription{Queue: "full"}, Enforced, Delivered, "[]"},
+		{subscription{Queue: "full", DeadLetterQueue: "small"}, Enforced, Delivered, "size limit of 10 bytes"},
 		{subscription{Queue: "gone", DeadLetterQueue: "closed"}, Enforced, Dropped, "dead-letter queue closed has no policy"},
 		{subscription{Queue: "gone", FilterPolicy: `{"n":[5]}`}, Enforced, Filtered, `attribute "n" (the string "5")`},
 		{subscription{Queue: "open", FilterPolicy: `{"b":[1]}`}, Enforced, Filtered, "FilterPolicyScope"},
@@ -45,6 +47,15 @@ func TestDryRunExplainsOutcomePerSubscription(t *testing.T) {
 		if err != nil || got[0].Outcome != c.want || !strings.Contains(fmt.Sprint(got[0].Reasons), c.reason) {
 			t.Errorf("%+v: got %+v, %v", c, got, err)
 		}
+	}
+}
+
+func TestDryRunFailsIfASubscriberStopsTheTopic(t *testing.T) {
+	status := queue.TopicStatus{Name: "news", MaximumSize: 100, Subscriptions: []queue.SubscriptionStatus{{Queue: "mail"}}}
+	topic := Rules{MaxQueueBytes: 10}.Describe(status, func(string) (*queue.Status, bool) { return &queue.Status{Bytes: 20}, false })
+	_, err := topic.DryRun(t.Context(), &wire.PublishRequest{Entries: make([]wire.PublishEntry, 1)}, nil)
+	if err == nil || !strings.Contains(err.Error(), "queue mail has reached twice its limit of 10 bytes") {
+		t.Errorf("got %v, want the error of the Publish", err)
 	}
 }
 

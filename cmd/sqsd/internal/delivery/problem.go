@@ -8,7 +8,7 @@ import (
 	"sqsd/wire"
 )
 
-// Problem is a reason for which a subscription's queue or dead-letter queue refuses copies.
+// Problem is a reason for which a subscription's queue or dead-letter queue refuses copies, or stops the topic.
 type Problem struct {
 	Cause      queue.Cause `json:"cause"`
 	When       When        `json:"when"`
@@ -34,7 +34,7 @@ const (
 	Always     When = "always"
 	IfEnforced When = "if-enforced" // under --access enforce
 	IfLarge    When = "if-large"    // the message exceeds the limit
-	IfFull     When = "if-full"     // the queue reaches the limit; reported only if the copy would be dropped
+	StopsTopic When = "stops-topic" // the queue has reached twice the limit, so the topic rejects the message
 	Past       When = "past"        // it has happened, and may be resolved
 )
 
@@ -99,8 +99,8 @@ func (p *Problem) predicate() string {
 		return cause + ", so it refuses every copy under --access enforce"
 	case p.When == IfLarge:
 		return fmt.Sprintf("refuses messages above its MaximumMessageSize of %d bytes", p.Limit)
-	case p.When == IfFull:
-		return fmt.Sprintf("drops copies once it reaches its size limit of %d bytes", p.Limit)
+	case p.When == StopsTopic:
+		return fmt.Sprintf("has reached twice its size limit of %d bytes, so the topic rejects messages", p.Limit)
 	case p.Cause == queue.Full:
 		return fmt.Sprintf("%v of %d bytes", p.Cause, p.Limit)
 	}
@@ -110,9 +110,6 @@ func (p *Problem) predicate() string {
 func (r route) remedy(p Problem) string {
 	subscribe := fmt.Sprintf("sqsd topic subscribe %s %s", r.topic.Name, r.Queue)
 	limit := fmt.Sprintf("raise the limit with sqsd queue set %s --max-bytes SIZE", r.queue())
-	if p.When == IfFull { // any other limit leaves the risk
-		limit = fmt.Sprintf("remove the limit with sqsd queue set %s --max-bytes off", r.queue())
-	}
 
 	create := "run sqsd queue create " + r.queue()
 	if r.topic.needsGrants {
@@ -135,8 +132,11 @@ func (r route) remedy(p Problem) string {
 		return fmt.Sprintf("run sqsd queue set %s MaximumMessageSize=%d", r.queue(), cmp.Or(r.topic.MaximumSize, wire.MaxMessageBytes))
 	case cause == queue.TooManyAttributes:
 		return "publish fewer attributes, or switch to envelopes with " + subscribe + " --raw=false"
-	case p.When == IfFull && r.deadLetter:
-		return limit
+	case p.When == StopsTopic && r.deadLetter:
+		return "redrive its messages, or " + limit
+	case p.When == StopsTopic:
+		return fmt.Sprintf("consume its messages, %s, divert the overflow with %s --dead-letter-queue NAME, or run sqsd topic unsubscribe %s %s",
+			limit, subscribe, r.topic.Name, r.Queue)
 	case cause == queue.Full && r.DeadLetterQueue != "":
 		return "consume its messages, or " + limit
 	case cause == queue.Full:

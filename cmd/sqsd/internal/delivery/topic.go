@@ -10,6 +10,7 @@ import (
 	"sqsd/node/codec"
 	"sqsd/node/iam"
 	"sqsd/node/queue"
+	"sqsd/node/quota"
 	"sqsd/wire"
 )
 
@@ -32,7 +33,7 @@ type Topic struct {
 // Subscription is a subscription of a [Topic].
 type Subscription struct {
 	queue.SubscriptionStatus
-	// Problems lists what will make the queue or the dead-letter queue refuse copies.
+	// Problems lists what will make the queue or the dead-letter queue refuse copies, or stop the topic.
 	Problems []Problem `json:"problems,omitempty"`
 	// Refusals explains the latest refusal by the queue, and the latest drop if that had another cause.
 	Refusals []Problem `json:"refusals,omitempty"`
@@ -61,10 +62,15 @@ func (t Topic) UnattributedDrops() uint64 {
 	return n
 }
 
-// Refusing counts the subscriptions whose queue refuses every message.
+// StopsTopic reports whether the topic rejects the messages that the subscription would get.
+func (s Subscription) StopsTopic() bool {
+	return slices.ContainsFunc(s.Problems, func(p Problem) bool { return p.When == StopsTopic })
+}
+
+// Refusing counts the subscriptions whose queue refuses every message, or that stop the topic.
 func (t Topic) Refusing() (n int) {
 	for _, s := range t.Subscriptions {
-		if s.Fault != "" {
+		if s.Fault != "" || s.StopsTopic() {
 			n++
 		}
 	}
@@ -120,17 +126,21 @@ func (r Rules) Describe(status queue.TopicStatus, find Lookup) Topic {
 		s := Subscription{SubscriptionStatus: each}
 		s.FilterChange = FilterChange(&status, &each)
 		direct := route{&t, &s, false}
-		s.Problems = r.problems(direct, find)
-		s.Fault = faultOf(s.Problems)
+		own := r.problems(direct, find)
 
+		var more []Problem
 		if s.DeadLetterQueue != "" {
-			more := r.problems(route{&t, &s, true}, find)
-			s.Problems = append(s.Problems, more...)
-			s.DeadLetterFault = faultOf(more)
+			more = r.problems(route{&t, &s, true}, find)
 			if q, _ := find(s.DeadLetterQueue); q != nil {
 				s.DeadLetterBacklog = q.Visible
 			}
 		}
+		if t.keepsOverflow() {
+			own, more = withOverflow(own, more, s.DeadLetterQueue != "")
+		}
+		s.Problems = append(own, more...)
+		s.Fault = faultOf(own)
+		s.DeadLetterFault = faultOf(more)
 
 		if s.Refusal != queue.NoCause {
 			s.Refusals = append(s.Refusals, direct.refusal(s.Refusal, find))
@@ -182,14 +192,36 @@ func (r Rules) problems(to route, find Lookup) (all []Problem) {
 		all = append(all, to.problem(queue.TooLarge, IfLarge, uint64(q.MaximumSize)))
 	}
 
-	switch limit, _ := wire.SizeLimit(q.SizeLimit, r.MaxQueueBytes); {
-	case limit == 0:
-	case q.Bytes >= limit:
+	limit, _ := wire.SizeLimit(q.SizeLimit, r.MaxQueueBytes)
+	size := quota.Size{Entry: quota.Entry{Limit: limit}, Bytes: q.Bytes}
+	if size.IsFull() {
 		all = append(all, to.problem(queue.Full, Always, limit))
-	case to.deadLetter || to.DeadLetterQueue == "":
-		all = append(all, to.problem(queue.Full, IfFull, limit))
+	}
+	if size.IsOverfull() && to.topic.keepsOverflow() {
+		all = append(all, to.problem(queue.Full, StopsTopic, limit))
 	}
 	return all
+}
+
+// keepsOverflow assumes the newest format if the topic's is unknown.
+func (t *Topic) keepsOverflow() bool { return t.Format == 0 || t.Format >= codec.FormatKeptOverflow }
+
+// withOverflow removes the size limits that have no effect from the problems of a subscription's two queues. A full queue refuses only the
+// copies that a dead-letter queue takes, and only the queue that stores the copies can stop the topic.
+func withOverflow(own, deadLetters []Problem, hasDeadLetterQueue bool) (_, _ []Problem) {
+	isLimit := func(p Problem) bool { return p.Cause == queue.Full }
+	isFull := func(p Problem) bool { return isLimit(p) && p.When == Always }
+	stopsTopic := func(p Problem) bool { return p.When == StopsTopic }
+	refusesAll := func(p Problem) bool { return !isLimit(p) && p.When == Always }
+
+	takesDeadLetters := hasDeadLetterQueue && !slices.ContainsFunc(deadLetters, refusesAll)
+	switch {
+	case takesDeadLetters && faultOf(own) != "":
+		return slices.DeleteFunc(own, stopsTopic), slices.DeleteFunc(deadLetters, isFull)
+	case slices.ContainsFunc(own, refusesAll):
+		return slices.DeleteFunc(own, isLimit), slices.DeleteFunc(deadLetters, isLimit)
+	}
+	return slices.DeleteFunc(own, isFull), slices.DeleteFunc(deadLetters, isLimit)
 }
 
 func allows(policies *iam.Cache, topic, queueName, policy string) bool {

@@ -252,7 +252,7 @@ func TestEachCheckDetectsOnlyItsOwnProblem(t *testing.T) {
 	for problem, condition := range map[string]delivery.When{
 		"a queue will refuse every message of a topic once policies are enforced": delivery.IfEnforced,
 		"a queue refuses the largest messages of a topic":                         delivery.IfLarge,
-		"a subscription will drop copies once a queue reaches its size limit":     delivery.IfFull,
+		"a topic rejects messages because of a subscriber's size limit":           delivery.StopsTopic,
 	} {
 		spoil[problem] = func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.TopicList[0].Subscriptions[0].Problems = []delivery.Problem{{When: condition}}

@@ -20,7 +20,6 @@ import (
 	"sqsd/cmd/sqsd/internal/queuefile/provision"
 	"sqsd/node/iam"
 	"sqsd/node/plural"
-	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
@@ -73,9 +72,6 @@ file, or an ElasticMQ configuration.`,
 			}
 
 			report.warnOfPolicies(file)
-			if !dryRun && len(file.Subscriptions) > 0 {
-				report.warnOfSizeLimits(file)
-			}
 			if !dryRun {
 				s.warnOfIgnoredTags(cmd, file)
 			}
@@ -209,25 +205,6 @@ func (r *applyReport) warnOfPolicies(file *queuefile.File) {
 		}
 		if warning := policies.Warning(resource, policy); warning != nil {
 			r.Warn(fmt.Sprintf("the Policy of %s does not work as written: %v", d.ID, warning))
-		}
-	}
-}
-
-// warnOfSizeLimits adds what only the admin API knows about a file's subscriptions: the default size limit, and full queues.
-func (r *applyReport) warnOfSizeLimits(file *queuefile.File) {
-	declared := map[queuefile.ID]bool{}
-	for _, s := range file.Subscriptions {
-		declared[s.ID] = true
-	}
-
-	topics, _ := r.reportedTopics(r.cmd.Context(), "name", "")
-	for _, t := range topics {
-		for _, s := range t.Subscriptions {
-			for _, p := range s.Problems {
-				if p.Cause == queue.Full && declared[queuefile.ID{Topic: t.Name, Queue: s.Queue}] {
-					r.Warn(fmt.Sprintf("topic %s: %v", t.Name, p))
-				}
-			}
 		}
 	}
 }

@@ -16,10 +16,9 @@ func TestApplyWarnsOfUndeliverableSubscriptions(t *testing.T) {
 		t.Errorf("a working subscription causes %s", warnings)
 	}
 	for file, want := range map[string]string{
-		"- {name: mail, attributes: {MaximumMessageSize: 1KiB}}":                      "topic orders: queue mail refuses messages above",
-		"- {name: failed, attributes: {Policy: ''}}":                                  "topic orders: dead-letter queue failed has no policy",
-		"- {topic: news, subscriptions: [{queue: mail, grant: false}]}":               "topic news: queue mail has no policy",
-		"[{name: q, tags: {'sqsd:max-bytes': 1MiB}}, {topic: t, subscriptions: [q]}]": "topic t: queue q drops copies once",
+		"- {name: mail, attributes: {MaximumMessageSize: 1KiB}}":        "topic orders: queue mail refuses messages above",
+		"- {name: failed, attributes: {Policy: ''}}":                    "topic orders: dead-letter queue failed has no policy",
+		"- {topic: news, subscriptions: [{queue: mail, grant: false}]}": "topic news: queue mail has no policy",
 
 		"Resources: {T: {Type: AWS::SNS::Topic, Properties: {Subscription: [{Protocol: sqs, Endpoint: '" +
 			localQueue + "mail'}]}}}": "topic T: queue mail has no policy",
