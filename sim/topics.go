@@ -198,7 +198,7 @@ func (c *client) publishedMessage(fifo bool) wire.NewMessage {
 	if c.unusually(jsonBodyPercent) { // see bodyPattern
 		m.MessageBody = fmt.Sprintf(`{"id":"m-%d-%d","shade":%q,"item":{"count":%[2]d}}`, c.id, c.sent, oneOf(c.random, "red", "green", "grey"))
 	}
-	if c.random.Chance(manyAttributesPercent) { // too many for a raw delivery
+	if c.random.Chance(manyAttributesPercent) { // more than a send may have
 		for i := range wire.MaxMessageAttributes {
 			m.MessageAttributes = append(m.MessageAttributes, wire.MessageAttribute{Name: fmt.Sprint("x", i), DataType: "Number", StringValue: "1"})
 		}

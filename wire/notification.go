@@ -134,10 +134,10 @@ func (m *NewMessage) checkStored() *Error {
 		return err
 	}
 
-	if notification == "" {
+	if notification == "" && len(attributes) <= MaxMessageAttributes { // one with more is a raw copy
 		return nil
 	}
-	if _, ok := parseNotification(notification); !ok {
+	if _, ok := parseNotification(notification); !ok && notification != "" {
 		return badAttribute(notificationAttribute, "It is malformed, or from a newer version.")
 	}
 	m.MessageAttributes = nil

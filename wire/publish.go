@@ -28,7 +28,7 @@ type PublishEntry struct {
 	NewMessage
 	// Size is the size of the message as published, which counts toward the topic's MaximumMessageSize.
 	Size uint32 `json:"-"`
-	// EnvelopeOnly is set if the message has more attributes than a raw delivery can carry.
+	// EnvelopeOnly is set if the message has more attributes than a send may have. Before format 10, raw subscriptions drop it.
 	EnvelopeOnly bool `json:"-"`
 	// Excluded lists the filters that reject the message, by their index in the [FiltersResponse], in ascending order.
 	Excluded []uint32 `json:",omitempty"`

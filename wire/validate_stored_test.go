@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -39,5 +40,16 @@ func TestTraceHeaderIsStoredWithoutBinaryValue(t *testing.T) {
 	}
 	if got := req.MessageSystemAttributes[0]; got.StringValue != trace || got.BinaryValue != nil {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestStoredMessageMayHaveAsManyAttributesAsAPublishedOne(t *testing.T) {
+	send := &SendMessageRequest{QueueRef: QueueRef{QueueURL: "q", Name: "q"}, NewMessage: NewMessage{MessageBody: "raw copy"}}
+	for i := range MaxPublishAttributes + 1 {
+		a := MessageAttribute{Name: fmt.Sprintf("a%03d", i), DataType: "String", StringValue: "v"}
+		send.MessageAttributes = append(send.MessageAttributes, a)
+		if err := ValidateStored(send); (err == nil) != (i < MaxPublishAttributes) {
+			t.Fatalf("%d attributes: got %v", i+1, err)
+		}
 	}
 }

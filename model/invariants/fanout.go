@@ -117,7 +117,7 @@ func (s *index) extraCopy(p *published) *model.Violation {
 }
 
 func (s *index) missingCopy(p *published) *model.Violation {
-	if s.h.DrainedAt == 0 || p.publish.End() >= s.h.DrainedAt || s.mayBeDuplicate(p) || p.entry.EnvelopeOnly {
+	if s.h.DrainedAt == 0 || p.publish.End() >= s.h.DrainedAt || s.mayBeDuplicate(p) || (p.entry.EnvelopeOnly && s.overflow.mayDrop) {
 		return nil
 	}
 
@@ -164,19 +164,19 @@ func (s *index) isLost(p *published, b *subscriber) bool {
 	})
 }
 
-// overflow is what the log shows of the copies that exceeded a size limit.
+// overflow is what the log shows of the copies that exceeded a limit.
 type overflow struct {
 	mayDrop bool           // copies were made or delivered in a format that drops them, or there is no log
 	refused map[idKey]bool // by subscribed queue and published ID
 }
 
 func overflowOf(h *model.History) overflow {
-	o := overflow{mayDrop: h.Config.MaxQueueBytes > 0 && len(h.Commits) == 0, refused: map[idKey]bool{}}
+	o := overflow{mayDrop: len(h.Commits) == 0, refused: map[idKey]bool{}}
 	for _, c := range h.Commits {
 		accept, _ := c.Request.(*model.Accept)
 		_, isPublish := c.Request.(*wire.PublishRequest)
 		isDelivery := accept != nil && accept.Deliveries
-		if (isPublish || isDelivery) && h.Config.MaxQueueBytes > 0 && !spec.KeepsOverflow(c.Format) {
+		if (isPublish || isDelivery) && spec.MayDropCopies(c.Format) {
 			o.mayDrop = true
 		}
 		if got, ok := c.Response.(*model.Outcomes); ok && isDelivery && slices.Contains(got.Causes, model.QueueFull) {
@@ -197,7 +197,8 @@ func (s *index) mayHaveReturned(p *published, b *subscriber) bool {
 // acceptsCopy reports whether a queue had no reason to drop a copy, unless it was deleted after the Publish.
 func (s *index) acceptsCopy(queue string, p *published) bool {
 	q := s.byQueue[queue]
-	if q == nil || !q.existsFor(&p.publish) || s.overflow.mayDrop || wire.MessageSize(p.content) > wire.MinMaximumMessageSize {
+	mayDropOverflow := s.h.Config.MaxQueueBytes > 0 && s.overflow.mayDrop
+	if q == nil || !q.existsFor(&p.publish) || mayDropOverflow || wire.MessageSize(p.content) > wire.MinMaximumMessageSize {
 		return false
 	}
 

@@ -56,8 +56,9 @@ const (
 
 	formatListedDeduplication = 9 // an imported message does not count as a recent send
 
-	formatKeptOverflow = 10 // a size limit drops no copy
+	formatKeptOverflow  = 10 // a size limit drops no copy
+	formatRawAttributes = 10 // a raw copy may have more than ten attributes
 )
 
-// KeepsOverflow reports whether a format stores the copies that exceed a size limit and have no dead-letter queue.
-func KeepsOverflow(format byte) bool { return format >= formatKeptOverflow }
+// MayDropCopies reports whether a format drops copies for a size limit, or for the number of their attributes.
+func MayDropCopies(format byte) bool { return format < max(formatKeptOverflow, formatRawAttributes) }

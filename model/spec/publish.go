@@ -115,8 +115,8 @@ func (s *Spec) record(t *topicState, p *publication) (isNew bool, v *model.Viola
 	return true, v
 }
 
-// fanOut sends a copy to each subscription whose filter matches. envelopeOnly means that the message has more attributes than a raw
-// delivery can carry.
+// fanOut sends a copy to each subscription whose filter matches. envelopeOnly means that the message has more attributes than a send
+// may have.
 func (s *Spec) fanOut(t *topicState, p *publication, envelopeOnly bool) {
 	s.fanOutCounts.Published++
 	for _, b := range t.sorted() {
@@ -130,7 +130,7 @@ func (s *Spec) fanOut(t *topicState, p *publication, envelopeOnly bool) {
 		case !s.matches(b.filter(), p.content):
 			s.fanOutCounts.Filtered++
 			s.countsOf(c).Filtered++
-		case isRaw && envelopeOnly:
+		case isRaw && envelopeOnly && s.format < formatRawAttributes:
 			s.refuse(*c, model.TooManyAttributes)
 		default:
 			s.serials++

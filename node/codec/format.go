@@ -221,6 +221,8 @@ const (
 	// FormatKeptOverflow lets a size limit redirect a topic's copy to a dead-letter queue, but never drop it. A leader rejects Publishes
 	// at twice the limit instead.
 	FormatKeptOverflow = Format10
+	// FormatRawAttributes delivers a raw copy with more attributes than a send may have, instead of dropping it.
+	FormatRawAttributes = Format10
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.

@@ -223,7 +223,7 @@ func (x *extractor) publish(m *Machine, req *wire.PublishRequest, e *wire.Publis
 		if !s.raw {
 			v.notification = n.Encode()
 		}
-		if !s.raw || !e.EnvelopeOnly {
+		if !s.dropsForAttributes(e, x.format) {
 			x.add(newStray(s.queue, noOrdinal, new(v.deliveredTo(s.queue))), r.id)
 		}
 	}

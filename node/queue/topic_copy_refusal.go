@@ -17,7 +17,7 @@ const (
 	Full              Cause = 2 // the queue is at its size limit
 	NoQueue           Cause = 3
 	TooLarge          Cause = 4 // for the queue's MaximumMessageSize
-	TooManyAttributes Cause = 5 // for a subscription with RawMessageDelivery
+	TooManyAttributes Cause = 5 // for a subscription with RawMessageDelivery, before codec.FormatRawAttributes
 	Filtered          Cause = 6
 	UnknownCause      Cause = 7 // a shard refused the copy before codec.FormatRefusals
 )

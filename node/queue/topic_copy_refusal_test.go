@@ -39,7 +39,7 @@ func TestSubscriptionCountsEachCopyOnce(t *testing.T) {
 	for name, want := range map[string]Copies{
 		"own":   {Delivered: 1},
 		"other": {Filtered: 1},
-		"moves": {Dropped: 1, RefusedAt: c.now, Refusal: TooManyAttributes, DroppedAt: c.now, DropCause: TooManyAttributes},
+		"moves": {Delivered: 1},
 		"drops": {Dropped: 1, RefusedAt: c.now, Refusal: NoQueue, DroppedAt: c.now, DropCause: NoQueue},
 		"keeps": {DeadLettered: 1, RefusedAt: c.now, Refusal: NoQueue},
 		"loses": {Dropped: 1, RefusedAt: c.now, Refusal: NoQueue, DroppedAt: c.now, DropCause: NoQueue, DroppedAsDeadLetter: true},

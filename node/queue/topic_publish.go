@@ -116,7 +116,7 @@ func (m *Machine) publishOnce(t *queue, r *message, e *wire.PublishEntry, key id
 func (m *Machine) recipients(t *queue, e *wire.PublishEntry, id messageID) []*subscription {
 	counters := FanOut{Published: 1}
 	recipients := make([]*subscription, 0, len(t.subscriptions))
-	for i, why := range t.selection(e) {
+	for i, why := range t.selection(e, m.format) {
 		s := t.subscriptions[i]
 		switch why {
 		case NoCause:
@@ -135,12 +135,12 @@ func (m *Machine) recipients(t *queue, e *wire.PublishEntry, id messageID) []*su
 }
 
 // selection yields the index of each subscription, and why it gets no copy of a message, or NoCause.
-func (t *queue) selection(e *wire.PublishEntry) iter.Seq2[int, Cause] {
+func (t *queue) selection(e *wire.PublishEntry, format codec.Format) iter.Seq2[int, Cause] {
 	return func(yield func(int, Cause) bool) {
 		filters := uint32(0)
 		for i, s := range t.subscriptions {
 			why := NoCause
-			if s.raw && e.EnvelopeOnly {
+			if s.dropsForAttributes(e, format) {
 				why = TooManyAttributes
 			}
 			if s.filter.Policy != "" {
@@ -156,6 +156,10 @@ func (t *queue) selection(e *wire.PublishEntry) iter.Seq2[int, Cause] {
 	}
 }
 
+func (s *subscription) dropsForAttributes(e *wire.PublishEntry, format codec.Format) bool {
+	return s.raw && e.EnvelopeOnly && format < codec.FormatRawAttributes
+}
+
 // Subscribers yields the queue and the dead-letter queue, if any, for each copy that a Publish would make now.
 func (m *Machine) Subscribers(req *wire.PublishRequest) iter.Seq2[string, string] {
 	return func(yield func(queueName, deadLetterQueue string) bool) {
@@ -164,7 +168,7 @@ func (m *Machine) Subscribers(req *wire.PublishRequest) iter.Seq2[string, string
 			return
 		}
 		for e := range req.Entries {
-			for i, why := range t.selection(&req.Entries[e]) {
+			for i, why := range t.selection(&req.Entries[e], m.format) {
 				if s := t.subscriptions[i]; why == NoCause && !yield(s.queue, s.deadLetterQueue) {
 					return
 				}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sqsd/node/codec"
 	"sqsd/node/fanout"
 	"sqsd/node/queue"
 	"sqsd/wire"
@@ -76,7 +77,7 @@ func (t *Topic) DryRun(ctx context.Context, req *wire.PublishRequest, read Attri
 		case len(v.FilterKeys) > 0:
 			v.Outcome = Filtered
 			v.Reasons = []Problem{route{t, s, false}.mismatch(v.FilterKeys, values)}
-		case s.Raw && e.EnvelopeOnly:
+		case s.Raw && e.EnvelopeOnly && t.Format != 0 && t.Format < codec.FormatRawAttributes:
 			v.Outcome = Dropped
 			v.Reasons = []Problem{route{t, s, false}.problem(queue.TooManyAttributes, Always, 0)}
 		case s.StopsTopic():
