@@ -132,7 +132,7 @@ func TestCertificatesLoadDespiteFileFormatting(t *testing.T) {
 		t.Errorf("one of two is damaged: %v", err)
 	}
 	err := p.use([]string{ours + read(dir, certificateFile), read(dir, keyFile), ours})
-	if err == nil || !strings.Contains(err.Error(), "must come first in the certificate file") {
+	if err == nil || !strings.Contains(err.Error(), "certificate comes first") {
 		t.Errorf("the authority comes first: %v", err)
 	}
 }

@@ -13,36 +13,25 @@ import (
 	"sqsd/cmd/internal/text"
 )
 
-// wholePEM normalizes a PEM file, and rejects a corrupt block, which package pem would skip silently. Concatenated files may lack the
-// newline between them.
-func wholePEM(content string) ([]byte, error) {
+// wholePEM returns the blocks of a PEM file. It rejects a corrupt block, which package pem would skip silently.
+func wholePEM(content string) (whole []byte, err error) {
 	const begin = "-----BEGIN "
-	var whole, part strings.Builder
-	begun := 0 // first line of the current block; 0 before the first block
-	end := func() error {
-		if block, _ := pem.Decode([]byte(part.String())); begun > 0 && block == nil {
-			return fmt.Errorf("the PEM block that begins on line %d is truncated or corrupt", begun)
-		}
-		whole.WriteString(part.String())
-		part.Reset()
-		return nil
+	var lines strings.Builder
+	for _, line := range text.Lines(content) {
+		lines.WriteString(line + "\n")
 	}
 
-	for number, joined := range text.Lines(content) {
-		for line := range strings.SplitSeq(strings.ReplaceAll(joined, "-----"+begin, "-----\n"+begin), "\n") {
-			line = strings.Trim(line, `"'`) // quotes left over from an environment variable
-			if strings.HasPrefix(line, begin) {
-				if err := end(); err != nil {
-					return nil, err
-				}
-				begun = number
-			}
-			part.WriteString(line + "\n")
+	parts := strings.Split(lines.String(), begin)
+	number := 1
+	for i, part := range parts[1:] {
+		number += strings.Count(parts[i], "\n")
+		block, _ := pem.Decode([]byte(begin + part))
+		if block == nil {
+			return nil, fmt.Errorf("the PEM block that begins on line %d is truncated or corrupt", number)
 		}
+		whole = append(whole, pem.EncodeToMemory(block)...)
 	}
-
-	err := end()
-	return []byte(whole.String()), err
+	return whole, nil
 }
 
 // keyPair parses a certificate chain and its private key.
@@ -56,15 +45,16 @@ func keyPair(certificate, key string) (tls.Certificate, error) {
 		return tls.Certificate{}, fmt.Errorf("private key: %w", err)
 	}
 
-	pair, err := tls.X509KeyPair(chain, secret)
-	switch {
-	case err == nil:
-	case bytes.Contains(secret, []byte("ENCRYPTED")):
-		err = errors.New("private key: passphrases are not supported: remove the passphrase with openssl pkey -in FILE -out FILE")
-	case strings.Contains(err.Error(), "does not match"):
-		err = fmt.Errorf("%w: the key's certificate must come first in the certificate file", err)
+	if bytes.Contains(secret, []byte("ENCRYPTED")) {
+		return tls.Certificate{}, errors.New("private key: passphrases are not supported: remove the passphrase with " +
+			"openssl pkey -in FILE -out FILE")
 	}
-	return pair, err
+
+	pair, err := tls.X509KeyPair(chain, secret)
+	if err != nil {
+		return pair, fmt.Errorf("%w: use PEM files in which the key's certificate comes first", err)
+	}
+	return pair, nil
 }
 
 // parseCAs parses the CA certificates in a file's content. It skips complete ones that crypto/x509 does not support, because the bundles of
