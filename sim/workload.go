@@ -46,7 +46,7 @@ var workloads = []workload{
 	{setUp: checkRestarts}, {setUp: checkFallbacks}, {setUp: checkCreditTaken}, catchUpWorkload,
 
 	// These need a cluster that the others have finished with.
-	outageWorkload, {end: importTrialPhase}, roleWorkload, failoverWorkload, settingsWorkload, clockWorkload,
+	outageWorkload, {end: importTrialPhase}, roleWorkload, failoverWorkload, omittedFlagsWorkload, settingsWorkload, clockWorkload,
 	{end: slowSnapshotsPhase}, targetsWorkload, timedWorkload, coldWorkload, accessWorkload, tenantWorkload, teamsWorkload,
 }
 

@@ -147,8 +147,9 @@ func (d *Daemon) join(ctx context.Context, of cluster.ID) (Marker, error) {
 		}
 	}
 
+	own := d.Settings.View().Own
 	got, err := membership.Join(ctx, d.rt, membership.ExplainJoin(d.cfg.Ask, d.cfg.OnJoinWait), others, membership.JoinRequest{
-		Address: d.cfg.Address, Cluster: of, Account: d.cfg.Account, Region: d.cfg.Region, Shards: d.cfg.Shards, FormerIDs: former,
+		Address: d.cfg.Address, Cluster: of, Account: own.Account, Region: own.Region, Shards: d.cfg.Shards, FormerIDs: former,
 	}, d.cfg.Logger)
 	former = slices.DeleteFunc(former, func(id node.NodeID) bool { return id == got.Node }) // --id may name an ID that was unused
 	return Marker{

@@ -34,8 +34,12 @@ type Message struct {
 // Config connects an [Agreement] to its cluster. Its functions must neither block nor call the Agreement.
 type Config struct {
 	Self topology.NodeID
-	// Log stores the record. It is nil on a single-node server, whose own settings are the cluster's.
+	// Log stores the record.
 	Log disk.Store
+	// IsSingleNode means that the node's vote takes effect at once. Nodes and Ask are then unused.
+	IsSingleNode bool
+	// HasData means that the node has run before. A single-node server without a record then stays unconfirmed until [Agreement.Recall].
+	HasData bool
 	// Nodes returns the cluster's nodes and the reachable peers, both sorted.
 	Nodes func() (all, reached []topology.NodeID)
 	// Ask sends a request, which may be lost. The peer passes it to Respond, and this node passes the response to Receive.
@@ -64,6 +68,7 @@ type Agreement struct {
 	cfg       Config
 	own       Local
 	record    Record
+	isUnsaved bool // the record has changed outside the event loops, which alone may write it
 	heard     bool // a peer has responded since this node started, or none has to
 	isCurrent bool // the record has every change that a majority made while this node was down
 	round     round
@@ -107,23 +112,46 @@ func (a *Agreement) Configure(change func(*Local)) {
 	change(&a.own)
 	a.round.id = 0
 	a.pollAt = 0
+	if a.cfg.IsSingleNode && a.heard {
+		a.decideAlone()
+	}
 	a.publish()
 }
 
-// Open loads the stored record.
+// Open loads the stored record. It fails if the node's flags omit something that the record cannot supply.
 func (a *Agreement) Open(cfg Config) (err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.cfg = cfg
-	if cfg.Log == nil {
-		a.record = Record{Version: 1}
+	if a.record, err = load(cfg.Log); err != nil {
+		return err
+	}
+	if cfg.IsSingleNode && cfg.HasData && a.record.Version == 0 {
+		return nil
+	}
+	return a.start(len(a.record.settings().Profiles) > 0)
+}
+
+func (a *Agreement) start(wasSigned bool) error {
+	if err := a.checkStart(wasSigned); err != nil {
+		return err
+	}
+
+	if a.cfg.IsSingleNode {
 		a.heard = true
 		a.isCurrent = true
-	} else if a.record, err = load(cfg.Log); err != nil {
-		return err
+		a.decideAlone()
+		a.saveIfChanged()
 	}
 	a.publish()
 	return nil
+}
+
+// decideAlone makes the vote of a single-node server its record, which stays valid if the server grows into a cluster.
+func (a *Agreement) decideAlone() {
+	next := a.record.tally([]Values{a.own.vote(a.record)}, 1, a.own.rights)
+	a.isUnsaved = a.isUnsaved || next.Version != a.record.Version
+	a.record = next
 }
 
 // Poll sends the requests that are due, which are none while nothing changes. servesAlone is set if this node is a shard's only voter and
@@ -131,7 +159,12 @@ func (a *Agreement) Open(cfg Config) (err error) {
 func (a *Agreement) Poll(servesAlone bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.cfg.Log != nil && a.rt.Elapsed() >= a.pollAt {
+	if a.cfg.IsSingleNode {
+		a.saveIfChanged()
+		return
+	}
+
+	if a.rt.Elapsed() >= a.pollAt {
 		a.poll()
 	}
 	if servesAlone && !a.heard && len(a.round.reached) == 0 {
@@ -151,7 +184,7 @@ func (a *Agreement) poll() {
 		_, _ = a.rt.Read(nonce[:]) // cannot fail
 		*r = round{
 			id: binary.LittleEndian.Uint64(nonce[:]) | 1, began: now, nodes: nodes, reached: reached,
-			votes: map[topology.NodeID]Values{a.cfg.Self: a.own.values()}, rights: map[string]string{},
+			votes: map[topology.NodeID]Values{a.cfg.Self: a.own.vote(a.record)}, rights: map[string]string{},
 		}
 		maps.Copy(r.rights, a.own.rights)
 		if slices.Equal(nodes, []topology.NodeID{a.cfg.Self}) {
@@ -189,7 +222,7 @@ func (a *Agreement) Respond(m Message) Message {
 		a.cfg.Wake()
 		a.poll()
 	}
-	return Message{Record: a.record, Vote: a.own.values(), Rights: a.own.rights, Current: a.isCurrent}
+	return Message{Record: a.record, Vote: a.own.vote(a.record), Rights: a.own.rights, Current: a.isCurrent}
 }
 
 // Awaits reports whether a response would count.
@@ -256,7 +289,7 @@ func (a *Agreement) conclude(next Record) {
 	}
 }
 
-// adopt stores a record if it is newer. It does not wait for the sync, because log writes become durable in order.
+// adopt stores a record if it is newer.
 func (a *Agreement) adopt(next Record) bool {
 	if !next.supersedes(a.record) {
 		return false
@@ -267,20 +300,32 @@ func (a *Agreement) adopt(next Record) bool {
 	}
 	a.record = next
 	a.round.id = 0
+	a.save()
+	return true
+}
 
+func (a *Agreement) saveIfChanged() {
+	if a.isUnsaved {
+		a.isUnsaved = false
+		a.save()
+	}
+}
+
+// save does not wait for the sync, because log writes become durable in order.
+func (a *Agreement) save() {
 	var b disk.Batch
-	b.Set([]byte(recordKey), codec.Append(nil, &next))
+	b.Set([]byte(recordKey), codec.Append(nil, &a.record))
 	a.cfg.Log.Sync(&b, func(err error) {
 		if err != nil {
 			a.cfg.Fail(fmt.Errorf("write the cluster's settings: %w", err))
 		}
 	})
-	return true
 }
 
 func (a *Agreement) publish() {
-	v := &View{Settings: a.own.with(a.record.Values), Own: a.own, Known: a.record.Version > 0, agreed: a.record.Values}
-	v.isSingleNode = v.Known && a.cfg.Log == nil
+	v := &View{Settings: a.own.with(a.record.Values), Own: a.own.inheriting(a.record), Known: a.record.Version > 0}
+	v.agreed = a.record.Values
+	v.isSingleNode = v.Known && a.cfg.IsSingleNode
 	v.Confirmed = v.Known && a.heard
 	v.missingKey = v.findMissingKey()
 	v.isCurrent = a.isCurrent

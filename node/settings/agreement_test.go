@@ -149,10 +149,12 @@ func TestSettingWithoutAMajorityStaysLocal(t *testing.T) {
 }
 
 func TestSettingsNeedMajorityAndNamespaceNeedsUnanimity(t *testing.T) {
-	c, halfway := startCluster(t, right, right, right), wrong
+	changed := wrong
+	changed.Keys = []string{right.ActiveKey, wrong.ActiveKey}
+	c, halfway := startCluster(t, right, right, right), changed
 	halfway.Account, halfway.Region = right.Account, right.Region
-	for i, want := range []Settings{right, halfway, wrong} {
-		c.restart(topology.NodeID(i+1), wrong)
+	for i, want := range []Settings{right, halfway, changed} {
+		c.restart(topology.NodeID(i+1), changed)
 		c.want(want)
 	}
 }

@@ -6,6 +6,8 @@
 // versioned record, which every node stores and passes on. A node runs with the record's values, and serves nothing after a start until a
 // peer has confirmed or replaced its record.
 //
+// A single-node server keeps a record too, so that on any node an omitted flag can keep its stored value (stored.go).
+//
 // The record also has the rights of the cluster's profiles, so a node whose credentials file has another version of one serves it like its
 // peers ([View.Grants]). It does so only once it cannot have missed a revocation while it was down ([View.CheckCurrent]).
 //

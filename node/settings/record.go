@@ -42,6 +42,8 @@ func (r *Record) Code(c *codec.Coder) {
 	})
 }
 
+func (r Record) settings() Settings { return Settings{}.with(r.Values) }
+
 func load(log disk.Reader) (r Record, err error) {
 	data, err := log.Get([]byte(recordKey))
 	if errors.Is(err, disk.ErrNotFound) {

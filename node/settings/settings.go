@@ -62,6 +62,13 @@ type Settings struct {
 	DedupKey           string   // the key from which content-based deduplication IDs derive
 }
 
+// The flags that [Local.Unset] may name.
+const (
+	AccessFlag  = "access"
+	AccountFlag = "account"
+	RegionFlag  = "region"
+)
+
 const queueFileName = "queues:digest"
 
 // field describes one setting.
@@ -74,9 +81,9 @@ type field struct {
 
 func (s *Settings) fields() []field {
 	return []field{
-		{name: "account", value: &s.Account},
-		{name: "region", value: &s.Region},
-		{name: "access", value: &s.Access},
+		{name: AccountFlag, value: &s.Account},
+		{name: RegionFlag, value: &s.Region},
+		{name: AccessFlag, value: &s.Access},
 		{name: "trust-forwarded", value: &s.TrustForwarded},
 		{name: "trust-forwarded:source address", value: &s.SourceAddress},
 		{name: "encrypted-disks", value: &s.EncryptedDisks, isHarmless: true},
@@ -105,7 +112,7 @@ func Flags() (names []string) {
 
 // needsAllVotes reports whether a majority is too little to change a setting. A new account or region invalidates the ARNs in policies,
 // and a shard adopts it only from all its replicas.
-func needsAllVotes(name string) bool { return name == "account" || name == "region" }
+func needsAllVotes(name string) bool { return name == AccountFlag || name == RegionFlag }
 
 // Values are settings as text, by name. Each element of a set has a name of its own, so that nodes vote on it separately. A missing name
 // has no value.

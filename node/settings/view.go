@@ -16,6 +16,10 @@ import (
 // Local is what a node's own flags and files say.
 type Local struct {
 	Settings
+	// Unset names the flags that keep their stored values. Settings has their defaults, and in a [View] the values that they keep.
+	Unset []string
+	// ForgottenKeys are stored encryption keys that the operator has given up.
+	ForgottenKeys []string
 	// RetiredKeys were removed from the key file while the node ran. It can use them for as long as the cluster has them.
 	RetiredKeys []string
 	// NeededKey is a key that the node has lacked for a message.
@@ -90,13 +94,10 @@ func (v *View) EntryAccess() Access {
 func (v *View) MissingKey() error { return v.missingKey }
 
 func (v *View) findMissingKey() error {
-	lacks := func(id string) bool {
-		return !slices.Contains(v.Own.Keys, id) && !slices.Contains(v.Own.RetiredKeys, id)
-	}
 	switch {
-	case v.ActiveKey != "" && v.ActiveKey != NoKey && lacks(v.ActiveKey):
-		return LacksKey(v.ActiveKey)
-	case slices.Contains(v.Keys, v.Own.NeededKey) && lacks(v.Own.NeededKey):
+	case v.ActiveKey != "" && v.ActiveKey != NoKey && v.Own.lacksKey(v.ActiveKey):
+		return fmt.Errorf("%w; if no node has the key, restart all with %s", LacksKey(v.ActiveKey), v.Own.forgetFlag(v.Settings))
+	case slices.Contains(v.Keys, v.Own.NeededKey) && v.Own.lacksKey(v.Own.NeededKey):
 		return LacksKey(v.Own.NeededKey)
 	}
 	return nil

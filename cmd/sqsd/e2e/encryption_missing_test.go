@@ -43,16 +43,14 @@ func TestEncryptionKeyRemovedAtRuntimeIsReportedUntilRestored(t *testing.T) {
 	p.wantHealthy(t)
 }
 
-func TestMissingEncryptionKeyIsReportedAfterRestart(t *testing.T) {
-	rest := newEncryptionKey()
-	p, file, id := startEncrypting(t, newEncryptionKey()+rest)
+func TestRetiredEncryptionKeyIsReportedAfterRestart(t *testing.T) {
+	first, rest := newEncryptionKey(), newEncryptionKey()+newEncryptionKey()
+	p, file, id := startEncrypting(t, first)
 	p.stop(t)
+	replaceKeys(t, file, first+rest)
+	start(t, "--data-dir", p.dir, "--encryption-keys", file).stop(t)
 	replaceKeys(t, file, rest)
-	for _, settings := range [][]string{{"--encryption-keys", file}, nil} {
-		again := start(t, append(settings, "--data-dir", p.dir)...)
-		again.wantMissingKey(t, id)
-		again.stop(t)
-	}
+	start(t, "--data-dir", p.dir, "--encryption-keys", file).wantMissingKey(t, id)
 }
 
 func TestBackupCheckListsRequiredEncryptionKeys(t *testing.T) {

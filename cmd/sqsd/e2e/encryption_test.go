@@ -232,7 +232,8 @@ func TestEncryptionKeysRotateWithoutARestart(t *testing.T) {
 	}
 	p.stop(t)
 
-	without := start(t, "--data-dir", dir)
+	forget := forgetAdvice.FindString(wantNoStart(t, "--encryption-keys", "--data-dir", dir))
+	without := start(t, append(strings.Fields(forget), "--data-dir", dir)...)
 	without.wantQueueOutput(t, []string{"never-sealed", "is encrypted with key"}, "peek", "jobs")
 	without.consoleClient(t).sees("send?name=jobs&place=2", nil, http.StatusServiceUnavailable, "is encrypted with key")
 }

@@ -14,6 +14,7 @@ import (
 	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/node/cluster"
 	"sqsd/node/codec"
+	"sqsd/node/settings"
 	"sqsd/wire/httpapi"
 )
 
@@ -25,6 +26,7 @@ func (s *Settings) check() error {
 		return errors.New("--data-dir is empty: specify a directory")
 	}
 
+	s.findUnset()
 	if s.Access == "" {
 		s.Access = auth.Off
 		if s.Credentials != "" {
@@ -50,6 +52,14 @@ func (s *Settings) check() error {
 		return err
 	}
 	return s.checkTest()
+}
+
+// findUnset lists the settings that keep their stored values.
+func (s *Settings) findUnset() {
+	s.Unset = slices.DeleteFunc([]string{settings.AccountFlag, settings.RegionFlag}, s.Flags.Changed)
+	if s.Access == "" && s.Credentials == "" && !s.OpenAccess {
+		s.Unset = append(s.Unset, settings.AccessFlag)
+	}
 }
 
 // CheckListen validates the address of an optional listener.

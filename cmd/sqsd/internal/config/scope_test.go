@@ -14,7 +14,7 @@ import (
 )
 
 // guarded settings concern the whole cluster, but a rule of their own makes a mismatch harmless.
-var guarded = []string{"shards", "replicas", "max-format", "peers", "id", "hold-expiry"}
+var guarded = []string{"shards", "replicas", "max-format", "peers", "id", "hold-expiry", "forget-encryption-keys"}
 
 // local settings affect neither stored data nor who may access it through a cluster that requires signatures.
 var local = strings.Fields(`config data-dir listen public-url max-connections memory-budget open-access tls-cert tls-key web-origins join

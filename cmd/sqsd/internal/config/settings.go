@@ -16,6 +16,7 @@ import (
 	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/cmd/sqsd/internal/datadir"
+	"sqsd/cmd/sqsd/internal/encrypt"
 	"sqsd/cmd/sqsd/internal/server"
 	"sqsd/node"
 	"sqsd/node/cluster"
@@ -78,7 +79,7 @@ func (s *Settings) addSecuritySettings() {
 	s.beginGroup("Security")
 	s.add("access", oneOf(&s.Access, auth.Off, auth.Log, auth.Enforce), "",
 		"access control `mode`: enforce, log (serve requests that policies deny, and audit them) or off; enforce and log require "+
-			"signed requests, see sqsd user (default enforce with --credentials, else off)")
+			"signed requests, see sqsd user (default: enforce with --credentials, else the stored mode, at first off)")
 	s.addPath("credentials", &s.Credentials, "",
 		"`file` of access keys in the AWS shared credentials format; requests must be signed with one of these keys or a key from "+
 			"sqsd key, unless a queue policy allows anonymous access")
@@ -89,6 +90,8 @@ func (s *Settings) addSecuritySettings() {
 	s.addPath("tls-key", &s.TLSKey, "", "private key `file` for --tls-cert")
 	s.addPath("encryption-keys", &s.EncryptionKeys, "",
 		"`file` of keys, one per line, for encrypting messages at rest; must be the same on all nodes")
+	s.add("forget-encryption-keys", parsed(&s.ForgottenKeys, encrypt.ParseIDs), "",
+		"`list` of the IDs of lost or unneeded encryption keys to run without; messages that need them are unreadable")
 	s.addSwitch("encrypted-disks", &s.EncryptedDisks,
 		"declare that the disks of all nodes are encrypted, so that queues and topics may report encryption without --encryption-keys")
 	s.addOptionalSwitch("trust-forwarded", &s.TrustForwarded,
@@ -133,8 +136,8 @@ func (s *Settings) addClusterSettings() {
 
 func (s *Settings) addSQSSettings() {
 	s.beginGroup("SQS behaviour")
-	s.add("account", anyText(&s.SQS.Account), wire.DefaultAccount, "12-digit account `ID` in queue URLs and ARNs")
-	s.add("region", anyText(&s.SQS.Region), "us-east-1", "`region` in queue ARNs and request signatures")
+	s.add("account", anyText(&s.SQS.Account), wire.DefaultAccount, "12-digit account `ID` in queue URLs and ARNs; if unset, the stored one stays")
+	s.add("region", anyText(&s.SQS.Region), "us-east-1", "`region` in queue ARNs and request signatures; if unset, the stored one stays")
 	s.addPath("queues", &s.Queues, "",
 		"queue `file` whose missing queues are created at startup: a list, a CloudFormation template, a Serverless Framework file or an "+
 			"ElasticMQ configuration")

@@ -7,6 +7,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"hash"
@@ -153,6 +154,18 @@ func (k *key) String() string {
 		return settings.NoKey
 	}
 	return fmt.Sprintf("%x", k.id)
+}
+
+// ParseIDs parses a comma-separated list of key IDs in printable form.
+func ParseIDs(list string) (ids []string, err error) {
+	for id := range strings.SplitSeq(list, ",") {
+		raw, err := hex.DecodeString(strings.TrimSpace(id))
+		if err != nil || len(raw) != idLength {
+			return nil, fmt.Errorf("must be key IDs of %d hexadecimal digits, as the log prints them, with commas between them", 2*idLength)
+		}
+		ids = append(ids, hex.EncodeToString(raw))
+	}
+	return ids, nil
 }
 
 // derive derives a 32-byte subkey for a purpose. It reveals neither the key nor other subkeys.

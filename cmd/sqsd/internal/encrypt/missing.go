@@ -20,8 +20,7 @@ type MissingKey struct {
 }
 
 // RestoreAdvice says what to do about a missing key.
-const RestoreAdvice = "put the key back in its place in the --encryption-keys file, and restart with that setting if it was removed; " +
-	"if the key is lost, delete the messages"
+const RestoreAdvice = "put the key back in its place in the --encryption-keys file; if the key is lost, delete the messages"
 
 // Store is the replicas of a node.
 type Store interface {

@@ -5,6 +5,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/node"
+	"sqsd/node/settings"
 )
 
 // accessText is logged at startup, so that operators do not assume that policies are enforced when they are not.
@@ -14,7 +15,15 @@ var accessText = map[auth.Mode]string{
 	auth.Enforce: "policies are enforced",
 }
 
-// Signed reports whether requests must be signed.
+// modeOf returns the value of --access for a level.
+func modeOf(a settings.Access) auth.Mode {
+	if a == settings.Signed {
+		return auth.Off
+	}
+	return auth.Mode(a.String())
+}
+
+// Signed reports whether the flags require signed requests. The stored settings may require them too.
 func (c *Config) Signed() bool { return c.Credentials != "" || c.Access != auth.Off }
 
 // CheckPeerPort rejects a peer port through which any local user could bypass the authentication of clients.

@@ -28,7 +28,7 @@ func (v *Server) Announce(w io.Writer) {
 	environment := ""
 	signing := "--no-sign-request"
 	agreed := v.daemon.Settings.View() // this node's flags may be outvoted
-	if v.cfg.Signed() || agreed.Access >= settings.Signed {
+	if max(agreed.Access, agreed.Own.Access) >= settings.Signed {
 		signing = "--profile NAME"
 	}
 	if v.cfg.Credentials != "" {
@@ -43,7 +43,7 @@ func (v *Server) Announce(w io.Writer) {
 		}
 		operators = fmt.Sprintf("%s and metrics are at %s\n", what, v.localURL(v.adminPort))
 	}
-	if v.cfg.Signed() && v.users.IsEmpty() && !v.dir.Joined() { // a joining node gets the users later
+	if agreed.Own.Access >= settings.Signed && v.users.IsEmpty() && !v.dir.Joined() { // a joining node gets the users later
 		dir, _ := filepath.Abs(v.cfg.DataDir)
 		operators += fmt.Sprintf(`
 Requests must be signed, but no access key exists yet. Create the first one as the user that runs sqsd, or with sudo:
@@ -52,6 +52,9 @@ Requests must be signed, but no access key exists yet. Create the first one as t
   sqsd user policy root admin --data-dir %[1]s
   sqsd key create root --data-dir %[1]s
 `, text.ShellQuote(dir))
+		if !v.cfg.Signed() {
+			operators += "\nThe data directory has stored that access mode. To turn authentication off, start with --access off.\n"
+		}
 	}
 	if faults := v.queues.faults(); len(faults) > 0 {
 		operators += "\nThe queue file is applied only in part:\n\n  " + strings.Join(faults, "\n  ") + "\n"

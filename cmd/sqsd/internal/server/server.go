@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"maps"
 	"net"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"sync"
@@ -62,6 +61,8 @@ type Config struct {
 	Credentials    string    // access key file; optional
 	Access         auth.Mode // whether policies are enforced; never empty
 	EncryptionKeys string    // key file; empty disables encryption at rest
+	ForgottenKeys  []string  // IDs of stored encryption keys to run without
+	Unset          []string  // see settings.Local
 	Queues         string    // queue file; optional
 	QueuesOptions  queuefile.Options
 	EncryptedDisks bool
@@ -164,7 +165,6 @@ func Start(ctx context.Context, cfg Config, logs *logbuffer.Buffer) (*Server, er
 	v.users = users.New(v.policies().Account, logger)
 	v.users.Now = v.daemon.Now
 	v.audit.CallerName = v.callerName
-	logger.Info(accessText[cfg.Access], "access", cfg.Access)
 	if err := v.openEndpoint(ctx); err != nil {
 		return nil, errors.Join(err, v.closePorts())
 	}
@@ -172,6 +172,12 @@ func Start(ctx context.Context, cfg Config, logs *logbuffer.Buffer) (*Server, er
 	v.serveEndpoints()
 	if err := v.openData(ctx); err != nil {
 		return nil, v.abortStart(ctx, datadir.AddRemedy(err))
+	}
+
+	if err := v.useStores(func() error { return v.useStoredSettings(ctx) }); err != nil {
+		v.abandon()
+		v.loops = nil // the stores are closed
+		return nil, v.abortStart(ctx, err)
 	}
 
 	if v.peerPort != nil {
@@ -238,11 +244,6 @@ func (v *Server) openReplicas(ctx context.Context) error {
 	}
 
 	v.peers = v.newTransport()
-	v.users.OpenUsage(users.UsageConfig{
-		File: filepath.Join(v.cfg.DataDir, datadir.KeyUsesName), New: d.Peers.Incarnation().Number == 1, Unsigned: !v.cfg.Signed(),
-		Others: v.askForUses,
-	})
-
 	loops := eventloop.New(eventloop.Config{
 		Count: runtime.GOMAXPROCS(0), Budget: v.flow.Budget(), Disk: v.disk.Shard, Peers: v.peers, OnFail: d.ReplicaFailed, Logger: v.logger,
 	})

@@ -4,12 +4,15 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"sqsd/cmd/sqsd/internal/api"
 	"sqsd/cmd/sqsd/internal/auth"
+	"sqsd/cmd/sqsd/internal/auth/users"
+	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/cmd/sqsd/internal/queuefile"
 	"sqsd/node"
 	"sqsd/node/iam"
@@ -26,6 +29,8 @@ import (
 func (v *Server) vote() {
 	v.daemon.Settings.Configure(func(own *settings.Local) {
 		own.Access = settings.AccessOf(string(v.cfg.Access), v.cfg.Signed())
+		own.Unset = v.cfg.Unset
+		own.ForgottenKeys = v.cfg.ForgottenKeys
 		own.TrustForwarded = v.cfg.trustsForwarded()
 		own.SourceAddress = settings.OfClient
 		if v.cfg.TrustForwarded != nil && !own.TrustForwarded {
@@ -40,6 +45,38 @@ func (v *Server) vote() {
 }
 
 func (c *Config) trustsForwarded() bool { return c.TrustForwarded != nil && *c.TrustForwarded }
+
+// useStoredSettings does the part of a start that depends on the stored values of unset flags.
+func (v *Server) useStoredSettings(ctx context.Context) (err error) {
+	usageFile := filepath.Join(v.cfg.DataDir, datadir.KeyUsesName)
+	wasSigned := func() bool { return !v.users.IsEmpty() || users.WasAlwaysSigned(usageFile) }
+	if err := v.daemon.RecallSettings(ctx, wasSigned); err != nil {
+		return v.explain(err)
+	}
+
+	own := v.daemon.Settings.View().Own
+	isSigned := own.Access >= settings.Signed
+	if err := v.cfg.CheckPeerPort(isSigned); err != nil {
+		return err
+	}
+	v.logger.Info(accessText[modeOf(own.Access)], "access", modeOf(own.Access), "account", own.Account, "region", own.Region)
+	v.users.OpenUsage(users.UsageConfig{
+		File: usageFile, New: v.daemon.Peers.Incarnation().Number == 1, Unsigned: !isSigned, Others: v.askForUses,
+	})
+
+	if own.Account == v.cfg.SQS.Account && own.Region == v.cfg.SQS.Region && modeOf(own.Access) == v.cfg.Access {
+		return nil
+	}
+	cfg := v.cfg
+	cfg.SQS.Account = own.Account
+	cfg.SQS.Region = own.Region
+	cfg.Access = modeOf(own.Access)
+	if v.queues.file, err = readQueues(&cfg, v.logger); err != nil { // the first reading had the defaults in its ARNs
+		return err
+	}
+	v.vote()
+	return nil
+}
 
 // digestOf identifies what a queue file creates, however it is written.
 func digestOf(f *queuefile.File) string {

@@ -124,6 +124,12 @@ func (r *Registry) OpenUsage(cfg UsageConfig) {
 	}
 }
 
+// WasAlwaysSigned reports whether a usage file shows that its server has never run without authentication.
+func WasAlwaysSigned(file string) bool {
+	u := uses{cfg: UsageConfig{File: file}}
+	return u.read() == nil && u.known.Since == always
+}
+
 // TrackUsage records key usage until ctx ends.
 func (r *Registry) TrackUsage(ctx context.Context) {
 	for round, goesOn := 1, true; goesOn; round++ {
