@@ -7,6 +7,7 @@ package value
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"unicode"
@@ -83,5 +84,19 @@ func Path(text string) (string, error) {
 	if strings.Contains(text, "://") {
 		return "", errors.New("is a URL: write a file system path")
 	}
-	return text, err
+	return resolveParents(text), err
+}
+
+// throughParents matches a path up to its last element "..".
+var throughParents = regexp.MustCompile(`^(.*/)?\.\.(/|$)`)
+
+// resolveParents resolves ".." as the operating system does. [filepath.Join] would cancel it against a symbolic link, and thus name files
+// in another directory.
+func resolveParents(path string) string {
+	prefix := throughParents.FindString(path)
+	dir, err := filepath.EvalSymlinks(prefix)
+	if prefix == "" || err != nil { // whoever opens the path reports the error
+		return path
+	}
+	return filepath.Join(dir, path[len(prefix):])
 }
