@@ -148,8 +148,8 @@ func TestKeysArePrivateAndNeverOverwritten(t *testing.T) {
 	}
 	authority := filepath.Dir(dir)
 	_, again := NewNode(authority, []string{"a.example.org"}, time.Now())
-	for _, err := range []error{again, NewCA(authority, time.Now())} {
-		if err == nil || !strings.Contains(err.Error(), "never overwrites a key") {
+	for _, err := range []error{again, NewCA(authority, time.Now()), NewCA(dir, time.Now())} {
+		if err == nil || !strings.Contains(err.Error(), "never overwrites a") {
 			t.Errorf("got %v", err)
 		}
 	}

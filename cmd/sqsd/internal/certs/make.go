@@ -33,6 +33,12 @@ const (
 
 // NewCA creates a CA in dir: the public ca.crt, and ca.key, which signs certificates.
 func NewCA(dir string, now time.Time) error {
+	// The directory of a node has the certificate of its CA without the key.
+	certificate := filepath.Join(dir, caFile)
+	if _, err := os.Lstat(certificate); err == nil {
+		return fmt.Errorf("%s already exists, and sqsd never overwrites a CA: use another directory", certificate)
+	}
+
 	authority := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: "sqsd CA " + now.Format(time.DateOnly)},
 		NotBefore: now.Add(-early), NotAfter: now.AddDate(caYears, 0, 0),
