@@ -49,6 +49,16 @@ func Read(in io.Reader, v Visitor) (Summary, error) {
 	return end, cmp.Or(err, end.checkSum(sum))
 }
 
+// ReadHeader reads only the first record of a backup.
+func ReadHeader(in io.Reader) (h Header, err error) {
+	found := errors.New("found the header")
+	_, err = Read(in, Visitor{Header: func(got Header) error { h = got; return found }})
+	if errors.Is(err, found) {
+		return h, nil
+	}
+	return h, err
+}
+
 // read is [Read], but leaves the checksum to its caller. It passes the lines that the checksum covers to sum.
 func read(in io.Reader, v Visitor, sum io.Writer) (Summary, error) {
 	lines := bufio.NewReaderSize(in, 64<<10)

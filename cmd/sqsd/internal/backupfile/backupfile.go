@@ -1,15 +1,13 @@
-// Package backupfile reads backups as people save them: compressed with gzip or not, in any editor's encoding and with any line ends.
-// It also provides the files and locks of a directory of incremental backups.
+// Package backupfile reads backup files, which may be compressed with gzip. It also provides the files and locks of a directory of
+// incremental backups.
 package backupfile
 
 import (
 	"bufio"
-	"bytes"
 	"io"
 
 	"github.com/klauspost/compress/gzip"
 
-	"sqsd/cmd/internal/text"
 	"sqsd/node/backup"
 )
 
@@ -22,31 +20,20 @@ func Read(file io.Reader, v backup.Visitor) (backup.Summary, error) {
 	return backup.Read(lines, v)
 }
 
-// Unpack returns the lines of a backup file as they were written.
+// ReadHeader is [backup.ReadHeader] for a file.
+func ReadHeader(file io.Reader) (backup.Header, error) {
+	lines, err := Unpack(file)
+	if err != nil {
+		return backup.Header{}, err
+	}
+	return backup.ReadHeader(lines)
+}
+
+// Unpack decompresses a backup file if it is compressed.
 func Unpack(file io.Reader) (io.Reader, error) {
 	r := bufio.NewReaderSize(file, 64<<10)
 	if head, _ := r.Peek(2); string(head) != "\x1f\x8b" {
-		return lineEnds{text.NewReader(r)}, nil
+		return r, nil
 	}
-
-	packed, err := gzip.NewReader(r)
-	if err != nil {
-		return nil, err
-	}
-	return lineEnds{text.NewReader(packed)}, nil
-}
-
-// lineEnds turns each carriage return into a line feed. JSON strings contain none, and the reader ignores empty lines.
-type lineEnds struct{ io.Reader }
-
-func (l lineEnds) Read(p []byte) (int, error) {
-	n, err := l.Reader.Read(p)
-	for rest := p[:n]; ; {
-		at := bytes.IndexByte(rest, '\r')
-		if at < 0 {
-			return n, err
-		}
-		rest[at] = '\n'
-		rest = rest[at+1:]
-	}
+	return gzip.NewReader(r)
 }

@@ -10,7 +10,7 @@ import (
 	"sqsd/node/task/goroutine"
 )
 
-func TestReadAcceptsBackupSavedByEditors(t *testing.T) {
+func TestReadAcceptsOnlyBackupsAsWrittenOrCompressed(t *testing.T) {
 	var b strings.Builder
 	want, err := backup.Write(&b, backup.NewHeader(goroutine.Runtime{}, "000000000000", "us-east-1"), nil, backup.Options{QueuesOnly: true})
 	if err != nil {
@@ -19,8 +19,7 @@ func TestReadAcceptsBackupSavedByEditors(t *testing.T) {
 	whole := b.String()
 	for name, text := range map[string]string{
 		"as it is": whole, "no last newline": strings.TrimSpace(whole),
-		"Windows": "\ufeff" + strings.ReplaceAll(whole, "\n", "\r\n"), "spaces": strings.ReplaceAll(whole, "\n", " \n") + " \n",
-		"old Mac": strings.ReplaceAll(whole, "\n", "\r"),
+		"compressed": string(packed(t, whole)),
 	} {
 		if got, err := Read(strings.NewReader(text), backup.Visitor{}); err != nil || got != want {
 			t.Errorf("%s: got %+v, %v", name, got, err)
@@ -34,7 +33,8 @@ func TestReadAcceptsBackupSavedByEditors(t *testing.T) {
 		"wrong gzip sum":  {string(flipped), "is corrupt"},
 		"packed twice":    {string(packed(t, string(packed(t, whole)))), "does not begin with a backup header"},
 		"a list":          {"[" + strings.ReplaceAll(strings.TrimSpace(whole), "\n", ",") + "]", "does not begin with a backup header"},
-		"UTF-16, no mark": {strings.Join(strings.Split(whole, ""), "\x00") + "\x00", "does not begin with a backup header"},
+		"CR":              {strings.ReplaceAll(whole, "\n", "\r"), "is incomplete"},
+		"UTF-16":          {"\xff\xfe" + strings.Join(strings.Split(whole, ""), "\x00") + "\x00", "does not begin with a backup header"},
 		"half of a line":  {whole[:len(whole)-10], "is incomplete"},
 		"without its end": {whole[:strings.Index(whole, "\n")+1], "is incomplete"},
 	} {
