@@ -362,6 +362,8 @@ func (b *backups) write(ctx context.Context, at *process, file *bytes.Buffer, ki
 	return barrier, err
 }
 
+var formerServer = cluster.ID{'l', 'o', 's', 't'}
+
 // used returns a directory to which a single-node server has backed up other messages, under the same names and ordinals.
 func (r *repositories) used(queues []string) repository.Memory {
 	m, err := queue.Open(shardstore.NewReadOnlyState(memdisk.New(), 0, 1), queue.Config{})
@@ -379,7 +381,8 @@ func (r *repositories) used(queues []string) repository.Memory {
 	dir := repository.Memory{}
 	h := backup.Header{ID: strings.Repeat("0", 32)}
 	write := func(base *backup.Base) (file bytes.Buffer) {
-		_, err := backup.Write(&file, h, []backup.Part{backup.Local([]*queue.Machine{m}, nil)}, backup.Options{Base: base})
+		o := backup.Options{Base: base, Extended: true, Origin: backup.Origin{Cluster: formerServer}}
+		_, err := backup.Write(&file, h, []backup.Part{backup.Local([]*queue.Machine{m}, nil)}, o)
 		checkRepository(err)
 		return file
 	}
@@ -393,16 +396,17 @@ func (r *repositories) used(queues []string) repository.Memory {
 	return dir
 }
 
-// prune prunes a repository, and checks that its oldest point has not changed, even if it is pinned and outlives its retention.
+// prune prunes a repository, and checks that the former server's point stays. The cluster's oldest point must not change, even if it is
+// pinned and outlives its retention.
 func (r *repositories) prune(dir repository.Memory) {
 	_, err := repository.Prune(dir, repository.Retention{Last: 2})
 	checkRepository(err)
 	l, _ := repository.List(dir) // cannot fail
-	if len(l.Points) == 0 {
-		return
+	if first, err := l.Point(l.Points[0]); err != nil || first.Header.Cluster != formerServer {
+		engine.Violate(model.Durable, "", "the backups of a server have displaced the last restore point of its predecessor")
 	}
 
-	p, err := l.Point(l.Points[0])
+	p, err := l.Point(l.Points[min(1, len(l.Points)-1)])
 	checkRepository(err)
 
 	pinned := maps.Clone(dir)

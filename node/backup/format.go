@@ -32,9 +32,18 @@ type Header struct {
 
 // Origin describes the cluster that a backup is from. It is zero before format 3.
 type Origin struct {
-	Cluster cluster.ID `json:"cluster,omitzero"` // zero for a single-node server
+	Cluster cluster.ID `json:"cluster,omitzero"` // for a single-node server, zero or from [cluster.NewServer]
 	Shards  int        `json:"shards,omitzero"`
 }
+
+// Server identifies the server or cluster that has written a backup, so that no other one deletes or replaces it.
+type Server struct {
+	lineage cluster.Lineage
+	isKnown bool // a zero lineage means something only from format 3
+}
+
+// Server returns the writer of the backup.
+func (h Header) Server() Server { return Server{h.Cluster.Lineage(), h.Format >= extendedFormat} }
 
 // NewHeader returns the header for a new backup.
 func NewHeader(rt task.Runtime, account, region string) Header {

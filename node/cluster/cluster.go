@@ -33,6 +33,26 @@ func (id ID) Unique(random io.Reader) ID {
 	return id
 }
 
+// Lineage identifies a server or cluster in its backups. It begins the ID, and stays when a single-node server grows into a cluster. It is
+// zero for a single-node server that release 0.8.0 or an earlier one has created.
+type Lineage [randomBytes / 2]byte
+
+// Lineage returns the lineage of a cluster.
+func (id ID) Lineage() Lineage { return Lineage(id[:len(Lineage{})]) }
+
+// NewServer returns what a new single-node server writes into its backups in place of a cluster ID: a lineage, and nothing else.
+// Reads from random must not fail.
+func NewServer(random io.Reader) ID { return ID{}.WithLineageOf(ID{}.Unique(random)) }
+
+// IsCluster reports whether an ID is neither zero nor the result of [NewServer].
+func (id ID) IsCluster() bool { return id != ID{}.WithLineageOf(id) }
+
+// WithLineageOf replaces the lineage of an ID. The rest of the random half stays, so two copies of one server grow into different clusters.
+func (id ID) WithLineageOf(other ID) ID {
+	copy(id[:len(Lineage{})], other[:])
+	return id
+}
+
 // Provisional returns the ID that bootstrap members announce until they have agreed on the random half.
 func (id ID) Provisional() ID {
 	clear(id[:randomBytes])

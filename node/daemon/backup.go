@@ -7,11 +7,15 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	"sqsd/node"
 	"sqsd/node/backup"
+	"sqsd/node/cluster"
+	"sqsd/node/codec"
 	"sqsd/node/gather"
 	"sqsd/node/queue"
+	"sqsd/node/task"
 	"sqsd/wire"
 )
 
@@ -25,6 +29,10 @@ type BackupRequest struct {
 // Backup writes a consistent backup of all shards to out, and returns the number of its barrier. It writes nothing until all shards have
 // reached that barrier. It omits what the cluster's format does not support; see [gather.Snapshot].
 func (d *Daemon) Backup(ctx context.Context, out io.Writer, r BackupRequest) (barrier uint64, err error) {
+	if r.Extended && d.Marker.Server != (cluster.ID{}) {
+		d.awaitExtendedFormat(ctx)
+	}
+
 	totals, _ := d.Gather.Totals(ctx) // RejectEmptied fails the backup if this query misses an emptied shard
 	var emptied []backup.MissingShard
 	for _, t := range totals {
@@ -49,6 +57,19 @@ func (d *Daemon) Backup(ctx context.Context, out io.Writer, r BackupRequest) (ba
 		return err
 	})
 	return barrier, err
+}
+
+// awaitExtendedFormat gives the shards of a new server a moment to upgrade, which they do a tick after their start. An earlier backup would
+// not name its server, so the next one could not replace it.
+func (d *Daemon) awaitExtendedFormat(ctx context.Context) {
+	const limit, pause = 2 * time.Second, 50 * time.Millisecond
+	isExtended := func(s node.Status) bool { return s.Format >= codec.FormatExtendedBackups }
+	for until := d.rt.Elapsed() + limit; d.rt.Elapsed() < until; {
+		shards, err := d.Host.Status()
+		if err != nil || slices.ContainsFunc(shards, isExtended) || task.Sleep(ctx, d.rt, pause) != nil {
+			return
+		}
+	}
 }
 
 // addMissing adds unavailable shards to a list, and names their queues and topics as far as their reachable replicas know them.
@@ -121,7 +142,7 @@ func (d *Daemon) MissingSubscribers(ctx context.Context, shards []node.ShardID) 
 }
 
 func (d *Daemon) origin() backup.Origin {
-	return backup.Origin{Cluster: d.Peers.Cluster(), Shards: d.Host.Shards()}
+	return backup.Origin{Cluster: cmp.Or(d.Peers.Cluster(), d.Marker.Server), Shards: d.Host.Shards()}
 }
 
 // surveyShards implements [backup.Cluster.Survey].

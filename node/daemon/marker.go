@@ -39,6 +39,8 @@ type Marker struct {
 	Shards int         `json:"shards"`
 	// Cluster is absent for a single-node server.
 	Cluster cluster.ID `json:"cluster,omitzero"`
+	// Server stands for Cluster in the backups of a single-node server; see [cluster.NewServer].
+	Server cluster.ID `json:"server,omitzero"`
 	// Provisional means that the bootstrap members have not agreed on an ID yet, and Cluster only stands for their settings.
 	Provisional bool `json:"provisional,omitzero"`
 	// Existing is the cluster that this bootstrap member has found running, and has to join.

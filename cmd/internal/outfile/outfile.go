@@ -24,6 +24,8 @@ type File struct {
 	Name       string
 	Stdout     io.Writer // the destination for "-"
 	NoTerminal bool      // reject a terminal, because the data is large or secret
+	// MayReplace, if set, gets the contents of a regular file that is not empty, before anything is written. An error keeps that file.
+	MayReplace func(old io.Reader) error
 }
 
 // IsStdout reports whether the file is standard output, as "-" or under another name such as /dev/stdout.
@@ -104,6 +106,10 @@ func resolve(name string) (dir, base string, err error) {
 
 // replace writes a temporary file in dir and renames it to base once it is durable.
 func (f File) replace(dir, base string, write func(io.Writer) error) error {
+	if err := f.checkReplace(filepath.Join(dir, base)); err != nil {
+		return err
+	}
+
 	temp, err := os.CreateTemp(dir, ".sqsd-*.tmp")
 	if err != nil {
 		return fmt.Errorf("cannot write %s: %w", f, err)
@@ -125,6 +131,28 @@ func (f File) replace(dir, base string, write func(io.Writer) error) error {
 		return err
 	}
 	return errors.Join(parent.Sync(), parent.Close())
+}
+
+func (f File) checkReplace(path string) error {
+	if info, err := os.Stat(path); f.MayReplace == nil || err != nil || info.Size() == 0 {
+		return nil
+	}
+
+	old, err := os.Open(path)
+	if err != nil {
+		return f.Keep(fmt.Errorf("it cannot be read (%w)", err))
+	}
+	defer old.Close()
+
+	if err := f.MayReplace(old); err != nil {
+		return f.Keep(err)
+	}
+	return nil
+}
+
+// Keep returns the error of a command that refuses to replace the file.
+func (f File) Keep(why error) error {
+	return fmt.Errorf("%s was not replaced, because %w: write to another file, or move this one away", f, why)
 }
 
 // stream writes the contents to out, and syncs them if out is a regular file.

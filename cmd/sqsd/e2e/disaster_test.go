@@ -319,7 +319,7 @@ func TestDisasterRunbook(t *testing.T) {
 func TestDisasterWithoutASurvivorOrABackup(t *testing.T) {
 	d := startDisaster(t)
 	d.loseShard(t)
-	d.survivor.wantOutput(t, "backup --partial "+filepath.Join(shortDir(t), "rest.jsonl.gz"), exitOK, "the backup is partial")
+	d.survivor.wantOutput(t, "backup --partial "+filepath.Join(shortDir(t), "rest.jsonl.gz"), exitFailed, "the backup is partial")
 	d.survivor.wantOutput(t, "recover --no-backup", exitOK, "Resumed shard")
 	if _, err := d.survivor.client().GetQueueUrl(t.Context(), &sqs.GetQueueUrlInput{QueueName: &d.queues[0].name}); !isMissingQueue(err) {
 		t.Errorf("after --no-backup: %v", err)

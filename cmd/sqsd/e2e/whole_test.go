@@ -68,11 +68,11 @@ func TestEveryNodeReportsRemoteShards(t *testing.T) {
 			nodes[4].waitHealth(t, "/health/ready", func(status int, _ string) bool { return status == http.StatusServiceUnavailable })
 		}
 	}
-	file := filepath.Join(t.TempDir(), "export.jsonl")
 	for dirs, want := range map[int]string{1: "are missing: add the data directories of other nodes", 5: "20 queues and 20 messages"} {
+		file := filepath.Join(t.TempDir(), "export.jsonl")
 		var out strings.Builder
 		code := cli.Run(t.Context(), append(append([]string{"export"}, m.Dirs[:dirs]...), file), &out, &out)
-		if code != exitOK || !strings.Contains(out.String(), want) {
+		if (code == exitOK) != (dirs == 5) || !strings.Contains(out.String(), want) {
 			t.Errorf("sqsd export of %d nodes: exit code %d, %s", dirs, code, &out)
 		}
 	}

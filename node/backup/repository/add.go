@@ -79,7 +79,7 @@ func Add(s Storage, o Options, fetch func(*backup.Base) (io.ReadCloser, error)) 
 // owner returns the cluster of the newest readable point that names one. Pinned points count as the oldest.
 func (l *Listing) owner() cluster.ID {
 	for _, name := range slices.Backward(slices.Concat(l.Pinned, l.Points)) {
-		if p, err := l.Point(name); err == nil && p.Header.Cluster != (cluster.ID{}) {
+		if p, err := l.Point(name); err == nil && p.Header.Cluster.IsCluster() {
 			return p.Header.Cluster
 		}
 	}
@@ -139,7 +139,7 @@ func (w *writer) run() error {
 		return errors.New("the response does not begin with a backup header")
 	}
 
-	// Retention would otherwise replace the backups of a lost cluster with those of its empty successor.
+	// Two clusters would displace each other's points, and neither could reuse its previous one.
 	if w.owner != (cluster.ID{}) && w.owner != p.Header.Cluster {
 		if p.Header.Cluster == (cluster.ID{}) { // a recovery can return the owner itself to a format whose backups have no ID
 			return fmt.Errorf("this backup has no cluster ID, so it may be from another cluster than the directory's (%v): "+

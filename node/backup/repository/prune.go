@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"sqsd/node/backup"
 )
 
 // Retention selects the points to keep. The zero value keeps all.
@@ -12,7 +14,8 @@ type Retention struct {
 	Hourly int // the newest point of each of the latest hours that have one
 }
 
-func (r Retention) expired(points []string) (names []string) {
+// unwanted returns the points that the rules do not select.
+func (r Retention) unwanted(points []string) (names []string) {
 	hours := map[string]bool{}
 	for i, name := range slices.Backward(points) {
 		hour := hourOf(name)
@@ -25,22 +28,41 @@ func (r Retention) expired(points []string) (names []string) {
 	return names
 }
 
+// expired returns which of some points to delete. The newest point of each server stays: after a server has lost its disk, its empty
+// successor continues the schedule.
+func (l *Listing) expired(r Retention, points []string) []string {
+	unwanted := r.unwanted(points)
+	if len(unwanted) == 0 {
+		return nil
+	}
+
+	newest := map[backup.Server]string{}
+	for _, name := range l.Points {
+		if p, err := l.Point(name); err == nil {
+			newest[p.Header.Server()] = name
+		}
+	}
+	spared := slices.Sorted(maps.Values(newest))
+	return slices.DeleteFunc(unwanted, func(name string) bool { return slices.Contains(spared, name) })
+}
+
 func hourOf(point string) string { return point[len("00000001-"):len("00000001-20060102T15")] }
 
 // IsDue reports whether a backup should apply the retention, which needs [VerifyRetained] and so is too costly to do every minute. It is
-// due from the first point of each hour until it succeeds. The points are sorted, oldest first.
-func (r Retention) IsDue(points []string) bool {
+// due from the first point of each hour until it succeeds.
+func (r Retention) IsDue(l *Listing) bool {
+	points := l.Points
 	n := len(points)
 	for n > 1 && hourOf(points[n-2]) == hourOf(points[n-1]) {
 		n--
 	}
-	return len(r.expired(points[:n])) > 0
+	return len(l.expired(r, points[:n])) > 0
 }
 
 // VerifyRetained reads all data of the points that [Prune] would keep, unless it would keep all.
 func VerifyRetained(s Storage, r Retention) error {
 	l, err := List(s)
-	expired := r.expired(l.Points)
+	expired := l.expired(r, l.Points)
 	verifier := Verifier{Storage: s}
 	if err != nil || len(expired) == 0 {
 		return err
@@ -75,7 +97,7 @@ func Prune(s Storage, r Retention) (Pruned, error) {
 		return Pruned{}, err
 	}
 
-	done := Pruned{Points: r.expired(l.Points)}
+	done := Pruned{Points: l.expired(r, l.Points)}
 	needed := map[string]int64{}
 	for _, name := range done.Points {
 		done.Bytes += l.sizes[name]

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"sqsd/node/backup"
+	"sqsd/node/cluster"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -198,9 +199,9 @@ func TestBackupReplacesAnyTruncatedFile(t *testing.T) {
 func TestRepositoryRejectsAnotherCluster(t *testing.T) {
 	s := newShard(t, "plain")
 	s.add()
-	s.header.Cluster[0] = 1 // a single-node server may become a cluster
+	s.header.Cluster[15] = 1 // a single-node server may become a cluster
 	s.add()
-	s.header.Cluster[0] = 2
+	s.header.Cluster[15] = 2
 	if _, err := Add(s.dir, s.options(), s.fetch); err == nil || len(s.verify()) != 2 {
 		t.Errorf("got %v and points %v", err, s.verify())
 	}
@@ -248,16 +249,33 @@ func TestRetentionIsDueOnceAnHourUntilItIsApplied(t *testing.T) {
 		var due []int
 		for minute := range 200 {
 			points = append(points, fmt.Sprintf("%08d-20260301T%02d%02d00Z.point", minute, minute/60, minute%60))
-			if !keep.IsDue(points) {
+			if !keep.IsDue(&Listing{Points: points, storage: Memory{}}) {
 				continue
 			}
 			if due = append(due, minute); minute != 120 { // that attempt fails
-				expired := keep.expired(points)
+				expired := keep.unwanted(points)
 				points = slices.DeleteFunc(points, func(name string) bool { return slices.Contains(expired, name) })
 			}
 		}
 		if want := []int{60, 120, 121, 180}; !slices.Equal(due, want) {
 			t.Errorf("%+v is due in the minutes %v, want %v", keep, due, want)
+		}
+	}
+}
+
+func TestPruneSparesTheNewestPointOfAFormerServer(t *testing.T) {
+	for name, former := range map[string]cluster.ID{"created by this release": {1}, "upgraded": {}} {
+		s := newShard(t, "plain")
+		s.header.Cluster = former
+		s.add()
+		last := s.add().Name
+		s.header.Cluster = cluster.ID{2}
+		s.add()
+		want := []string{last, s.add().Name}
+
+		_, err := Prune(s.dir, Retention{Last: 1})
+		if got := s.verify(); err != nil || !slices.Equal(got, want) {
+			t.Errorf("%s: got %v, %v; want %v", name, got, err, want)
 		}
 	}
 }
@@ -340,9 +358,9 @@ func TestClusterIDCheckFallsBackToOlderRestorePoints(t *testing.T) {
 		},
 	} {
 		s := newShard(t, "plain")
-		s.header.Cluster[0] = 1
+		s.header.Cluster[15] = 1
 		change(s.dir, s.add().Name, s.add().Name)
-		s.header.Cluster[0] = 2
+		s.header.Cluster[15] = 2
 		if _, err := Add(s.dir, s.options(), s.fetch); err == nil || !strings.Contains(err.Error(), "another cluster") {
 			t.Errorf("%s: got %v", name, err)
 		}
@@ -351,7 +369,7 @@ func TestClusterIDCheckFallsBackToOlderRestorePoints(t *testing.T) {
 
 func TestBackupWithoutClusterIDIsRejectedAsUnidentified(t *testing.T) {
 	s := newShard(t, "plain")
-	s.header.Cluster[0] = 1
+	s.header.Cluster[15] = 1
 	s.add()
 	clear(s.header.Cluster[:])
 	if _, err := Add(s.dir, s.options(), s.fetch); err == nil || !strings.Contains(err.Error(), "no cluster ID") {

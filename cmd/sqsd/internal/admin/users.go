@@ -10,6 +10,7 @@ import (
 	"sqsd/cmd/sqsd/internal/auth/oidc"
 	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/node"
+	"sqsd/node/queue"
 	"sqsd/node/quota"
 	"sqsd/wire"
 )
@@ -20,6 +21,8 @@ type Users struct {
 	Quotas  []quota.Quota `json:"quotas,omitempty"`
 	Issuers []oidc.Issuer `json:"issuers,omitempty"`
 	Roles   []*users.Role `json:"roles,omitempty"`
+	// Namespace is the account and region that the policies refer to.
+	Namespace queue.Namespace `json:"namespace,omitzero"`
 	// RoleARNPrefix and a role's name are its ARN.
 	RoleARNPrefix string `json:"roleArnPrefix,omitempty"`
 	// Warnings are the side effects of a change.
@@ -35,8 +38,10 @@ type Users struct {
 
 func (n *Node) usersOf(d *users.Document, behind []node.ShardID) Users {
 	u := Users{All: d.Users, Quotas: d.Quotas, Issuers: d.Issuers, Roles: d.Roles, StaleShards: behind, Open: n.Unsigned()}
+	account := n.Authorizer.Account()
+	u.Namespace = queue.Namespace{Account: account.ID, Region: account.Region}
 	if len(d.Roles) > 0 {
-		u.RoleARNPrefix = n.Authorizer.Account().RoleARN("")
+		u.RoleARNPrefix = account.RoleARN("")
 	}
 	return u
 }

@@ -81,7 +81,7 @@ func TestCommandsDoNotOverwriteIncrementalBackupFiles(t *testing.T) {
 		for _, target := range []string{points[0], points[1], packs[0]} {
 			var said strings.Builder
 			code := Run(t.Context(), append(command, target), io.Discard, &said)
-			if code != exitFailed || !strings.Contains(said.String(), "is part of an incremental backup") {
+			if code != exitFailed || !strings.Contains(said.String(), "was not replaced") {
 				t.Errorf("%v %s: exited with %d: %s", command, target, code, &said)
 			}
 		}

@@ -158,7 +158,7 @@ func (d *Dir) Claim(c Claim) error {
 		return err
 	}
 	m.Peers = c.Peers
-	m.Cluster = cluster.New(c.Peers, m.Shards).Unique(rand.Reader)
+	m.Cluster = cluster.New(c.Peers, m.Shards).Unique(rand.Reader).WithLineageOf(m.Server)
 	return d.setMarker(m)
 }
 

@@ -2,10 +2,12 @@ package datadir
 
 import (
 	"cmp"
+	"crypto/rand"
 	"errors"
 	"fmt"
 
 	"sqsd/cmd/internal/text"
+	"sqsd/node/cluster"
 	"sqsd/node/daemon"
 	"sqsd/node/salvage"
 )
@@ -20,7 +22,11 @@ type Marker = daemon.Marker
 
 // newMarker returns the marker of a single-node server or a bootstrap member.
 func newMarker(c Claim) Marker {
-	return daemon.BootstrapMarker(cmp.Or(c.Node, 1), cmp.Or(c.Shards, DefaultShards), c.Peers)
+	m := daemon.BootstrapMarker(cmp.Or(c.Node, 1), cmp.Or(c.Shards, DefaultShards), c.Peers)
+	if len(c.Peers) == 0 {
+		m.Server = cluster.NewServer(rand.Reader)
+	}
+	return m
 }
 
 // ErrCorrupt means that the marker is corrupt, and cannot be restored from the log.

@@ -3,12 +3,14 @@ package server
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"net"
 	"net/http"
 	"os"
+	"regexp"
 	"strings"
 	"time"
 
@@ -111,7 +113,7 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 	}
 
 	if cfg.URLFile != "" {
-		file := outfile.File{Name: cfg.URLFile, Stdout: os.Stdout}
+		file := outfile.File{Name: cfg.URLFile, Stdout: os.Stdout, MayReplace: checkURLFile}
 		text := v.url
 		if file.IsStdout() {
 			text += "\n" // the startup banner follows
@@ -122,6 +124,17 @@ func StartTest(ctx context.Context, cfg Config, logger *slog.Logger) (v *TestSer
 	}
 	return v, nil
 }
+
+// checkURLFile accepts only what an earlier test server may have written.
+func checkURLFile(old io.Reader) error {
+	content, err := io.ReadAll(io.LimitReader(old, 1<<10))
+	if err == nil && !serverURL.Match(content) {
+		return errors.New("it holds something other than a URL")
+	}
+	return err
+}
+
+var serverURL = regexp.MustCompile(`^https?://\S+\s*$`)
 
 // openAdmin creates the part of the admin API that applies to a test server: health checks, messages and the console.
 func (v *TestServer) openAdmin(table *clients.Table) *clients.Lister {

@@ -13,10 +13,8 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
-	"github.com/klauspost/compress/gzip"
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/backupfile"
@@ -39,8 +37,10 @@ requests. The format is JSON Lines, one line per queue and per message, compress
 
 ` + outputHelp + `
 
-The exit code is 0 only if the backup is complete. With --partial, it is also 0 if shards without a leader are left
-out; the file and the summary name them and their queues.
+` + replaceHelp + `
+
+The exit code is 0 only if the backup is complete. With --partial, the command leaves out shards without a leader,
+names them and their queues, and then exits with 1.
 
 For periodic backups use --incremental, which writes only what a directory does not have yet. See sqsd backups.`,
 		Example: `  sqsd backup sqsd.jsonl.gz
@@ -53,18 +53,14 @@ For periodic backups use --incremental, which writes only what a directory does 
 				query.Set("only", "queues")
 			}
 
-			var got backup.Summary
-			var found contents
 			out := newOutput(cmd, args[0])
 			shown := newProgress(cmd.ErrOrStderr(), "backed up")
-			err := writeBackup(out, func(w io.Writer) error {
+			got, found, err := saveBackup(out, func() (io.ReadCloser, error) {
 				resp, err := s.admin.Request(cmd.Context(), http.MethodGet, "/archive?"+query.Encode(), nil)
 				if err != nil {
-					return err
+					return nil, err
 				}
-				defer resp.Body.Close()
-				got, err = backupfile.Read(io.TeeReader(resp.Body, io.MultiWriter(w, shown)), found.visitor())
-				return err
+				return teeCloser(resp.Body, shown), nil
 			})
 			shown.end()
 			if err != nil {
@@ -73,7 +69,11 @@ For periodic backups use --incremental, which writes only what a directory does 
 
 			fmt.Fprintf(out.summary, "wrote %s to %s\n", found.describe(got), out)
 			found.print(out.summary)
-			if !queuesOnly && len(found.Shards) == 0 {
+			if found.isPartial() {
+				return fmt.Errorf("%s is a partial backup", out)
+			}
+
+			if !queuesOnly {
 				s.confirmBackup(cmd)
 			}
 			return nil
@@ -81,7 +81,7 @@ For periodic backups use --incremental, which writes only what a directory does 
 	}
 
 	cmd.Flags().BoolVar(&queuesOnly, "only-queues", false, "back up queue definitions only, without messages")
-	cmd.Flags().BoolVar(&partial, "partial", false, "leave out unavailable shards instead of failing")
+	cmd.Flags().BoolVar(&partial, "partial", false, "write the available shards even if others are unavailable")
 	s.admin.AddFlags(cmd.Flags())
 	return interruptible(s.incremental(rotating(cmd)))
 }
@@ -142,6 +142,9 @@ func (o *omissions) visitor() backup.Visitor {
 	}
 }
 
+// isPartial reports whether the backup lacks something that its writer was asked to save.
+func (o *omissions) isPartial() bool { return len(o.Shards)+len(o.Unreadable) > 0 }
+
 func (o *omissions) print(w io.Writer) {
 	if o.QueuesOnly {
 		fmt.Fprintln(w, "the backup has only queue definitions, and omits all messages")
@@ -171,20 +174,6 @@ func someNames(names []string) string {
 		return fmt.Sprintf("%q and %d more", names[:limit], len(names)-limit)
 	}
 	return fmt.Sprintf("%q", names)
-}
-
-// writeBackup calls write to fill out, and compresses the data if the file name ends in .gz.
-func writeBackup(out output, write func(io.Writer) error) error {
-	if !strings.HasSuffix(out.Name, ".gz") {
-		return out.Write(write)
-	}
-	return out.Write(func(w io.Writer) error {
-		compressed, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // fails only for an invalid level
-		if err := write(compressed); err != nil {
-			return err // without the gzip trailer, so that a reader of the stream also sees the failure
-		}
-		return compressed.Close()
-	})
 }
 
 // check is the command "sqsd check".
@@ -273,7 +262,7 @@ func (s *session) checkBackup(cmd *cobra.Command, in io.Reader) error {
 	}
 
 	verdict := "intact"
-	if len(found.Shards) > 0 || len(found.Unreadable) > 0 {
+	if found.isPartial() {
 		verdict = "partial, with a valid checksum"
 	}
 	result := struct {
@@ -303,10 +292,10 @@ func export() *cobra.Command {
 		Use: "export DIR... FILE", Short: "Export queues and messages from the data directories of stopped servers",
 		Long: `Writes all readable queues and messages in the data directory of a stopped server to a file for sqsd import, and
 reports what is missing. The directory is not modified. A cluster node may not hold every shard: in that case, specify
-the directories of several nodes. Their copies complete each other, including those in set-aside. The command fails if
-it finds no shard.
+the directories of several nodes. Their copies complete each other, including those in set-aside. If shards are missing,
+stale or corrupt, the command writes the rest and exits with 1.
 
-` + outputHelp,
+` + outputHelp + " An existing FILE must be empty.",
 		Args: cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			dirs := args[:len(args)-1]
@@ -339,6 +328,10 @@ it finds no shard.
 			}
 			for _, d := range got.Corruption {
 				fmt.Fprintln(w, d)
+			}
+
+			if got.IsPartial() {
+				return fmt.Errorf("%s is a partial export", out)
 			}
 			return nil
 		},

@@ -83,7 +83,7 @@ func (s *session) addPoint(cmd *cobra.Command, dir backupfile.Directory, keep re
 	fmt.Fprintf(cmd.OutOrStdout(), "wrote %s to %s, adding %s\n", (&contents{topics: p.Topics}).describe(p.Summary), dir.Path(p.Name),
 		backupSize(p.Added))
 
-	if l, err := repository.List(dir); err == nil && unclean == nil && !keep.IsDue(l.Points) {
+	if l, err := repository.List(dir); err == nil && unclean == nil && !keep.IsDue(l) {
 		keep = repository.Retention{}
 	}
 	switch done, err := dir.Prune(keep); {
@@ -114,10 +114,7 @@ func (s *session) fetchIncrement(cmd *cobra.Command, base *backup.Base, shown io
 		return nil, err
 	}
 
-	return struct {
-		io.Reader
-		io.Closer
-	}{io.TeeReader(resp.Body, shown), resp.Body}, nil
+	return teeCloser(resp.Body, shown), nil
 }
 
 func printPruned(w io.Writer, done repository.Pruned) {

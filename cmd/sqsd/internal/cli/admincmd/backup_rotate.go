@@ -10,6 +10,9 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"sqsd/cmd/sqsd/internal/backupfile"
+	"sqsd/node/backup"
 )
 
 // rotatedName is the time layout of the files that --keep manages. Their names sort by age.
@@ -44,14 +47,31 @@ func rotating(cmd *cobra.Command) *cobra.Command {
 			_, err := time.Parse(rotatedName, e.Name())
 			return err != nil || e.Name() >= name // a file from a wrong clock must not displace newer ones
 		})
-		return deleteBackups(cmd.OutOrStdout(), dir, older[:max(0, len(older)+1-*keep)])
+		var files []string
+		for _, e := range older {
+			files = append(files, filepath.Join(dir, e.Name()))
+		}
+		return rotate(cmd.OutOrStdout(), append(files, filepath.Join(dir, name)), *keep)
 	}
 	return cmd
 }
 
-func deleteBackups(w io.Writer, dir string, files []os.DirEntry) error {
-	for _, file := range files {
-		name := filepath.Join(dir, file.Name())
+// rotate deletes all but the last of some backups, which are sorted by age. The newest backup of each server stays: after a server has
+// lost its disk, its empty successor continues the schedule.
+func rotate(w io.Writer, files []string, keep int) error {
+	newest := map[backup.Server]string{}
+	servers := make([]backup.Server, len(files))
+	for i, name := range files {
+		servers[i] = serverOf(name)
+		newest[servers[i]] = name
+	}
+
+	for i, name := range files[:max(0, len(files)-keep)] {
+		if newest[servers[i]] == name {
+			fmt.Fprintf(w, "kept %s: it is the last backup of another server or cluster; delete it once it is not needed\n", name)
+			continue
+		}
+
 		if err := os.Remove(name); errors.Is(err, os.ErrNotExist) { // another node may share the directory
 			continue
 		} else if err != nil {
@@ -60,4 +80,16 @@ func deleteBackups(w io.Writer, dir string, files []os.DirEntry) error {
 		fmt.Fprintln(w, "deleted", name)
 	}
 	return nil
+}
+
+// serverOf returns the writer of a backup file. That of an unreadable file is unknown, like that of a backup in an old format.
+func serverOf(name string) backup.Server {
+	file, err := os.Open(name)
+	if err != nil {
+		return backup.Server{}
+	}
+	defer file.Close()
+
+	header, _ := backupfile.ReadHeader(file)
+	return header.Server()
 }

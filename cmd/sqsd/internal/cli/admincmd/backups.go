@@ -54,13 +54,11 @@ func (s *session) backups() *cobra.Command {
 
 	extract := &cobra.Command{
 		Use: "extract POINT FILE", Short: "Write a restore point as a single backup file", Args: cobra.ExactArgs(2),
-		Long: "Writes a restore point as a single backup file, compressed with gzip if FILE ends in .gz.\n\n" + outputHelp,
+		Long: "Writes a restore point as a single backup file, compressed with gzip if FILE ends in .gz.\n\n" + outputHelp + "\n\n" + replaceHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return readPoint(cmd, args[0], func(in io.Reader) error {
-				return writeBackup(newOutput(cmd, args[1]), func(w io.Writer) error {
-					_, err := io.Copy(w, in)
-					return err
-				})
+				_, _, err := saveBackup(newOutput(cmd, args[1]), func() (io.ReadCloser, error) { return io.NopCloser(in), nil })
+				return err
 			})
 		},
 	}

@@ -16,13 +16,14 @@ import (
 	"sqsd/cmd/internal/system"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/cmd/sqsd/internal/datadir"
-	"sqsd/node/backup/repository"
 )
 
 // Help text for the commands that call newOutput and readInput.
 const (
-	outputHelp = `FILE may be - for standard output, a pipe or a device, but not a terminal. A regular file is replaced atomically, so
-a failure leaves the old file in place. Symlinks are followed.`
+	outputHelp = `FILE may be - for standard output, a pipe or a device, but not a terminal. A regular file is written atomically.
+Symlinks are followed.`
+	replaceHelp = `An existing FILE must be empty, or an earlier backup of the same server or cluster. A backup that lacks shards replaces
+no file, and one without messages replaces only its own kind.`
 	inputHelp = "FILE may be - for standard input, or a pipe."
 )
 
@@ -32,20 +33,14 @@ type output struct {
 	summary io.Writer // for the command's own messages: standard error if the data goes to standard output
 }
 
+// newOutput returns an output that replaces only an empty file, until the caller sets MayReplace.
 func newOutput(cmd *cobra.Command, name string) output {
 	out := output{outfile.File{Name: name, Stdout: cmd.OutOrStdout(), NoTerminal: true}, cmd.OutOrStdout()}
+	out.MayReplace = func(io.Reader) error { return errors.New("it is not empty") }
 	if out.IsStdout() {
 		out.summary = cmd.ErrOrStderr()
 	}
 	return out
-}
-
-// Write is [outfile.File.Write], but refuses to overwrite a restore point or a pack.
-func (o output) Write(write func(io.Writer) error) error {
-	if path, err := filepath.EvalSymlinks(o.Name); err == nil && (isPoint(path) || repository.IsPack(filepath.Base(path))) {
-		return fmt.Errorf("%s is part of an incremental backup: write to another file", o.Name)
-	}
-	return o.File.Write(write)
 }
 
 // inputName names the FILE argument of a command that reads one.

@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/text"
@@ -21,7 +20,6 @@ import (
 	"sqsd/cmd/sqsd/internal/cli/adminclient"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/node/iam"
-	"sqsd/node/plural"
 	"sqsd/wire"
 )
 
@@ -206,45 +204,6 @@ const (
 	maxPolicy = 1 << 20
 	maxUsers  = 4 << 20
 )
-
-func (s *session) exportUsers() *cobra.Command {
-	return interruptible(&cobra.Command{
-		Use: "export FILE", Short: "Export the users, access keys, roles and quotas, which backups do not include", Args: cobra.ExactArgs(1),
-		Long: `Writes all users with their policies and access keys, the roles, their issuers and the quotas to a file for sqsd user import.
-The file contains secret keys: anyone who can read it can act as these users and roles. On a node whose cluster has lost
-quorum, the command writes what that node knows, and exits with 1.
-
-` + outputHelp,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			var now admin.Users
-			out := newOutput(cmd, args[0])
-			err := out.Write(func(w io.Writer) error {
-				if err := s.admin.GetJSON(cmd.Context(), "/users/secrets", &now); err != nil {
-					return err
-				}
-				saved := userFile{Warning: "this file contains secret keys: anyone who can read it can act as these users"}
-				saved.All = now.All
-				saved.Quotas = now.Quotas
-				saved.Issuers = now.Issuers
-				saved.Roles = now.Roles
-				return json.MarshalWrite(w, saved, jsontext.Multiline(true))
-			})
-			if err != nil {
-				return err
-			}
-
-			written := plural.Count(len(now.All), "user")
-			if len(now.Roles) > 0 {
-				written += ", " + plural.Count(len(now.Roles), "role")
-			}
-			fmt.Fprintf(out.summary, "wrote %s and their secret keys to %s: store it securely\n", written, out)
-			if len(now.StaleShards) > 0 {
-				return errors.New("this node could not reach the other nodes, so the export may lack recent changes, such as a revocation")
-			}
-			return nil
-		},
-	})
-}
 
 // access is the command "sqsd access".
 func (s *session) access() *cobra.Command {

@@ -38,6 +38,9 @@ type ExportResult struct {
 	lost []backup.Lost
 }
 
+// IsPartial reports whether the export is known to lack something that its directories, or their cluster, have had.
+func (e *ExportResult) IsPartial() bool { return len(e.Missing)+len(e.Stale)+len(e.Corruption) > 0 }
+
 // Export writes a backup of all readable queues and messages from a stopped single-node server, or from stopped nodes of one cluster. It
 // does not modify their data. Before format 4, account and region must be the values that the nodes ran with.
 // It fails if it finds no shard.
@@ -82,7 +85,7 @@ func Export(paths []string, account, region string, out io.Writer) (*ExportResul
 	header := backup.NewHeader(goroutine.Runtime{}, cmp.Or(stored.Account, account), cmp.Or(stored.Region, region))
 	o := backup.Options{
 		Lost: got.lost, Sends: !stored.IsZero(), Extended: found.Format >= codec.FormatExtendedBackups,
-		Origin: backup.Origin{Cluster: from.first.Cluster, Shards: len(found.Shards)},
+		Origin: backup.Origin{Cluster: cmp.Or(from.first.Cluster, from.first.Server), Shards: len(found.Shards)},
 	}
 	for _, shard := range got.Missing {
 		o.Missing = append(o.Missing, backup.MissingShard{Shard: shard})
