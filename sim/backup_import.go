@@ -380,7 +380,7 @@ func (i *importJob) setFile(lines []byte, end backup.Summary, err error) {
 	i.file = sealBackup(lines, end)
 	i.began = i.world.Now()
 	if err == nil {
-		i.content, err = readBackup(i.file)
+		i.content, err = readImport(i.file)
 	}
 
 	if i.isDrill() {

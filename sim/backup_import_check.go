@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"slices"
 	"strconv"
 	"strings"
@@ -34,6 +35,31 @@ const importClient, importOperations = 99_999, 2 * serverRetries
 // jobOf returns the import that a queue or topic belongs to, or nil.
 func (all *imports) jobOf(queue string) *importJob {
 	return lists.Find(all.jobs, func(i *importJob) bool { return strings.HasPrefix(queue, i.prefix) })
+}
+
+// readImport returns what an import of a file must store. A topic's pending copy arrives at the time of the backup, so the delay of a
+// standard queue begins then.
+func readImport(file []byte) (model.Backup, error) {
+	content, err := readBackup(file)
+	if err != nil {
+		return content, err
+	}
+
+	delays := map[string]wire.Time{}
+	for _, q := range content.Queues {
+		seconds, _ := strconv.Atoi(inspect.Attribute(q.Attributes, wire.AttrDelaySeconds))
+		delays[q.Name] = wire.Time(seconds) * 1000
+	}
+
+	rest := content.Messages
+	_, err = backup.Read(bytes.NewReader(file), backup.Visitor{Message: func(m *queue.BackupMessage) error {
+		if wire.ResourceOf(m.From).Kind == wire.TopicKind && !wire.IsFIFO(m.Queue) && delays[m.Queue] > 0 {
+			rest[0].Due = m.Sent + delays[m.Queue]
+		}
+		rest = rest[1:]
+		return nil
+	}})
+	return content, err
 }
 
 // restoredMessage returns what the imported file says about the message of a transfer, or nil if the transfer restores none.

@@ -120,7 +120,7 @@ func importTrialPhase(w *World) {
 	t.expect(backup.Selection{DryRun: true}, "", rest)
 	t.expect(backup.Selection{}, "", rest)
 	t.expect(backup.Selection{Queues: []string{trialQueue}}, "", backup.Counts{Skipped: all, Stored: all})
-	t.expect(backup.Selection{Again: "again", DryRun: true}, "", backup.Counts{Messages: all, Stored: 2 * all}, "already held")
+	t.expect(backup.Selection{Again: "again", DryRun: true}, "", backup.Counts{Messages: all, Stored: 2 * all}, "deliver them twice")
 
 	w.backups.start(oneOf(t.random, w.cluster()...))
 	w.Until(w.Now()+catchingUp, func() bool { return w.backups.running == 0 })

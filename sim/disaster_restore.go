@@ -42,10 +42,13 @@ func (d *disaster) restore(ctx context.Context, at *process) error {
 		}
 	}
 
-	plan, err := r.run(ctx, at, d.backup, backup.Selection{Shards: d.importing, DryRun: true})
+	plan, err := r.run(ctx, at, d.backup, backup.Selection{Shards: d.importing, DryRun: true, SkipExpired: true})
 	if slices.ContainsFunc(d.importing, func(shard node.ShardID) bool { return r.waits[shard] == nil }) {
-		// A client may have deleted a subscribed queue since its shard resumed. The operator accepts that the queue returns.
-		plan.Problems = slices.DeleteFunc(plan.Problems, func(p string) bool { return strings.Contains(p, "but a subscription of topic") })
+		// The shard has resumed. A client may since have deleted a subscribed queue, and a queue that survived in a split is spared only
+		// by a command with the same --again label. The operator accepts that the queue returns, or gets duplicates.
+		plan.Problems = slices.DeleteFunc(plan.Problems, func(p string) bool {
+			return strings.Contains(p, "but a subscription of topic") || strings.Contains(p, "would deliver them twice")
+		})
 	}
 	switch {
 	case err != nil:
@@ -374,8 +377,9 @@ func transferKey(t *queue.Transfer) string {
 
 // add adds the messages of a backup that has been checked. file may be nil.
 func (r restorable) add(file []byte) {
-	content, _ := readBackup(file)
+	content, _ := readImport(file)
 	_, _ = backup.Read(bytes.NewReader(file), backup.Visitor{Message: func(m *queue.BackupMessage) error {
+		m.Due = content.Messages[0].Due
 		t, err := m.Transfer()
 		if key := transferKey(&t); r[key] == nil {
 			r[key] = &content.Messages[0]

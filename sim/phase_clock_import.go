@@ -74,6 +74,41 @@ func importDeduplicationID(r engine.Random, sourceLead, targetLead, age time.Dur
 	}
 }
 
+// importDelays imports a short and a long delay when they have the given age. Each must end when it would have, by the clock.
+func importDelays(r engine.Random, sourceLead, targetLead, age time.Duration) {
+	source := newServerWithLead(r, sourceLead)
+	target := newServerWithLead(r, targetLead)
+	source.call(&wire.CreateQueueRequest{QueueName: "q", Tags: wire.Pairs{}.With(wire.MaxDelayTag, "7d")})
+
+	delays := []time.Duration{10 * time.Minute, 3 * day}
+	for _, delay := range delays {
+		message := wire.NewMessage{MessageBody: "m", DelaySeconds: wire.Int(int32(delay.Seconds()))}
+		source.call(&wire.SendMessageRequest{QueueRef: refTo("q"), NewMessage: message})
+	}
+
+	target.now = source.now + age
+	target.importFrom(source)
+
+	const margin = time.Minute
+	for _, delay := range delays {
+		for _, after := range []time.Duration{delay - margin, delay + margin} {
+			if after < age && after < delay {
+				continue
+			}
+			target.now = max(target.now, source.now+after)
+			receive := &wire.ReceiveMessageRequest{QueueRef: refTo("q")}
+			got := target.call(receive).Response.(*wire.ReceiveMessageResponse).Messages
+			if isDelivered := len(got) > 0; isDelivered != (after > delay) {
+				engine.Violate(model.MonotonicTime, "", "after %v, a message with a delay of %v is delivered: %t; %s", after, delay, isDelivered,
+					target.story)
+			}
+			for _, m := range got {
+				target.call(&wire.DeleteMessageRequest{QueueRef: refTo("q"), ReceiptHandle: m.ReceiptHandle})
+			}
+		}
+	}
+}
+
 // newServerWithLead returns a single-node server with one shard, whose clock has been ahead.
 func newServerWithLead(r engine.Random, lead time.Duration) *clockTrial {
 	t := &clockTrial{random: r, now: time.Second, quorum: 1, wrong: lead, story: fmt.Sprintf("a server whose clock was %v ahead", lead)}
@@ -113,7 +148,7 @@ func (n *trialNode) importFrom(source *trialNode) error {
 	var file bytes.Buffer
 	header := backup.Header{ID: "trial", Account: account, Region: region}
 	parts := []backup.Part{backup.Local([]*queue.Machine{m}, nil)}
-	if _, err := backup.Write(&file, header, parts, backup.Options{Sends: true, Extended: true}); err != nil {
+	if _, err := backup.Write(&file, header, parts, backup.Options{Sends: true, Extended: true, Leads: true}); err != nil {
 		return err
 	}
 	_, err = backup.Restore(context.Background(), n.importTarget(), backup.Selection{}, &file)

@@ -26,3 +26,21 @@ func TestImportedDeduplicationIDEndsByTheClock(t *testing.T) {
 		}
 	}
 }
+
+func TestImportedDelaysEndByTheClock(t *testing.T) {
+	defer engine.SeedRaft(1)()
+	for _, leads := range [][2]time.Duration{{0, 0}, {day, 0}, {0, day}, {day, day}} {
+		for _, age := range []time.Duration{5 * time.Minute, time.Hour} {
+			if v := engine.Catch(func() { importDelays(engine.NewRandom(1, "test"), leads[0], leads[1], age) }); v != nil {
+				t.Error(v)
+			}
+		}
+	}
+}
+
+func TestImportOfWrittenFiles(t *testing.T) {
+	defer engine.SeedRaft(1)()
+	if v := engine.Catch(func() { importWrittenFiles(engine.NewRandom(1, "test")) }); v != nil {
+		t.Error(v)
+	}
+}

@@ -46,6 +46,9 @@ func clockPhase(w *World) {
 	if r := w.stream("imports between servers"); r.Chance(importPercent) {
 		importPausedDeadLetter(r, oneOf(r, 0, day), oneOf(r, 0, day))
 		importDeduplicationID(r, oneOf(r, 0, day), oneOf(r, 0, day), oneOf(r, time.Minute, time.Hour, day+time.Minute))
+		importDelays(r, oneOf(r, 0, day), day, oneOf(r, 5*time.Minute, time.Hour))
+		importDelays(r, day, oneOf(r, 0, day), oneOf(r, 5*time.Minute, time.Hour))
+		importWrittenFiles(r)
 	}
 }
 

@@ -29,5 +29,7 @@
 //   - restore_grant.go lets a topic that is restored alone deliver to its queues again, and reports copies that a policy denies.
 //   - restore_replace.go discards an unfinished import, and restore_checksum.go verifies the backup.
 //   - restore_message.go sends messages, and restore_stream.go numbers them, so that each arrives once. restore_age.go has their retention.
+//   - restore_delay.go keeps their delays, and restore_duplicates.go finds those that a queue still has.
+//   - restore_namespace.go moves policies to the cluster's account and region.
 //   - compat.go adapts the Go API of release 0.3.0.
 package backup

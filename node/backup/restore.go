@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"sqsd/node"
 	"sqsd/node/codec"
@@ -32,6 +31,8 @@ type Selection struct {
 	OverwriteSettings bool
 	// RestartRetention begins the retention period of every restored message again, so that none has expired.
 	RestartRetention bool
+	// SkipExpired means that leaving out expired messages is neither a problem nor a partial result.
+	SkipExpired bool
 }
 
 // isByName reports whether the selection is limited to named queues and topics.
@@ -79,7 +80,6 @@ type restorer struct {
 	format    codec.Format // the oldest among the shards
 
 	header    Header
-	arns      *strings.Replacer // rewrites the backup's ARNs to the cluster's account and region
 	missing   []MissingShard
 	hasLosses bool
 	end       Summary
@@ -139,13 +139,10 @@ func (r *restorer) begin(h Header) error {
 	}
 
 	r.blocked = r.BlockedNames(r.ctx)
-	ns := r.namespace()
 	r.header = h
-	r.arns = strings.NewReplacer(wire.QueueARN(h.Region, h.Account, ""), ns.ARN(""),
-		wire.TopicARN(h.Region, h.Account, ""), wire.TopicARN(ns.Region, ns.Account, ""))
-	if h.Account != ns.Account || h.Region != ns.Region {
-		r.warn("the backup is from account %s in %s: queue and topic ARNs in attributes change to %s in %s, but principals and messages do not",
-			h.Account, h.Region, ns.Account, ns.Region)
+	if move := r.move(); move.From != move.To {
+		r.warn("the backup is from account %s in %s: its ARNs and account ID change to %s in %s in policies, but not in messages",
+			h.Account, h.Region, move.To.Account, move.To.Region)
 	}
 
 	if err := r.announce(); err != nil {

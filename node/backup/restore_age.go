@@ -6,6 +6,7 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/codec"
+	"sqsd/node/plural"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -27,6 +28,24 @@ func (q *target) savedRetention() time.Duration {
 		return 0
 	}
 	return time.Duration(cmp.Or(number(q.Attributes, wire.AttrMessageRetentionPeriod), defaultRetention)) * time.Second
+}
+
+// recentBackup is the age up to which expired messages do not stop an import. Any backup has some that expire soon after it, and the
+// restore of all others must not wait for a decision about them.
+const recentBackup = 24 * time.Hour
+
+// reviewExpiry stops an import that would leave out messages, because a later one cannot add them without repeating the others.
+func (r *restorer) reviewExpiry(q *target) {
+	switch {
+	case r.selection.SkipExpired:
+	case q.cutShort > 0:
+		r.problem("queue %s loses %s of the backup, because its retention period is %d s and the backup's is %d s: "+
+			"raise its MessageRetentionPeriod, or add --restart-retention or --overwrite-settings",
+			q.Name, plural.Count(q.cutShort, "message"), q.retention()/time.Second, q.savedRetention()/time.Second)
+	case q.counts.Expired > 0 && r.Runtime.Now().Sub(r.header.Made) > recentBackup:
+		r.problem("queue %s loses %s of the backup to its retention period of %d s: add --restart-retention to restore all messages, "+
+			"or --skip-expired", q.Name, plural.Count(q.counts.Expired, "message"), q.retention()/time.Second)
+	}
 }
 
 const dedupInterval = 5 * time.Minute

@@ -66,3 +66,11 @@ func TestBackupOfLongDelaysHasAFieldThatEarlierReleasesReject(t *testing.T) {
 		t.Errorf("got %s", file)
 	}
 }
+
+func TestImportFindsAScheduledMessageBehindNewerOnes(t *testing.T) {
+	c := newTestCluster(t, 2)
+	c.restore(scheduledBackup(t, c.now), Selection{})
+	file := c.backup(whole, 0, 1)
+	c.fill(jobs, wire.MaxPeekResults+1)
+	wantNote(t, c.restore(file, Selection{DryRun: true}).Problems, "would deliver them twice")
+}

@@ -130,9 +130,11 @@ func (r *restorer) transfer(q *target, a *queue.BackupMessage) (queue.Transfer, 
 		q.unreadable = r.Keys.Verify(string(a.Sealed))
 	}
 
+	q.delayCopy(a)
 	if r.selection.RestartRetention {
 		r.restartRetention(q, a)
 	}
+	r.shiftDelay(q, a)
 
 	if a.IsScheduled() && r.shards[node.ShardOf(q.Name, r.Shards)].Format < codec.FormatLongDelays {
 		return queue.Transfer{}, fmt.Errorf("queue %s has messages with a delay of over 15 minutes, which would expire early before data "+
@@ -179,7 +181,11 @@ func (r *restorer) send(q *target, b *batch) error {
 	s := b.stream
 	got := &queue.AcceptResponse{}
 	err := r.open(q, s)
-	if err == nil && !r.selection.DryRun && b.first+uint64(len(b.transfers)) > s.next {
+	switch {
+	case err != nil, b.first+uint64(len(b.transfers)) <= s.next:
+	case r.selection.DryRun:
+		err = r.sampleQueue(q)
+	default:
 		got, err = r.accept(&queue.AcceptCommand{From: s.session, To: uint32(s.shard), First: b.first, Transfers: b.transfers})
 	}
 	if err != nil {
@@ -205,6 +211,7 @@ func (r *restorer) send(q *target, b *batch) error {
 		default:
 			q.counts.Messages++
 			q.bytes += uint64(len(t.Body()))
+			q.duplicates = q.duplicates || q.holds(t)
 		}
 	}
 	return nil

@@ -34,7 +34,11 @@ type target struct {
 	cutShort   int    // expired messages that the backup's retention period would keep
 	unreadable error  // why a message cannot be decrypted
 	unlinked   error  // why the redrive policy is omitted
+	unguarded  error  // why a restriction in its policy would no longer apply
 	comparison
+
+	oldest     map[string]bool // see sampleQueue
+	duplicates bool            // one of the new messages is among them
 }
 
 // isRestored reports whether the queue gets its definition and its stored messages. Others get at most messages that were on their way.
@@ -78,7 +82,9 @@ func (r *restorer) collectQueue(b *queue.BackupQueue) error {
 	q := r.target(b.Name)
 	q.listed = true
 	q.Attributes = r.withClusterARNs(b.Attributes)
+	q.unguarded = r.checkRestrictions(b.Attributes)
 	q.Tags = b.Tags
+	q.Lead = b.Lead
 	q.Attributes = queue.ShiftPause(q.Attributes, r.lead(b.Name))
 	return nil
 }

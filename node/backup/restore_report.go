@@ -37,6 +37,8 @@ type Restored struct {
 	Waiting []node.ShardID `json:"waiting,omitempty"`
 	// Complete means that the backup omits no shard or message, and has all selected queues and topics.
 	Complete bool `json:"complete,omitzero"`
+	// Partial means that the import leaves out something that the backup has, and that the selection asks for.
+	Partial bool `json:"partial,omitzero"`
 	// Checksum is the CRC-32C of the verified backup; see [Selection.Verified].
 	Checksum string `json:"checksum,omitzero"`
 }
@@ -64,6 +66,12 @@ type QueueCounts struct {
 
 func (r *restorer) warn(format string, args ...any) {
 	r.report.Warnings = append(r.report.Warnings, fmt.Sprintf(format, args...))
+}
+
+// omit is warn for something that is not restored.
+func (r *restorer) omit(format string, args ...any) {
+	r.report.Partial = true
+	r.warn(format, args...)
 }
 
 func (r *restorer) problem(format string, args ...any) {
@@ -94,6 +102,7 @@ func (r *restorer) tally() {
 		if q.located && q.takesSettings() {
 			r.reviewExtensions(q)
 			r.reviewRetention(q)
+			r.reviewRestrictions(wire.Queue(q.Name), q.unguarded)
 		}
 	}
 
@@ -104,6 +113,22 @@ func (r *restorer) tally() {
 			report.Waiting = append(report.Waiting, s.Shard)
 		}
 	}
+
+	report.Partial = report.Partial || r.leavesOutData()
+}
+
+// leavesOutData reports whether the counts and lists of the report show a partial result.
+func (r *restorer) leavesOutData() bool {
+	report, s := &r.report, &r.selection
+	if report.Expired > 0 && !s.SkipExpired {
+		return true
+	}
+
+	stillWaits := func(shard node.ShardID) bool { return slices.Contains(report.Waiting, shard) }
+	if !s.isByName() && slices.ContainsFunc(s.Shards, stillWaits) {
+		return true
+	}
+	return report.Orphaned+report.Forgotten+len(report.Unlinked) > 0
 }
 
 // keptWarning counts the backup's settings that were not applied. It is all that an older CLI prints of the differences.
@@ -164,7 +189,7 @@ func (r *restorer) reviewExtensions(q *target) {
 
 	for _, a := range q.Attributes {
 		if format := r.lackingFormat(q, a.Name); format != 0 && wire.IsSettingTag(a.Name) {
-			r.warn("queue %s loses its setting %s, which needs format %d: after the upgrade, set that tag again", q.Name, a.Name, format)
+			r.omit("queue %s loses its setting %s, which needs format %d: after the upgrade, set that tag again", q.Name, a.Name, format)
 		}
 	}
 }
@@ -179,11 +204,7 @@ func (r *restorer) reviewQueue(q *target) {
 	if q.unreadable != nil {
 		r.problem("queue %s: a message cannot be decrypted: %v", q.Name, q.unreadable)
 	}
-	if q.cutShort > 0 {
-		r.problem("queue %s loses %s of the backup, because its retention period is %d s and the backup's is %d s: "+
-			"raise its MessageRetentionPeriod, or add --restart-retention or --overwrite-settings",
-			q.Name, plural.Count(q.cutShort, "message"), q.retention()/time.Second, q.savedRetention()/time.Second)
-	}
+	r.reviewExpiry(q)
 	r.reviewCopies(q)
 
 	switch held := q.current.messages(); {
@@ -205,8 +226,9 @@ func (r *restorer) reviewQueue(q *target) {
 			plural.Count(q.counts.Messages, "message"))
 	case !q.listed && !q.current.exists():
 		r.warn("queue %s gets default attributes: the backup has only messages that were on their way to it", q.Name)
-	case held > 0 && q.counts.Skipped == 0 && !q.waits:
-		r.warn("queue %s already held %s: restored messages follow, and may be duplicates", q.Name, plural.Count(held, "message"))
+	case q.duplicates:
+		r.problem("queue %s still holds messages of this backup, and would deliver them twice: select the queues that lost messages "+
+			"with --queue", q.Name)
 	}
 
 	attributes := q.Attributes

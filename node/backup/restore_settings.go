@@ -77,7 +77,7 @@ func lookUp(settings wire.Pairs, name string) *string {
 func (r *restorer) reportComparison(of wire.Resource, c *comparison) {
 	r.report.Differences = append(r.report.Differences, c.differences...)
 	if len(c.excessTags) > 0 {
-		r.warn("%s does not get the backup's tags %q, because it can have at most %d: remove others, and set these again",
+		r.omit("%s does not get the backup's tags %q, because it can have at most %d: remove others, and set these again",
 			of, c.excessTags, wire.MaxTags)
 	}
 }

@@ -105,7 +105,7 @@ func (r *restorer) subscribe(s *subscription) error {
 	}
 
 	return r.change(&wire.SubscribeRequest{
-		TopicRef: wire.TopicRef{Name: s.Topic}, ID: s.ID, Protocol: "sqs", Endpoint: r.arns.Replace(s.Endpoint),
+		TopicRef: wire.TopicRef{Name: s.Topic}, ID: s.ID, Protocol: "sqs", Endpoint: r.move().arns(s.Endpoint),
 		SubscriptionChange: wire.SubscriptionChange{Attributes: r.withClusterARNs(s.Attributes)},
 	})
 }

@@ -36,10 +36,11 @@ func (r *restorer) collectSubscription(s *queue.BackupSubscription) error {
 // restoredTopic is a topic to restore.
 type restoredTopic struct {
 	*queue.BackupTopic
-	index    uint32                     // among the topics of the backup, from 1
-	progress uint64                     // of its session; 0 if that was not read
-	pending  []queue.BackupSubscription // the subscriptions to create or replace
-	matching []queue.BackupSubscription // the others that exist with the backup's filter policy
+	index     uint32                     // among the topics of the backup, from 1
+	progress  uint64                     // of its session; 0 if that was not read
+	pending   []queue.BackupSubscription // the subscriptions to create or replace
+	matching  []queue.BackupSubscription // the others that exist with the backup's filter policy
+	unguarded error                      // why a restriction in its policy would no longer apply
 	comparison
 }
 
@@ -81,6 +82,7 @@ func (r *restorer) defineTopics() error {
 	var all []*subscription
 	for _, t := range r.topics {
 		r.reportComparison(wire.Topic(t.Name), &t.comparison)
+		r.reviewRestrictions(wire.Topic(t.Name), t.unguarded)
 		for _, s := range t.pending {
 			all = append(all, &subscription{BackupSubscription: s})
 		}
@@ -88,7 +90,7 @@ func (r *restorer) defineTopics() error {
 			r.warnOfChangedFilter(s)
 		}
 		if cmd := t.Sequence(); cmd != nil && !r.supports(cmd) {
-			r.warn("topic %s restarts its sequence numbers: keeping them needs format 5", t.Name)
+			r.omit("topic %s restarts its sequence numbers: keeping them needs format 5", t.Name)
 		}
 	}
 
@@ -125,6 +127,7 @@ func (r *restorer) defineTopic(t *restoredTopic) (err error) {
 
 // createTopic creates a topic with its attributes and tags in one request, so that it never serves without its policy.
 func (r *restorer) createTopic(t *restoredTopic) error {
+	t.unguarded = r.checkRestrictions(t.Attributes)
 	req := &wire.CreateTopicRequest{Name: t.Name, Attributes: r.withClusterARNs(t.Attributes), Tags: t.Tags}
 	if wire.IsFIFO(t.Name) {
 		req.Attributes = req.Attributes.With(wire.AttrFIFOTopic, "true")
@@ -164,6 +167,11 @@ func (r *restorer) reconcileTopic(t *restoredTopic) error {
 
 	current := res.Response.(*wire.PairsResponse).Pairs.Without("SubscriptionsConfirmed")
 	saved := r.withClusterARNs(t.Attributes)
+	t.unguarded = nil
+	if !keep {
+		t.unguarded = r.checkRestrictions(t.Attributes)
+	}
+
 	after := current
 	for _, a := range saved {
 		if keep || agree(current, saved, a.Name) {
@@ -186,16 +194,4 @@ func (r *restorer) reconcileTopic(t *restoredTopic) error {
 	}
 
 	return r.compareSubscriptions(t, keep)
-}
-
-// withClusterARNs rewrites the ARNs in the attributes that refer to queues and topics. A filter policy describes messages, which are not
-// rewritten, and other text could outgrow its limit.
-func (r *restorer) withClusterARNs(attributes wire.Pairs) (all wire.Pairs) {
-	for _, a := range attributes {
-		if a.Name == wire.AttrPolicy || a.Name == wire.AttrRedrivePolicy || a.Name == wire.AttrRedriveAllowPolicy {
-			a.Value = r.arns.Replace(a.Value)
-		}
-		all = append(all, a)
-	}
-	return all
 }

@@ -24,6 +24,7 @@ type writer struct {
 	end      Summary
 	sends    bool  // see Options.Sends
 	extended bool  // see Options.Extended
+	leads    bool  // see Options.Leads
 	base     *Base // see Options.Base
 	err      error
 
@@ -40,6 +41,8 @@ type Options struct {
 	// Extended writes format 3, with Origin in its header.
 	Extended bool
 	Origin   Origin
+	// Leads includes [queue.BackupQueue.Lead].
+	Leads bool
 	// Missing lists the shards that no part covers.
 	Missing []MissingShard
 	// RejectEmptied fails the backup if a shard that is not in Missing waits for an import, or is in no part.
@@ -54,7 +57,9 @@ type Options struct {
 
 // Write writes a backup from parts that together cover all shards at one barrier, except the missing ones.
 func Write(out io.Writer, h Header, parts []Part, o Options) (Summary, error) {
-	w := &writer{sum: sha256.New(), sends: o.Sends && !o.QueuesOnly, extended: o.Extended, base: o.Base, authorize: o.AuthorizeDelivery}
+	w := &writer{
+		sum: sha256.New(), sends: o.Sends && !o.QueuesOnly, extended: o.Extended, leads: o.Leads, base: o.Base, authorize: o.AuthorizeDelivery,
+	}
 	if o.Sends || len(o.Missing) > 0 { // a cluster that has topics also saves deduplication IDs
 		h.Format = topicsFormat
 	}
@@ -218,6 +223,9 @@ func (p *local) queues(w *writer) []queue.ShardSummary {
 			w.end.Queues++
 			*record.Queue = q
 			record.Queue.LongDelays = m.HasScheduled(q.Name)
+			if w.leads {
+				record.Queue.Lead = m.Reprieve().Lead
+			}
 			w.line(record)
 		})
 

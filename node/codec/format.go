@@ -223,6 +223,8 @@ const (
 	FormatKeptOverflow = Format10
 	// FormatRawAttributes delivers a raw copy with more attributes than a send may have, instead of dropping it.
 	FormatRawAttributes = Format10
+	// FormatBackupLeads lets a backup say how far the time of each queue is ahead of the clock. Earlier releases reject that field.
+	FormatBackupLeads = Format10
 )
 
 // ErrNewerFormat reports intact data that needs a newer binary.

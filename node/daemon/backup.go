@@ -50,6 +50,7 @@ func (d *Daemon) Backup(ctx context.Context, out io.Writer, r BackupRequest) (ba
 		o := backup.Options{QueuesOnly: r.QueuesOnly, Missing: d.addMissing(ctx, emptied, at.Missing), RejectEmptied: true, Base: r.Base}
 		o.Sends = at.Scope.Sends
 		o.Extended = at.Scope.Extended
+		o.Leads = at.Scope.Leads
 		o.Origin = d.origin()
 		o.AuthorizeDelivery = d.Host.DeliveryAuthorizer()
 		ns := cmp.Or(at.Namespace, queue.Namespace{Account: d.Settings.View().Account, Region: d.Settings.View().Region})

@@ -41,6 +41,7 @@ const barrierReached = "reached"
 type Scope struct {
 	Partial         bool // it may leave out shards without a leader
 	Sends, Extended bool // see backup.Options
+	Leads           bool // likewise; it follows from Extended and the format
 }
 
 // Snapshot is the state of the shards at one barrier.
@@ -56,17 +57,19 @@ type Snapshot struct {
 
 // supportedScope narrows a scope to what the shards' format supports, and returns their namespace.
 func (s *Gatherer) supportedScope(scope Scope, all []shardResult[host.Total]) (_ Scope, ns queue.Namespace) {
-	var extended, older bool
+	var extended, leads, older bool
 	for _, a := range all {
 		ns = cmp.Or(ns, a.Is.Namespace)
 		// A shard reaches a format only once all nodes support it.
 		extended = extended || a.Is.Format >= codec.FormatExtendedBackups
+		leads = leads || a.Is.Format >= codec.FormatBackupLeads
 		// The namespace comes with codec.FormatDedupImport. A shard that a split has just added lacks it, but upgrades before it accepts queues.
 		lacksNamespace := a.Is.Namespace.IsZero() && int(a.Shard) < s.host.InitialShards()
 		older = older || lacksNamespace
 	}
 
 	scope.Extended = scope.Extended && extended
+	scope.Leads = scope.Extended && leads
 	hasSends := scope.Sends && !ns.IsZero() && !older
 	scope.Sends = scope.Extended || hasSends
 	return scope, ns
@@ -221,6 +224,9 @@ func (s *Gatherer) viewAt(ctx context.Context, id node.NodeID, r barrierRequest)
 	if r.scope.Extended {
 		query.Set("extended", "true")
 	}
+	if r.scope.Leads {
+		query.Set("leads", "true")
+	}
 	if r.scope.Sends {
 		query.Set("sends", "true")
 	}
@@ -299,7 +305,9 @@ func (s *Gatherer) serveBarrier(ctx context.Context, rawQuery string, body io.Re
 
 	fmt.Fprintln(w, barrierReached)
 	defer view.ReportCorruption(all)
-	o := backup.Options{Sends: query.Has("sends"), Extended: query.Has("extended"), AuthorizeDelivery: s.host.DeliveryAuthorizer()}
+	o := backup.Options{
+		Sends: query.Has("sends"), Extended: query.Has("extended"), Leads: query.Has("leads"), AuthorizeDelivery: s.host.DeliveryAuthorizer(),
+	}
 	return backup.SendPart(flushed{w}, body, all, o)
 }
 

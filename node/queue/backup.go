@@ -17,6 +17,8 @@ type BackupQueue struct {
 	Tags       wire.Pairs `json:"tags,omitempty"`
 	// LongDelays is set if the queue has scheduled messages. Releases before 0.7.0 would let them expire early, and reject unknown fields.
 	LongDelays bool `json:"longDelays,omitzero"`
+	// Lead is how far the times of the queue's messages are ahead of the clock, in milliseconds; see [codec.FormatBackupLeads].
+	Lead wire.Time `json:"lead,omitzero"`
 }
 
 // BackupMessage is a message in a backup. It has everything except receipt handles, which are valid only in the original queue.

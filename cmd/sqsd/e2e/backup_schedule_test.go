@@ -26,6 +26,21 @@ func TestBackupKeepsTheNewestFiles(t *testing.T) {
 	runCurrent(t, "check", filepath.Join(dir, files[2].Name()))
 }
 
+func TestEmptySuccessorKeepsTheLastBackupOfALostServer(t *testing.T) {
+	dir := shortDir(t)
+	last := filepath.Join(dir, "sqsd-20200102T000000Z.jsonl.gz")
+	lost := start(t, "--data-dir", shortDir(t), "--shards", "1")
+	successor := start(t, "--data-dir", shortDir(t), "--shards", "1")
+	lost.wantOutput(t, "backup "+filepath.Join(dir, "sqsd-20200101T000000Z.jsonl.gz"), exitOK)
+	lost.wantOutput(t, "backup "+last, exitOK)
+	successor.wantOutput(t, "backup "+filepath.Join(dir, "sqsd-20200103T000000Z.jsonl.gz"), exitOK)
+
+	successor.wantOutput(t, "backup --keep 1 "+dir, exitOK, "kept "+last)
+	if files, err := filepath.Glob(filepath.Join(dir, "*")); err != nil || len(files) != 2 || files[0] != last {
+		t.Errorf("the directory has %v: %v", files, err)
+	}
+}
+
 func TestOnlyStoredCompleteBackupsAreRecorded(t *testing.T) {
 	dir, file := shortDir(t), filepath.Join(shortDir(t), "backup.jsonl")
 	p := start(t, "--data-dir", dir)
@@ -66,13 +81,13 @@ func TestAnyRetainedPointCanBeImported(t *testing.T) {
 	file := filepath.Join(shortDir(t), "backup.jsonl.gz")
 	runCurrent(t, "backups", "extract", points[0], file)
 	p.wantOutput(t, "import "+dir, exitFailed, "sqsd backups list")
-	p.wantOutput(t, "import "+points[0], exitOK, "2 new messages")
+	p.wantOutput(t, "import --force "+points[0], exitOK, "2 new messages")
 	p.wantOutput(t, "import "+file, exitOK, "2 messages were skipped")
 	runCurrent(t, "backups", "prune", "--keep", "1", dir)
 	if said := runCurrent(t, "backups", "verify", dir); !strings.Contains(said, "intact: 1 restore point") {
 		t.Error(said)
 	}
-	p.wantOutput(t, "import "+points[1], exitOK, "3 new messages")
+	p.wantOutput(t, "import --force "+points[1], exitOK, "3 new messages")
 }
 
 func TestIncrementalBackupNeverPrunesTheLastIntactPoint(t *testing.T) {

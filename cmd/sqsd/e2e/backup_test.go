@@ -82,13 +82,14 @@ func TestBackupUnderLoadHasEachMessageOnce(t *testing.T) {
 	l.check(t, file, begun, ended)
 
 	other := start(t, "--data-dir", t.TempDir(), "--shards", "3")
-	again := filepath.Join(t.TempDir(), "again.jsonl")
+	var again string
 	for _, p := range []*process{newMembership(t, 7).startInProcess(t)[4], other} {
 		for range 2 {
 			if said, code := p.archiveCommand(t, "import", file); code != exitOK || !strings.Contains(said, "2 queues") {
 				t.Fatal(code, said)
 			}
 		}
+		again = filepath.Join(t.TempDir(), "again.jsonl")
 		if said, code := p.archiveCommand(t, "backup", again); code != exitOK {
 			t.Fatal(said)
 		}
@@ -220,8 +221,8 @@ func TestImportCountsNewMessagesAndIsIdempotent(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "2")
 	p.wantImport(t, file, 2, 21, 0)
 	p.wantImport(t, file, 2, 0, 21)
-	p.wantImport(t, file, 2, 21, 0, "--again")
-	p.wantImport(t, file, 2, 21, 0, "--again=word")
+	p.wantImport(t, file, 2, 21, 0, "--again", "--force")
+	p.wantImport(t, file, 2, 21, 0, "--again=word", "--force")
 	p.wantImport(t, file, 2, 0, 21, "--again=word")
 	wantCounters(t, p.client(), new("jobs"), 60, 0)
 }
@@ -252,7 +253,7 @@ func TestQueueIsRestoredWithoutItsDeadLetterQueue(t *testing.T) {
 	}
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	said, code := p.archiveCommand(t, "import", file)
-	if code != exitOK || !strings.Contains(said, "1 new message ") || !strings.Contains(said, "not restored: queue jobs: ") {
+	if code != exitFailed || !strings.Contains(said, "1 new message ") || !strings.Contains(said, "not restored: queue jobs: ") {
 		t.Errorf("exit code %d: %s", code, said)
 	}
 }

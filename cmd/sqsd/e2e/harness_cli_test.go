@@ -117,7 +117,7 @@ func (p *process) wantImport(t *testing.T, file string, queues, added, skipped i
 		want += plural.Count(skipped, "message") + plural.Pick(skipped, " was", " were") + " skipped"
 	}
 	printed, code := p.archiveCommand(t, "import", file, flags...)
-	if code != exitOK || !strings.HasPrefix(printed, want) || strings.Contains(printed, "skipped") != (skipped > 0) {
+	if code != exitOK || !strings.Contains(printed, want) || strings.Contains(printed, "skipped") != (skipped > 0) {
 		t.Errorf("sqsd import %v: exit code %d, want %q in\n%s", flags, code, want, printed)
 	}
 }

@@ -12,16 +12,24 @@ import (
 func TestImportOverwritesSettingsOnlyWithFlag(t *testing.T) {
 	p, file := start(t, "--data-dir", shortDir(t), "--shards", "1"), ancientBackup(t)
 	createQueue(t, p.client(), "jobs")
-	p.wantOutput(t, "import "+file, exitOK, "queue jobs: kept MessageRetentionPeriod at 345600; the file has 600", "--overwrite-settings")
-	p.wantOutput(t, "import --overwrite-settings --dry-run "+file, exitOK, "would change MessageRetentionPeriod from 345600 to 600")
-	p.wantOutput(t, "import --overwrite-settings "+file, exitOK, "changed MessageRetentionPeriod from 345600 to 600")
+	p.wantOutput(t, "import --skip-expired "+file, exitOK, "queue jobs: kept MessageRetentionPeriod at 345600; the file has 600",
+		"--overwrite-settings")
+	const overwrite = "import --skip-expired --overwrite-settings "
+	p.wantOutput(t, overwrite+"--dry-run "+file, exitOK, "would change MessageRetentionPeriod from 345600 to 600")
+	p.wantOutput(t, overwrite+file, exitOK, "changed MessageRetentionPeriod from 345600 to 600")
 }
 
-func TestImportNamesTheFlagsThatRestoreExpiredMessages(t *testing.T) {
-	const flags = "--restart-retention --again --queue jobs"
+func TestImportOfAnOldBackupStopsForExpiredMessages(t *testing.T) {
 	p, file := start(t, "--data-dir", shortDir(t), "--shards", "1"), ancientBackup(t)
+	p.wantOutput(t, "import "+file, exitFailed, "add --restart-retention", "nothing was imported")
+	p.wantOutput(t, "import --restart-retention "+file, exitOK, "1 new message")
+}
+
+func TestImportOfARecentBackupNamesTheFlagsThatRestoreExpiredMessages(t *testing.T) {
+	const flags = "--restart-retention --again --queue jobs"
+	p, file := start(t, "--data-dir", shortDir(t), "--shards", "1"), backupOfOneMessage(t, time.Now().Add(-time.Hour), 10*time.Minute)
 	p.wantOutput(t, "import --dry-run "+file, exitOK, "add --restart-retention")
-	p.wantOutput(t, "import "+file, exitOK, "1 expired message", flags)
+	p.wantOutput(t, "import "+file, exitFailed, "restored 1 queue", "1 expired message", flags, "the import is partial")
 	p.wantOutput(t, "import "+flags+" "+file, exitOK, "1 new message")
 	if got := bodies(receive(t, p.client(), new("jobs"), 1)); got != "old" {
 		t.Errorf("received %q", got)

@@ -43,7 +43,7 @@ func TestSingleNodeWithCorruptLogIsRestoredFromItsExport(t *testing.T) {
 			book := openRunbook(t, "corruption.md").replacing(t, "/var/lib/sqsd-new", shortDir(t), "/var/lib/sqsd", dir)
 			steps := strings.SplitN(book.block(t, "A single-node server", 1), "\n", 4)
 			book.want(t, steps[0], exitFailed, "corrupt")
-			book.want(t, steps[1], exitOK)
+			book.want(t, steps[1], exitFailed, "is a partial export")
 			c := startChild(t, book.serverArgs(t, steps[2])...)
 			book.want(t, steps[3], exitOK)
 			got := bodies(receive(t, c.client(), url, 10))
@@ -77,7 +77,7 @@ func TestRepairQuarantinesMessagesOfReplayedDeletesForImport(t *testing.T) {
 	if c.waitLog(t, "repaired the state store"); !c.hasLogged(file) {
 		t.Fatalf("the log does not name the file: %s", c.stderr)
 	}
-	runCurrent(t, "import", "--data-dir", dir, file)
+	runCurrent(t, "import", "--force", "--data-dir", dir, file)
 	if n := drainAll(t, c, "small"); n != smallMessages {
 		t.Errorf("the import restored %d of %d messages", n, smallMessages)
 	}

@@ -63,10 +63,11 @@ func TestCommandsWriteToStreamsAndThroughSymlinks(t *testing.T) {
 		"named pipe":           `mkfifo p; exec 3<> p; sqsd $SAVE p; test -p p; exec 4< p 3>&-; cat <&4 > got; same got`,
 		"process substitution": `sqsd $SAVE >(cat > got); wait $!; same got`,
 		"device":               `sqsd $SAVE /dev/fd/3 3> /dev/null; sqsd $SAVE - > /dev/null`,
-		"symlink":              `echo old > got; ln -s got link; sqsd $SAVE link; test -L link; same got; test $(stat -c %a got) = 600`,
+		"symlink":              `touch got; ln -s got link; sqsd $SAVE link; test -L link; same got; test $(stat -c %a got) = 600`,
 		"dangling symlinks":    `mkdir -p a/b; ln -s a/b d; ln -s ../got d/next; ln -s d/next link; sqsd $SAVE link; test -L link; same a/got`,
 		"symlink loop":         `ln -s link link; fails sqsd $SAVE link; test -L link`,
 		"other files":          `echo mine > got.new; sqsd $SAVE got; same got; test "$(cat got.new)" = mine`,
+		"another kind of file": `echo key > keys; fails sqsd $SAVE keys 2> error; grep -q 'was not replaced' error; test "$(cat keys)" = key`,
 		"terminal":             `fails sqsd $SAVE - > /dev/ptmx 2> error; grep -q 'is a terminal' error`,
 		"closed pipe":          `mkfifo p; exec 3<> p 4> p 3>&-; fails sqsd $SAVE - >&4`,
 	}
@@ -87,29 +88,42 @@ func TestURLFileMayBeASymlink(t *testing.T) {
 	}
 }
 
+func TestURLFileReplacesOnlyAURL(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "url")
+	start(t, "--test", "--url-file", file).stop(t)
+	start(t, "--test", "--url-file", file).stop(t)
+
+	must(t, os.WriteFile(file, []byte("notes"), 0o600))
+	said, code := runCLI(t, "--test", "--listen", "127.0.0.1:0", "--url-file", file)
+	if code == exitOK || !strings.Contains(said, "not replaced") {
+		t.Errorf("exit code %d: %s", code, said)
+	}
+}
+
 func TestTruncatedBackupFailsAndKeepsTheOldFile(t *testing.T) {
-	data, err := os.ReadFile(savedQueues(t))
+	old := savedQueues(t)
+	data, err := os.ReadFile(old)
 	must(t, err)
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Write(data[:len(data)/2]) }))
 	defer node.Close()
 	runScripts(t, map[string]string{
-		"file":    `mkdir d; echo old > d/f; fails sqsd backup --admin $NODE d/f; test "$(cat d/f)" = old; test "$(ls -A d)" = f`,
-		"symlink": `echo old > f; ln -s f link; fails sqsd backup --admin $NODE link; test "$(cat link)" = old`,
+		"file":    `mkdir d; cp $OLD d/f; fails sqsd backup --admin $NODE d/f 2> e; grep -q incomplete e; same d/f; test "$(ls -A d)" = f`,
+		"symlink": `cp $OLD f; ln -s f link; fails sqsd backup --admin $NODE link 2> e; grep -q incomplete e; same link`,
 		"stream":  `fails sqsd backup --admin $NODE - > got; test -s got; fails sqsd check got`,
 		"gzip":    `ln -s /dev/fd/3 out.gz; fails sqsd backup --admin $NODE out.gz 3> got; test -s got; fails gzip -t < got`,
-	}, "NODE="+node.URL)
+	}, "NODE="+node.URL, "OLD="+old)
 }
 
 func TestImportAndCheckReadStreams(t *testing.T) {
 	p := start(t, "--data-dir", shortDir(t), "--shards", "1")
 	p.waitReady(t)
 	runScripts(t, map[string]string{
-		"pipe": `gzip < $FILE | sqsd import --again - > out; grep -q '21 new messages' out; test "$(ls | xargs)" = 'out stdout'`,
-		"no temporary directory": `cat $FILE | TMPDIR=absent sqsd import --again - > out; grep -q '21 new messages' out
+		"pipe": `gzip < $FILE | sqsd import --again --force - > out; grep -q '21 new messages' out; test "$(ls | xargs)" = 'out stdout'`,
+		"no temporary directory": `cat $FILE | TMPDIR=absent sqsd import --again --force - > out; grep -q '21 new messages' out
 			ls $SQSD_DATA_DIR > files; fails grep import files`,
 		"nowhere to buffer":    `TMPDIR=absent fails sqsd import --data-dir absent - < <(cat $FILE) 2> error; grep -q 'set TMPDIR' error`,
-		"redirection":          `sqsd import --again - < $FILE > out; grep -q '21 new messages' out`,
-		"process substitution": `sqsd import --again <(cat $FILE) > out; grep -q '21 new messages' out`,
+		"redirection":          `sqsd import --again --force - < $FILE > out; grep -q '21 new messages' out`,
+		"process substitution": `sqsd import --again --force <(cat $FILE) > out; grep -q '21 new messages' out`,
 		"truncated":            `head -n -1 $FILE | fails sqsd import --again - 2> error; grep -q 'nothing was imported' error`,
 		"terminal":             `fails sqsd import - < /dev/ptmx 2> error; grep -q 'is a terminal' error`,
 		"check":                `cat $FILE | same -; same <(cat $FILE); head -n -1 $FILE | fails sqsd check -`,

@@ -52,12 +52,13 @@ func TestLossOfTwoNodesStopsOnlyTheShardsThatTheyShare(t *testing.T) {
 			fmt.Sprintf("wrote %s and %s", plural.Count(saved, "queue"), plural.Count(saved, "message")),
 			fmt.Sprintf("shard %d is missing", stopped.ID), `"` + name + `"`,
 		} {
-			if code != exitOK || !strings.Contains(said, want) {
+			if code != exitFailed || !strings.Contains(said, want) {
 				t.Errorf("exit code %d and %q, want %q", code, said, want)
 			}
 		}
 		said, code = start(t, "--data-dir", t.TempDir()).archiveCommand(t, "import", file)
-		if code != exitOK || !strings.Contains(said, "the backup is partial") || !strings.Contains(said, fmt.Sprintf("%d new messages", saved)) {
+		if code != exitFailed || !strings.Contains(said, "the backup is partial") ||
+			!strings.Contains(said, fmt.Sprintf("%d new messages", saved)) {
 			t.Errorf("import: exit code %d and %q", code, said)
 		}
 	})

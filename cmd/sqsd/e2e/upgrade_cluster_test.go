@@ -114,7 +114,7 @@ func operate(t *testing.T, c *child, do commandRunner) {
 		{"health", "ready"}, {"status --wait 30s", "queues 1, "}, {"members", "\n3 "}, {"members drain 3", "node 3 is drained"},
 		{"members undrain 3", "node 3 .*lead.* again"}, {"queue list", "jobs"}, {"queue show jobs", "VisibilityTimeout"},
 		{"queue peek jobs", "visible"}, {"user add shop", ""}, {"user list", "shop"}, {"user remove shop", ""}, {"key list", ""},
-		{"backup " + file, "1 queue"}, {"import " + file, "1 queue"}, {"trace --for 1ms", ""},
+		{"backup " + file, "1 queue"}, {"import --force " + file, "1 queue"}, {"trace --for 1ms", ""},
 	} {
 		said := do(t, append(strings.Fields(command.words), "--data-dir", c.dir)...)
 		if !regexp.MustCompile(command.says).MatchString(said) {

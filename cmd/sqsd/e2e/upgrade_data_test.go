@@ -80,10 +80,10 @@ func (p *process) importWhole(t *testing.T, file string) {
 	t.Helper()
 	eventually(t, func() bool {
 		said, code := p.archiveCommand(t, "import", file)
-		if code != exitOK {
+		if code != exitOK && !strings.Contains(said, "not restored: that needs format") {
 			t.Fatal(said)
 		}
-		return !strings.Contains(said, "not restored: that needs format")
+		return code == exitOK
 	})
 }
 

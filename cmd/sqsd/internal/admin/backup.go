@@ -120,6 +120,7 @@ func restore(n Node, dryRun bool) http.HandlerFunc {
 			Queues: asked["queue"], Topics: asked["topic"], Shards: shards, Again: asked.Get("again"), DryRun: dryRun,
 			Replace: asked.Get("replace") == "true", Verified: asked.Get("verified"),
 			OverwriteSettings: asked.Get("overwriteSettings") == "true", RestartRetention: asked.Get("restartRetention") == "true",
+			SkipExpired: asked.Get("skipExpired") == "true",
 		}
 		if len(selection.Topics) > 0 { // an empty name keeps release 0.4.0, which ignores topic, from restoring everything
 			selection.Queues = slices.DeleteFunc(selection.Queues, func(name string) bool { return name == "" })

@@ -44,14 +44,16 @@ directory of incremental backups. Stop the producers of FIFO queues first: their
 Existing queues and topics keep their attributes, tags and subscriptions, and the command lists those that differ from
 the file. --overwrite-settings applies them, which can expire messages and bring back access that was withdrawn.
 
-Messages older than their queue's retention period are left out. --restart-retention restores them too.
-
 It first checks the file against the cluster, and imports nothing if it finds a problem, such as a missing encryption
-key. --dry-run prints that plan. If a queue has just been deleted, it waits until the name is available again.
+key, or a queue that still holds messages of the file. --dry-run prints that plan. If a queue has just been deleted,
+it waits until the name is available again.
 
-The command is idempotent, so it is safe to retry after any failure, also with other flags: it skips messages restored
-by an earlier import of the same file. It does not detect messages that reached the cluster in another way: if the
-queues still hold the messages in the backup, those messages are duplicated.
+Messages older than their queue's retention period are a problem if the backup is over a day old, and are otherwise
+left out. --restart-retention restores them, and --skip-expired accepts their loss.
+
+The exit code is 1 if anything was left out, or if the whole of a partial backup was imported. The command is idempotent,
+so it is safe to retry after any failure, also with other flags: it skips messages restored by an earlier import of
+the same file.
 
 --topic restores a topic without messages. It adds the missing subscriptions even to an existing topic, and gives their
 queues back the grants that let the topic deliver to them.
@@ -107,10 +109,12 @@ func (s *session) importFile() *cobra.Command {
 	flags.BoolVar(&choice.Replace, "replace", false, "with --shard: first discard the unfinished import of a waiting shard")
 	flags.BoolVar(&choice.OverwriteSettings, "overwrite-settings", false, "give existing queues and topics the settings in the file")
 	flags.BoolVar(&choice.RestartRetention, "restart-retention", false, "give every restored message a new retention period")
+	flags.BoolVar(&choice.SkipExpired, "skip-expired", false, "leave out messages that are older than their queue's retention period")
 	flags.BoolVar(&i.force, "force", false, "import despite problems; a shard that the file lacks keeps waiting")
 
 	s.admin.AddFlags(flags)
 	cmd.MarkFlagsMutuallyExclusive("topic", "shard")
+	cmd.MarkFlagsMutuallyExclusive("restart-retention", "skip-expired")
 	return interruptible(cmd)
 }
 
@@ -192,6 +196,7 @@ func (i *importCommand) query() string {
 	query.Set("verified", i.choice.Verified)
 	query.Set("overwriteSettings", strconv.FormatBool(i.choice.OverwriteSettings))
 	query.Set("restartRetention", strconv.FormatBool(i.choice.RestartRetention))
+	query.Set("skipExpired", strconv.FormatBool(i.choice.SkipExpired))
 	return query.Encode()
 }
 
@@ -319,8 +324,14 @@ func (i *importCommand) restore(in io.Reader) error {
 	}
 
 	i.printResult(&got)
-	if got.Orphaned > 0 {
+	isWhole := len(i.choice.Queues)+len(i.choice.Topics)+len(i.choice.Shards) == 0
+	switch {
+	case got.Orphaned > 0:
 		return fmt.Errorf("%s could not be restored, because queues were deleted during the import", plural.Count(got.Orphaned, "message"))
+	case got.Partial:
+		return errors.New("the import is partial: it has restored everything except what is listed above")
+	case isWhole && i.lacks.isPartial():
+		return fmt.Errorf("the import is partial: it has restored everything in %s, which is a partial backup", i.name)
 	}
 	return nil
 }

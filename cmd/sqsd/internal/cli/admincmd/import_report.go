@@ -135,7 +135,7 @@ func (i *importCommand) expiryAdvice(got *backup.Restored) string {
 	}
 	advice += ", import with " + strings.Join(append([]string{"--restart-retention --again"}, queues...), " --queue ")
 	if others > 0 {
-		advice += ", which duplicates up to " + plural.Count(others, "other message")
+		advice += " --force, which duplicates up to " + plural.Count(others, "other message")
 	}
 	return advice
 }

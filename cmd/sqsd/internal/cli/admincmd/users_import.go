@@ -15,7 +15,9 @@ import (
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/node/backup"
 	"sqsd/node/plural"
+	"sqsd/node/queue"
 )
 
 func (s *session) importUsers() *cobra.Command {
@@ -45,6 +47,7 @@ deleted. If the cluster therefore differs from the file, the command names the d
 				return err
 			}
 
+			saved.moveTo(now.Namespace)
 			plan := planImport(&saved, &now)
 			if dryRun {
 				plan.print(cmd.OutOrStdout())
@@ -91,6 +94,25 @@ func (f *userFile) read(name string, in io.Reader) error {
 		return fmt.Errorf("%s has no users: not a file written by sqsd user export", name)
 	}
 	return nil
+}
+
+// moveTo rewrites the policies of a file from another account or region, as sqsd import does for those of queues.
+func (f *userFile) moveTo(ns queue.Namespace) {
+	if f.Namespace.IsZero() || ns.IsZero() {
+		return
+	}
+
+	move := func(policies []users.Policy) {
+		for i := range policies {
+			policies[i].Text = backup.Move{From: f.Namespace, To: ns}.Policy(policies[i].Text)
+		}
+	}
+	for _, u := range f.All {
+		move(u.Policies)
+	}
+	for _, r := range f.Roles {
+		move(r.Policies)
+	}
 }
 
 // importPlan says what an import does with each entry of a file.
