@@ -47,7 +47,7 @@ func TestSwappedPortsAreExplained(t *testing.T) {
 	for _, command := range []string{"queue list", "topic list"} {
 		run(command+" --endpoint "+p.admin(t).endpoint, 1, "This is the admin endpoint", "--listen")
 	}
-	for _, command := range []string{"doctor", "user add u", "queue peek q"} {
+	for _, command := range []string{"doctor", "user add u"} {
 		run(command+" --admin "+p.endpoint, 1, "is the SQS endpoint, not the admin endpoint")
 	}
 	_, page := p.get(t, "/console/")

@@ -56,8 +56,8 @@ func TestCommandsDoNotMixAClusterWithAnotherServer(t *testing.T) {
 		t.Setenv(variable[0], variable[1])
 		run(remove+locked.endpoint, exitFailed, "")
 		run("queue peek q --endpoint "+locked.endpoint, exitFailed, "")
-		run(remove+foreign.URL, exitFailed, "did not report its cluster ID")
-		run("queue peek q --endpoint "+foreign.URL, exitOK, "may be another server")
+		run(remove+foreign.URL, exitFailed, "did not respond like an SQS endpoint")
+		run("queue peek q --endpoint "+foreign.URL, exitFailed, "did not respond like an SQS endpoint")
 	}
 	run(remove+locked.endpoint+" --admin "+admin, exitFailed, "are different servers")
 	t.Setenv("AWS_ENDPOINT_URL_SQS", locked.endpoint)
@@ -77,10 +77,13 @@ func TestCommandsWithTheRightCACauseNoWarning(t *testing.T) {
 	withoutAWSSettings(t)
 	t.Setenv("AWS_ENDPOINT_URL_SQS", p.endpoint)
 	ca := filepath.Join(authority, "ca.crt")
-	for _, c := range []struct{ flag, variable string }{{flag: ca}, {variable: ca}} {
+	for _, c := range []struct {
+		flags    []string
+		variable string
+	}{{flags: []string{"--ca", ca}}, {variable: ca}} {
 		t.Setenv("AWS_CA_BUNDLE", c.variable)
 		for _, words := range []string{"queue create q", "queue peek q", "topic create t", "topic subscribe t q"} {
-			runCurrent(t, append(strings.Fields(words), "--ca="+c.flag)...)
+			runCurrent(t, append(strings.Fields(words), c.flags...)...)
 		}
 	}
 	said, _ := runCLI(t, "status")

@@ -15,6 +15,7 @@ func withoutAWSSettings(t *testing.T) {
 	for _, entry := range os.Environ() {
 		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "AWS_") || strings.HasPrefix(name, "SQSD_") {
 			t.Setenv(name, "")
+			must(t, os.Unsetenv(name))
 		}
 	}
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", "absent")

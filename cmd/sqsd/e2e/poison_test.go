@@ -73,7 +73,7 @@ func TestDeletingAPoisonMessageUnblocksItsGroup(t *testing.T) {
 	if next := receive(t, p.client(), new("q.fifo"), 10); len(next) != 1 || *next[0].Body != "next" {
 		t.Errorf("received %d messages, want the next one", len(next))
 	}
-	p.waitLog(t, `action="DeleteMessages q.fifo 1"`)
+	p.waitLog(t, "action=Discard queue=q.fifo changes=[] messages=1")
 }
 
 func TestRedriveAndDeleteRejectInvalidOrUnconfirmedSelection(t *testing.T) {
@@ -105,7 +105,7 @@ func TestFollowShowsOnlyNewMatches(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	r, w := io.Pipe()
-	exit, args := make(chan int), []string{"queue", "peek", "failed", "-f", "--find", "poison", "--admin", p.admin(t).endpoint}
+	exit, args := make(chan int), []string{"queue", "peek", "failed", "-f", "--find", "poison", "--endpoint", p.endpoint}
 	go func() {
 		code := cli.Run(ctx, args, w, w)
 		w.Close()

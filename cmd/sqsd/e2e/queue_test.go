@@ -75,8 +75,7 @@ func TestCLIMistakesAreExplained(t *testing.T) {
 		{"show none", "the queue does not exist; run sqsd queue list"},
 		{"peek none", "queue does not exist"},
 		{"peek q --limit 1000", "--limit must be between 1 and 100"},
-		{"peek q --admin http://127.0.0.1:1", "specify the node's --admin-listen"},
-		{"list --endpoint http://127.0.0.1:1", "cannot connect to the server at http://127.0.0.1:1"},
+		{"peek q --admin http://127.0.0.1:1", "cannot confirm that"},
 		{"list --output xml", "must be text or json"},
 		{"create a --dead-letters none.fifo", "must be of the same type"},
 		{"set q VisibilityTimeout", "VisibilityTimeout=60"},
@@ -88,6 +87,8 @@ func TestCLIMistakesAreExplained(t *testing.T) {
 			t.Errorf("sqsd queue %s: exit code %d, want %q in\n%s", c.words, code, c.says, said)
 		}
 	}
+	_, said := try(t, "queue", "list", "--endpoint", "http://127.0.0.1:1")
+	wantParts(t, said, "cannot connect to the server at http://127.0.0.1:1")
 }
 
 func TestCommandDoesNotUseAnotherServersAdminEndpoint(t *testing.T) {

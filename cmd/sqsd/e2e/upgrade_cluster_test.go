@@ -101,14 +101,19 @@ func TestCommandsOfBothVersionsWorkDuringAnUpgrade(t *testing.T) {
 		for i, c := range nodes[:2] {
 			t.Setenv("AWS_ENDPOINT_URL_SQS", c.endpoint)
 			for name, do := range map[string]commandRunner{"old": r.do, "new": runCurrent} {
-				t.Run(fmt.Sprintf("%s commands at node %d", name, i+1), func(t *testing.T) { operate(t, c, do) })
+				t.Run(fmt.Sprintf("%s commands at node %d", name, i+1), func(t *testing.T) {
+					operate(t, c, do, r.Format >= socketAPIFormat)
+				})
 			}
 		}
 	})
 }
 
+// socketAPIFormat is that of the first release whose admin socket serves queue commands.
+const socketAPIFormat = 6
+
 // operate runs typical admin commands against one of three nodes.
-func operate(t *testing.T, c *child, do commandRunner) {
+func operate(t *testing.T, c *child, do commandRunner, withQueues bool) {
 	file := filepath.Join(t.TempDir(), "backup")
 	for _, command := range []struct{ words, says string }{
 		{"health", "ready"}, {"status --wait 30s", "queues 1, "}, {"members", "\n3 "}, {"members drain 3", "node 3 is drained"},
@@ -116,6 +121,9 @@ func operate(t *testing.T, c *child, do commandRunner) {
 		{"queue peek jobs", "visible"}, {"user add shop", ""}, {"user list", "shop"}, {"user remove shop", ""}, {"key list", ""},
 		{"backup " + file, "1 queue"}, {"import --force " + file, "1 queue"}, {"trace --for 1ms", ""},
 	} {
+		if !withQueues && strings.HasPrefix(command.words, "queue") {
+			continue
+		}
 		said := do(t, append(strings.Fields(command.words), "--data-dir", c.dir)...)
 		if !regexp.MustCompile(command.says).MatchString(said) {
 			t.Errorf("sqsd %s does not say %q: %s", command.words, command.says, said)

@@ -1,7 +1,6 @@
 package adminclient
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,39 +9,36 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptrace"
-	"net/url"
-	"os"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/go-json-experiment/json"
 	"github.com/spf13/pflag"
 
+	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/cmd/sqsd/internal/config"
 	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/cmd/sqsd/internal/testserver"
-	"sqsd/node/cluster"
 )
 
 // Client calls the admin API of one node. It connects at its first request, after the flags have been parsed.
 type Client struct {
 	*Target
-	Usual   Places
+	Usual Places
+	// URL and DataDir are the flags --admin and --data-dir. Once the client has connected, they are those of its server.
 	URL     string
-	DataDir string // selects a node by its admin socket; if empty, URL or a local node is used
+	DataDir string
 
-	// Only queue and topic commands set these.
-	URLFromFlag bool // URL comes from --admin
-	Route       Route
-	SQSClient   aws.HTTPClient // reaches the SQS endpoint, and trusts its CA
+	// SQSClient reaches the SQS endpoint of a queue or topic command. The admin API then adds details, and must belong to that server.
+	SQSClient aws.HTTPClient
+
+	// IgnoresEndpoint keeps the SQS endpoint in the environment from affecting the choice of a server.
+	IgnoresEndpoint bool
 
 	defaultURL string
 	http       aws.HTTPClient // nil until the first request
-	foreign    error          // why the admin API must not be used
-	match      Match
 }
 
 // New returns a client that looks for a local node in the usual places, and otherwise uses the admin endpoint at defaultAdmin.
@@ -52,111 +48,55 @@ func New(target *Target, defaultAdmin string) Client {
 
 // AddFlags declares the flags that select a node's admin endpoint.
 func (c *Client) AddFlags(flags *pflag.FlagSet) {
-	flags.StringVar(&c.DataDir, "data-dir", "", "connect to the node with this data `directory`; requires the node's OS user or root "+
-		"(default: a local node whose data directory is accessible)")
-	flags.StringVar(&c.URL, "admin", value.Unquote(os.Getenv(config.AdminVariable)),
+	flags.Func("data-dir", "connect to the node with this data `directory`; requires the node's OS user or root "+
+		"(default: $"+dataVariable+", or a running local node)", func(text string) (err error) {
+		c.DataDir, err = value.Path(text)
+		return err
+	})
+	flags.StringVar(&c.URL, "admin", "",
 		"`URL` of a node's admin endpoint (default: $"+config.AdminVariable+", or "+c.defaultURL+")")
 	c.AddCAFlag(flags)
 }
 
-// connect creates the HTTP client. It prefers the admin socket of a local node, because only the socket serves every route.
-func (c *Client) connect(ctx context.Context) (aws.HTTPClient, error) {
-	dirs, err := c.dataDirs()
-	if err != nil {
-		return nil, err
-	}
-
-	elsewhere := c.checkEndpoint()
-	needsName := elsewhere != nil && c.Route != Route{} // the default admin endpoint is not an option
-	switch {
-	case c.DataDir != "":
-	case c.URL != "" || (c.CA != "" && !needsName):
-		c.URL = cmp.Or(c.URL, c.defaultURL)
-		return c.Reach(&c.URL)
-	case elsewhere != nil && os.Getenv(dataVariable) == "": // a configuration file does not override an endpoint
-		return c.reachTestServer(ctx, elsewhere)
-	default: // the node that is checked or shows a plan must be the one that is changed, even if it stops in between
-		c.DataDir = c.FindNode(ctx)
-		if c.DataDir != "" {
-			dirs = []string{c.DataDir}
-		} else if needsName {
-			return c.reachTestServer(ctx, elsewhere)
-		}
-	}
-
-	c.URL = c.defaultURL
-	if c.DataDir != "" {
-		c.URL = socketURL
-	}
-
-	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.DisableKeepAlives = true // a socket in a directory costs nothing to open
-	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
-		if conn, _, err := dialNode(ctx, dirs); err == nil || c.DataDir != "" {
-			return conn, err
-		}
-		return new(net.Dialer).DialContext(ctx, network, address)
-	}
-	return &http.Client{Transport: transport}, nil
-}
-
-// checkEndpoint prevents falling back to the default admin endpoint when the SQS endpoint is not the default: the default admin endpoint
-// may belong to another server.
-func (c *Client) checkEndpoint() error {
-	endpoint := c.sqsEndpoint()
-	if u, err := url.Parse(WithScheme(endpoint)); err == nil && cluster.IsLoopback(u.Hostname()) && u.Port() == DefaultPort {
+// connect chooses the server once: the node that is checked or shows a plan must be the one that is changed, even if it stops in between.
+func (c *Client) connect(ctx context.Context) error {
+	isForQueues := c.SQSClient != nil
+	if c.http != nil || (isForQueues && c.UseTestServer(ctx)) {
 		return nil
 	}
-	return fmt.Errorf("cannot determine the admin endpoint of the server at %s: specify its data directory with --data-dir, "+
-		"or its --admin-listen address with --admin or %s", endpoint, config.AdminVariable)
+
+	server, err := c.adminServer(ctx)
+	if err == nil && isForQueues {
+		err = c.Confirm(ctx, server, Server{URL: c.Endpoint})
+	}
+	if err != nil {
+		return err
+	}
+	return c.use(server)
 }
 
-// reachTestServer connects to a local server in test mode. For any other server it returns the given error.
-func (c *Client) reachTestServer(ctx context.Context, otherwise error) (aws.HTTPClient, error) {
-	u, err := url.Parse(WithScheme(c.sqsEndpoint()))
-	if err != nil || !cluster.IsLoopback(u.Hostname()) {
-		return nil, otherwise
+// use directs all admin requests to a server.
+func (c *Client) use(server Server) error {
+	if server.DataDir != "" {
+		c.DataDir = server.DataDir
+		c.URL = socketURL
+		c.http = socketClient(server.DataDir)
+		return nil
 	}
 
-	client := c.SQSClient
-	if client == nil && u.Scheme == "http" { // a TLS handshake without the user's CA would make the node log a warning
-		client = &http.Client{}
-	}
-	if client == nil || !c.selectTestServer(ctx, client, u) {
-		return nil, otherwise
-	}
-	return client, nil
-}
-
-// UseTestServer reports whether the SQS endpoint is a local server in test mode. If so, admin requests go to it.
-func (c *Client) UseTestServer(ctx context.Context) bool {
-	if client, _ := c.reachTestServer(ctx, nil); client != nil {
+	c.URL = server.URL
+	client, err := c.Reach(&c.URL)
+	if err == nil {
 		c.http = client
-		c.DataDir = ""
-		c.foreign = nil
 	}
-	return strings.HasSuffix(c.URL, testserver.ControlPath)
+	return err
 }
 
-// selectTestServer reports whether an SQS endpoint belongs to a server in test mode, which also serves the admin API there. If so, later
-// requests go to it.
-func (c *Client) selectTestServer(ctx context.Context, client aws.HTTPClient, endpoint *url.URL) bool {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
-	defer cancel()
-
-	control := endpoint.Scheme + "://" + endpoint.Host + testserver.ControlPath
-	req, err := http.NewRequestWithContext(ctx, http.MethodHead, control+"report", nil)
-	if err != nil || c.URL == control {
-		return false
-	}
-
-	resp, err := client.Do(req)
-	if err != nil || resp.Body.Close() != nil || resp.StatusCode != http.StatusOK {
-		return false
-	}
-
-	c.URL = control
-	return true
+func socketClient(dir string) *http.Client {
+	return &http.Client{Transport: &http.Transport{
+		DisableKeepAlives: true, // a socket in a directory costs nothing to open
+		DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return admin.DialSocket(ctx, dir) },
+	}}
 }
 
 // GetJSON sends a GET request to the admin API and decodes the response.
@@ -185,19 +125,8 @@ func (c *Client) Change(ctx context.Context, path string, body io.Reader, shown 
 
 // Request sends a request to the admin API. Any status but 200 is an error. The caller must close the response body.
 func (c *Client) Request(ctx context.Context, method, path string, body io.Reader) (*http.Response, error) {
-	if c.http == nil {
-		client, err := c.connect(ctx)
-		if err != nil {
-			return nil, err
-		}
-		c.http = client
-		if c.Route.CheckAdmin {
-			c.match, c.foreign = c.Compare(ctx, c.Endpoint)
-		}
-	}
-
-	if c.foreign != nil {
-		return nil, c.foreign
+	if err := c.connect(ctx); err != nil {
+		return nil, err
 	}
 
 	var sent atomic.Bool
@@ -220,9 +149,11 @@ func (c *Client) Request(ctx context.Context, method, path string, body io.Reade
 	case IsUnknownCA(err):
 		return nil, ErrUnknownCA
 	case errors.Is(err, fs.ErrPermission):
-		return nil, fmt.Errorf("the admin socket requires the node's OS user or root: run the command as that user or with sudo: %w", err)
+		return nil, fmt.Errorf("the admin socket requires the node's OS user or root: run the command as that user or with sudo, "+
+			"or specify an endpoint: %w", err)
 	case err != nil && c.DataDir != "":
-		return nil, fmt.Errorf("no node is running on %s, or it is still starting or could not create its admin socket: %w", c.DataDir, err)
+		return nil, fmt.Errorf("no node is running on %s, or it is still starting or could not create its admin socket "+
+			"(then specify an endpoint with --admin or --endpoint): %w", c.DataDir, err)
 	case err != nil:
 		return nil, fmt.Errorf("cannot reach the admin endpoint at %s: specify the node's --admin-listen address with --admin, "+
 			"or its data directory with --data-dir: %w", c.URL, err)
@@ -232,11 +163,23 @@ func (c *Client) Request(ctx context.Context, method, path string, body io.Reade
 		return resp, nil
 	}
 
-	switch err = c.failure(resp); {
-	case !errors.Is(err, errSQSEndpoint) || !c.selectTestServer(ctx, c.http, req.URL):
+	err = c.failure(resp)
+	if !errors.Is(err, errSQSEndpoint) {
 		return nil, err
-	case body == nil:
+	}
+
+	// A test server also serves the admin API at its SQS endpoint, below a path.
+	switch control := c.testControl(ctx, c.URL); {
+	case control == "":
+		return nil, err
+	case body != nil || c.isAtTestServer():
+		return nil, ErrTestMode // the commands that test mode supports start with a GET
+	default:
+		c.URL = control
 		return c.Request(ctx, method, path, nil)
 	}
-	return nil, ErrTestMode // the commands that test mode supports start with a GET
+}
+
+func (c *Client) isAtTestServer() bool {
+	return strings.HasSuffix(strings.TrimSuffix(c.URL, "/")+"/", testserver.ControlPath)
 }

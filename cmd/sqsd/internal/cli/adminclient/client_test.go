@@ -32,29 +32,32 @@ func serveAtSocket(t *testing.T, handler http.HandlerFunc) (dir string, stop fun
 
 // An import or a recovery that was planned on one server must not be carried out on another.
 func TestCommandStaysWithTheNodeThatItHasFound(t *testing.T) {
-	for _, name := range []string{dataVariable, configVariable, "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_SQS"} {
-		t.Setenv(name, "")
-	}
-
+	unsetVariables(t)
 	other := func(_ http.ResponseWriter, r *http.Request) { t.Errorf("another server got %s %s", r.Method, r.URL) }
-	otherDir, _ := serveAtSocket(t, other)
 	otherEndpoint := httptest.NewServer(http.HandlerFunc(other))
 	defer otherEndpoint.Close()
 
-	for _, laterDirs := range [][]string{{otherDir}, nil} {
-		dir, stop := serveAtSocket(t, func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte("{}")) })
-		c := New(&Target{}, otherEndpoint.Listener.Addr().String())
-		c.Usual = Places{DataDirs: append([]string{dir}, laterDirs...)}
-		if err := c.GetJSON(t.Context(), "/recovery", &struct{}{}); err != nil {
-			t.Fatal(err)
-		}
+	dir, stop := serveAtSocket(t, func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte("{}")) })
+	c := New(&Target{}, otherEndpoint.Listener.Addr().String())
+	c.Usual = Places{DataDirs: []string{dir}}
+	if err := c.GetJSON(t.Context(), "/recovery", &struct{}{}); err != nil {
+		t.Fatal(err)
+	}
 
-		stop()
-		resp, err := c.Change(t.Context(), "/recovery", nil, "")
-		if err == nil {
-			resp.Body.Close()
-		} else if want := "no node is running on " + dir; !strings.Contains(err.Error(), want) {
-			t.Errorf("got %q, want %q", err, want)
-		}
+	stop()
+	otherDir, _ := serveAtSocket(t, other)
+	c.Usual.DataDirs = append(c.Usual.DataDirs, otherDir)
+	resp, err := c.Change(t.Context(), "/recovery", nil, "")
+	if err == nil {
+		resp.Body.Close()
+	} else if want := "no node is running on " + dir; !strings.Contains(err.Error(), want) {
+		t.Errorf("got %q, want %q", err, want)
+	}
+}
+
+func unsetVariables(t *testing.T) {
+	for _, name := range []string{dataVariable, configVariable, ListenVariable, sqsVariable, endpointVariable, "SQSD_ADMIN"} {
+		t.Setenv(name, "")
+		os.Unsetenv(name)
 	}
 }

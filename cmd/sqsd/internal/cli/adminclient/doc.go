@@ -1,5 +1,5 @@
-// Package adminclient finds a node's admin API, at its socket or its admin endpoint, and calls it: see [Client]. Its errors distinguish a
-// [Rejection] from an [UnknownOutcome].
+// Package adminclient chooses the server of a command, and calls its admin API: see [Client]. Its errors distinguish a [Rejection] from
+// an [UnknownOutcome].
 //
-// Queue and topic commands also use the SQS endpoint. They share a [Target] with the client, and a [Route] keeps both on one server.
+// One rule, in choose.go, selects the server of every command. A command whose server is down fails, and never tries another.
 package adminclient

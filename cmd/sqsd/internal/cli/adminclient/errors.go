@@ -11,7 +11,6 @@ import (
 
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/api"
-	"sqsd/cmd/sqsd/internal/testserver"
 )
 
 // UnknownOutcome is the error of a request that reached the node and may or may not have taken effect.
@@ -63,7 +62,7 @@ func (c *Client) failure(resp *http.Response) error {
 	case strings.HasPrefix(reason, "Client sent an HTTP request to an HTTPS server"): // from net/http
 		return Rejection{fmt.Errorf("the endpoint requires TLS: use --admin %s, with --ca if the system does not trust its CA",
 			strings.Replace(ServerAt(c.URL), "http://", "https://", 1)), resp.StatusCode}
-	case strings.HasPrefix(reason, admin.NotInTestMode), strings.HasSuffix(c.URL, testserver.ControlPath) && reason == "404 page not found":
+	case strings.HasPrefix(reason, admin.NotInTestMode), c.isAtTestServer() && reason == "404 page not found":
 		return ErrTestMode
 	case resp.StatusCode >= http.StatusInternalServerError:
 		return UnknownOutcome{errors.New(reason)}

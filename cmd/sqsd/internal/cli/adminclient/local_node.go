@@ -1,33 +1,34 @@
 package adminclient
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
-	"slices"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/config"
 	"sqsd/cmd/sqsd/internal/config/value"
+	"sqsd/cmd/sqsd/internal/testserver"
+	"sqsd/node/cluster"
 )
 
 // The environment variables that name the local node, as they do for the server. The container image sets the first two.
 const (
 	dataVariable   = "SQSD_DATA_DIR"
-	listenVariable = "SQSD_LISTEN"
+	ListenVariable = "SQSD_LISTEN"
 	configVariable = "SQSD_CONFIG"
 )
 
 // Places lists where a server is expected if the user names none.
 type Places struct {
 	DataDirs []string
-	Config   string // file whose data directory is tried after DataDirs
+	Config   string // file whose data directory is another place
 	Address  string // of the SQS endpoint
 }
 
@@ -37,29 +38,64 @@ var usualPlaces = Places{[]string{"/var/lib/sqsd", "sqsd-data"}, "/etc/sqsd/sqsd
 // socketURL is the base URL of requests to the admin socket, which accepts only local host names.
 const socketURL = "http://localhost"
 
-// dataDirs returns the directories in which to look for a local node, best first.
-func (c *Client) dataDirs() (dirs []string, err error) {
-	own, err := value.Path(cmp.Or(c.DataDir, os.Getenv(dataVariable)))
-	if err != nil {
-		return nil, fmt.Errorf("the data directory %w", err)
+// namedNode returns the node that the environment names, whether or not it runs, or the zero value.
+func (c *Client) namedNode(ctx context.Context) (Server, error) {
+	dir, err := namedDataDir()
+	if err != nil || dir == "" {
+		return Server{}, err
 	}
 
-	dirs = []string{own}
-	if c.DataDir == "" {
-		dirs = slices.Concat(dirs, []string{config.DataDirIn(os.Getenv(configVariable))}, c.Usual.DataDirs,
-			[]string{config.DataDirIn(c.Usual.Config)})
+	// The image names a data directory even for a test server, which leaves it empty.
+	if entries, _ := os.ReadDir(dir); len(entries) == 0 && c.IsTestServer(ctx, c.LocalAddress()) {
+		return Server{URL: c.LocalAddress()}, nil
 	}
-	return slices.DeleteFunc(dirs, func(dir string) bool { return dir == "" }), nil
+	return Server{DataDir: dir}, nil
 }
 
-// NamesNode reports whether a flag or the environment names a local node.
-func (c *Client) NamesNode() bool {
-	return cmp.Or(c.DataDir, os.Getenv(dataVariable), os.Getenv(configVariable)) != ""
+func namedDataDir() (string, error) {
+	dir, err := variable(dataVariable)
+	if err != nil {
+		return "", err
+	}
+	if dir != "" {
+		return value.Path(dir)
+	}
+
+	file, err := variable(configVariable)
+	if err != nil || file == "" {
+		return "", err
+	}
+	if _, err := os.ReadFile(value.Unquote(file)); err != nil {
+		return "", fmt.Errorf("cannot read the data directory from %s: %w", configVariable, err)
+	}
+	return config.DataDirIn(file), nil
+}
+
+// usualNode returns the node in the usual places whose admin socket this user can open, or the zero value.
+func (c *Client) usualNode(ctx context.Context) (found Server, _ error) {
+	for _, dir := range append([]string{config.DataDirIn(c.Usual.Config)}, c.Usual.DataDirs...) {
+		switch node := (Server{DataDir: dir}); {
+		case dir == "" || !hasSocket(ctx, dir):
+		case found.DataDir == "":
+			found = node
+		default:
+			if err := c.Confirm(ctx, found, node); err != nil {
+				return Server{}, err
+			}
+		}
+	}
+	return found, nil
+}
+
+// FindNode returns the data directory of the command's node, or "" if the command does not use an admin socket.
+func (c *Client) FindNode(ctx context.Context) string {
+	_ = c.connect(ctx) // the first admin request reports the error
+	return c.DataDir
 }
 
 // LocalAddress returns the address of the SQS endpoint of a server that was started in this environment.
 func (c *Client) LocalAddress() string {
-	host, port, err := net.SplitHostPort(value.Unquote(os.Getenv(listenVariable)))
+	host, port, err := net.SplitHostPort(value.Unquote(os.Getenv(ListenVariable)))
 	if err != nil {
 		return c.Usual.Address
 	}
@@ -70,60 +106,54 @@ func (c *Client) LocalAddress() string {
 	return net.JoinHostPort(host, port)
 }
 
-// dialNode connects to the first admin socket that this user can open, and returns its directory. The error is that of the last attempt.
-func dialNode(ctx context.Context, dirs []string) (conn net.Conn, dir string, err error) {
-	err = os.ErrNotExist
-	for _, dir := range dirs {
-		if conn, err = admin.DialSocket(ctx, dir); err == nil {
-			return conn, dir, nil
-		}
+// UseNode directs all admin requests to the socket of a node, and returns the node's SQS endpoint.
+func (c *Client) UseNode(ctx context.Context, node Server) (endpoint admin.Endpoint, err error) {
+	if err := c.use(node); err != nil {
+		return endpoint, err
 	}
-	return nil, "", err
+	err = c.GetJSON(ctx, "/endpoint", &endpoint)
+	return endpoint, err
 }
 
-// FindNode returns the data directory of the running local node, or "" if this user can open no admin socket.
-func (c *Client) FindNode(ctx context.Context) string {
-	dirs, _ := c.dataDirs() // the first admin request reports an invalid one
-	conn, dir, err := dialNode(ctx, dirs)
-	if err == nil {
-		conn.Close()
-	}
-	return dir
-}
-
-// UseLocalNode directs all admin requests to the socket of the local node, if that also serves the SQS and SNS APIs, and returns the node's
-// SQS endpoint. It returns nil if there is no such node. The node of --data-dir must be running.
-func (c *Client) UseLocalNode(ctx context.Context) (*admin.Endpoint, error) {
-	local := Client{Target: c.Target, DataDir: c.DataDir}
-	if local.DataDir == "" {
-		local.DataDir = c.FindNode(ctx)
-		if local.DataDir == "" {
-			return nil, nil
-		}
-	}
-
-	var endpoint admin.Endpoint
-	err := local.GetJSON(ctx, "/endpoint", &endpoint)
-	if r, ok := errors.AsType[Rejection](err); ok && r.Status == http.StatusNotFound { // release 0.4.0 or earlier
-		return nil, nil
-	}
-	// A node that was merely found must not take a command away from another server at the default address, such as a test server.
-	if !c.NamesNode() && endpoint.Address != c.Usual.Address && isListening(ctx, c.Usual.Address) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-
-	c.URL = local.URL
-	c.DataDir = local.DataDir
-	c.http = local.http
-	c.Route = Route{}
-	return &endpoint, nil
-}
-
-// SocketAPI returns the HTTP client and the base URL for SQS and SNS requests to the node that [Client.UseLocalNode] has found.
+// SocketAPI returns the HTTP client and the base URL for SQS and SNS requests to the node of [Client.UseNode].
 func (c *Client) SocketAPI() (aws.HTTPClient, string) { return c.http, socketURL + admin.APIPath }
+
+// testControl returns the URL of the admin API of a local server in test mode, or "" if an SQS endpoint belongs to any other server.
+func (c *Client) testControl(ctx context.Context, endpoint string) string {
+	u, err := url.Parse(c.secured(endpoint))
+	if err != nil || !cluster.IsLoopback(u.Hostname()) {
+		return ""
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // systemd keeps the port open while a node is down
+	defer cancel()
+	control := u.Scheme + "://" + u.Host + testserver.ControlPath
+	if resp, err := probe(ctx, anonymousClient, control+"health/live"); err != nil || resp.StatusCode != http.StatusOK {
+		return ""
+	}
+	return control
+}
+
+// IsTestServer reports whether an SQS endpoint belongs to a local server in test mode.
+func (c *Client) IsTestServer(ctx context.Context, endpoint string) bool {
+	return c.testControl(ctx, endpoint) != ""
+}
+
+// UseTestServer reports whether the SQS endpoint is a local server in test mode. If so, admin requests go to it.
+func (c *Client) UseTestServer(ctx context.Context) bool {
+	control := c.testControl(ctx, c.Endpoint)
+	if control != "" {
+		c.URL = control
+		c.DataDir = ""
+		c.http = c.SQSClient
+	}
+	return control != ""
+}
+
+func hasSocket(ctx context.Context, dir string) bool {
+	conn, err := admin.DialSocket(ctx, dir)
+	return err == nil && conn.Close() == nil
+}
 
 func isListening(ctx context.Context, address string) bool {
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)

@@ -38,8 +38,18 @@ func (t *Target) AddCAFlag(flags *pflag.FlagSet) {
 	flags.StringVar(&t.CA, "ca", "", "CA certificate `file` for HTTPS, if the system does not trust the server's CA")
 }
 
-func (t *Target) sqsEndpoint() string {
-	return cmp.Or(t.Endpoint, os.Getenv("AWS_ENDPOINT_URL_SQS"), os.Getenv("AWS_ENDPOINT_URL"), DefaultEndpoint)
+// The SDK's variables for the SQS endpoint.
+const (
+	sqsVariable      = "AWS_ENDPOINT_URL_SQS"
+	endpointVariable = "AWS_ENDPOINT_URL"
+)
+
+// sqsEndpoint returns the SQS endpoint that the user has named, or "".
+func (c *Client) sqsEndpoint() string {
+	if c.IgnoresEndpoint {
+		return ""
+	}
+	return cmp.Or(c.Endpoint, os.Getenv(sqsVariable), os.Getenv(endpointVariable))
 }
 
 // WithScheme turns an address into a URL. The default scheme is http.
@@ -53,11 +63,7 @@ func WithScheme(server string) string {
 
 // Reach creates an HTTP client for a server URL. With --ca, it switches the URL to HTTPS.
 func (t *Target) Reach(server *string) (*http.Client, error) {
-	*server = WithScheme(*server)
-	if t.CA != "" {
-		*server = strings.Replace(*server, "http://", "https://", 1)
-	}
-
+	*server = t.secured(*server)
 	u, err := url.Parse(*server)
 	if err != nil {
 		return nil, err

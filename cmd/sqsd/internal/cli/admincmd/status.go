@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os"
 	"slices"
 	"strconv"
 	"time"
@@ -19,7 +20,7 @@ import (
 	"sqsd/cmd/sqsd/internal/admin/doctor"
 	"sqsd/cmd/sqsd/internal/cli/adminclient"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
-	"sqsd/cmd/sqsd/internal/testserver"
+	"sqsd/cmd/sqsd/internal/config"
 	"sqsd/node/health"
 	"sqsd/node/plural"
 )
@@ -211,7 +212,7 @@ func (s *session) health() *cobra.Command {
 		Use: "health", Short: "Check that a node is ready to serve requests; exit code 1 if it is not",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			s.admin.Endpoint = adminclient.DefaultEndpoint // a container asks its own node, whatever server its environment names
+			s.admin.IgnoresEndpoint = true // a container asks its own node, whatever server its environment names
 			resp, err := s.askReadiness(cmd.Context())
 			if err != nil {
 				return err
@@ -225,25 +226,18 @@ func (s *session) health() *cobra.Command {
 	return cmd
 }
 
-// askReadiness falls back to the local SQS endpoint if no node is named or found, and that is a test server. A test server has no admin
-// socket, and its admin endpoint may be on any port. Any other response could come from a load balancer, on behalf of another node.
+// askReadiness falls back to the local SQS endpoint if no flag names a node, and that is a test server or SQSD_LISTEN names it: a test
+// server has no admin socket, nor has a container whose volume cannot hold one. Any other response could come from a load balancer.
 func (s *session) askReadiness(ctx context.Context) (*http.Response, error) {
-	isNamed := s.admin.URL != "" || s.admin.DataDir != ""
+	isNamed := s.admin.URL != "" || s.admin.DataDir != "" || os.Getenv(config.AdminVariable) != ""
 	resp, err := s.admin.Request(ctx, http.MethodGet, "/health/ready", nil)
 	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "dial" && !isNamed {
 		local := adminclient.Client{Target: s.admin.Target, URL: s.admin.LocalAddress()}
-		if isTestServer(ctx, &local) {
+		if os.Getenv(adminclient.ListenVariable) != "" || (s.admin.DataDir == "" && local.IsTestServer(ctx, local.URL)) {
 			return local.Request(ctx, http.MethodGet, "/health/ready", nil)
 		}
 	}
 	return resp, err
-}
-
-func isTestServer(ctx context.Context, server *adminclient.Client) bool {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // systemd keeps the port open while a node is down
-	defer cancel()
-	resp, err := server.Request(ctx, http.MethodGet, testserver.ControlPath+"health/live", nil)
-	return err == nil && resp.Body.Close() == nil
 }
 
 // trace is the command "sqsd trace".

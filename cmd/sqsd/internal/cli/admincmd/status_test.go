@@ -30,6 +30,7 @@ func TestHealthAsksTheSQSEndpointOnlyIfNoNodeIsNamedOrFound(t *testing.T) {
 	}{
 		"another admin port":   {admin: absent, sqs: ready.Addr().String(), isReady: true},
 		"another SQS port too": {admin: absent, sqs: absent, listen: onAllAddresses, isReady: true},
+		"a container":          {admin: absent, sqs: absent, listen: otherNode.Listener.Addr().String(), isReady: true},
 		"no server":            {admin: absent, sqs: absent},
 		"a load balancer":      {admin: absent, sqs: otherNode.Listener.Addr().String()},
 		"an unready node":      {admin: unready.Addr().String(), sqs: ready.Addr().String()},
@@ -39,7 +40,8 @@ func TestHealthAsksTheSQSEndpointOnlyIfNoNodeIsNamedOrFound(t *testing.T) {
 		s := &session{admin: adminclient.New(&adminclient.Target{}, c.admin)}
 		s.admin.Usual = adminclient.Places{Address: c.sqs}
 		cmd := s.health()
-		cmd.SetArgs([]string{"--admin", c.flag})
+		s.admin.URL = c.flag
+		cmd.SetArgs([]string{})
 		cmd.SetOut(io.Discard)
 		cmd.SetErr(io.Discard)
 		if err := cmd.ExecuteContext(t.Context()); (err == nil) != c.isReady {

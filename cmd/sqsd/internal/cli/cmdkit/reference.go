@@ -55,6 +55,20 @@ func ParseReference(kind wire.Kind, given string) (Reference, error) {
 		wire.QueueARN(DefaultRegion, wire.DefaultAccount, "jobs"))
 }
 
+// Endpoint returns the server's part of a queue URL, or "" if the reference has no host.
+func (r Reference) Endpoint() string {
+	owner, _ := path.Split(strings.TrimSuffix(r.URL, "/"))
+	owner = strings.TrimSuffix(owner, "/")
+	if rest, account := path.Split(owner); !strings.HasSuffix(rest, "//") && (account == r.Account || account == "queue") {
+		owner = strings.TrimSuffix(rest, "/")
+	}
+
+	if strings.HasPrefix(owner, "/") {
+		return ""
+	}
+	return owner
+}
+
 // TopicOfSubscription returns the topic's ARN in the ARN of a subscription.
 func TopicOfSubscription(arn string) (topic string, ok bool) {
 	topic = arn[:max(0, strings.LastIndexByte(arn, ':'))]

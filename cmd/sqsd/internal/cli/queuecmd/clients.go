@@ -58,7 +58,7 @@ func (s *session) showClients(cmd *cobra.Command, name string, req *httpapi.Clie
 
 	var report clients.Report
 	if err := s.callExtension(cmd.Context(), req.Action(), req, &report); errors.Is(err, errNoExtensions) {
-		return fmt.Errorf("%s does not record its clients: it is not sqsd, or runs an older release", s.serverName(s.Endpoint))
+		return fmt.Errorf("%s does not record its clients: it is not sqsd, or runs an older release", s.server(s.Endpoint))
 	} else if err != nil {
 		return err
 	}

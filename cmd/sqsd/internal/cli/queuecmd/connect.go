@@ -27,8 +27,8 @@ import (
 func (s *session) openFor(cmd *cobra.Command, args []string) error {
 	s.forExport = cmd.Name() == "export"
 	s.forWorker = cmd.Name() == "worker"
-	s.admin.URLFromFlag = cmd.Flags().Changed("admin") && s.admin.URL != ""
 	s.namesAdmin = s.admin.URL != "" || s.admin.DataDir != ""
+	s.inspectsAsAdmin = s.admin.DataDir != ""
 
 	s.forTopics = cmd.Parent().Name() == "topic"
 	if s.forTopics {
@@ -42,7 +42,10 @@ func (s *session) openFor(cmd *cobra.Command, args []string) error {
 	if err := s.resolveArguments(cmd, args); err != nil {
 		return err
 	}
-	return s.open(cmd.Context())
+	if err := s.open(cmd.Context()); err != nil {
+		return err
+	}
+	return s.confirmReferences(cmd.Context())
 }
 
 // open makes the clients.
@@ -56,40 +59,53 @@ func (s *session) open(ctx context.Context) error {
 	settings.APIOptions = append(settings.APIOptions, sdkfix.KeepResponses)
 	s.role.inspect(settings)
 
-	configured := aws.ToString(sqs.NewFromConfig(settings).Options().BaseEndpoint)
-	forSNS := aws.ToString(sns.NewFromConfig(settings).Options().BaseEndpoint)
-	if s.forTopics {
-		configured = cmp.Or(configured, forSNS)
+	if err := s.chooseServer(ctx, settings); err != nil || s.viaSocket {
+		return err
 	}
-
-	if !s.forWorker {
-		s.admin.Route = chooseRoute(choices{
-			endpointFlag: s.Endpoint != "", dataDirFlag: s.admin.DataDir != "", adminFlag: s.admin.URLFromFlag,
-			endpointVariable: configured != "", adminVariable: s.admin.URL != "", nodeVariable: s.admin.NamesNode(),
-			clientSettings: s.hasCredentials(settings) || s.CA != "" || forSNS != "",
-		})
-	}
-
-	if s.admin.Route.Socket {
-		if found, err := s.openLocal(ctx, settings, configured); found || err != nil {
-			return err
-		}
-	}
-
 	if err := s.openEndpoints(ctx, settings); err != nil {
 		return err
 	}
 	return s.openSTS(ctx, settings)
 }
 
+// chooseServer applies [adminclient.Client.QueueServer]. It makes the clients if they use the admin socket, and sets the endpoint unless
+// the SDK's settings have it.
+func (s *session) chooseServer(ctx context.Context, settings aws.Config) error {
+	configured := aws.ToString(sqs.NewFromConfig(settings).Options().BaseEndpoint)
+	if s.forTopics && !isSetForSQS(settings) {
+		configured = cmp.Or(aws.ToString(sns.NewFromConfig(settings).Options().BaseEndpoint), configured)
+	}
+
+	switch {
+	case s.forWorker && cmp.Or(s.Endpoint, configured) == "":
+		return adminclient.CheckEndpointVariables()
+	case s.forWorker:
+		return nil
+	}
+
+	server, err := s.admin.QueueServer(ctx, configured)
+	switch {
+	case err != nil:
+		return err
+	case server.DataDir != "":
+		return s.openNode(ctx, settings, server)
+	case configured == "":
+		s.Endpoint = server.URL
+	}
+	return nil
+}
+
+// isSetForSQS reports whether an endpoint is configured for SQS alone.
+func isSetForSQS(settings aws.Config) bool {
+	own := aws.ToString(sqs.NewFromConfig(settings).Options().BaseEndpoint)
+	return os.Getenv("AWS_ENDPOINT_URL_SQS") != "" || own != aws.ToString(settings.BaseEndpoint)
+}
+
 // openEndpoints makes clients that call the SQS and SNS endpoints.
 func (s *session) openEndpoints(ctx context.Context, settings aws.Config) (err error) {
 	hasEndpointFlag := s.Endpoint != ""
-	var isChosen bool // the SQS endpoint is not the default
+	isChosen := hasEndpointFlag || isSetForSQS(settings)
 	s.sqs = sqs.NewFromConfig(settings, func(o *sqs.Options) {
-		isChosen = hasEndpointFlag || os.Getenv("AWS_ENDPOINT_URL_SQS") != "" ||
-			aws.ToString(o.BaseEndpoint) != aws.ToString(settings.BaseEndpoint)
-
 		if s.Endpoint != "" {
 			o.BaseEndpoint = &s.Endpoint
 		} else if o.BaseEndpoint == nil {
@@ -99,7 +115,6 @@ func (s *session) openEndpoints(ctx context.Context, settings aws.Config) (err e
 		o.BaseEndpoint = &s.Endpoint
 
 		o.APIOptions = append(o.APIOptions, smithyhttp.SetHeaderValue(httpapi.NoAutoCreateHeader, "true")) // a typo must not create a queue
-		o.APIOptions = append(o.APIOptions, s.guard(&s.Endpoint))
 		o.HTTPClient = withDialer(o.HTTPClient)
 		// The SDK knows the CAs of the system and the environment.
 		if s.CA != "" {
@@ -144,21 +159,24 @@ func (s *session) hasCredentials(settings aws.Config) bool {
 	return isFound || cmp.Or(os.Getenv("AWS_PROFILE"), os.Getenv("AWS_ACCESS_KEY_ID")) != ""
 }
 
-// openLocal makes clients that call the local node through its admin socket, and reports whether it has. It has not if the node's own SQS
-// endpoint is the configured one and the user has credentials for it, whose policies then apply.
-func (s *session) openLocal(ctx context.Context, settings aws.Config, configured string) (bool, error) {
-	endpoint, err := s.admin.UseLocalNode(ctx)
-	if endpoint == nil {
-		return false, err
+// openNode makes clients that call a local node through its admin socket. A user who has credentials is no administrator without
+// --data-dir, and gets only the node's SQS endpoint, where policies apply.
+func (s *session) openNode(ctx context.Context, settings aws.Config, node adminclient.Server) error {
+	asClient := s.admin.DataDir == "" && s.hasCredentials(settings)
+	endpoint, err := s.admin.UseNode(ctx, node)
+	if err != nil {
+		return err
 	}
 
-	at := adminclient.ServerAt(adminclient.WithScheme(cmp.Or(configured, adminclient.DefaultEndpoint)))
-	isOwn := (at == adminclient.ServerAt(endpoint.URL) && configured != "") || strings.HasSuffix(at, "://"+endpoint.Address)
-	if isOwn && s.hasCredentials(settings) {
-		s.Endpoint = cmp.Or(configured, adminclient.DefaultEndpoint)
-		return false, nil
+	if asClient {
+		s.Endpoint = endpoint.Address
+		if strings.HasSuffix(endpoint.URL, "://"+endpoint.Address) { // only the URL has the scheme, but it may be a load balancer's
+			s.Endpoint = endpoint.URL
+		}
+		return nil
 	}
 
+	s.inspectsAsAdmin = true
 	s.viaSocket = true
 	s.Endpoint = endpoint.URL
 	s.snsEndpoint = endpoint.URL
@@ -169,7 +187,15 @@ func (s *session) openLocal(ctx context.Context, settings aws.Config, configured
 	settings.Credentials = placeholderKey
 	s.sqs = sqs.NewFromConfig(settings, func(o *sqs.Options) { o.BaseEndpoint = &base })
 	s.sns = sns.NewFromConfig(settings, func(o *sns.Options) { o.BaseEndpoint = &base })
-	return true, nil
+	return nil
+}
+
+// server returns the server that receives the requests for an SQS or SNS endpoint.
+func (s *session) server(endpoint string) adminclient.Server {
+	if s.viaSocket {
+		return adminclient.Server{DataDir: s.admin.DataDir}
+	}
+	return adminclient.Server{URL: endpoint}
 }
 
 // withDialer applies [adminclient.UseDialer] to the SDK's own client.

@@ -34,9 +34,6 @@ func (s *session) explain(err error) error {
 	if !ok {
 		return err
 	}
-	if other, ok := errors.AsType[adminclient.OtherServer](err); ok {
-		return other
-	}
 	if failed, ok := errors.AsType[*exchangeError](err); ok {
 		return failed
 	}

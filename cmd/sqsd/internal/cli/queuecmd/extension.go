@@ -84,7 +84,7 @@ func (s *session) extendedAttributes(ctx context.Context, name string) (map[stri
 }
 
 func (s *session) errUnsupported(what, attribute string) error {
-	return fmt.Errorf("%s cannot %s: it is not sqsd, or runs release %s or earlier", s.serverName(s.Endpoint), what,
+	return fmt.Errorf("%s cannot %s: it is not sqsd, or runs release %s or earlier", s.server(s.Endpoint), what,
 		extensions[extensionIndex(attribute)].lastWithout)
 }
 

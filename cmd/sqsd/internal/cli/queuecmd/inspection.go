@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -18,110 +17,29 @@ import (
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/admin/triage"
 	"sqsd/cmd/sqsd/internal/cli/adminclient"
-	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
 )
 
-// inspection reads the messages of a queue, and deletes or redrives a selection. It uses the admin API, which every release has and which
-// needs no credentials, or sqsd's extensions of the SQS endpoint, in the order of the [adminclient.Route]. The first page decides, so
-// that a change goes to the server that has shown its preview.
+// inspection reads the messages of a queue, and deletes or redrives a selection. It uses sqsd's extensions of the SQS endpoint, or the
+// admin API: for an administrator at the socket, and for a test server, which has timelines and injects no faults there.
 type inspection struct {
 	*session
 	cmd    *cobra.Command
 	queue  string
 	viaSQS bool
-	// doubt is why the messages must not be changed: they may be those of another server than the user has chosen.
-	doubt error
 }
 
 func (s *session) inspect(cmd *cobra.Command, queue string) *inspection {
-	return &inspection{session: s, cmd: cmd, queue: queue}
+	viaAdmin := s.inspectsAsAdmin || s.admin.UseTestServer(cmd.Context())
+	return &inspection{session: s, cmd: cmd, queue: queue, viaSQS: !viaAdmin}
 }
 
 func (i *inspection) peeker() triage.Peek {
-	viaAdmin := i.adminPeeker(i.cmd, i.queue)
-	isFirst := true
-	return func(after uint64, limit int32) (*wire.PeekResponse, error) {
-		peek := func() (*wire.PeekResponse, error) {
-			if i.viaSQS {
-				return i.peekViaSQS(after, limit)
-			}
-			return viaAdmin(after, limit)
-		}
-
-		if !isFirst {
-			return peek()
-		}
-		isFirst = false
-		if i.admin.Route.EndpointFirst && !i.admin.UseTestServer(i.cmd.Context()) {
-			return i.startAtEndpoint(peek)
-		}
-		return i.startAtAdmin(peek)
-	}
-}
-
-// startAtEndpoint reads the first page at the SQS endpoint, or through the admin API if the server is too old or denies the request.
-func (i *inspection) startAtEndpoint(peek func() (*wire.PeekResponse, error)) (*wire.PeekResponse, error) {
-	i.viaSQS = true
-	page, err := peek()
-	if err == nil || errors.Is(err, errNoQueue) {
-		return page, err
-	}
-
-	i.viaSQS = false
-	if page, failed := peek(); failed == nil {
-		i.noteFallback(err)
-		return page, nil
-	}
-
-	i.viaSQS = true
-	return page, err
-}
-
-// noteFallback warns if the admin API, which replaces an SQS endpoint that has failed, may belong to another server.
-func (i *inspection) noteFallback(failure error) {
-	if i.admin.Match() == adminclient.Certain {
-		return
-	}
-
-	endpoint := i.serverName(i.Endpoint)
-	node := i.admin.Name()
-	cmdkit.Warn(i.cmd, fmt.Sprintf("using %s, which may be another server than %s, where the request failed: %v", node, endpoint, failure))
-	if i.admin.Match() == adminclient.Unknown {
-		i.doubt = fmt.Errorf("nothing was changed, because %s did not report its cluster ID: to use %s, name it with --admin or --data-dir",
-			endpoint, node)
-	}
-}
-
-// startAtAdmin reads the first page through the admin API, or at the SQS endpoint if that API denies the request or was only a guess.
-func (i *inspection) startAtAdmin(peek func() (*wire.PeekResponse, error)) (*wire.PeekResponse, error) {
-	page, err := peek()
-	isNamed := i.admin.IsChosen()
-	rejected, isRejected := errors.AsType[adminclient.Rejection](err)
-	_, isUnavailable := errors.AsType[adminclient.UnknownOutcome](err)
-	isForbidden := isRejected && rejected.Status == http.StatusForbidden
-	isUnreachable := err != nil && !isRejected && !isUnavailable
-	i.viaSQS = (isForbidden || (isUnreachable && !isNamed)) && i.cmd.Context().Err() == nil
-	if !i.viaSQS {
-		return page, err
-	}
-
-	page, failed := peek()
-	_, isUnavailable = errors.AsType[adminclient.UnknownOutcome](failed)
-	if isUnavailable || errors.Is(failed, errNoExtensions) ||
-		(failed != nil && i.keyless && !errors.Is(failed, errNoQueue)) {
-		failed = fmt.Errorf("%w; at the SQS endpoint: %v", err, failed)
-	}
-	return page, failed
-}
-
-// server describes the server that has returned the first page.
-func (i *inspection) server() string {
 	if i.viaSQS {
-		return i.serverName(i.Endpoint)
+		return i.peekViaSQS
 	}
-	return i.admin.Name()
+	return i.adminPeeker(i.cmd, i.queue)
 }
 
 func (i *inspection) peekViaSQS(after uint64, limit int32) (*wire.PeekResponse, error) {
@@ -188,7 +106,7 @@ func textOf(failed *wire.Error) error {
 	return errors.New(failed.Text)
 }
 
-var errNoExtensions = errors.New("the server is too old to show messages at its SQS endpoint: upgrade it, or use --admin or --data-dir")
+var errNoExtensions = errors.New("the server cannot show messages: it is not sqsd, or runs an older release")
 
 // callExtension calls an operation of [httpapi.ExtensionPrefix]. It replaces the request and the response of an operation that the SDK
 // knows, so that the SDK signs it, retries it and decodes its errors.

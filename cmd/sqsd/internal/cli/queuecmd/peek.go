@@ -37,7 +37,7 @@ base64 is decoded and control characters are escaped; --output json has the exac
 --follow shows new messages until interrupted, or with --after all messages after that position. It can miss a message
 that a consumer deletes at once.
 
-Without access to the admin API, the command uses --endpoint, and needs the permission ReceiveMessage.`,
+With credentials, the command needs the permission ReceiveMessage.`,
 		Example: "  sqsd queue peek jobs-dlq --find 'order 4711'\n  sqsd queue peek jobs-dlq --follow",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

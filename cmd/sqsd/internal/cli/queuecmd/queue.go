@@ -26,15 +26,15 @@ func (s *session) queue() *cobra.Command {
 func (s *session) clientGroup(root *cobra.Command, commands ...*cobra.Command) *cobra.Command {
 	root.Long += `
 
-The server is the one that --endpoint, --data-dir or --admin names, or else AWS_ENDPOINT_URL_SQS (for topics, then
-AWS_ENDPOINT_URL_SNS), or else ` + adminclient.DefaultEndpoint + `. With --admin, most commands also need that server's SQS
-endpoint. Credentials, profile and region come from the same environment variables and files as for the AWS CLI.
-A server without authentication needs no credentials.
+The server is the first that is set: --endpoint, --data-dir, AWS_ENDPOINT_URL_SQS (for topics, then
+AWS_ENDPOINT_URL_SNS), AWS_ENDPOINT_URL or the AWS profile's endpoint, SQSD_DATA_DIR, a running local node, and
+` + adminclient.DefaultEndpoint + `. If that server is down, the command fails. --admin must belong to the same server.
 
-If no endpoint, CA or credentials are set, the server's OS user and root use the local node's admin socket instead,
-as administrators. So does --data-dir alone, unless the credentials come with that node's own endpoint.
+Credentials, profile and region come from the same environment variables and files as for the AWS CLI. A server
+without authentication needs no credentials. With --data-dir, or on a node without credentials, the server's OS user
+and root are administrators.
 
-Give a queue by its name, URL or ARN, and a topic by its name or ARN. The host in a URL does not select the server.`
+Give a queue by its name, URL or ARN, and a topic by its name or ARN. A URL must belong to the server.`
 
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
 		if err := checkText(cmd, args); err != nil {

@@ -61,7 +61,7 @@ func startFileServer(t *testing.T) *fileServer {
 	} {
 		t.Setenv("AWS_"+name, value)
 	}
-	s := &fileServer{&session{}, t.Context(), filepath.Join(dir, "queues.yaml")}
+	s := &fileServer{newSession(""), t.Context(), filepath.Join(dir, "queues.yaml")}
 	return succeeded(s, s.open(t.Context()))
 }
 

@@ -5,8 +5,6 @@ import (
 	"testing"
 
 	snstypes "github.com/aws/aws-sdk-go-v2/service/sns/types"
-
-	"sqsd/cmd/sqsd/internal/cli/adminclient"
 )
 
 func TestApplyWarnsOfUndeliverableSubscriptions(t *testing.T) {
@@ -59,7 +57,8 @@ func TestSNSEndpointPrecedence(t *testing.T) {
 	} {
 		t.Setenv("AWS_ENDPOINT_URL_SQS", c.sqs)
 		t.Setenv("AWS_ENDPOINT_URL_SNS", c.sns)
-		s := &session{Target: adminclient.Target{Endpoint: c.flag}}
+		s := newSession("")
+		s.Endpoint = c.flag
 		if err := s.open(t.Context()); err != nil || s.snsEndpoint != c.want { // open sends no request
 			t.Errorf("%+v: got %s, %v", c, s.snsEndpoint, err)
 		}

@@ -324,7 +324,7 @@ func (s *session) irreversible(
 				warnOf(cmd, args[0])
 			}
 			if err == nil && !yes {
-				err = cmdkit.Confirm(cmd, args[0], fmt.Sprintf(loss, messageCount(h.total()), s.serverName(s.Endpoint)))
+				err = cmdkit.Confirm(cmd, args[0], fmt.Sprintf(loss, messageCount(h.total()), s.server(s.Endpoint)))
 			}
 			if err != nil {
 				return err

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -11,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/spf13/cobra"
 
+	"sqsd/cmd/sqsd/internal/cli/adminclient"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/wire"
 )
@@ -42,6 +44,39 @@ func (s *session) resolveArguments(cmd *cobra.Command, args []string) (err error
 		}
 	}
 	return err
+}
+
+// confirmReferences rejects a queue URL of another server, which would otherwise select this server's queue of the same name.
+func (s *session) confirmReferences(ctx context.Context) error {
+	own := s.server(s.Endpoint)
+	for _, ref := range s.references {
+		endpoint := ref.Endpoint()
+		mayBeWebhook := s.forTopics && ref.Account == "" && !queueURLShape.MatchString(ref.URL) // see checkSubscriber
+		if endpoint == "" || mayBeWebhook || s.hasIssued(ctx, ref) {
+			continue
+		}
+
+		err := fmt.Errorf("%s is an AWS endpoint, but the command uses %s", endpoint, own)
+		if !isAWSService(endpoint) {
+			err = s.admin.Confirm(ctx, own, adminclient.Server{URL: endpoint})
+		}
+		if err != nil {
+			return fmt.Errorf("queue %s: %w: specify its server with --endpoint, or give only the queue's name", ref.Name, err)
+		}
+	}
+	return nil
+}
+
+// hasIssued reports whether a queue URL is the server's own. With --public-url, its host may be unreachable from here.
+func (s *session) hasIssued(ctx context.Context, ref cmdkit.Reference) bool {
+	if adminclient.WithScheme(ref.Endpoint()) == strings.TrimSuffix(s.Endpoint, "/") {
+		return true
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, cmdkit.AdviceTimeout)
+	defer cancel()
+	own, err := s.sqs.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: &ref.Name})
+	return err == nil && aws.ToString(own.QueueUrl) == ref.URL
 }
 
 // completeName completes an argument that the usage line calls QUEUE or TOPIC.

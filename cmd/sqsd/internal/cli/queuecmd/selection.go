@@ -97,14 +97,12 @@ func (i *inspection) approve(a approval, plan *triage.Plan, verb string) (bool, 
 
 	switch {
 	case a.dryRun:
-		fmt.Fprintf(cmd.OutOrStdout(), "%s would be %s on %s.\n", count, verb, i.server())
+		fmt.Fprintf(cmd.OutOrStdout(), "%s would be %s on %s.\n", count, verb, i.server(i.Endpoint))
 		return false, nil
-	case i.doubt != nil:
-		return false, i.doubt
 	case a.yes:
 		return true, nil
 	}
-	err := cmdkit.Confirm(cmd, queue, fmt.Sprintf("%s will be %s on %s.", count, verb, i.server()))
+	err := cmdkit.Confirm(cmd, queue, fmt.Sprintf("%s will be %s on %s.", count, verb, i.server(i.Endpoint)))
 	return err == nil, err
 }
 

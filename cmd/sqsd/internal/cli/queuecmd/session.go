@@ -24,6 +24,8 @@ type session struct {
 	keyless    bool // no credentials were found
 	viaSocket  bool // SQS and SNS requests use the admin socket
 	role       webIdentity
+	// inspectsAsAdmin is set if messages are inspected through the admin API, which shows them regardless of policies.
+	inspectsAsAdmin bool
 	// lackedExtensions counts the newest extensions whose attributes the server has rejected.
 	lackedExtensions atomic.Int32
 
@@ -43,7 +45,12 @@ type session struct {
 
 // Commands returns sqsd queue, sqsd topic and sqsd worker. defaultAdmin is the default address of the admin endpoint.
 func Commands(defaultAdmin string) []*cobra.Command {
+	s := newSession(defaultAdmin)
+	return []*cobra.Command{s.queue(), s.topic(), s.worker()}
+}
+
+func newSession(defaultAdmin string) *session {
 	s := &session{references: cmdkit.References{}}
 	s.admin = adminclient.New(&s.Target, defaultAdmin)
-	return []*cobra.Command{s.queue(), s.topic(), s.worker()}
+	return s
 }

@@ -31,7 +31,6 @@ func (s *session) openSNS(settings aws.Config, followsSQS bool) (err error) {
 
 		o.BaseEndpoint = &s.snsEndpoint
 		o.Credentials = s.sqs.Options().Credentials
-		o.APIOptions = append(o.APIOptions, s.guard(&s.snsEndpoint))
 		o.HTTPClient = withDialer(o.HTTPClient)
 		if s.CA != "" {
 			o.HTTPClient, err = s.Reach(&s.snsEndpoint)

@@ -93,7 +93,7 @@ func (s *session) deleteTopic() *cobra.Command {
 				err = nil
 			}
 			if err == nil && !yes {
-				err = cmdkit.Confirm(cmd, args[0], "The topic and its "+loss+" will be deleted permanently on "+s.serverName(s.snsEndpoint)+".")
+				err = cmdkit.Confirm(cmd, args[0], "The topic and its "+loss+" will be deleted permanently on "+s.server(s.snsEndpoint).String()+".")
 			}
 			if err != nil {
 				return err
