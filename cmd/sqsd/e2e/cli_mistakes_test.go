@@ -35,9 +35,9 @@ func TestAPIErrorNamesTheFlag(t *testing.T) {
 	run("queue create q.fifo", 0)
 	run("topic create t.fifo", 0)
 	for _, send := range []string{"queue send q.fifo m", "topic publish t.fifo m", "topic publish t.fifo m --dry-run"} {
-		run(send, 1, "see --group")
-		run(send+" --group g", 1, "see --deduplication-id")
-		run(send+" --group g --deduplication-id d --attribute n:Number=x", 1, "see --attribute")
+		run(send, 1, "--group for MessageGroupId")
+		run(send+" --group g", 1, "--deduplication-id for MessageDeduplicationId")
+		run(send+" --group g --deduplication-id d --attribute n:Number=x", 1, "--attribute for MessageAttributes")
 	}
 }
 

@@ -60,7 +60,7 @@ func TestCLISubscriptionKeepsItsGrantsOnlyWhileNeeded(t *testing.T) {
 
 func TestSubscribingAgainChangesOnlyTheGivenSettings(t *testing.T) {
 	run := startWithTopics(t).terminal(t, "any")
-	run(`topic subscribe news jobs --filter {"a":{"b":[1]}} --dead-letter-queue other`, 1, "see --filter-scope")
+	run(`topic subscribe news jobs --filter {"a":{"b":[1]}} --dead-letter-queue other`, 1, "--filter-scope for FilterPolicyScope")
 	run("queue show other", 1)
 	run(`topic subscribe news jobs --filter {"a":{"b":[1]}} --filter-scope body`, 0)
 	run(`topic subscribe news jobs --filter {"a":{"b":[2]}}`, 0)

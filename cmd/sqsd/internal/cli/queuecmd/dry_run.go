@@ -38,7 +38,7 @@ func (s *session) predictPublish(cmd *cobra.Command, in *sns.PublishInput, attri
 
 	req, rejected := publishRequest(in, attributes)
 	if rejected != nil {
-		return errors.New(rejected.Text)
+		return rejectedLocally(rejected)
 	}
 
 	read := func(r wire.Resource) wire.Pairs {
@@ -54,7 +54,10 @@ func (s *session) predictPublish(cmd *cobra.Command, in *sns.PublishInput, attri
 	p := prediction{hasSubject: aws.ToString(in.Subject) != ""}
 	var adminErr error
 	p.topic, p.Complete, adminErr = s.deliveries(ctx, in.TopicArn, subscriptions)
-	if p.Verdicts, err = p.topic.DryRun(ctx, req, read); err != nil {
+	p.Verdicts, err = p.topic.DryRun(ctx, req, read)
+	if rejected, ok := errors.AsType[*wire.Error](err); ok {
+		return rejectedLocally(rejected)
+	} else if err != nil {
 		return err
 	}
 

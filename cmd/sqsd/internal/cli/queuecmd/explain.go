@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -47,22 +48,23 @@ func (s *session) explain(err error) error {
 	rejected, isRejected := errors.AsType[smithy.APIError](err)
 	response, _ := errors.AsType[*smithyhttp.ResponseError](err)
 	unsent, _ := errors.AsType[*url.Error](err)
+	network, _ := errors.AsType[*net.OpError](err)
 
 	switch {
-	case isMissing(err) && !isForeign(err):
+	case isMissing(err) && !s.namesAccount():
 		return errNoQueue
-	case hasCode(err, wire.NotFound.Query()) && rejected.ErrorMessage() == wire.NoSuchTopic().Text:
+	case hasCode(err, wire.NotFound.Query()) && !s.namesAccount() && !slices.Contains(subscriptionOperations, call.Operation()):
 		return errNoTopic
 	case s.keyless && hasCode(err, wire.UnrecognizedClient.Query()):
 		return errors.New("the server requires signed requests, but no credentials were found: " + s.role.advice() + s.socketAdvice())
 	case isRejected && rejected.ErrorCode() != "UnknownError": // the SDK's code for a response without one
-		return fmt.Errorf("%s: %s%s", rejected.ErrorCode(), text.Escape(rejected.ErrorMessage()), suggestAttribute(rejected))
+		return rejection{rejected}
 	case adminclient.IsUnknownCA(err):
 		return adminclient.ErrUnknownCA
 	case errors.Is(err, context.Canceled):
 		return cmdkit.ErrInterrupted
-	case unsent != nil && strings.Contains(unsent.Error(), "dial "):
-		return fmt.Errorf("cannot connect to the server at %s: %v", endpoint, unsent.Err)
+	case network != nil && network.Op == "dial":
+		return fmt.Errorf("cannot connect to the server at %s: %v", endpoint, network)
 	case unsent != nil:
 		return fmt.Errorf("no response from %s (%v): %s", endpoint, unsent.Err, advice)
 	case response != nil && !adminclient.IsAPIResponse(response.Response.Response) && isGatewayError(response.HTTPStatusCode()):
@@ -75,18 +77,46 @@ func (s *session) explain(err error) error {
 	return err
 }
 
-// suggestAttribute suggests a correction if the server has rejected the name of a queue attribute.
-func suggestAttribute(rejected smithy.APIError) string {
-	name, isUnknown := strings.CutPrefix(strings.TrimSuffix(rejected.ErrorMessage(), "."), "Unknown Attribute ")
+// subscriptionOperations are those of SNS for which NotFound can mean a subscription.
+var subscriptionOperations = []string{"GetSubscriptionAttributes", "SetSubscriptionAttributes", "Unsubscribe"}
+
+// namesAccount reports whether the user has given a URL or ARN with an account. If it is not the server's, only the server's error says so.
+func (s *session) namesAccount() bool {
+	for _, ref := range s.references {
+		if ref.Account != "" {
+			return true
+		}
+	}
+	return false
+}
+
+// rejection is an error of the API without the SDK's wrapping.
+type rejection struct{ smithy.APIError }
+
+func (r rejection) Error() string { return r.ErrorCode() + ": " + text.Escape(r.ErrorMessage()) }
+
+// rejectedLocally is the error of a request that the server would reject.
+func rejectedLocally(err *wire.Error) error {
+	return rejection{&smithy.GenericAPIError{Code: err.Code.Query(), Message: err.Text}}
+}
+
+// suggestAttribute adds a correction to the error of a request that has a misspelled queue attribute.
+func (s *session) suggestAttribute(err error, attributes map[string]string) error {
+	if !hasCode(err, wire.InvalidAttributeName.Query()) {
+		return err
+	}
+
 	known := []string{wire.AttrPolicy, wire.AttrRedrivePolicy, wire.AttrRedriveAllowPolicy, wire.AttrKMSMasterKeyID, wire.AttrKMSReusePeriod}
 	for _, p := range wire.DefaultAttributes(true) {
 		known = append(known, p.Name)
 	}
 
-	if !isUnknown || name == "" || slices.Contains(known, name) { // a standard queue does not know the attributes of FIFO queues
-		return ""
+	for _, p := range pairsOf(attributes) {
+		if !slices.Contains(known, p.Name) {
+			return fmt.Errorf("%w%s", s.explain(err), spelling.DidYouMean("", p.Name, known))
+		}
 	}
-	return spelling.DidYouMean("", name, known)
+	return err
 }
 
 // socketAdvice says how to do without credentials.
@@ -101,23 +131,30 @@ func isGatewayError(status int) bool {
 	return status == http.StatusBadGateway || status == http.StatusServiceUnavailable || status == http.StatusGatewayTimeout
 }
 
-// parameterFlags maps words in the API's errors to the flag that corrects them. The first row whose flag a command has applies.
-var parameterFlags = []struct{ words, flag string }{
-	{"MessageGroupId", "group"}, {"MessageDeduplicationId", "deduplication-id"}, {"DelaySeconds", "delay"}, {"Subject", "subject"},
-	{"Message attribute", "attribute"}, {"maxReceiveCount must", "max-receives"}, {"RedrivePolicy", "dead-letter-queue"},
-	{"Filter policy scope", "filter-scope"}, {"FilterPolicy", "filter"}, {"DestinationArn", "to"}, {"MaxNumberOfMessagesPerSecond", "rate"},
-	{"is the admin endpoint", "endpoint"},
+// flagParameters names the parameter of the API that a flag sets, where the two names differ.
+var flagParameters = map[string]string{
+	"group": "MessageGroupId", "deduplication-id": "MessageDeduplicationId", "delay": "DelaySeconds", "attribute": "MessageAttributes",
+	"max-receives": "maxReceiveCount", "dead-letter-queue": "RedrivePolicy", "filter": "FilterPolicy", "filter-scope": "FilterPolicyScope",
+	"to": "DestinationArn", "rate": "MaxNumberOfMessagesPerSecond",
 }
 
-// nameFlag adds to an error about a parameter of the API the flag that sets it.
-func nameFlag(cmd *cobra.Command, err error) error {
-	for _, p := range parameterFlags {
-		if f := cmd.Flag(p.flag); err != nil && f != nil && strings.Contains(err.Error(), p.words) {
-			_, usage := pflag.UnquoteUsage(f)
-			return fmt.Errorf("%w\nsee --%s: %s", err, f.Name, usage)
-		}
+// nameFlags adds to an error about a parameter of the API which flags set the parameters.
+func nameFlags(cmd *cobra.Command, err error) error {
+	mayBeOmitted := hasCode(err, wire.MissingParameter.Query(), wire.InvalidParameterValue.Query(), "InvalidParameter")
+	if !mayBeOmitted && !hasCode(err, wire.InvalidAttributeValue.Query(), "ParameterValueInvalid") {
+		return err
 	}
-	return err
+
+	var flags []string
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if parameter, found := flagParameters[f.Name]; found && (f.Changed || mayBeOmitted) {
+			flags = append(flags, "--"+f.Name+" for "+parameter)
+		}
+	})
+	if len(flags) == 0 {
+		return err
+	}
+	return fmt.Errorf("%w\nsee %s", err, strings.Join(flags, ", "))
 }
 
 func hasCode(err error, codes ...string) bool {
@@ -135,6 +172,3 @@ func isMissing(err error) bool {
 	_, missing := errors.AsType[*types.QueueDoesNotExist](err)
 	return missing
 }
-
-// isForeign reports whether a queue is missing because its URL cannot belong to the server.
-func isForeign(err error) bool { return isMissing(err) && exampleURL.MatchString(err.Error()) }

@@ -54,9 +54,9 @@ func TestFlagsNamedInErrorsExist(t *testing.T) {
 	for _, group := range Commands("") {
 		all = append(all, group.Commands()...)
 	}
-	for _, row := range parameterFlags {
-		if !slices.ContainsFunc(all, func(c *cobra.Command) bool { return c.Flag(row.flag) != nil }) {
-			t.Errorf("parameterFlags: no command has --%s", row.flag)
+	for flag := range flagParameters {
+		if !slices.ContainsFunc(all, func(c *cobra.Command) bool { return c.Flag(flag) != nil }) {
+			t.Errorf("flagParameters: no command has --%s", flag)
 		}
 	}
 }

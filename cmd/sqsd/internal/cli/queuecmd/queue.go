@@ -46,7 +46,7 @@ Give a queue by its name, URL or ARN, and a topic by its name or ARN. A URL must
 	cmdkit.Group(root, commands...)
 	for _, c := range root.Commands() {
 		run := c.RunE
-		c.RunE = func(cmd *cobra.Command, args []string) error { return nameFlag(cmd, s.explain(run(cmd, args))) }
+		c.RunE = func(cmd *cobra.Command, args []string) error { return nameFlags(cmd, s.explain(run(cmd, args))) }
 		c.ValidArgsFunction = s.completeName
 	}
 

@@ -237,7 +237,7 @@ func (s *session) setQueue(ctx context.Context, url *string, attributes, tags ma
 	if len(tags) > 0 && err == nil {
 		_, err = s.sqs.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: url, Tags: tags}, noWaitForUpgrade, withSpelling(typed))
 	}
-	return formatError(err, attributes, tags)
+	return formatError(s.suggestAttribute(err, attributes), attributes, tags)
 }
 
 func (s *session) createQueue(ctx context.Context, name string, attributes, tags map[string]string, typed ...wire.Pair) (string, error) {
@@ -248,7 +248,7 @@ func (s *session) createQueue(ctx context.Context, name string, attributes, tags
 	input := &sqs.CreateQueueInput{QueueName: &name, Attributes: attributes, Tags: tags}
 	made, err := s.sqs.CreateQueue(ctx, input, noWaitForUpgrade, withSpelling(typed))
 	if err != nil {
-		return "", formatError(err, attributes, tags)
+		return "", formatError(s.suggestAttribute(err, attributes), attributes, tags)
 	}
 	return *made.QueueUrl, nil
 }
@@ -285,7 +285,7 @@ func (s *session) addRedrivePolicy(cmd *cobra.Command, queue string, d deadLette
 // ensureDeadLetterQueue creates a queue unless it exists, and returns its ARN.
 func (s *session) ensureDeadLetterQueue(cmd *cobra.Command, name string) (arn string, _ error) {
 	attributes, err := s.attributes(cmd.Context(), name)
-	if isMissing(err) && !isForeign(err) {
+	if isMissing(err) && s.isInOwnAccount(cmd.Context(), name) {
 		if _, err = s.createQueue(cmd.Context(), name, map[string]string{}, nil); err == nil {
 			fmt.Fprintf(cmd.ErrOrStderr(), "created dead-letter queue %s\n", name)
 			attributes, err = s.attributes(cmd.Context(), name)

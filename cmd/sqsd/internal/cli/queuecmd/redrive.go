@@ -2,7 +2,6 @@ package queuecmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -92,7 +91,7 @@ func (s *session) redriveSelected(cmd *cobra.Command, f triage.Filter, o *redriv
 
 	// The server repeats these checks, but a preview must not show a redrive that cannot start.
 	if rejected := wire.Validate(req); rejected != nil {
-		return errors.New(rejected.Text)
+		return rejectedLocally(rejected)
 	}
 	if !s.mayBeDeadLetterQueue(cmd.Context(), req.Source) {
 		return fmt.Errorf("%s is not the dead-letter queue of any queue or subscription, so it cannot be redriven", req.Source)

@@ -18,6 +18,6 @@ func TestRedriveRejectsANegativeRate(t *testing.T) {
 	s := startFileServer(t)
 	s.run(t, "create", "jobs", "--dead-letter-queue", "failed")
 	s.run(t, "send", "failed", "hello")
-	s.wantSaid(t, false, "queue redrive failed --to jobs --rate=-5 --find hello --dry-run", "see --rate")
-	s.wantSaid(t, false, "queue redrive failed --to jobs --rate=-5", "see --rate")
+	s.wantSaid(t, false, "queue redrive failed --to jobs --rate=-5 --find hello --dry-run", "--rate for MaxNumberOfMessagesPerSecond")
+	s.wantSaid(t, false, "queue redrive failed --to jobs --rate=-5", "--rate for MaxNumberOfMessagesPerSecond")
 }

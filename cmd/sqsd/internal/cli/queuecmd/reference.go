@@ -79,6 +79,16 @@ func (s *session) hasIssued(ctx context.Context, ref cmdkit.Reference) bool {
 	return err == nil && aws.ToString(own.QueueUrl) == ref.URL
 }
 
+// isInOwnAccount reports whether the user has named no other account for a queue than the server's.
+func (s *session) isInOwnAccount(ctx context.Context, queue string) bool {
+	named := s.references[wire.Queue(queue)].Account
+	if named == "" {
+		return true
+	}
+	own, _, err := s.account(ctx)
+	return err == nil && (own.ID == "" || own.ID == named)
+}
+
 // completeName completes an argument that the usage line calls QUEUE or TOPIC.
 func (s *session) completeName(cmd *cobra.Command, args []string, prefix string) (names []string, _ cobra.ShellCompDirective) {
 	switch word := placeholder(cmd, len(args)); {

@@ -100,7 +100,7 @@ func (f *subscriptionFlags) request(flags *pflag.FlagSet, topicARN, queue string
 	rejected = cmp.Or(rejected, wire.CheckSubscription(topic, req.Endpoint, stored))
 	switch {
 	case rejected != nil:
-		return nil, errors.New(rejected.Text)
+		return nil, rejectedLocally(rejected)
 	case f.scope == scopeBody && !hasFilter:
 		return nil, errors.New("--filter-scope has no effect without a filter policy: add --filter")
 	case f.deadLetterQueue == queue:

@@ -1,8 +1,6 @@
 package queuecmd
 
 import (
-	"errors"
-
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/spf13/cobra"
 
@@ -51,7 +49,7 @@ func (s *session) setTopic() *cobra.Command {
 			for _, p := range pairsOf(attributes) { // each takes a request, and a mistake must not leave half of them set
 				req := &wire.SetTopicAttributesRequest{TopicRef: wire.TopicRef{Name: args[0]}, Attribute: p}
 				if rejected := wire.ValidateContent(req); rejected != nil {
-					return errors.New(rejected.Text)
+					return rejectedLocally(rejected)
 				}
 			}
 
