@@ -45,13 +45,6 @@ func TestEmptySettingIsRejected(t *testing.T) {
 	s.wantSaid(t, false, "queue set jobs --tag sqsd:max-bytes=", "--untag sqsd:max-bytes")
 }
 
-func TestMaxReceivesWithoutADeadLetterQueueIsReported(t *testing.T) {
-	s := startFileServer(t)
-	s.wantSaid(t, true, "queue create mail --max-receives 3", "--max-receives has no effect")
-	s.wantSaid(t, true, "queue create jobs --max-receives 3 --dead-letter-queue failed", "!no effect")
-	s.wantSaid(t, true, "queue set jobs --max-receives 50 VisibilityTimeout=60", "--max-receives has no effect")
-}
-
 func TestMisspelledTagsAreRejected(t *testing.T) {
 	s := startFileServer(t)
 	s.wantSaid(t, true, "queue create jobs --tag team=a --tag sqsd:max-bytes=1GiB", "!no effect")

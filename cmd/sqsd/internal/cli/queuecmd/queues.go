@@ -9,7 +9,6 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 	"golang.org/x/sync/errgroup"
 
 	"sqsd/cmd/sqsd/internal/admin"
@@ -251,47 +250,6 @@ func (s *session) createQueue(ctx context.Context, name string, attributes, tags
 		return "", formatError(s.suggestAttribute(err, attributes), attributes, tags)
 	}
 	return *made.QueueUrl, nil
-}
-
-// deadLetters holds a queue's dead-letter settings.
-type deadLetters struct {
-	queue       string // empty for no dead-letter queue
-	maxReceives int
-}
-
-func (d *deadLetters) addFlags(s *session, flags *pflag.FlagSet) {
-	s.references.NameVar(flags, wire.QueueKind, &d.queue, "dead-letter-queue", "dead-letter `queue`, which is created if it does not exist")
-	cmdkit.AliasFlag(flags, "dead-letters", "dead-letter-queue")
-	flags.IntVar(&d.maxReceives, "max-receives", 5, "number of receives after which a message moves to the dead-letter queue")
-}
-
-// addRedrivePolicy adds the attribute that sends a queue's dead letters to its dead-letter queue.
-func (s *session) addRedrivePolicy(cmd *cobra.Command, queue string, d deadLetters, attributes map[string]string) error {
-	if d.queue == "" {
-		if cmd.Flags().Changed("max-receives") {
-			cmdkit.Warn(cmd, "--max-receives has no effect without --dead-letter-queue, even if the queue has one")
-		}
-		return nil
-	}
-	if wire.IsFIFO(queue) != wire.IsFIFO(d.queue) {
-		return fmt.Errorf("%s and %s must be of the same type: either both names end in .fifo or neither does", queue, d.queue)
-	}
-
-	arn, err := s.ensureDeadLetterQueue(cmd, d.queue)
-	attributes["RedrivePolicy"] = wire.RedrivePolicy{TargetARN: arn, MaxReceiveCount: d.maxReceives}.String()
-	return err
-}
-
-// ensureDeadLetterQueue creates a queue unless it exists, and returns its ARN.
-func (s *session) ensureDeadLetterQueue(cmd *cobra.Command, name string) (arn string, _ error) {
-	attributes, err := s.attributes(cmd.Context(), name)
-	if isMissing(err) && s.isInOwnAccount(cmd.Context(), name) {
-		if _, err = s.createQueue(cmd.Context(), name, map[string]string{}, nil); err == nil {
-			fmt.Fprintf(cmd.ErrOrStderr(), "created dead-letter queue %s\n", name)
-			attributes, err = s.attributes(cmd.Context(), name)
-		}
-	}
-	return attributes[wire.AttrQueueARN], err
 }
 
 func (s *session) delete() *cobra.Command {

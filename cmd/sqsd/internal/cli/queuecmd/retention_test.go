@@ -21,10 +21,10 @@ func TestOnlyAShorterRetentionPeriodWarns(t *testing.T) {
 func TestDeadLetterQueueWithAShorterRetentionPeriodWarns(t *testing.T) {
 	const remedy = "queue set failed MessageRetentionPeriod=1209600"
 	s := startFileServer(t)
+	s.wantSaid(t, true, "queue create failed", "failed")
 	s.wantSaid(t, true, "queue create jobs --dead-letter-queue failed", "!Warning")
 	s.wantSaid(t, true, "queue set jobs MessageRetentionPeriod=14d", remedy)
 	s.wantSaid(t, true, "queue create mail --dead-letter-queue failed --set MessageRetentionPeriod=14d", remedy)
-	s.wantSaid(t, true, "queue create jobs.fifo --dead-letter-queue failed.fifo --set MessageRetentionPeriod=14d", "queue failed.fifo keeps")
 	s.wantSaid(t, true, remedy, "!Warning")
 	s.wantSaid(t, true, "queue set jobs --dead-letter-queue failed", "!Warning")
 }
