@@ -24,15 +24,15 @@ import (
 )
 
 func (s *session) apply() *cobra.Command {
-	var dryRun bool
+	var a approval
 	var accountID string
 	var options queuefile.Options
 	cmd := &cobra.Command{
 		Use: "apply FILE", Short: "Create or update queues and topics to match a queue file",
 		Long: `Creates the queues, topics and subscriptions that FILE declares, and updates those that differ from it. Attributes and
-tags that the file does not mention are left unchanged, and no queue, topic or subscription is deleted. A warning,
-also in a dry run, names what an update deletes: the messages beyond a shorter retention period, policy statements,
-or an attribute.
+tags that the file does not mention are left unchanged, and no queue, topic or subscription is deleted. If a shorter
+retention period would delete messages, the command asks before it changes anything. A warning names the policy
+statements and attributes that an update deletes.
 
 FILE is a queue list as written by sqsd queue export, a CloudFormation, SAM or CDK template, a Serverless Framework
 file, or an ElasticMQ configuration.`,
@@ -62,9 +62,13 @@ file, or an ElasticMQ configuration.`,
 			}
 
 			server := s.apiServer(account, !fromQueue)
+			if err := server.confirmRetentions(cmd, a, file); err != nil {
+				return err
+			}
+
 			report := &applyReport{session: s, cmd: cmd, warned: map[string]bool{}, skipped: len(file.Faults)}
 			err = provision.Apply(cmd.Context(), file, server, report, provision.Options{
-				DryRun: dryRun, AllSubscriptions: server.allSubscriptions,
+				DryRun: a.dryRun, AllSubscriptions: server.allSubscriptions,
 				Rules: delivery.Rules{Policies: iam.NewCache(account), Enforcement: delivery.Possible},
 			})
 			if err != nil {
@@ -72,7 +76,7 @@ file, or an ElasticMQ configuration.`,
 			}
 
 			report.warnOfPolicies(file)
-			if !dryRun {
+			if !a.dryRun {
 				s.warnOfIgnoredTags(cmd, file)
 			}
 
@@ -80,15 +84,16 @@ file, or an ElasticMQ configuration.`,
 				fmt.Fprintf(cmd.ErrOrStderr(), "To trigger function %s, run:\n  %s\n", text.Escape(t.Function), t.Command(s.Endpoint))
 			}
 			if report.skipped > 0 {
-				return errors.New(report.summary(dryRun))
+				return errors.New(report.summary(a.dryRun))
 			}
-			fmt.Fprintln(cmd.ErrOrStderr(), report.summary(dryRun))
+			fmt.Fprintln(cmd.ErrOrStderr(), report.summary(a.dryRun))
 			return nil
 		},
 	}
 
 	flags := cmd.Flags()
-	flags.BoolVar(&dryRun, "dry-run", false, "show the changes without applying them")
+	flags.BoolVar(&a.dryRun, "dry-run", false, "show the changes without applying them")
+	flags.BoolVar(&a.yes, "yes", false, yesForRetention)
 	flags.Func("param", "`NAME=VALUE` of a template parameter; repeat it, or separate pairs with commas", options.Params.Set)
 	flags.Func("import-value", "`NAME=VALUE` of an Fn::ImportValue or another value from AWS; repeatable like --param", options.Imports.Set)
 	flags.StringVar(&options.StackName, "stack-name", "", "`name` of the CloudFormation stack (default: from the file)")
@@ -178,7 +183,7 @@ func (r *applyReport) Created(id queuefile.ID) { r.line(id, "new") }
 
 func (r *applyReport) Differs(d provision.Difference) {
 	r.line(d.Of, d.String())
-	if d.Deletes != "" {
+	if d.Deletes != "" && d.Name != wire.AttrMessageRetentionPeriod { // confirmRetentions knows the ages of the messages
 		r.Warn(fmt.Sprintf("%s: applying the file deletes %s", d.Of, d.Deletes))
 	}
 }

@@ -3,11 +3,13 @@ package queuecmd
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	snstypes "github.com/aws/aws-sdk-go-v2/service/sns/types"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/queuefile"
 	"sqsd/node/iam"
@@ -56,22 +58,52 @@ func (a *apiServer) Get(ctx context.Context, id queuefile.ID, withTags bool) (_ 
 	return nil, err
 }
 
-func (a *apiServer) getQueue(ctx context.Context, d *queuefile.Definition) (err error) {
-	if a.handles[d.ID] == nil {
-		found, err := a.sqs.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: &d.Queue}) // other servers identify queues only by URL
+// findQueue returns the URL of a queue, by which alone other servers identify it.
+func (a *apiServer) findQueue(ctx context.Context, id queuefile.ID) (*string, error) {
+	if a.handles[id] == nil {
+		found, err := a.sqs.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: &id.Queue})
 		if err != nil {
-			return err
+			return nil, err
 		}
-		a.handles[d.ID] = found.QueueUrl
 		if found.QueueUrl == nil {
-			return errors.New("the server's response to GetQueueUrl has no URL")
+			return nil, errors.New("the server's response to GetQueueUrl has no URL")
 		}
+		a.handles[id] = found.QueueUrl
+	}
+	return a.handles[id], nil
+}
+
+func (a *apiServer) getQueue(ctx context.Context, d *queuefile.Definition) error {
+	url, err := a.findQueue(ctx, d.ID)
+	if err != nil {
+		return err
 	}
 
-	d.Attributes, d.Tags, err = a.settings(ctx, a.handles[d.ID])
+	d.Attributes, d.Tags, err = a.settings(ctx, url)
 	d.ResolveExtensions()
 	d.InactiveTags = slices.DeleteFunc(d.InactiveTags, a.lacks) // setting those again would change nothing
 	return err
+}
+
+// confirmRetentions asks before a file's retention periods delete messages.
+func (a *apiServer) confirmRetentions(cmd *cobra.Command, approval approval, file *queuefile.File) error {
+	for _, q := range file.Queues {
+		seconds := retentionIn(mapOf(q.Attributes))
+		if seconds == 0 {
+			continue
+		}
+
+		url, err := a.findQueue(cmd.Context(), q.ID)
+		if isMissing(err) {
+			continue
+		} else if err != nil {
+			return fmt.Errorf("%s: %w", q.Queue, a.explain(err))
+		}
+		if err := a.confirmRetention(cmd, approval, q.Queue, *url, seconds); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (a *apiServer) getTopic(ctx context.Context, d *queuefile.Definition, withTags bool) error {

@@ -167,7 +167,7 @@ func TestApplySaysWhatItDeletes(t *testing.T) {
 	}
 	s := startFileServer(t)
 	for _, c := range []struct{ before, after, want string }{
-		{queue(""), queue("MessageRetentionPeriod: 1h"), "every message older than 3600 seconds (the queue has 1 message in all)"},
+		{queue(""), queue("MessageRetentionPeriod: 1h"), ""}, // the message is new
 		{queue(""), queue("MessageRetentionPeriod: 14d"), ""},
 		{policy(allow + "," + deny), policy(allow), "1 statement of its current Policy (Deny Keep)"},
 		{policy(allow), policy(deny), "1 statement of its current Policy (Allow #1)"},

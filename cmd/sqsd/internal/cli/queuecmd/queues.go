@@ -165,6 +165,7 @@ func (s *session) create() *cobra.Command {
 func (s *session) set() *cobra.Command {
 	tags, typed := pairs{}, pairs{}
 	var untag []string
+	var approval approval
 	var dead deadLetters
 	cmd := &cobra.Command{
 		Use: "set QUEUE [ATTRIBUTE=VALUE]...", Short: "Set attributes and tags of a queue, leaving the others unchanged",
@@ -182,6 +183,9 @@ func (s *session) set() *cobra.Command {
 				}
 			}
 
+			if err := s.confirmRetention(cmd, approval, args[0], args[0], retentionIn(attributes)); err != nil {
+				return err
+			}
 			if err := s.addRedrivePolicy(cmd, args[0], dead, attributes); err != nil {
 				return err
 			}
@@ -189,7 +193,6 @@ func (s *session) set() *cobra.Command {
 				return errors.New("nothing to set: give ATTRIBUTE=VALUE, or a flag such as --tag, --delivery-rate or --dead-letter-queue")
 			}
 
-			s.warnOfRetention(cmd, args[0], attributes)
 			err = s.setQueue(cmd.Context(), s.queueURL(args[0]), attributes, tags, pairsOf(typed)...)
 			if err == nil && len(untag) > 0 {
 				err = s.untag(cmd, args[0], untag)
@@ -198,6 +201,7 @@ func (s *session) set() *cobra.Command {
 				return err
 			}
 
+			s.warnOfRetention(cmd, args[0], attributes)
 			_, setsPolicy := attributes[wire.AttrPolicy]
 			changesLimit := tags[wire.SizeLimitTag] != "" || slices.Contains(untag, wire.SizeLimitTag)
 			if setsPolicy || changesLimit || attributes[wire.AttrMaximumMessageSize] != "" {
@@ -210,6 +214,7 @@ func (s *session) set() *cobra.Command {
 
 	cmd.Flags().Var(queueTags{tags}, "tag", "queue tags, such as team=billing")
 	cmd.Flags().StringSliceVar(&untag, "untag", nil, "`keys` of tags to remove, such as team or "+wire.SizeLimitTag)
+	cmd.Flags().BoolVar(&approval.yes, "yes", false, yesForRetention)
 	dead.addFlags(s, cmd.Flags())
 	addSettingFlags(cmd.Flags(), tags, typed)
 	return cmd

@@ -6,13 +6,12 @@ import (
 	"fmt"
 	"path"
 	"strconv"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
-	"sqsd/cmd/sqsd/internal/queuefile"
-	"sqsd/cmd/sqsd/internal/queuefile/provision"
 	"sqsd/wire"
 )
 
@@ -22,28 +21,87 @@ func retentionIn(attributes map[string]string) int {
 	return seconds
 }
 
-// warnOfRetention warns if changed attributes delete messages of a queue. It never prompts, because a script can have a terminal too.
+const yesForRetention = "do not ask before a shorter retention period deletes messages"
+
+// confirmRetention asks before a new retention period deletes messages of a queue. A dry run only warns. url identifies the queue.
+func (s *session) confirmRetention(cmd *cobra.Command, a approval, queue, url string, seconds int) error {
+	if a.yes && !a.dryRun {
+		return nil
+	}
+
+	loss := s.expiredBy(cmd, queue, url, seconds)
+	switch {
+	case loss == "":
+		return nil
+	case a.dryRun:
+		cmdkit.Warn(cmd, fmt.Sprintf("queue %s: applying the file deletes %s", queue, loss))
+		return nil
+	}
+	return cmdkit.Confirm(cmd, queue, fmt.Sprintf("The new retention period of %s on %s permanently deletes %s.", queue, s.server(s.Endpoint), loss))
+}
+
+// expiredBy describes the messages that a new retention period deletes at once, or returns "" if it is known to delete none.
+func (s *session) expiredBy(cmd *cobra.Command, queue, url string, seconds int) string {
+	if seconds < wire.MinRetentionSeconds || seconds >= wire.MaxRetentionSeconds { // the server rejects an invalid one
+		return ""
+	}
+
+	older := fmt.Sprintf("message older than %d seconds", seconds)
+	current, err := s.attributes(cmd.Context(), url)
+	stored := countsIn(queue, current).total()
+	switch {
+	case isMissing(err):
+		return ""
+	case err != nil: // a policy can allow setting attributes, but not reading them
+		return "any " + older
+	case seconds >= retentionIn(current) || stored == 0:
+		return ""
+	}
+
+	found, err := s.hasMessageOlderThan(cmd, queue, time.Duration(seconds)*time.Second)
+	switch {
+	case err != nil:
+		return fmt.Sprintf("any %s (the queue has %s of unknown age)", older, messageCount(stored))
+	case found:
+		return fmt.Sprintf("every %s (the queue has %s in all)", older, messageCount(stored))
+	}
+	return ""
+}
+
+// hasMessageOlderThan may have to read the whole queue, because dead letters keep their age. It gives up on a large one.
+func (s *session) hasMessageOlderThan(cmd *cobra.Command, queue string, age time.Duration) (bool, error) {
+	peek := s.inspect(cmd, queue).peeker().WithoutScheduled() // their retention starts when they are due
+	var after uint64
+	for deadline := time.Now().Add(cmdkit.AdviceTimeout); time.Now().Before(deadline); {
+		page, err := peek(after, wire.MaxPeekResults)
+		if err != nil {
+			return false, err
+		}
+
+		limit := time.Now().Add(s.clockLead - age)
+		for _, m := range page.Messages {
+			if start, isKnown := m.Message.RetentionStart(); !isKnown || int64(start) <= limit.UnixMilli() {
+				return true, nil
+			}
+			after = m.Position
+		}
+		if !page.More {
+			return false, nil
+		}
+	}
+	return false, context.DeadlineExceeded
+}
+
+// warnOfRetention warns if changed attributes leave a dead-letter queue with a shorter retention period than one of its sources.
 func (s *session) warnOfRetention(cmd *cobra.Command, queue string, changed map[string]string) {
-	setsRetention := retentionIn(changed) >= wire.MinRetentionSeconds
+	setsRetention := retentionIn(changed) != 0
 	if !setsRetention && changed[wire.AttrRedrivePolicy] == "" {
 		return
 	}
 
 	ctx, cancel := context.WithTimeout(cmd.Context(), cmdkit.AdviceTimeout)
 	defer cancel()
-	current, err := s.attributes(ctx, queue)
-	if isMissing(err) {
-		return
-	}
-
-	seconds := changed[wire.AttrMessageRetentionPeriod]
-	loss := provision.ExpiredMessages(&queuefile.Definition{Attributes: pairsOf(current)}, seconds)
-	if err != nil { // a policy can allow setting attributes, but not reading them
-		loss = "any message older than " + seconds + " seconds"
-	}
-	if setsRetention && loss != "" {
-		cmdkit.Warn(cmd, fmt.Sprintf("queue %s: this retention period deletes %s", queue, loss))
-	}
+	current, _ := s.attributes(ctx, queue) // the caller may lack the permission
 
 	own := retention{queue, cmp.Or(retentionIn(changed), retentionIn(current))}
 	policy, invalid := wire.ParseRedrivePolicy(cmp.Or(changed[wire.AttrRedrivePolicy], current[wire.AttrRedrivePolicy]))
