@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/text"
-	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/cmd/sqsd/internal/clients"
 	"sqsd/node/plural"
 	"sqsd/wire/httpapi"
@@ -72,7 +71,7 @@ func (s *session) showClients(cmd *cobra.Command, name string, req *httpapi.Clie
 	}
 
 	for _, missing := range report.Missing {
-		cmdkit.Warn(cmd, missing.String())
+		s.leaveUndone(cmd, missing.String())
 	}
 	return s.output.Print(cmd, report, func(w io.Writer) { printClients(w, &report, isPrefix) })
 }

@@ -162,6 +162,9 @@ func hasCode(err error, codes ...string) bool {
 	return ok && slices.Contains(codes, rejected.ErrorCode())
 }
 
+// isDenied reports whether SQS or SNS has denied the user a permission.
+func isDenied(err error) bool { return hasCode(err, wire.AccessDenied.Query(), "AuthorizationError") }
+
 // isClientFault reports whether the server has responded that a request is at fault.
 func isClientFault(err error) bool {
 	response, ok := errors.AsType[*smithyhttp.ResponseError](err)

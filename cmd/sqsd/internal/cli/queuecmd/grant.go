@@ -36,12 +36,22 @@ func (p queuePolicies) SetPolicy(ctx context.Context, queue, policy string) erro
 	return p.explain(err)
 }
 
-// grant lets a topic send to some queues, and returns those whose policies it has changed. A failure is a warning, because the server may
-// not enforce policies.
+// reportPolicy reports a queue policy that the command could not change. One that the user may not change is its owner's job, as in a
+// subscription across teams.
+func (s *session) reportPolicy(cmd *cobra.Command, problem string, err error) {
+	warning := fmt.Sprintf("%s: %v", problem, err)
+	if isDenied(err) {
+		cmdkit.Warn(cmd, warning)
+	} else {
+		s.leaveUndone(cmd, warning)
+	}
+}
+
+// grant lets a topic send to some queues, and returns those whose policies it has changed.
 func (s *session) grant(cmd *cobra.Command, topic *string, queues []string) (granted []string) {
 	for _, e := range s.policyEditor().Allow(cmd.Context(), *topic, queues...) {
 		if e.Err != nil {
-			cmdkit.Warn(cmd, fmt.Sprintf("cannot allow the topic in the policy of queue %s, which --access enforce requires: %v", e.Queue, e.Err))
+			s.reportPolicy(cmd, "cannot allow the topic in the policy of queue "+e.Queue+", which --access enforce requires", e.Err)
 		} else {
 			fmt.Fprintf(cmd.ErrOrStderr(), "allowed topic %s in the policy of queue %s\n", lastPart(*topic), e.Queue)
 			granted = append(granted, e.Queue)
@@ -55,7 +65,7 @@ func (s *session) revoke(cmd *cobra.Command, topic *string, queues []string) {
 	var revoked []string
 	for _, e := range s.policyEditor().Disallow(cmd.Context(), *topic, slices.Compact(slices.Sorted(slices.Values(queues)))...) {
 		if e.Err != nil {
-			cmdkit.Warn(cmd, fmt.Sprintf("the policy of queue %s may still allow the topic: %v", e.Queue, e.Err))
+			s.reportPolicy(cmd, "the policy of queue "+e.Queue+" may still allow the topic", e.Err)
 		} else {
 			fmt.Fprintf(cmd.ErrOrStderr(), "removed topic %s from the policy of queue %s\n", lastPart(*topic), e.Queue)
 			revoked = append(revoked, e.Queue)
@@ -99,7 +109,7 @@ func (s *session) revokeUnused(cmd *cobra.Command, topic *string, queues []strin
 
 	remaining, err := s.subscriptionsOf(cmd.Context(), topic)
 	if err != nil {
-		cmdkit.Warn(cmd, fmt.Sprintf("queue policies may still allow the topic, because its subscriptions cannot be read: %v", s.explain(err)))
+		s.reportPolicy(cmd, "queue policies may still allow the topic, because its subscriptions cannot be read", s.explain(err))
 		return
 	}
 

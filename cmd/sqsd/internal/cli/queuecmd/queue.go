@@ -46,7 +46,13 @@ Give a queue by its name, URL or ARN, and a topic by its name or ARN. A URL must
 	cmdkit.Group(root, commands...)
 	for _, c := range root.Commands() {
 		run := c.RunE
-		c.RunE = func(cmd *cobra.Command, args []string) error { return nameFlags(cmd, s.explain(run(cmd, args))) }
+		c.RunE = func(cmd *cobra.Command, args []string) error {
+			err := run(cmd, args)
+			if err == nil && s.isPartial {
+				return errPartial
+			}
+			return nameFlags(cmd, s.explain(err))
+		}
 		c.ValidArgsFunction = s.completeName
 	}
 

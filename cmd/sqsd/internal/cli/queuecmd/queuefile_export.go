@@ -29,19 +29,20 @@ func (s *session) exportQueues() *cobra.Command {
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
-			omit := func(text string) { cmdkit.Warn(cmd, text) }
+			omit := func(text string) { s.leaveUndone(cmd, text) }
+			warn := func(text string) { cmdkit.Warn(cmd, text) }
 			server := s.apiServer(iam.Account{ID: wire.DefaultAccount, Region: s.sqs.Options().Region}, true)
 
 			queues, err := server.queueIDs(ctx, first(args))
 			if err != nil {
 				return err
 			}
-			topics, err := server.topicIDs(ctx, first(args), omit)
+			topics, err := server.topicIDs(ctx, first(args), omit, warn)
 			if err != nil {
 				return err
 			}
 
-			list, err := provision.Export(ctx, permitted{server, omit}, server.account, append(queues, topics...), omit)
+			list, err := provision.Export(ctx, permitted{server, omit}, server.account, append(queues, topics...), warn)
 			if err != nil {
 				return err
 			}
@@ -92,10 +93,14 @@ func (a *apiServer) queueIDs(ctx context.Context, prefix string) (ids []queuefil
 
 // topicIDs lists the topics whose names have a prefix, each with its subscriptions, and learns the account from them. It omits all topics
 // if the server does not list them: it may lack SNS or format 4, or the caller the permission.
-func (a *apiServer) topicIDs(ctx context.Context, prefix string, omit func(string)) (ids []queuefile.ID, _ error) {
+func (a *apiServer) topicIDs(ctx context.Context, prefix string, omit, warn func(string)) (ids []queuefile.ID, _ error) {
 	arns, err := a.topicARNs(ctx, prefix)
 	if err != nil {
-		omit(fmt.Sprintf("omitting any topics, because %s does not list them (without --endpoint, AWS_ENDPOINT_URL_SNS applies): %v",
+		report := omit
+		if isClientFault(err) && !isDenied(err) { // the server has no topics
+			report = warn
+		}
+		report(fmt.Sprintf("omitting any topics, because %s does not list them (without --endpoint, AWS_ENDPOINT_URL_SNS applies): %v",
 			a.snsEndpoint, a.explain(err)))
 		return nil, ctx.Err()
 	}

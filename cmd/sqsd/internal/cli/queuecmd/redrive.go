@@ -170,7 +170,7 @@ func (s *session) followTask(cmd *cobra.Command, source *string, selected int) e
 		case "COMPLETED":
 			fmt.Fprintln(out)
 			if moved < selected {
-				cmdkit.Warn(cmd, messageCount(selected-moved)+" had already left the queue, or waited behind another message of the same group")
+				s.leaveUndone(cmd, messageCount(selected-moved)+" had already left the queue, or waited behind another message of the same group")
 			}
 			return nil
 		default:
@@ -181,7 +181,7 @@ func (s *session) followTask(cmd *cobra.Command, source *string, selected int) e
 
 		if !cmdkit.Sleep(cmd.Context(), cmdkit.PollInterval) {
 			fmt.Fprintln(out, "; the move task continues in the background")
-			return nil
+			return cmdkit.ErrInterrupted
 		}
 	}
 }

@@ -92,7 +92,9 @@ func (i *inspection) approve(a approval, plan *triage.Plan, verb string) (bool, 
 	case len(plan.Selected) == 0:
 		return false, errors.New("no message matches")
 	case plan.More:
-		cmdkit.Warn(cmd, fmt.Sprintf("only the oldest %s are selected; repeat the command afterwards to select the others", count))
+		i.leaveUndone(cmd, fmt.Sprintf("only the oldest %s are selected; repeat the command afterwards to select the others", count))
+	case len(plan.Skipped) > 0:
+		i.leaveUndone(cmd, "some of the matching messages cannot be moved")
 	}
 
 	switch {

@@ -1,6 +1,7 @@
 package queuecmd
 
 import (
+	"errors"
 	"sync/atomic"
 	"time"
 
@@ -29,6 +30,7 @@ type session struct {
 	// lackedExtensions counts the newest extensions whose attributes the server has rejected.
 	lackedExtensions atomic.Int32
 
+	isPartial  bool // the command has left a part of its job undone
 	references cmdkit.References
 	forTopics  bool   // the command belongs to "sqsd topic"
 	forExport  bool   // the command reads from servers that need not be sqsd
@@ -41,6 +43,15 @@ type session struct {
 	// What peeks have learned from a server in test mode.
 	clockLead time.Duration
 	timelines map[string]timeline.Timeline // by message ID
+}
+
+// errPartial is the error of a command that has called [session.leaveUndone].
+var errPartial = errors.New("only a part of the work was done: see the warnings")
+
+// leaveUndone warns of a part of its job that a command cannot do. The command continues, but fails in the end.
+func (s *session) leaveUndone(cmd *cobra.Command, warning string) {
+	s.isPartial = true
+	cmdkit.Warn(cmd, warning)
 }
 
 // Commands returns sqsd queue, sqsd topic and sqsd worker. defaultAdmin is the default address of the admin endpoint.
