@@ -39,56 +39,7 @@ file, or an ElasticMQ configuration.`,
 		Example: "  sqsd queue apply queues.yaml --dry-run\n  sqsd queue apply template.yaml --stack-name shop --param Env=test\n" +
 			"  sqsd queue apply serverless.yml --stage local",
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			account, fromQueue, err := s.account(cmd.Context())
-			if err != nil {
-				return err
-			}
-			if accountID != "" && account.ID != "" && accountID != account.ID {
-				return fmt.Errorf("--account is %s, but the server's account is %s", accountID, account.ID)
-			}
-
-			known := cmp.Or(account.ID, accountID)
-			account.ID = cmp.Or(known, wire.DefaultAccount)
-			file, err := queuefile.Read(args[0], account, options)
-			if err != nil {
-				return err
-			}
-			if known == "" && file.UsesAccount {
-				return fmt.Errorf("%s uses the account ID, which this server does not reveal while it has no queues: pass --account", args[0])
-			}
-			for _, warning := range slices.Concat(file.Warnings, file.Faults) {
-				fmt.Fprintln(cmd.ErrOrStderr(), text.Escape(warning))
-			}
-
-			server := s.apiServer(account, !fromQueue)
-			if err := server.confirmRetentions(cmd, a, file); err != nil {
-				return err
-			}
-
-			report := &applyReport{session: s, cmd: cmd, warned: map[string]bool{}, skipped: len(file.Faults)}
-			err = provision.Apply(cmd.Context(), file, server, report, provision.Options{
-				DryRun: a.dryRun, AllSubscriptions: server.allSubscriptions,
-				Rules: delivery.Rules{Policies: iam.NewCache(account), Enforcement: delivery.Possible},
-			})
-			if err != nil {
-				return err
-			}
-
-			report.warnOfPolicies(file)
-			if !a.dryRun {
-				s.warnOfIgnoredTags(cmd, file)
-			}
-
-			for _, t := range file.Triggers { // not on standard output, which is empty if nothing has changed
-				fmt.Fprintf(cmd.ErrOrStderr(), "To trigger function %s, run:\n  %s\n", text.Escape(t.Function), t.Command(s.Endpoint))
-			}
-			if report.skipped > 0 {
-				return errors.New(report.summary(a.dryRun))
-			}
-			fmt.Fprintln(cmd.ErrOrStderr(), report.summary(a.dryRun))
-			return nil
-		},
+		RunE: func(cmd *cobra.Command, args []string) error { return s.applyFile(cmd, args[0], accountID, options, a) },
 	}
 
 	flags := cmd.Flags()
@@ -100,6 +51,57 @@ file, or an ElasticMQ configuration.`,
 	flags.StringVar(&options.Stage, "stage", "", "Serverless Framework `stage` (default: provider.stage, or dev)")
 	flags.StringVar(&accountID, "account", "", "account `ID`, for a server other than sqsd that has no queues yet")
 	return cmd
+}
+
+func (s *session) applyFile(cmd *cobra.Command, name, accountID string, options queuefile.Options, a approval) error {
+	account, fromQueue, err := s.account(cmd.Context())
+	if err != nil {
+		return err
+	}
+	if accountID != "" && account.ID != "" && accountID != account.ID {
+		return fmt.Errorf("--account is %s, but the server's account is %s", accountID, account.ID)
+	}
+
+	known := cmp.Or(account.ID, accountID)
+	account.ID = cmp.Or(known, wire.DefaultAccount)
+	file, err := queuefile.Read(name, account, options)
+	if err != nil {
+		return err
+	}
+	if known == "" && file.UsesAccount {
+		return fmt.Errorf("%s uses the account ID, which this server does not reveal while it has no queues: pass --account", name)
+	}
+	for _, warning := range slices.Concat(file.Warnings, file.Faults) {
+		fmt.Fprintln(cmd.ErrOrStderr(), text.Escape(warning))
+	}
+
+	server := s.apiServer(account, !fromQueue)
+	if err := server.confirmRetentions(cmd, a, file); err != nil {
+		return err
+	}
+
+	report := &applyReport{session: s, cmd: cmd, warned: map[string]bool{}, skipped: len(file.Faults)}
+	err = provision.Apply(cmd.Context(), file, server, report, provision.Options{
+		DryRun: a.dryRun, AllSubscriptions: server.allSubscriptions,
+		Rules: delivery.Rules{Policies: iam.NewCache(account), Enforcement: delivery.Possible},
+	})
+	if err != nil {
+		return err
+	}
+
+	report.warnOfPolicies(file)
+	if !a.dryRun {
+		s.warnOfIgnoredTags(cmd, file)
+	}
+
+	for _, t := range file.Triggers { // not on standard output, which is empty if nothing has changed
+		fmt.Fprintf(cmd.ErrOrStderr(), "To trigger function %s, run:\n  %s\n", text.Escape(t.Function), t.Command(s.Endpoint))
+	}
+	if report.skipped > 0 {
+		return errors.New(report.summary(a.dryRun))
+	}
+	fmt.Fprintln(cmd.ErrOrStderr(), report.summary(a.dryRun))
+	return nil
 }
 
 // warnOfIgnoredTags checks each setting in the first queue that turns it on, which stands for the others.

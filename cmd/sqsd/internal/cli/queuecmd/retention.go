@@ -37,7 +37,8 @@ func (s *session) confirmRetention(cmd *cobra.Command, a approval, queue, url st
 		cmdkit.Warn(cmd, fmt.Sprintf("queue %s: applying the file deletes %s", queue, loss))
 		return nil
 	}
-	return cmdkit.Confirm(cmd, queue, fmt.Sprintf("The new retention period of %s on %s permanently deletes %s.", queue, s.server(s.Endpoint), loss))
+	warning := fmt.Sprintf("The new retention period of %s on %s permanently deletes %s.", queue, s.server(s.Endpoint), loss)
+	return cmdkit.Confirm(cmd, queue, warning)
 }
 
 // expiredBy describes the messages that a new retention period deletes at once, or returns "" if it is known to delete none.
