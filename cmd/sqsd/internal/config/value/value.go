@@ -84,15 +84,15 @@ func Path(text string) (string, error) {
 	if strings.Contains(text, "://") {
 		return "", errors.New("is a URL: write a file system path")
 	}
-	return resolveParents(text), err
+	return ResolveParents(text), err
 }
 
 // throughParents matches a path up to its last element "..".
 var throughParents = regexp.MustCompile(`^(.*/)?\.\.(/|$)`)
 
-// resolveParents resolves ".." as the operating system does. [filepath.Join] would cancel it against a symbolic link, and thus name files
+// ResolveParents resolves ".." as the operating system does. [filepath.Join] would cancel it against a symbolic link, and thus name files
 // in another directory.
-func resolveParents(path string) string {
+func ResolveParents(path string) string {
 	prefix := throughParents.FindString(path)
 	dir, err := filepath.EvalSymlinks(prefix)
 	if prefix == "" || err != nil { // whoever opens the path reports the error

@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"sqsd/cmd/internal/text"
+	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/node"
 	"sqsd/node/cluster"
@@ -52,6 +53,7 @@ func (f *Findings) Verdicts() (log, state string) {
 
 // Check reads and verifies all data of a stopped node.
 func Check(path string) (*Findings, error) {
+	path = value.ResolveParents(path)
 	dir, err := datadir.OpenStopped(path)
 	if err != nil {
 		return nil, err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/node"
 	"sqsd/node/cluster"
@@ -32,6 +33,7 @@ type sources struct {
 func (s *sources) openAll(paths []string) error {
 	var kept []string
 	for _, path := range paths {
+		path = value.ResolveParents(path)
 		names, err := s.open(path)
 		if err != nil {
 			return err
