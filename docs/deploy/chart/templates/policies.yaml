@@ -12,7 +12,7 @@ spec:
     matchLabels: {{ include "sqsd.selector" . }}
 {{- end }}
 {{- /* An open peer port would bypass authentication. Without authentication, the rule for clients could only widen other policies. */}}
-{{- $bypassable := and (not .Values.peerCertsSecret) (or .Values.credentialsSecret .Values.settings.access) }}
+{{- $bypassable := and (not .Values.peerCertsSecret) (or .Values.credentialsSecret (has .Values.settings.access (list "log" "enforce"))) }}
 {{- if or .Values.networkPolicy.enabled $bypassable }}
 ---
 apiVersion: networking.k8s.io/v1
