@@ -50,7 +50,7 @@ func omittedFlagsPhase(w *World) {
 	for _, p := range nodes {
 		got := p.daemon.Settings.View()
 		if got.Account != want.Account || got.Region != want.Region || got.Access != want.Access || got.ActiveKey != want.ActiveKey {
-			engine.Violate(model.OneBadNode, "", "without their flags, the nodes change to the account %s, the region %s, --access %v and the key %s",
+			engine.Violate(model.OneBadNode, "", "without flags, the nodes change to --account %s, --region %s, --access %v and the key %s",
 				got.Account, got.Region, got.Access, got.ActiveKey)
 		}
 		p.settings.mistakes = 0

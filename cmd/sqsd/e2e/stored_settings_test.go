@@ -57,8 +57,11 @@ var forgetAdvice = regexp.MustCompile(`--forget-encryption-keys [0-9a-f,]+`)
 func TestServerWithLostKeysStartsAsItsErrorAdvises(t *testing.T) {
 	p, _, id := startEncrypting(t, newEncryptionKey()+newEncryptionKey())
 	p.stop(t)
-	said := wantNoStart(t, id, "--data-dir", p.dir)
-	start(t, append(strings.Fields(forgetAdvice.FindString(said)), "--data-dir", p.dir)...).wantMissingKey(t, id)
+	_, ids, _ := strings.Cut(forgetAdvice.FindString(wantNoStart(t, id, "--data-dir", p.dir)), " ")
+
+	book := openRunbook(t, "encryption.md").replacing(t, "1f0c6a52d9e4b773,8b21e07c55aa3d10", ids)
+	flags := strings.Fields(book.quote(t, "Missing keys", "sqsd --forget"))[1:]
+	start(t, append(flags, "--data-dir", p.dir)...).wantMissingKey(t, id)
 }
 
 // The latest release is killed, so that its settings may be only in the log.

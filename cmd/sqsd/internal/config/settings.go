@@ -136,7 +136,8 @@ func (s *Settings) addClusterSettings() {
 
 func (s *Settings) addSQSSettings() {
 	s.beginGroup("SQS behaviour")
-	s.add("account", anyText(&s.SQS.Account), wire.DefaultAccount, "12-digit account `ID` in queue URLs and ARNs; if unset, the stored one stays")
+	s.add("account", anyText(&s.SQS.Account), wire.DefaultAccount,
+		"12-digit account `ID` in queue URLs and ARNs; if unset, the stored one stays")
 	s.add("region", anyText(&s.SQS.Region), "us-east-1", "`region` in queue ARNs and request signatures; if unset, the stored one stays")
 	s.addPath("queues", &s.Queues, "",
 		"queue `file` whose missing queues are created at startup: a list, a CloudFormation template, a Serverless Framework file or an "+
