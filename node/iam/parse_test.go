@@ -68,7 +68,7 @@ func TestUnsupportedPolicyIsRejected(t *testing.T) {
 func TestStoredPolicyWithUnsupportedDenyDeniesEverything(t *testing.T) {
 	p := NewCache(home).Policy(`{"Statement":{"Effect":"Deny","Principal":"*","Action":"sqs:*","Condition":{"New":{"aws:new":"1"}}}}`)
 	got := p.Evaluate(&Request{Permission: Permission{Action: "SendMessage", Name: "jobs"}, By: &wire.Access{}})
-	if got.Effect != Deny || !strings.Contains(got.Statement, "the condition key aws:new is not supported") {
+	if got.Effect != Deny || !strings.Contains(got.ParseError, "the condition key aws:new is not supported") {
 		t.Errorf("got %+v", got)
 	}
 }

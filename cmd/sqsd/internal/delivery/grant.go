@@ -20,7 +20,7 @@ func Grant(policy, queueARN, topicARN string) (string, error) {
 	}
 
 	if why := policies.DecideDelivery(topic, name, policy, time.Now()).ParseError; why != "" {
-		return policy, fmt.Errorf("the policy of queue %s cannot be parsed: %s", name, why)
+		return policy, fmt.Errorf("the policy of queue %s denies topic %s, because sqsd cannot parse it: %s", name, topic, why)
 	}
 
 	granted, err := wire.GrantTopics(policy, queueARN, append(wire.GrantedTopics(policy), topicARN))
