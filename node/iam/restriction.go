@@ -52,6 +52,11 @@ func (a Account) checkRestrictions(owner wire.Resource, c *wire.PolicyStatement)
 	if err := limits.Lint(); err != nil {
 		return err
 	}
+	for _, action := range limits.Action {
+		if owner.Kind == wire.TopicKind && action != "*" && !strings.HasPrefix(strings.ToLower(string(action)), sns) {
+			return fmt.Errorf("the action %q has no effect on a topic: it must be sns:* or an SNS action", wire.Clip(string(action)))
+		}
+	}
 	if ofQueue && !a.isMeantFor(owner, c) { // several queues may share one policy
 		return nil
 	}

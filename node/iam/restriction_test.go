@@ -50,6 +50,15 @@ func TestMismatchThatGrantsNothingIsAccepted(t *testing.T) {
 	}
 }
 
+func TestTopicPolicyMayDenyOnlyActionsOnTopics(t *testing.T) {
+	for action, isRejected := range map[string]bool{"sqs:SendMessage": true, "SNS:Publish": false, "*": false} {
+		err := home.CheckRestrictions(wire.Topic("news"), policyOf(`{"Effect":"Deny","Principal":"*","Action":"`+action+`"}`))
+		if (err != nil) != isRejected {
+			t.Errorf("%s: got %v", action, err)
+		}
+	}
+}
+
 func TestOnlyTheStoredStatementsAreExemptFromTheCheckOfRestrictions(t *testing.T) {
 	stored := policyOf(mistypedDeny)
 	respelled := `{"Sid":"old","Effect":"Deny","Action":["SQS:*"],"Principal":` + mistypedUser + `}`
