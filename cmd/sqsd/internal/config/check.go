@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -23,10 +22,6 @@ var regionPattern = regexp.MustCompile(`^[a-z0-9-]{1,40}$`)
 
 // check validates combinations of settings, and fills in defaults that depend on other settings.
 func (s *Settings) check() error {
-	if err := checkDataDir(s.DataDir); err != nil {
-		return err
-	}
-
 	s.findUnset()
 	if s.Access == "" {
 		s.Access = auth.Off
@@ -61,24 +56,6 @@ func (s *Settings) findUnset() {
 	if s.Access == "" && s.Credentials == "" && !s.OpenAccess {
 		s.Unset = append(s.Unset, settings.AccessFlag)
 	}
-}
-
-// checkDataDir rejects a path with .. after a symlink. The system leaves the link's target there, but [filepath.Join] and the shell's cd
-// leave the link, and a node that guessed wrongly would start without its messages.
-func checkDataDir(dir string) error {
-	end := strings.LastIndex(filepath.ToSlash(dir)+"/", "/../")
-	if end < 0 {
-		return nil
-	}
-
-	head, rest := dir[:end+len("/..")], dir[end+len("/.."):]
-	bySystem, err := filepath.EvalSymlinks(head)
-	byName, _ := filepath.EvalSymlinks(filepath.Clean(head))
-	if err != nil || bySystem == byName {
-		return nil
-	}
-	return fmt.Errorf("--data-dir %q is ambiguous, because .. follows a symlink: write %q or %q", dir, filepath.Join(bySystem, rest),
-		filepath.Clean(dir))
 }
 
 // CheckListen validates the address of an optional listener.

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"os"
 	"strings"
 	"testing"
 )
@@ -30,21 +29,6 @@ func TestDefaultSizeLimitTakesTheValuesOfTheTag(t *testing.T) {
 	for typed, want := range map[string]uint64{"500MB": 500e6, "1TiB": 1 << 40, "off": 0, "0": 0} {
 		if s, err := parseSettings([]string{"--max-queue-bytes", typed}); err != nil || s.MaxQueueBytes != want {
 			t.Errorf("%s: %d bytes, error %v", typed, s.MaxQueueBytes, err)
-		}
-	}
-}
-
-func TestDataDirectoryWithTwoMeaningsIsRejected(t *testing.T) {
-	t.Chdir(t.TempDir())
-	must(t, os.MkdirAll("releases/1", 0o700))
-	if err := os.Symlink("releases/1", "current"); err != nil {
-		t.Skip("no symlinks:", err)
-	}
-
-	for dir, isRejected := range map[string]bool{"current/../data": true, "current/data": false, "releases/../data": false, "../data": false} {
-		_, err := parseSettings([]string{"--data-dir", dir})
-		if (err != nil) != isRejected || (isRejected && !strings.Contains(err.Error(), `data" or "data"`)) {
-			t.Errorf("%s: %v", dir, err)
 		}
 	}
 }
