@@ -22,6 +22,7 @@ const keysFile = `
 [worker]
 aws_access_key_id = AKIAWORKER
 aws_secret_access_key = wJalrXUtnFEMI/K7MDENG
+policy = admin
 
 [visitor]
 aws_access_key_id = ASIAVISITOR
