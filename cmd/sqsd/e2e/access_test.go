@@ -209,7 +209,7 @@ func TestAccessDecisionIsExplained(t *testing.T) {
 		"--key producer --action SendMessage --queue q": "allowed: statement 1 of producer, " +
 			"an identity policy of the caller, allows",
 		"--key producer --action ReceiveMessage --queue q": "denied: no policy allows sqs:ReceiveMessage\n",
-		"--key operator --action PurgeQueue --queue q":     "denied: statement home of the queue policy denies sqs:PurgeQueue\n",
+		"--key operator --action PurgeQueue --queue q":     "denied: statement home of the queue policy denies sqs:PurgeQueue; name an address",
 		"--key operator --action PurgeQueue --queue q --from 10.1.1.1": "allowed: statement 1 of operator, " +
 			"an identity policy of the caller, allows",
 		"--key admin --action PurgeQueue --queue q":   "allowed: the caller is an admin, and policies do not apply to admins\n",

@@ -66,11 +66,15 @@ func (a *Authorizer) explain(ctx context.Context, by *wire.Caller, needs []iam.P
 		return e, err
 	}
 
+	testsAddress := user.HasCondition(sourceIP) || a.cfg().Policies.Policy(policy).HasCondition(sourceIP)
 	for i, need := range needs {
 		d := a.Decide(by, need, policy)
 		if i == 0 || !d.Allowed() {
 			e.Allowed = d.Allowed()
 			e.Reason = reason(need, d)
+		}
+		if d.Effect == iam.Deny && testsAddress && lacksAddress(by) {
+			e.Reason += "; name an address to evaluate the conditions on " + sourceIP
 		}
 		if !d.Allowed() {
 			break
@@ -79,10 +83,6 @@ func (a *Authorizer) explain(ctx context.Context, by *wire.Caller, needs []iam.P
 
 	if e.Allowed && needs[0].Endpoint == iam.AnyEndpoint {
 		e.Reason += "; name a queue to evaluate any conditions on sns:Endpoint"
-	}
-	testsAddress := user.HasCondition(sourceIP) || a.cfg().Policies.Policy(policy).HasCondition(sourceIP)
-	if !e.Allowed && testsAddress && lacksAddress(by) {
-		e.Reason += "; name an address to evaluate the conditions on " + sourceIP
 	}
 	return e, nil
 }
