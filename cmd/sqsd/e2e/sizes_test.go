@@ -125,8 +125,13 @@ func TestLowDiskReportsNameTheLargestQueues(t *testing.T) {
 	const largest = "scans (300 KB), shop-mail (5 bytes)"
 	p.waitLog(t, largest)
 	for _, command := range []string{"status", "doctor", "doctor --cluster-only"} {
-		printed, _ := runCLI(t, append(strings.Fields(command), "--admin", p.admin(t).endpoint)...)
+		printed, _ := p.tryUsers(t, command)
 		wantParts(t, printed, "40 MiB required", largest)
+
+		remote, _ := runCLI(t, append(strings.Fields(command), "--admin", p.admin(t).endpoint)...)
+		if wantParts(t, remote, "40 MiB required"); strings.Contains(remote, "scans") {
+			t.Errorf("sqsd %s names a queue to anybody: %s", command, remote)
+		}
 	}
 	for _, page := range []string{"", "cluster"} {
 		eventually(t, func() bool { // the console caches the status
