@@ -220,7 +220,7 @@ func TestNodeIsDrainedAndRemovedInTheConsole(t *testing.T) {
 	if _, body := nodes[2].get(t, "/health/leader"); !strings.Contains(body, `"led":0`) {
 		t.Errorf("the drained node leads: %s", body)
 	}
-	g.sees("drain", formOf(t, "node=9&change=drain"), http.StatusServiceUnavailable, "node 9 is unreachable")
+	g.sees("drain", formOf(t, "node=9&change=drain"), http.StatusServiceUnavailable, "there is no node 9")
 	g.sees("cluster", nil, http.StatusOK, "To add a node, run")
 	g.sees("leave?node=3", formOf(t, "typed=2"), http.StatusBadRequest, "Nothing was changed")
 	g.sees("leave?node=3", formOf(t, "typed=3"), http.StatusOK, "Removal in progress")
