@@ -95,7 +95,7 @@ func TestShardsFollowNodeRegistry(t *testing.T) {
 		if !strings.Contains(said, "node 5 is") || w.wantShards(t, 3)[5] != 0 || !w.reconcilers[2].known().Is(5, controller.Removed) {
 			t.Errorf("a node that is removed: %q", said)
 		}
-		if said := ask(remove, 9); said != "there is no node 9 in this cluster" {
+		if said := ask(remove, 9); said != unknownNode(9).Error() {
 			t.Errorf("a node that never was: %q", said)
 		}
 	})

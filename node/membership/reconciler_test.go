@@ -245,17 +245,18 @@ func TestDrainIsExecutedByTargetNode(t *testing.T) {
 		w := newWorld(t, 3, 2, 3)
 		w.lose = 1
 		for _, c := range []struct {
-			change desired
-			id     node.NodeID
-			says   string
+			change   desired
+			id, dead node.NodeID
+			says     string
 		}{
-			{drain, 3, "node 3 is not responding; node 3 still leads 2 shards; transferring leadership; node 3 is drained"},
-			{undrain, 3, "node 3 can lead shards again"},
-			{drain, 1, "node 1 still leads 2 shards; transferring leadership; node 1 is drained"},
-			{drain, 4, "node 4 is unreachable"},
+			{drain, 3, 4, "node 3 is not responding; node 3 still leads 2 shards; transferring leadership; node 3 is drained"},
+			{undrain, 3, 4, "node 3 can lead shards again"},
+			{drain, 1, 4, "node 1 still leads 2 shards; transferring leadership; node 1 is drained"},
+			{drain, 2, 2, "node 2 is unreachable"},
+			{drain, 4, 4, unknownNode(4).Error()},
 		} {
 			var said []string
-			w.dead = 4
+			w.dead = c.dead
 			if err := w.reconcilers[1].change(t.Context(), c.change, c.id, func(text string) { said = append(said, text) }); err != nil {
 				said = append(said, err.Error())
 			}
