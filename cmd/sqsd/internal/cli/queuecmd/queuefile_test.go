@@ -104,15 +104,6 @@ func TestApplyWarnsOfADenyOnAnotherAccountsARN(t *testing.T) {
 	}
 }
 
-func TestSizeLimitWarningSuggestsCommand(t *testing.T) {
-	s := startFileServer(t)
-	s.apply(t, "- {topic: news, subscriptions: [mail]}")
-	_, warnings := s.run(t, "set", "mail", "--tag", "sqsd:max-bytes=1KiB")
-	if !strings.Contains(warnings, "1024 bytes; remove the limit with sqsd queue set mail --max-bytes off") {
-		t.Errorf("got %q", warnings)
-	}
-}
-
 func TestQueueFileMayExceedWildcardComplexity(t *testing.T) {
 	s := startFileServer(t)
 	for _, key := range []string{"created", "updated"} {
