@@ -49,6 +49,9 @@ func TestMarkerFormatIsFixed(t *testing.T) {
 			err = d.Claim(c)
 		}
 		switch name {
+		case "marker-alone.json": // as releases up to 0.8.0 create it
+			d.Server = cluster.ID{}
+			must(t, d.UpdateMarker(d.Marker))
 		case "marker-cluster.json":
 			d.Provisional = false
 			must(t, d.UpdateMarker(d.Marker))
@@ -75,6 +78,15 @@ func TestMarkerFormatIsFixed(t *testing.T) {
 				t.Errorf("%s is read as %+v, %v; want %+v", name, m, err, d.Marker)
 			}
 		}
+	}
+}
+
+func TestMarkerWithAServerIDIsFixed(t *testing.T) {
+	want, err := os.ReadFile(filepath.Join("testdata", "checksum", "marker-server.json"))
+	must(t, err)
+	m, err := daemon.DecodeMarker(want)
+	if err != nil || m.Server != (cluster.ID{0x22, 0x04, 0x93, 0xb4}) || string(m.Encode()) != string(want) {
+		t.Errorf("the marker is read as %+v, %v, and written as\n%s", m, err, m.Encode())
 	}
 }
 
