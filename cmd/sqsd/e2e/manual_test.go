@@ -73,6 +73,7 @@ func followManual(t *testing.T, source string) {
 	t.Chdir(t.TempDir())
 	must(t, os.WriteFile("reports.json", []byte(`{"Statement":{"Effect":"Allow","Action":"sqs:ReceiveMessage","Resource":"*"}}`), 0o600))
 	must(t, os.Mkdir("DIR", 0o700))
+	targets := importTargets{}
 	for _, words := range all {
 		said := strings.Join(words, " ")
 		words = slices.DeleteFunc(words, func(w string) bool { return w == "--watch" })
@@ -102,7 +103,9 @@ func followManual(t *testing.T, source string) {
 			}
 			continue
 		}
-		if !slices.Contains([]string{"backups", "cert", "check", "export"}, words[0]) {
+		if words[0] == "import" {
+			words = append(words, "--data-dir", targets.of(t, words).dir)
+		} else if !slices.Contains([]string{"backups", "cert", "check", "export"}, words[0]) {
 			words = append(words, "--data-dir", p.dir)
 		}
 		var out strings.Builder
@@ -113,6 +116,17 @@ func followManual(t *testing.T, source string) {
 			must(t, os.WriteFile(file, []byte(out.String()), 0o600))
 		}
 	}
+}
+
+// importTargets has a new server for each file that the manual imports. The server that wrote the file still holds its messages.
+type importTargets map[string]*process
+
+func (all importTargets) of(t *testing.T, command []string) *process {
+	file := regexp.MustCompile(`\S+\.(jsonl|point)`).FindString(strings.Join(command, " "))
+	if all[file] == nil {
+		all[file] = startAtNewestFormat(t, 1)
+	}
+	return all[file]
 }
 
 // needsMoreThanTheServer reports whether a command may only be parsed: it names another server, or needs particular messages, a template
