@@ -94,7 +94,7 @@ func TestRecoverRejectsInvalidUse(t *testing.T) {
 		"recover --lost 4,x":           `--lost: node "x" must be a whole number`,
 		"recover --no-backup --lost 4": "cannot be combined",
 		"import --shard 2 backup":      "the cluster has shards 0 to 1",
-		"import --shard= backup":       "the cluster has shards 0 to 1",
+		"import --shard= backup":       "is empty",
 	} {
 		p.wantOutput(t, words, exitFailed, says)
 	}
