@@ -120,9 +120,13 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 	case "groups":
 		return s.sendGroups(d)
 	}
-	format := strconv.Itoa(int(s.format))
-	if (d.Cmd == "do-in-format" && !d.HasArg(format)) || (d.Cmd == "do-since-format" && format < d.CmdArgs[0].Key) {
+	if d.Cmd == "do-in-format" && !d.HasArg(strconv.Itoa(int(s.format))) {
 		return d.Expected
+	}
+	if d.Cmd == "do-since-format" {
+		if since, _ := strconv.Atoi(d.CmdArgs[0].Key); int(s.format) < since {
+			return d.Expected
+		}
 	}
 	var out strings.Builder
 	for line := range strings.Lines(d.Input) {
