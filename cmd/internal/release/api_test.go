@@ -4,8 +4,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"regexp"
-	"strings"
 	"testing"
 
 	"sqsd/jepsen/harness"
@@ -13,10 +11,8 @@ import (
 
 const apidiff = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f"
 
-// movingConstant matches the report of a constant that is meant to change: the newest format, the sentence that lists the implemented
-// services, or the number of coverage probes.
-var movingConstant = regexp.MustCompile(
-	`\.(NextFormat|NewestFormat|ImplementedServices): value changed|(queue|node)\.Probes: changed from \[\d+\]\w+ to \[\d+\]\w+`)
+// public is the only package for other modules.
+const public = "sqsd/cmd/sqsd/sqsdtest"
 
 func TestGoAPIIsCompatibleWithTheLatestRelease(t *testing.T) {
 	if testing.Short() {
@@ -29,13 +25,11 @@ func TestGoAPIIsCompatibleWithTheLatestRelease(t *testing.T) {
 	}
 	must(t, err)
 	released := filepath.Join(t.TempDir(), "api")
-	_, err = harness.Output("go", "run", "-C", source, apidiff, "-m", "-w", released, "sqsd")
+	_, err = harness.Output("go", "run", "-C", source, apidiff, "-w", released, public)
 	must(t, err)
-	report, err := harness.Output("go", "run", "-C", root, apidiff, "-m", "-incompatible", released, "sqsd")
+	report, err := harness.Output("go", "run", "-C", root, apidiff, "-incompatible", released, public)
 	must(t, err)
-	for line := range strings.Lines(string(report)) {
-		if !movingConstant.MatchString(line) {
-			t.Errorf("incompatible with release %s: %s", latest.Version, line)
-		}
+	if len(report) > 0 {
+		t.Errorf("incompatible with release %s:\n%s", latest.Version, report)
 	}
 }
