@@ -7,6 +7,7 @@ package value
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -79,8 +80,11 @@ const ideographicSpace = '\u3000'
 func joins(r rune) bool { return r == '\u200c' || r == '\u200d' }
 
 // Path cleans a file system path.
-func Path(text string) (string, error) {
-	text, err := Clean(text)
+func Path(typed string) (string, error) {
+	text, err := Clean(typed)
+	if _, missing := os.Lstat(typed); err == nil && text != typed && missing == nil { // it may be a data directory with messages
+		return "", fmt.Errorf("is ambiguous, because a file has that name with its quotes or spaces: rename that file to %q", text)
+	}
 	if strings.Contains(text, "://") {
 		return "", errors.New("is a URL: write a file system path")
 	}

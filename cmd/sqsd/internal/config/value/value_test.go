@@ -38,12 +38,15 @@ func TestShellSyntaxAndStrayCharactersAreRejected(t *testing.T) {
 	}
 }
 
-func TestPathDoesNotDependOnWhatExists(t *testing.T) {
+func TestQuotesOfAPathNeverHideAFile(t *testing.T) {
 	t.Chdir(t.TempDir())
 	if err := os.Mkdir("'old'", 0o700); err != nil {
 		t.Fatal(err)
 	}
-	for text, want := range map[string]string{"'old'": "old", `"new"`: "new", "./'old'": "./'old'"} {
+	if got, err := Path("'old'"); err == nil {
+		t.Errorf("'old' exists, but is read as %s", got)
+	}
+	for text, want := range map[string]string{`"new"`: "new", "./'old'": "./'old'"} {
 		if got, err := Path(text); err != nil || got != want {
 			t.Errorf("%s is read as %s, %v; want %s", text, got, err, want)
 		}
