@@ -61,24 +61,24 @@ func (g *sendGeneration) code(c *codec.Coder, layout codec.Format) {
 	c.Time(&g.began)
 	codec.List(c, &g.ids, len(messageID{}), codec.Unbounded, func(c *codec.Coder, id *messageID) { c.Fixed(id[:]) })
 
-	var all []savedSend
-	for _, call := range slices.Sorted(maps.Keys(g.calls)) {
-		for _, sent := range g.displaced[call] {
-			all = append(all, savedSend{call, sent})
-		}
-		all = append(all, savedSend{call, g.calls[call]})
-	}
-
-	for i := range all {
-		if all[i].count == 0 { // index would give it the next send's IDs
-			all[i].first = uint32(len(g.ids))
-		}
-	}
-
+	all := g.sorted()
 	codec.List(c, &all, 8, codec.Unbounded, func(c *codec.Coder, s *savedSend) { s.code(c, layout) })
 	if c.Reading() && len(all) > 0 && !g.index(all) {
 		c.Fail(codec.ErrNumber)
 	}
+}
+
+// sorted returns the sends as they are encoded.
+func (g *sendGeneration) sorted() (all []savedSend) {
+	for _, call := range slices.Sorted(maps.Keys(g.calls)) {
+		for _, sent := range slices.Concat(g.displaced[call], []recentSend{g.calls[call]}) {
+			if sent.count == 0 { // index would give it the next send's IDs
+				sent.first = uint32(len(g.ids))
+			}
+			all = append(all, savedSend{call, sent})
+		}
+	}
+	return all
 }
 
 // index fills the maps of a decoded generation, and reports whether its sends are valid.
