@@ -20,15 +20,16 @@ require (
 	github.com/cespare/xxhash/v2 v2.3.0 // simulator: portable trace hashes
 	github.com/cockroachdb/datadriven v1.0.3 // tests: script files with regenerable output
 	github.com/cockroachdb/pebble/v2 v2.1.7 // the storage engine: snapshots and range deletes, in pure Go unlike RocksDB
+	github.com/dustin/go-humanize v1.1.0 // sizes and counts in messages
 	github.com/go-jose/go-jose/v4 v4.1.9 // verifies the tokens of OpenID Connect issuers
 	github.com/go-json-experiment/json v1.27.2 // strict JSON as SQS parses it: case-sensitive, no duplicate names, valid UTF-8
+	github.com/gofrs/flock v0.13.2 // file locks on Unix and Windows, for backup directories and tests
 	github.com/hanwen/go-fuse/v2 v2.12.1 // tests: slow and full disks that lose unsynced writes
 	github.com/joho/godotenv v1.5.1 // the .env files of the Serverless Framework
 	github.com/klauspost/compress v1.21.0 // zstd and faster gzip for backups; Pebble already depends on it
 	github.com/peterbourgon/ff/v3 v3.4.0 // sqsbench: flags from environment variables
 	github.com/prometheus/client_golang v1.25.0 // Prometheus metrics
 	github.com/prometheus/client_model v0.6.3 // "sqsd doctor" reads a Prometheus histogram
-	github.com/rogpeppe/go-internal v1.14.1 // tests: a portable file lock; Pebble already depends on it
 	github.com/spf13/cobra v1.10.2 // subcommands, help and shell completion
 	github.com/spf13/pflag v1.0.9 // cobra's flags
 	github.com/tidwall/btree v1.8.2 // ordered maps, which the standard library lacks
@@ -76,6 +77,7 @@ require (
 	github.com/pmezard/go-difflib v1.0.0 // indirect
 	github.com/prometheus/common v0.72.0 // indirect
 	github.com/prometheus/procfs v0.22.0 // indirect
+	github.com/rogpeppe/go-internal v1.14.1 // indirect
 	golang.org/x/exp v0.0.0-20231110203233-9a3e6036ecaa // indirect
 	golang.org/x/exp/typeparams v0.0.0-20231108232855-2478ac86f678 // indirect
 	golang.org/x/mod v0.42.0 // indirect

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"sqsd/cmd/internal/outfile"
 	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqssim/internal/runner"
 )
@@ -53,17 +54,6 @@ func shrinkRun(args []string) error {
 	return nil
 }
 
-// replaceFile keeps a regular file intact if the write fails, because it may have the only copy of the plan that is being shrunk.
-func replaceFile(file, content string) error {
-	if info, err := os.Lstat(file); err != nil || !info.Mode().IsRegular() {
-		return runner.WriteFile(file, []byte(content))
-	}
-	if err := runner.WriteFile(file+".tmp", []byte(content)); err != nil {
-		return err
-	}
-	return os.Rename(file+".tmp", file)
-}
-
 // shrinkToFile shrinks with this binary, until the budget ends or the user interrupts it. It saves each smaller plan at once, unless the
 // file has an even smaller one for the same failure: then that is the result. outcome describes which happened.
 func shrinkToFile(j runner.Job, workers int, budget time.Duration, file string) (s *runner.Shrinking, outcome string, err error) {
@@ -87,7 +77,7 @@ func shrinkToFile(j runner.Job, workers int, budget time.Duration, file string) 
 		}
 		if earlier == nil && s.Best.Plan != saved {
 			saved = s.Best.Plan
-			saveErr = replaceFile(file, saved)
+			saveErr = outfile.Replace(file, []byte(saved)) // the file may have the only copy of the plan
 			if saveErr != nil {
 				cancel()
 			}

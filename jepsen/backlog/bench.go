@@ -12,6 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/dustin/go-humanize"
 )
 
 // bench is what the cases of one size share.
@@ -29,12 +31,12 @@ func (b *bench) run(ctx context.Context, selected []scenario) (failures error) {
 			return errors.Join(failures, ctx.Err(), b.release())
 		}
 
-		log.Printf("%s: case %s", formatSize(b.size), s.name)
+		log.Printf("%s: case %s", humanize.Bytes(uint64(b.size)), s.name)
 		ctx, cancel := context.WithTimeout(ctx, *timeout)
 		if err := s.run(ctx, b); err != nil {
 			log.Print(err)
 			// The cluster may lack a node now, so the next case gets a new one.
-			failures = errors.Join(failures, fmt.Errorf("%s: %s: %w", formatSize(b.size), s.name, err), b.release())
+			failures = errors.Join(failures, fmt.Errorf("%s: %s: %w", humanize.Bytes(uint64(b.size)), s.name, err), b.release())
 		}
 		cancel()
 	}
@@ -57,7 +59,7 @@ func (b *bench) cluster(ctx context.Context) (*cluster, error) {
 	}
 
 	took, err := timed(func() error { return b.shared.send(ctx, b.size) })
-	log.Printf("%s: filled in %.0f s", formatSize(b.size), took)
+	log.Printf("%s: filled in %.0f s", humanize.Bytes(uint64(b.size)), took)
 	return b.shared, err
 }
 
@@ -72,7 +74,7 @@ func (b *bench) release() error {
 
 // record adds a figure for this size to the table. The format is that of its cells, such as "%.1f s".
 func (b *bench) record(name, format string, value float64, want target) {
-	log.Printf("%s: %s: %s", formatSize(b.size), name, fmt.Sprintf(format, value))
+	log.Printf("%s: %s: %s", humanize.Bytes(uint64(b.size)), name, fmt.Sprintf(format, value))
 	b.table.add(name, format, want, b.size, value)
 }
 

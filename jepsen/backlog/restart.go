@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"sqsd/jepsen/internal/testbed"
 	"sqsd/jepsen/internal/traffic"
 )
@@ -85,7 +87,7 @@ func rollingRestart(ctx context.Context, b *bench) error {
 	b.record("rolling restart: bytes written per byte missed, minimum", "%.1f", slices.Min(amplification), atLeast(0.8))
 	b.record(startRow, "%.1f s", meanSeconds, noTarget)
 	if base, measured := b.table.values(startRow)[b.table.sizes[0]]; measured {
-		b.record("rolling restart: that time relative to "+formatSize(b.table.sizes[0]), "%.2f", meanSeconds/base, atMost(1.5))
+		b.record("rolling restart: that time relative to "+humanize.Bytes(uint64(b.table.sizes[0])), "%.2f", meanSeconds/base, atMost(1.5))
 	}
 	return c.recordMemory(b)
 }

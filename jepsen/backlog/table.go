@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/dustin/go-humanize"
 )
 
 // target is the requirement on a figure.
@@ -63,7 +65,7 @@ func (t *table) String() string {
 	var out strings.Builder
 	out.WriteString("| backlog |")
 	for _, size := range t.sizes {
-		fmt.Fprintf(&out, " %s |", formatSize(size))
+		fmt.Fprintf(&out, " %s |", humanize.Bytes(uint64(size)))
 	}
 	fmt.Fprintf(&out, " target |\n|---|%s---|\n", strings.Repeat("---:|", len(t.sizes)))
 
@@ -86,16 +88,9 @@ func (t *table) check() error {
 	for _, r := range t.rows {
 		for _, size := range t.sizes {
 			if value, measured := r.values[size]; measured && !r.want.met(value) {
-				missed = append(missed, fmt.Errorf("%s: %s: got %.4g, want %s", formatSize(size), r.name, value, r.requirement()))
+				missed = append(missed, fmt.Errorf("%s: %s: got %.4g, want %s", humanize.Bytes(uint64(size)), r.name, value, r.requirement()))
 			}
 		}
 	}
 	return errors.Join(missed...)
-}
-
-func formatSize(bytes int64) string {
-	if bytes < 1e9 {
-		return fmt.Sprintf("%.0f MB", float64(bytes)/1e6)
-	}
-	return fmt.Sprintf("%.3g GB", float64(bytes)/1e9)
 }

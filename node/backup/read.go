@@ -11,9 +11,9 @@ import (
 	"hash"
 	"io"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/go-json-experiment/json"
 
-	"sqsd/node/plural"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -267,6 +267,6 @@ func (s Summary) check(counted Summary) error {
 }
 
 func (s Summary) counts() string {
-	return fmt.Sprintf("%s, %s, %s and %s", plural.Count(s.Queues, "queue"), plural.Count(s.Messages, "message"),
-		plural.Count(s.Lost, "lost message"), plural.Count(s.Missing, "missing shard"))
+	return fmt.Sprintf("%s, %s, %s and %s", english.Plural(s.Queues, "queue", ""), english.Plural(s.Messages, "message", ""),
+		english.Plural(s.Lost, "lost message", ""), english.Plural(s.Missing, "missing shard", ""))
 }

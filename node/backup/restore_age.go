@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"sqsd/node"
 	"sqsd/node/codec"
-	"sqsd/node/plural"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -41,10 +42,10 @@ func (r *restorer) reviewExpiry(q *target) {
 	case q.cutShort > 0:
 		r.problem("queue %s loses %s of the backup, because its retention period is %d s and the backup's is %d s: "+
 			"raise its MessageRetentionPeriod, or add --restart-retention or --overwrite-settings",
-			q.Name, plural.Count(q.cutShort, "message"), q.retention()/time.Second, q.savedRetention()/time.Second)
+			q.Name, english.Plural(q.cutShort, "message", ""), q.retention()/time.Second, q.savedRetention()/time.Second)
 	case q.counts.Expired > 0 && r.Runtime.Now().Sub(r.header.Made) > recentBackup:
 		r.problem("queue %s loses %s of the backup to its retention period of %d s: add --restart-retention to restore all messages, "+
-			"or --skip-expired", q.Name, plural.Count(q.counts.Expired, "message"), q.retention()/time.Second)
+			"or --skip-expired", q.Name, english.Plural(q.counts.Expired, "message", ""), q.retention()/time.Second)
 	}
 }
 

@@ -5,8 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"sqsd/node"
-	"sqsd/node/plural"
 	"sqsd/wire"
 )
 
@@ -144,7 +145,7 @@ func (r *restorer) keptWarning() []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("existing queues and topics do not get %s of the backup: --overwrite-settings applies %s, "+
-		"which can expire messages and bring back withdrawn access", plural.Count(kept, "setting"), plural.Pick(kept, "it", "them"))}
+		"which can expire messages and bring back withdrawn access", english.Plural(kept, "setting", ""), english.PluralWord(kept, "it", "them"))}
 }
 
 // orderWarning names the FIFO queues that serve while they get messages. Rejecting their sends would turn an abandoned import into an
@@ -159,7 +160,7 @@ func (r *restorer) orderWarning() []string {
 
 	which := "queue " + serving[0].Name
 	if len(serving) > 1 {
-		which += " and " + plural.Count(len(serving)-1, "other FIFO queue")
+		which += " and " + english.Plural(len(serving)-1, "other FIFO queue", "")
 	}
 	return []string{fmt.Sprintf("in %s, messages sent before the import ends can overtake restored ones: "+
 		"FIFO order holds only if producers are stopped until then", which)}
@@ -170,7 +171,7 @@ func (r *restorer) reviewRetention(q *target) {
 	seconds := int(q.retention() / time.Second)
 	if held := q.current.messages(); held > 0 && seconds < number(q.current.attributes, wire.AttrMessageRetentionPeriod) {
 		r.warn("queue %s gets a shorter retention period: of its %s, any older than %d s are deleted", q.Name,
-			plural.Count(held, "message"), seconds)
+			english.Plural(held, "message", ""), seconds)
 	}
 }
 
@@ -212,7 +213,7 @@ func (r *restorer) reviewQueue(q *target) {
 		r.warn("queue %s keeps its messages and attributes: a split was moving it, so it survived in another shard", q.Name)
 	case q.deferred > 0:
 		r.warn("queue %s still waits: import its shard from this file too, which has %s on the way to it", q.Name,
-			plural.Count(q.deferred, "message"))
+			english.Plural(q.deferred, "message", ""))
 	case q.counts.Messages == 0:
 	case q.mixed:
 		advice := "finish the import of the other file"
@@ -220,10 +221,10 @@ func (r *restorer) reviewQueue(q *target) {
 			advice += fmt.Sprintf(", or discard it with --shard %d --replace", shard)
 		}
 		r.problem("queue %s waits with %s not from this backup, so messages may be duplicated and out of order: %s",
-			q.Name, plural.Count(held, "message"), advice)
+			q.Name, english.Plural(held, "message", ""), advice)
 	case !q.selected:
 		r.warn("queue %s gets %s in transfer from another shard, which may have arrived before", q.Name,
-			plural.Count(q.counts.Messages, "message"))
+			english.Plural(q.counts.Messages, "message", ""))
 	case !q.listed && !q.current.exists():
 		r.warn("queue %s gets default attributes: the backup has only messages that were on their way to it", q.Name)
 	case q.duplicates:

@@ -74,7 +74,7 @@ func (d *Daemon) awaitCatchUp(ctx context.Context) {
 		serves := canServe()
 		if !serves && (d.rt.Elapsed() < began+connectTime || state.stalled.Load()) {
 			gate.Reset()
-			pause = min(2*pause, localPause)
+			pause = task.Backoff(pause, localPause)
 			continue
 		}
 
@@ -93,6 +93,6 @@ func (d *Daemon) awaitCatchUp(ctx context.Context) {
 		if hold.Reason != "" {
 			state.progress.Store(new(fmt.Errorf("%w: %s", errCatchingUp, hold.Reason)))
 		}
-		pause = min(2*pause, surveyPause)
+		pause = task.Backoff(pause, surveyPause)
 	}
 }

@@ -6,12 +6,13 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/dustin/go-humanize/english"
+
 	"sqsd/node"
 	"sqsd/node/cluster"
 	"sqsd/node/codec"
 	"sqsd/node/controller"
 	"sqsd/node/host"
-	"sqsd/node/plural"
 	"sqsd/node/task"
 )
 
@@ -167,7 +168,7 @@ func (r *Reconciler) changeHere(q request, all []node.Status) response {
 		return response{State: done, Text: fmt.Sprintf("node %d can lead shards again", q.Node)}
 	case leads > 0:
 		return response{State: waits, Text: fmt.Sprintf("node %d still leads %s; transferring leadership", q.Node,
-			plural.Count(leads, "shard"))}
+			english.Plural(leads, "shard", ""))}
 	}
 	return response{State: done, Text: fmt.Sprintf("node %d is drained", q.Node)}
 }

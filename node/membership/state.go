@@ -6,10 +6,11 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/dustin/go-humanize/english"
+
 	"sqsd/node"
 	"sqsd/node/cluster"
 	"sqsd/node/controller"
-	"sqsd/node/plural"
 )
 
 // With a node registry, only the controller changes shard membership. The leader of the registry's home writes a requested node state
@@ -96,7 +97,7 @@ func (r *Reconciler) completeLeave(ctx context.Context, q request, rec *controll
 	now := r.collectView(ctx)
 	switch has := now.ReplicaCount(q.Node); {
 	case has > 0:
-		return response{State: waits, Text: fmt.Sprintf("node %d still has %s%s", q.Node, plural.Count(has, "replica"), awaited(rec))}
+		return response{State: waits, Text: fmt.Sprintf("node %d still has %s%s", q.Node, english.Plural(has, "replica", ""), awaited(rec))}
 	case !now.Covers(q.Node):
 		return response{State: waits, Text: "some shards have no leader"}
 	case q.Desired == empty:

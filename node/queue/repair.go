@@ -6,7 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"sqsd/node/plural"
+	"github.com/dustin/go-humanize/english"
+
 	"sqsd/wire"
 )
 
@@ -52,9 +53,11 @@ func (d Corruption) String() string {
 	case d.Queue == "" && d.Lost == Unknown:
 		return "entire queues may have been lost"
 	case d.Queue == "":
-		return fmt.Sprintf("%s %s lost in transfer to another queue", plural.Count(d.Lost, "message"), plural.Pick(d.Lost, "was", "were"))
+		return fmt.Sprintf("%s %s lost in transfer to another queue",
+			english.Plural(d.Lost, "message", ""), english.PluralWord(d.Lost, "was", "were"))
 	case d.Subscriptions > 0:
-		return fmt.Sprintf("%s of this topic %s lost", plural.Count(d.Subscriptions, "subscription"), plural.Pick(d.Subscriptions, "was", "were"))
+		return fmt.Sprintf("%s of this topic %s lost",
+			english.Plural(d.Subscriptions, "subscription", ""), english.PluralWord(d.Subscriptions, "was", "were"))
 	case d.Lost == Unknown && wire.ResourceOf(d.Queue).Kind == wire.TopicKind:
 		return "subscriptions of this topic may have been lost"
 	case d.Lost == Unknown:
@@ -62,7 +65,7 @@ func (d Corruption) String() string {
 	case d.Lost == 0:
 		return "no messages were lost"
 	}
-	return fmt.Sprintf("%s %s lost", plural.Count(d.Lost, "message"), plural.Pick(d.Lost, "was", "were"))
+	return fmt.Sprintf("%s %s lost", english.Plural(d.Lost, "message", ""), english.PluralWord(d.Lost, "was", "were"))
 }
 
 // repair is a machine whose store is being repaired.

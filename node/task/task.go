@@ -43,6 +43,9 @@ type Signal interface {
 	Wait(ctx, other context.Context) bool
 }
 
+// Backoff returns the pause that follows another in a series of retries, such as 25, 50, 100 and 100 ms.
+func Backoff(previous, longest time.Duration) time.Duration { return min(2*previous, longest) }
+
 // Sleep waits for a duration. It returns the cause if ctx ends first.
 func Sleep(ctx context.Context, rt Runtime, d time.Duration) error {
 	timer, cancel := rt.WithTimeout(ctx, d, nil)

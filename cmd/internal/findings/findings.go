@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
@@ -15,6 +14,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"sqsd/cmd/internal/text"
+
+	"sqsd/cmd/internal/outfile"
 )
 
 // File is the path of the list in the repository.
@@ -92,10 +93,7 @@ func (l List) encode() []byte {
 
 // Write atomically replaces a file with the list.
 func (l List) Write(file string) error {
-	if err := os.WriteFile(file+".new", l.encode(), 0o644); err != nil {
-		return err
-	}
-	return os.Rename(file+".new", file)
+	return outfile.Replace(file, l.encode())
 }
 
 // Add appends a finding as untriaged, unless its cause is listed.

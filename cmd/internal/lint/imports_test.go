@@ -87,7 +87,8 @@ func rule(p *goPackage) (allowed []string, known bool) {
 func TestSqsdtestDependsOnlyOnAllowedModules(t *testing.T) {
 	few := []string{
 		"github.com/aws/aws-sdk-go-v2", "github.com/aws/smithy-go", "github.com/go-json-experiment/json", "github.com/tidwall/btree",
-		"go.etcd.io/raft/v3", "google.golang.org/protobuf", "github.com/aws/aws-lambda-go", "github.com/agnivade/levenshtein",
+		"go.etcd.io/raft/v3", "google.golang.org/protobuf", "github.com/aws/aws-lambda-go", "github.com/dustin/go-humanize",
+		"github.com/agnivade/levenshtein",
 	}
 	for _, p := range list(t, "-deps", "./cmd/sqsd/sqsdtest") { // order: affects only the order of failures
 		if p.Module != nil && !p.own() && !slices.Contains(few, p.Module.Path) {

@@ -28,6 +28,17 @@ type File struct {
 	MayReplace func(old io.Reader) error
 }
 
+// Replace writes content to a path, and creates its directory if necessary.
+func Replace(name string, content []byte) error {
+	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+		return err
+	}
+	return File{Name: name, Stdout: os.Stdout}.Write(func(w io.Writer) error {
+		_, err := w.Write(content)
+		return err
+	})
+}
+
 // IsStdout reports whether the file is standard output, as "-" or under another name such as /dev/stdout.
 // The caller must then print its own messages elsewhere.
 func (f File) IsStdout() bool {

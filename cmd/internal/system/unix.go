@@ -58,19 +58,6 @@ func isTerminal(fd uintptr) bool {
 	return err == nil
 }
 
-// TryLock locks a file until it is closed, and returns false if a conflicting lock is held.
-func TryLock(file *os.File, exclusive bool) (bool, error) {
-	how := unix.LOCK_SH
-	if exclusive {
-		how = unix.LOCK_EX
-	}
-	err := unix.Flock(int(file.Fd()), how|unix.LOCK_NB)
-	if err == unix.EWOULDBLOCK || err == unix.EINTR {
-		return false, nil
-	}
-	return err == nil, err
-}
-
 // Owner returns the user and group of a file that [os.Stat] has described.
 func Owner(info os.FileInfo) (uid, gid int) {
 	stat := info.Sys().(*syscall.Stat_t)

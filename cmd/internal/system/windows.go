@@ -55,18 +55,5 @@ func isTerminal(fd uintptr) bool {
 	return windows.GetConsoleMode(windows.Handle(fd), &mode) == nil
 }
 
-// TryLock locks a file until it is closed, and returns false if a conflicting lock is held.
-func TryLock(file *os.File, exclusive bool) (bool, error) {
-	flags := uint32(windows.LOCKFILE_FAIL_IMMEDIATELY)
-	if exclusive {
-		flags |= windows.LOCKFILE_EXCLUSIVE_LOCK
-	}
-	err := windows.LockFileEx(windows.Handle(file.Fd()), flags, 0, 1, 0, new(windows.Overlapped))
-	if err == windows.ERROR_LOCK_VIOLATION {
-		return false, nil
-	}
-	return err == nil, err
-}
-
 // Owner returns -1 for both, because Windows has no numeric owners.
 func Owner(os.FileInfo) (uid, gid int) { return -1, -1 }

@@ -7,13 +7,12 @@
 //	unknown, err := text.DecodeJSON(name, content, &value)
 //	for number, line := range text.Lines(content) { … }
 //
-// Errors name the problem and its line. [NewReader] streams input that does not fit in memory.
+// Errors name the problem and its line.
 //
 // For output, [Escape] and [EscapingWriter] keep users' text from controlling a terminal, and [ShellQuote] quotes it in suggested commands.
 package text
 
 import (
-	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
@@ -71,7 +70,8 @@ func firstInvalid(content string) int {
 
 // decode reads UTF-8, or the encoding that a byte order mark names.
 func decode(in io.Reader, most int) (string, error) {
-	decoded, err := io.ReadAll(io.LimitReader(NewReader(in), int64(most)+1))
+	utf8Text := transform.NewReader(in, unicode.BOMOverride(transform.Nop))
+	decoded, err := io.ReadAll(io.LimitReader(utf8Text, int64(most)+1))
 	switch {
 	case err != nil:
 		return "", fmt.Errorf("cannot be read: %w", err)
@@ -81,11 +81,6 @@ func decode(in io.Reader, most int) (string, error) {
 		return "", errors.New("contains NUL bytes, so it is not a text file: save it as UTF-8 (a certificate as PEM)")
 	}
 	return string(decoded), nil
-}
-
-// NewReader returns a reader that strips a byte order mark and converts UTF-16 to UTF-8. Invalid UTF-16 becomes U+FFFD.
-func NewReader(in io.Reader) *bufio.Reader {
-	return bufio.NewReader(transform.NewReader(in, unicode.BOMOverride(transform.Nop)))
 }
 
 // LineEnds converts CRLF and CR line endings to LF.

@@ -9,9 +9,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dustin/go-humanize/english"
+
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/cli"
-	"sqsd/node/plural"
 )
 
 // runCLI runs a command of this version, and returns its combined output and exit code.
@@ -112,9 +113,9 @@ func (p *process) archiveCommand(t *testing.T, command, file string, flags ...st
 // wantImport imports a file, and checks the numbers of added and skipped messages.
 func (p *process) wantImport(t *testing.T, file string, queues, added, skipped int, flags ...string) {
 	t.Helper()
-	want := fmt.Sprintf("restored %s and %s from %s\n", plural.Count(queues, "queue"), plural.Count(added, "new message"), file)
+	want := fmt.Sprintf("restored %s and %s from %s\n", english.Plural(queues, "queue", ""), english.Plural(added, "new message", ""), file)
 	if skipped > 0 {
-		want += plural.Count(skipped, "message") + plural.Pick(skipped, " was", " were") + " skipped"
+		want += english.Plural(skipped, "message", "") + english.PluralWord(skipped, " was", " were") + " skipped"
 	}
 	printed, code := p.archiveCommand(t, "import", file, flags...)
 	if code != exitOK || !strings.Contains(printed, want) || strings.Contains(printed, "skipped") != (skipped > 0) {

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/rogpeppe/go-internal/lockedfile"
+	"github.com/gofrs/flock"
 
 	"sqsd/jepsen/harness"
 )
@@ -78,9 +78,9 @@ func lockBuild(t *testing.T, name string) (unlock func()) {
 	must(t, err)
 	locks := filepath.Join(cache, "sqsd-releases", "locks")
 	must(t, os.MkdirAll(locks, 0o777))
-	unlock, err = lockedfile.MutexAt(filepath.Join(locks, name)).Lock()
-	must(t, err)
-	return unlock
+	lock := flock.New(filepath.Join(locks, name))
+	must(t, lock.Lock())
+	return func() { lock.Close() }
 }
 
 func (r *release) program() string { return filepath.Join(r.dir, "sqsd") }

@@ -17,10 +17,10 @@ import (
 // addSizedQueues creates the queue "full", which is at its size limit, "near", which is close to it, and the larger "unlimited".
 func addSizedQueues(t *testing.T, p *process) {
 	t.Helper()
-	for name, bytes := range map[string]int{"full": 10000, "near": 9000, "unlimited": 50000} {
+	for name, bytes := range map[string]int{"full": 10 << 10, "near": 9 << 10, "unlimited": 50 << 10} {
 		send(t, p.client(), createQueue(t, p.client(), name), strings.Repeat("x", bytes))
 		if name != "unlimited" {
-			p.wantQueueOutput(t, nil, "set", name, "--max-bytes", "10KB")
+			p.wantQueueOutput(t, nil, "set", name, "--max-bytes", "10KiB")
 		}
 	}
 }
@@ -29,14 +29,14 @@ func TestQueueListShowsSizesAndLimits(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	addSizedQueues(t, p)
 	printed, _ := p.queueCommand(t, "list")
-	wantParts(t, printed, "DELAYED SIZE LIMIT", "full 1 0 0 10.0KB 10.0KB at its size limit near 1 0 0 9.0KB 10.0KB unlimited 1 0 0 50.0KB -")
-	p.wantQueueOutput(t, []string{`"bytes": 9000`, `"maxBytes": 10000`}, "list", "near", "-o", "json")
+	wantParts(t, printed, "DELAYED SIZE LIMIT", "full 1 0 0 10KiB 10KiB at its size limit near 1 0 0 9.0KiB 10KiB unlimited 1 0 0 50KiB -")
+	p.wantQueueOutput(t, []string{`"bytes": 9216`, `"maxBytes": 10240`}, "list", "near", "-o", "json")
 }
 
 func TestConsoleSortsQueuesBySize(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	addSizedQueues(t, p)
-	page := p.consoleClient(t).sees("?sort=size", nil, http.StatusOK, "50.0 KB")
+	page := p.consoleClient(t).sees("?sort=size", nil, http.StatusOK, "50 KiB")
 	if strings.Index(page, `id="q-unlimited"`) > strings.Index(page, `id="q-full"`) {
 		t.Errorf("the largest queue is not the first:\n%s", page)
 	}
@@ -45,7 +45,7 @@ func TestConsoleSortsQueuesBySize(t *testing.T) {
 func TestQueuePageShowsURLAndSize(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	addSizedQueues(t, p)
-	page := p.consoleClient(t).sees("queue?name=near", nil, http.StatusOK, "9.0 KB <small>of 10.0 KB")
+	page := p.consoleClient(t).sees("queue?name=near", nil, http.StatusOK, "9.0 KiB <small>of 10 KiB")
 	wantParts(t, page, "<code>"+p.endpoint+"/000000000000/near</code>")
 }
 
@@ -54,7 +54,7 @@ func TestDoctorAndConsoleNameQueuesAtTheirSizeLimit(t *testing.T) {
 	addSizedQueues(t, p)
 	printed, _ := runCLI(t, "doctor", "--admin", p.admin(t).endpoint)
 	for _, text := range []string{printed, p.consoleClient(t).sees("", nil, http.StatusOK, "Queues")} {
-		wantParts(t, text, "full: 10.0 KB of 10.0 KB", "near: 9.0 KB of 10.0 KB", "sqsd queue clients")
+		wantParts(t, text, "full: 10 KiB of 10 KiB", "near: 9.0 KiB of 10 KiB", "sqsd queue clients")
 	}
 }
 
@@ -85,7 +85,7 @@ func TestQueueShowNamesAFullDeadLetterQueue(t *testing.T) {
 	p.wantQueueOutput(t, nil, "create", "jobs", "--dead-letter-queue", "full")
 	p.wantQueueOutput(t, []string{"dead-letter queue full is at its size limit", "sqsd queue set full --max-bytes"}, "show", "jobs")
 
-	p.wantQueueOutput(t, nil, "set", "full", "--max-bytes", "11KB")
+	p.wantQueueOutput(t, nil, "set", "full", "--max-bytes", "11KiB")
 	if printed, _ := p.queueCommand(t, "show", "jobs"); strings.Contains(printed, "size limit") {
 		t.Errorf("the remedy has no effect:\n%s", printed)
 	}
@@ -100,7 +100,7 @@ func TestQueuePageNamesAFullDeadLetterQueueWithoutItsSize(t *testing.T) {
 
 	team := logInWithPrefix(t, p)
 	team.sees("queue?name=shop-jobs", nil, http.StatusOK, "dead-letter queue q is at its size limit")
-	team.misses("queue?name=shop-jobs", "7.7 KB")
+	team.misses("queue?name=shop-jobs", "7.5 KiB")
 }
 
 func TestConsoleOffersCreationToATeamWithAPrefix(t *testing.T) {
@@ -122,14 +122,14 @@ func TestLowDiskReportsNameTheLargestQueues(t *testing.T) {
 	team := logInWithPrefix(t, p)
 	leaveFree(t, disk, 28<<20)
 
-	const largest = "scans (300 KB), shop-mail (5 bytes)"
+	const largest = "scans (293 KiB), shop-mail (5 B)"
 	p.waitLog(t, largest)
 	for _, command := range []string{"status", "doctor", "doctor --cluster-only"} {
 		printed, _ := p.tryUsers(t, command)
-		wantParts(t, printed, "40 MiB required", largest)
+		wantParts(t, printed, "42 MiB required", largest)
 
 		remote, _ := runCLI(t, append(strings.Fields(command), "--admin", p.admin(t).endpoint)...)
-		if wantParts(t, remote, "40 MiB required"); strings.Contains(remote, "scans") {
+		if wantParts(t, remote, "42 MiB required"); strings.Contains(remote, "scans") {
 			t.Errorf("sqsd %s names a queue to anybody: %s", command, remote)
 		}
 	}

@@ -286,7 +286,7 @@ func TestQuotasMoveWithTheUsers(t *testing.T) {
 	second.users(t, "quota set shop- --max-bytes 2GB")
 	second.wantOutput(t, "user import "+file, exitFailed, "quota for mail-*: new",
 		"quota for shop-*: exists and is left unchanged; not imported")
-	second.wantOutput(t, "quota list", exitOK, "0 of 1", "0 bytes of 2.0 GB")
+	second.wantOutput(t, "quota list", exitOK, "0 of 1", "0 B of 1.9 GiB")
 }
 
 func TestQuotaNeedsItsFormat(t *testing.T) {

@@ -8,8 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dustin/go-humanize/english"
+
 	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/node/plural"
 )
 
 func TestLossOfTwoNodesStopsOnlyTheShardsThatTheyShare(t *testing.T) {
@@ -49,7 +50,7 @@ func TestLossOfTwoNodesStopsOnlyTheShardsThatTheyShare(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "backup.jsonl")
 		said, code := survivor.archiveCommand(t, "backup", file, "--partial")
 		for _, want := range []string{
-			fmt.Sprintf("wrote %s and %s", plural.Count(saved, "queue"), plural.Count(saved, "message")),
+			fmt.Sprintf("wrote %s and %s", english.Plural(saved, "queue", ""), english.Plural(saved, "message", "")),
 			fmt.Sprintf("shard %d is missing", stopped.ID), `"` + name + `"`,
 		} {
 			if code != exitFailed || !strings.Contains(said, want) {

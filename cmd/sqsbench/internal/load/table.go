@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/dustin/go-humanize"
 )
 
 // TableHead begins a table of comparisons in Markdown.
@@ -59,14 +61,5 @@ func rounded(rate float64) string {
 	if err != nil {
 		panic(err) // the number was just formatted
 	}
-	return Thousands(int(n))
-}
-
-// Thousands writes n with commas.
-func Thousands(n int) string {
-	text := strconv.Itoa(n)
-	for i := len(text) - 3; i > 0; i -= 3 {
-		text = text[:i] + "," + text[i:]
-	}
-	return text
+	return humanize.Comma(int64(n))
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"sqsd/cmd/sqsbench/internal/load"
 )
 
@@ -146,7 +148,7 @@ func topicRows(nodes int, base load.Config, smaller int) []row {
 	return []row{
 		compare(nodes, "PublishBatch of ten to 8 queues, 16 clients", side{load: onQueues(8, "publish", 16, 10)},
 			side{name: "batches sent to them", load: onQueues(8, "send", 16, 10)}),
-		unpublished(compare(nodes, fmt.Sprintf("Publish to %s queues, 2 clients", load.Thousands(many)),
+		unpublished(compare(nodes, fmt.Sprintf("Publish to %s queues, 2 clients", humanize.Comma(int64(many))),
 			side{load: onQueues(many, "publish", 2, 1)},
 			side{name: fmt.Sprintf("to %d queues", many/10), load: onQueues(many/10, "publish", 2, 1)})),
 	}
@@ -230,16 +232,16 @@ func scaleRows(loop, paced load.Config, smaller int) []row {
 	own := loop.Clients
 	return []row{
 		compare(1, "loop, FIFO, a message group for each client", side{load: fifo(own)}, side{name: "standard queue", load: loop}),
-		unpublished(compare(1, fmt.Sprintf("loop, FIFO, %s messages in as many groups", load.Thousands(some)),
+		unpublished(compare(1, fmt.Sprintf("loop, FIFO, %s messages in as many groups", humanize.Comma(int64(some))),
 			side{load: fifo(some), filled: some},
 			side{name: fmt.Sprintf("in %d groups", own), load: fifo(own), filled: some})),
-		compare(1, fmt.Sprintf("loop behind %s messages", load.Thousands(backlog)), side{load: loop, filled: backlog},
+		compare(1, fmt.Sprintf("loop behind %s messages", humanize.Comma(int64(backlog))), side{load: loop, filled: backlog},
 			side{name: "empty queue", load: loop}),
-		compare(1, fmt.Sprintf("loop on %s queues in turn", load.Thousands(many)), side{load: queues(many)},
+		compare(1, fmt.Sprintf("loop on %s queues in turn", humanize.Comma(int64(many))), side{load: queues(many)},
 			side{name: fmt.Sprintf("on %d queues", own), load: queues(own)}),
-		compare(1, fmt.Sprintf("delivery to one of %s receivers that wait", load.Thousands(receivers)), side{load: waiting},
+		compare(1, fmt.Sprintf("delivery to one of %s receivers that wait", humanize.Comma(int64(receivers))), side{load: waiting},
 			side{name: fmt.Sprintf("one of %d", paced.Consumers), load: paced}),
-		compare(1, fmt.Sprintf("delivery beside %s messages of another tenant", load.Thousands(some)), side{load: tenants, filled: some},
+		compare(1, fmt.Sprintf("delivery beside %s messages of another tenant", humanize.Comma(int64(some))), side{load: tenants, filled: some},
 			side{name: "empty queue", load: paced}),
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"golang.org/x/sync/errgroup"
 
 	"sqsd/cmd/sqsbench/internal/client"
@@ -136,7 +137,8 @@ func (r *volumeRun) sendBacklog(ctx context.Context, c *volumeCluster, b backlog
 	}
 	cfg.Count = r.Backlog / int64(cfg.Body)
 
-	r.Progress(fmt.Sprintf("filling %s with %s messages of %s bytes", b.name, load.Thousands(int(cfg.Count)), load.Thousands(cfg.Body)))
+	r.Progress(fmt.Sprintf("filling %s with %s messages of %s bytes", b.name,
+		humanize.Comma(int64(cfg.Count)), humanize.Comma(int64(cfg.Body))))
 	for cfg.Count > 0 { // an overloaded cluster rejects some sends
 		report, err := load.Run(ctx, cfg)
 		if err != nil {

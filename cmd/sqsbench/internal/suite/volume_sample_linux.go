@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"golang.org/x/sync/errgroup"
 
 	"sqsd/cmd/sqsbench/internal/client"
@@ -198,9 +199,9 @@ func (s *sample) verdict() error {
 
 // describe returns a headline and indented details.
 func (s *sample) describe(which side) string {
-	text := load.Thousands(int(s.report.MessagesPerSecond)) + " messages/s"
+	text := humanize.Comma(int64(s.report.MessagesPerSecond)) + " messages/s"
 	if s.drained.Load() {
-		text += fmt.Sprintf(" (%s in the %.0f s that the backlog lasted)", load.Thousands(int(s.report.Messages)), s.report.Seconds)
+		text += fmt.Sprintf(" (%s in the %.0f s that the backlog lasted)", humanize.Comma(int64(s.report.Messages)), s.report.Seconds)
 	}
 	if s.restart > 0 {
 		text = fmt.Sprintf("ready in %.1f s, after %d reads of %d MB", s.restart.Seconds(), s.restartUsage.Reads, s.restartUsage.BytesRead/1e6)

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"sqsd/cmd/sqsbench/internal/load"
 	"sqsd/cmd/sqsbench/internal/volume"
 )
@@ -220,7 +222,7 @@ func (r *volumeRun) compare(ctx context.Context, row volumeRow, kind volumeKind,
 
 	var parts []string
 	if rate := load.Median(rates); rate > 0 {
-		parts = append(parts, load.Thousands(int(rate))+" messages/s")
+		parts = append(parts, humanize.Comma(int64(rate))+" messages/s")
 	}
 	for i, all := range ratios {
 		if len(all) > 0 {

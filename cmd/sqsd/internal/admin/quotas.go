@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/dustin/go-humanize"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"sqsd/node/quota"
@@ -59,9 +60,9 @@ func (q *Quota) State() string {
 // SizeText returns the size with its limit, for display.
 func (q *Quota) SizeText() string {
 	if q.MaxBytes == 0 {
-		return FormatBytes(q.Bytes)
+		return humanize.IBytes(q.Bytes)
 	}
-	return FormatBytes(q.Bytes) + " of " + FormatBytes(q.MaxBytes)
+	return humanize.IBytes(q.Bytes) + " of " + humanize.IBytes(q.MaxBytes)
 }
 
 // QueuesText returns the number of queues with its limit, for display.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize"
+
 	"sqsd/node"
 	"sqsd/wire"
 )
@@ -56,21 +58,7 @@ func NameLargest(queues []Queue) string {
 
 	var names []string
 	for _, q := range queues[:min(len(queues), maxLargest)] {
-		names = append(names, fmt.Sprintf("%s (%s)", q.Name, FormatBytes(q.Bytes)))
+		names = append(names, fmt.Sprintf("%s (%s)", q.Name, humanize.IBytes(q.Bytes)))
 	}
 	return strings.Join(names, ", ")
-}
-
-// FormatBytes formats the size of messages in decimal units, such as "19.1 MB".
-func FormatBytes(bytes uint64) string {
-	value := float64(bytes)
-	units := []string{"bytes", "KB", "MB", "GB", "TB"}
-	for value >= 1000 && len(units) > 1 {
-		value /= 1000
-		units = units[1:]
-	}
-	if units[0] == "bytes" || value >= 100 {
-		return fmt.Sprintf("%.0f %s", value, units[0])
-	}
-	return fmt.Sprintf("%.1f %s", value, units[0])
 }

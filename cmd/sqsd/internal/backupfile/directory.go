@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/gofrs/flock"
 
 	"sqsd/cmd/internal/system"
 	"sqsd/node/backup/repository"
@@ -42,25 +43,31 @@ func (d Directory) Path(name string) string { return filepath.Join(string(d), na
 
 // Update calls f as the only writer. It calls waiting if another one must finish first.
 func (d Directory) Update(ctx context.Context, waiting func(), f func() error) error {
-	file, err := d.openLock(writeLock, os.O_RDWR)
-	if err != nil {
-		return fmt.Errorf("incremental backups need an existing, writable directory: %w", err)
-	}
-	defer file.Close()
+	lock := d.lock(writeLock, os.O_RDWR)
+	defer lock.Close()
 
-	if err := lock(ctx, file, true, waiting); err != nil {
-		return err
+	isLocked, err := lock.TryLock()
+	if err != nil {
+		return fmt.Errorf("incremental backups need an existing, writable directory on a file system that supports locks: %w", err)
+	}
+	if !isLocked {
+		waiting()
+		if _, err := lock.TryLockContext(ctx, lockRetryPause); err != nil {
+			return err
+		}
 	}
 	return f()
 }
 
 // View calls f while nothing is pruned. Backups continue.
 func (d Directory) View(ctx context.Context, f func() error) error {
+	lock := d.lock(readLock, os.O_RDONLY)
+	defer lock.Close()
+
 	// A restore must also work from a read-only copy that lacks the lock file, or on a file system without locks.
-	if file, err := d.openLock(readLock, os.O_RDONLY); err == nil {
-		defer file.Close()
-		if lock(ctx, file, false, func() {}) != nil && ctx.Err() != nil {
-			return ctx.Err()
+	if isLocked, err := lock.TryRLock(); err == nil && !isLocked {
+		if _, err := lock.TryRLockContext(ctx, lockRetryPause); err != nil {
+			return err
 		}
 	}
 	return f()
@@ -85,13 +92,10 @@ func (d Directory) Prune(keep repository.Retention) (done repository.Pruned, err
 
 // withoutReaders calls f while no [Directory.View] runs, or returns [ErrBeingRead].
 func (d Directory) withoutReaders(f func() error) error {
-	file, err := d.openLock(readLock, os.O_RDWR)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
+	lock := d.lock(readLock, os.O_RDWR)
+	defer lock.Close()
 
-	if locked, err := system.TryLock(file, true); err != nil {
+	if locked, err := lock.TryLock(); err != nil {
 		return err
 	} else if !locked {
 		return ErrBeingRead
@@ -112,34 +116,12 @@ func (d Directory) create(name string) (*os.File, error) {
 	return file, nil
 }
 
-// openLock opens a lock file, and creates it if necessary.
-func (d Directory) openLock(name string, mode int) (*os.File, error) {
-	file, err := d.create(name)
-	if err == nil {
-		return file, nil
+// lock returns the lock on a file, which it creates if necessary.
+func (d Directory) lock(name string, mode int) *flock.Flock {
+	if file, err := d.create(name); err == nil {
+		file.Close()
 	}
-	if file, failed := os.OpenFile(d.Path(name), mode, 0); !errors.Is(failed, fs.ErrNotExist) {
-		return file, failed
-	}
-	return nil, err
-}
-
-func lock(ctx context.Context, file *os.File, exclusive bool, waiting func()) error {
-	for first := true; ; first = false {
-		switch locked, err := system.TryLock(file, exclusive); {
-		case err != nil:
-			return fmt.Errorf("cannot lock %s: %w; use a file system that supports locks", file.Name(), err)
-		case locked:
-			return nil
-		case first:
-			waiting()
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(lockRetryPause):
-		}
-	}
+	return flock.New(d.Path(name), flock.SetFlag(mode|os.O_CREATE))
 }
 
 // List implements repository.Storage.

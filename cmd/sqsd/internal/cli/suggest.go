@@ -9,13 +9,13 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"sqsd/cmd/internal/spelling"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/cmd/sqsd/internal/config"
-	"sqsd/node/plural"
 )
 
 // commandSynonyms lists what the AWS CLI and other tools call a command. A key is the name of commands in any group, or one command's path.
@@ -120,7 +120,7 @@ func explainArguments(cmd *cobra.Command) {
 			if err := check(cmd, args); err == nil || !cobraCountError.MatchString(err.Error()) {
 				return err
 			}
-			count := plural.Count(len(args), "argument")
+			count := english.Plural(len(args), "argument", "")
 			return cmdkit.SeeHelp(cmd, fmt.Errorf("got %s, but the usage is: %s%s", count, cmd.UseLine(), suggestSetFlag(cmd, args)))
 		}
 	}

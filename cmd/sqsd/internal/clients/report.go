@@ -7,8 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"sqsd/node"
-	"sqsd/node/plural"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
 )
@@ -186,7 +187,7 @@ func (r *Report) coverage(span func(time.Duration) string) string {
 	case p == nil:
 		return fmt.Sprintf("The records cover the last %s.", span(retention))
 	case p.Waiting > 0:
-		return fmt.Sprintf("This queue has %s%s.", plural.Count(p.Waiting, "waiting poll"), where)
+		return fmt.Sprintf("This queue has %s%s.", english.Plural(p.Waiting, "waiting poll", ""), where)
 	case !p.Last.Before(p.KnownSince):
 		return fmt.Sprintf("The last poll%s was %s ago.", where, span(r.Now.Sub(p.Last)))
 	}

@@ -85,14 +85,14 @@ func TestTaskChoosesItsPathOnlyIfAllowed(t *testing.T) {
 	}
 }
 
-var task = []wire.MessageAttribute{
+var periodicTask = []wire.MessageAttribute{
 	{Name: "beanstalk.sqsd.path", DataType: "String", StringValue: "/reports"},
 	{Name: "beanstalk.sqsd.scheduled_time", DataType: "String", StringValue: "2027-01-01 06:00:00 UTC"},
 }
 
 func TestLogNamesTheFlagForAnIgnoredTaskPath(t *testing.T) {
 	var log strings.Builder
-	Beanstalk{Logger: slog.New(slog.NewTextHandler(&log, nil))}.request("q", []wire.Message{{MessageAttributes: task}})
+	Beanstalk{Logger: slog.New(slog.NewTextHandler(&log, nil))}.request("q", []wire.Message{{MessageAttributes: periodicTask}})
 	if !strings.Contains(log.String(), "--allow-task-paths") {
 		t.Errorf("the log has %q", log.String())
 	}
@@ -100,8 +100,8 @@ func TestLogNamesTheFlagForAnIgnoredTaskPath(t *testing.T) {
 
 func TestOnlyThePlaceholderOfATaskIsOmitted(t *testing.T) {
 	for want, m := range map[string]wire.Message{
-		"":              {Body: "elasticbeanstalk scheduled job", MessageAttributes: task},
-		`{"week":1}`:    {Body: `{"week":1}`, MessageAttributes: task},
+		"":              {Body: "elasticbeanstalk scheduled job", MessageAttributes: periodicTask},
+		`{"week":1}`:    {Body: `{"week":1}`, MessageAttributes: periodicTask},
 		taskPlaceholder: {Body: taskPlaceholder},
 	} {
 		if got := (Beanstalk{AllowTaskPaths: true}).request("q", []wire.Message{m}).body; string(got) != want {

@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"sync/atomic"
 	"time"
+
+	"sqsd/node/task"
 )
 
 // backoff is a delay that doubles with each use.
@@ -13,7 +15,7 @@ type backoff struct{ delay time.Duration }
 const minBackoff, maxBackoff = 25 * time.Millisecond, time.Second
 
 func (b *backoff) wait(ctx context.Context) bool {
-	b.delay = min(max(2*b.delay, minBackoff), maxBackoff)
+	b.delay = max(minBackoff, task.Backoff(b.delay, maxBackoff))
 	return sleep(ctx, b.delay)
 }
 

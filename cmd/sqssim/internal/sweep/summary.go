@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"sqsd/cmd/sqssim/internal/runner"
+	"sqsd/cmd/internal/outfile"
 	"sqsd/sim"
 )
 
@@ -141,10 +141,7 @@ func (s *summary) write(file string) error {
 	if err != nil {
 		return err
 	}
-	if err := runner.WriteFile(file+".new", append(text, '\n')); err != nil {
-		return err
-	}
-	return os.Rename(file+".new", file)
+	return outfile.Replace(file, append(text, '\n'))
 }
 
 // printProbes prints how often each probe was reached, and how often each pair of activities overlapped.

@@ -11,7 +11,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"sqsd/cmd/sqsd/internal/admin"
+	"github.com/dustin/go-humanize"
+
 	"sqsd/cmd/sqsd/internal/admin/doctor"
 	"sqsd/node"
 	"sqsd/wire"
@@ -21,7 +22,7 @@ import (
 var formatFuncs = template.FuncMap{
 	"count": count[int], "places": count[uint64], "total": count[uint64], "moved": count[int64], "plural": plural, "rate": rateText,
 	"span": span, "since": since, "until": until, "works": isKeyValid, "rows": textRows, "commands": markCommands,
-	"sentence": capitalize, "size": size, "space": admin.FormatBytes, "moment": timestamp, "clock": clock, "percent": percent,
+	"sentence": capitalize, "size": size, "space": humanize.IBytes, "moment": timestamp, "clock": clock, "percent": percent,
 	"shards": func(ids []node.ShardID) string { return doctor.Named("shard", ids) }, "importCommand": doctor.ImportCommand,
 }
 
@@ -128,7 +129,7 @@ func twoUnits(large int64, unit string, small int64, smaller string) string {
 }
 
 // size formats a number of bytes.
-func size(bytes int) string { return admin.FormatBytes(uint64(bytes)) }
+func size(bytes int) string { return humanize.IBytes(uint64(bytes)) }
 
 // timestamp formats a date and time in UTC.
 func timestamp(t wire.Time) string {

@@ -8,13 +8,15 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
+
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/api/limit"
 	"sqsd/cmd/sqsd/internal/certs"
 	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/cmd/sqsd/internal/encrypt"
 	"sqsd/node/health"
-	"sqsd/node/plural"
 )
 
 // check detects one kind of problem.
@@ -217,7 +219,7 @@ var checks = slices.Concat([]check{
 		})},
 	{"a node will soon be low on disk space", freeSpaceAdvice, false,
 		nodes(func(r *admin.Report) string {
-			return when(isSoonLow(r), "%s free, %s required", Size(r.DiskFree), Size(r.DiskReserve))
+			return when(isSoonLow(r), "%s free, %s required", humanize.IBytes(r.DiskFree), humanize.IBytes(r.DiskReserve))
 		})},
 	{"a slow disk is delaying sends", "put --data-dir on a dedicated disk, preferably an SSD; a saturated CPU also delays syncs", false,
 		nodes(func(r *admin.Report) string {
@@ -309,7 +311,7 @@ var checks = slices.Concat([]check{
 		queues(func(f *Facts, q *admin.Queue) string {
 			couldDeliver := q.BlockedBy == "" || q.BlockedBy == admin.ByShortPolls
 			isIdle := f.Idle[q.Name] && !f.targets[q.Name] && !q.Paused && couldDeliver
-			return when(isIdle, "%s, the oldest is %v old", plural.Count(q.Visible, "message"), age(q))
+			return when(isIdle, "%s, the oldest is %v old", english.Plural(q.Visible, "message", ""), age(q))
 		})},
 	{"messages are past half their retention period and may expire", "start more consumers, or raise MessageRetentionPeriod", false,
 		oldMessages},
@@ -460,11 +462,3 @@ func skew(r *admin.Report) time.Duration { return seconds(r.ClockAhead).Abs() }
 func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
 func age(q *admin.Queue) time.Duration { return seconds(q.Age).Round(time.Second) }
-
-// Size formats a number of bytes in MiB or GiB.
-func Size(n uint64) string {
-	if n < 1<<30 {
-		return fmt.Sprintf("%d MiB", n>>20)
-	}
-	return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30))
-}

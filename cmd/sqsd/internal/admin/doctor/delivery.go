@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/config/value"
-	"sqsd/node/plural"
 	"sqsd/wire"
 )
 
@@ -63,7 +64,7 @@ func slowRate(_ *Facts, q *admin.Queue) string {
 	backlog := q.Visible + q.InBackoff
 	most := int64(r.Burst) + int64(r.PerSecond()*q.Retention)
 	return when(r.Count > 0 && int64(backlog) > most, "%s, of which %s delivers at most %d within the retention of %v",
-		plural.Count(backlog, "message"), q.Rate, most, seconds(q.Retention))
+		english.Plural(backlog, "message", ""), q.Rate, most, seconds(q.Retention))
 }
 
 // blocker explains why more consumers would not help a queue.

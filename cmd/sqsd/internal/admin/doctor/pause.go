@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/dustin/go-humanize/english"
+
 	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/node/plural"
 )
 
 // DescribeBlocked describes a queue that does not deliver, with the time that its oldest message has left.
 func DescribeBlocked(q *admin.Queue) string {
-	text := fmt.Sprintf("%s, %s", cmp.Or(q.Pause.String(), q.BlockedBy.Text()), plural.Count(q.Visible+q.InFlight+q.Delayed, "message"))
+	text := fmt.Sprintf("%s, %s", cmp.Or(q.Pause.String(), q.BlockedBy.Text()), english.Plural(q.Visible+q.InFlight+q.Delayed, "message", ""))
 	return text + when(q.Age > 0, ", the oldest expires in %v", max(0, seconds(q.Retention)-age(q)))
 }
 

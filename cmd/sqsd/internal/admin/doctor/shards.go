@@ -6,11 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/node"
 	"sqsd/node/health"
 	"sqsd/node/membership"
-	"sqsd/node/plural"
 	"sqsd/node/topology"
 )
 
@@ -88,7 +89,7 @@ func zonesWithQuorums(f *Facts) (found []string) {
 			}
 		}
 		if stopped > 0 && len(nodes) > 1 {
-			found = append(found, fmt.Sprintf("zone %s: %d of %s", zone, stopped, plural.Count(f.Shards, "shard")))
+			found = append(found, fmt.Sprintf("zone %s: %d of %s", zone, stopped, english.Plural(f.Shards, "shard", "")))
 		}
 	}
 	return found
@@ -112,7 +113,7 @@ func machinesWithQuorums(f *Facts) (found []string) {
 
 		var groups []string
 		if n := len(slices.DeleteFunc(slices.Clone(f.ShardList), func(s admin.ShardStatus) bool { return !isAtRisk(s.Voters) })); n > 0 {
-			groups = append(groups, fmt.Sprintf("%d of %s", n, plural.Count(f.Shards, "shard")))
+			groups = append(groups, fmt.Sprintf("%d of %s", n, english.Plural(f.Shards, "shard", "")))
 		}
 		if f.ControlGroup != nil && isAtRisk(f.ControlGroup.Voters) {
 			groups = append(groups, "the control group")

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize"
+
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/node"
@@ -21,19 +23,12 @@ const sizeLimitAdvice = "find its producers and consumers with sqsd queue client
 
 var lowDisk = present(health.LowDisk, func(f *Facts, p health.Problem) string {
 	if r := f.node(p.Nodes[0]).Report; r != nil {
-		p.Detail = fmt.Sprintf("%s free, %s required", Size(r.DiskFree), sizeRoundedUp(datadir.RequiredToResume(r.DiskReserve)))
+		required := datadir.RequiredToResume(r.DiskReserve)
+		required += required / 20 // the amount must suffice, although it is rounded to two digits
+		p.Detail = fmt.Sprintf("%s free, %s required", humanize.IBytes(r.DiskFree), humanize.IBytes(required))
 	}
 	return describe(f, p)
 })
-
-// sizeRoundedUp is like [Size] for an amount that must suffice.
-func sizeRoundedUp(n uint64) string {
-	if n < 1<<30 {
-		return Size(n + 1<<20 - 1)
-	}
-	tenths := (10*n + 1<<30 - 1) >> 30
-	return fmt.Sprintf("%d.%d GiB", tenths/10, tenths%10)
-}
 
 func isSoonLow(r *admin.Report) bool { return !r.LowDisk && r.DiskFree < 2*r.DiskReserve }
 
@@ -88,7 +83,7 @@ func limitedQueues(matches func(*admin.Queue) bool, forSources string) func(*Fac
 			if q := &all[i]; matches(q) {
 				resume := when(q.Paused, ", and paused: run sqsd queue resume %s", q.Name)
 				found = append(found, strings.Join([]string{
-					fmt.Sprintf("%s: %s of %s", q.Name, admin.FormatBytes(q.Bytes), admin.FormatBytes(q.MaxBytes)),
+					fmt.Sprintf("%s: %s of %s", q.Name, humanize.IBytes(q.Bytes), humanize.IBytes(q.MaxBytes)),
 					when(len(sources[q.Name]) > 0, ", %s%s", forSources, firstOf(sources[q.Name])), cmp.Or(resume, blocker(q)),
 				}, ""))
 			}

@@ -17,7 +17,7 @@ func wantFinding(t *testing.T, f *Facts, part string) {
 }
 
 func TestLowDiskAsksForEnoughSpaceToResume(t *testing.T) {
-	for reserve, want := range map[uint64]string{50 << 20: "63 MiB required", 1 << 30: "1.3 GiB required", 2 << 30: "2.5 GiB required"} {
+	for reserve, want := range map[uint64]string{50 << 20: "66 MiB required", 1 << 30: "1.3 GiB required", 2 << 30: "2.6 GiB required"} {
 		f := well()
 		f.Nodes[0].Report.LowDisk, f.Nodes[0].Report.DiskReserve = true, reserve
 		wantFinding(t, f, want)
@@ -33,12 +33,12 @@ func TestShortageNamesTheLargestQueuesOfItsNode(t *testing.T) {
 			{Name: "a", Bytes: 1}, {Name: "b", Bytes: 1536}, {Name: "c", Bytes: 5 << 30}, {Name: "d", Bytes: 2},
 			{Name: "elsewhere", Bytes: 9 << 30, Shard: 7},
 		}
-		wantFinding(t, f, "the largest queues with sqsd queue clients: c (5.4 GB), b (1.5 KB), d (2 bytes) ")
+		wantFinding(t, f, "the largest queues with sqsd queue clients: c (5.0 GiB), b (1.5 KiB), d (2 B) ")
 	}
 }
 
 func TestFullDeadLetterQueueNamesItsSources(t *testing.T) {
 	f := well()
-	f.QueueList[1].Bytes, f.QueueList[1].MaxBytes = 6e6, 5e6
-	wantFinding(t, f, "dead: 6.0 MB of 5.0 MB, so the queues whose dead letters it takes reject sends too (jobs)")
+	f.QueueList[1].Bytes, f.QueueList[1].MaxBytes = 6<<20, 5<<20
+	wantFinding(t, f, "dead: 6.0 MiB of 5.0 MiB, so the queues whose dead letters it takes reject sends too (jobs)")
 }

@@ -6,11 +6,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/node"
 	"sqsd/node/health"
-	"sqsd/node/plural"
 	"sqsd/wire"
 )
 
@@ -20,8 +21,8 @@ const longStall = 15 * time.Second
 func stalledDeliveries(f *Facts) (found []string) {
 	for _, b := range f.Backlogs {
 		if stalled := seconds(b.Stalled); stalled >= longStall {
-			found = append(found, fmt.Sprintf("%s from shard %d %s waited %v", plural.Count(b.Copies, "copy"), b.Shard,
-				plural.Pick(b.Copies, "has", "have"), stalled.Round(time.Second))+
+			found = append(found, fmt.Sprintf("%s from shard %d %s waited %v", english.Plural(int(b.Copies), "copy", ""), b.Shard,
+				english.PluralWord(int(b.Copies), "has", "have"), stalled.Round(time.Second))+
 				when(len(b.StalledBy) > 0, " for %s", Named("shard", b.StalledBy)))
 		}
 	}
@@ -51,7 +52,7 @@ func droppedCopies(f *Facts) []string {
 		}
 		explained[f.shardOfTopic(t.Name)] = true
 		return []string{fmt.Sprintf("%s for %s in total, most recently because %v",
-			plural.Count(s.Dropped, "copy"), s.Queue, s.Refusals[len(s.Refusals)-1])}
+			english.Plural(int(s.Dropped), "copy", ""), s.Queue, s.Refusals[len(s.Refusals)-1])}
 	})
 
 	return append(found, present(health.DroppedCopies, func(f *Facts, p health.Problem) string {
@@ -100,7 +101,7 @@ func deadLetters(f *Facts) []string {
 	}
 
 	return queues(func(f *Facts, q *admin.Queue) string {
-		return when(f.targets[q.Name] && q.Visible > 0, "%s%s", plural.Count(q.Visible, "message"), firstOf(causes[q.Name]))
+		return when(f.targets[q.Name] && q.Visible > 0, "%s%s", english.Plural(q.Visible, "message", ""), firstOf(causes[q.Name]))
 	})(f)
 }
 

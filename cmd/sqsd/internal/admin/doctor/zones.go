@@ -6,10 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/node"
 	"sqsd/node/codec"
-	"sqsd/node/plural"
 )
 
 // DescribeLeaderZones lists the leader zones, and says what keeps them from leading. It returns "" if there are none.
@@ -79,5 +80,5 @@ func shardsOutsideLeaderZones(f *Facts) []string {
 	if len(inZone) == 0 || outside == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("%d of %s", outside, plural.Count(f.Shards, "shard"))}
+	return []string{fmt.Sprintf("%d of %s", outside, english.Plural(f.Shards, "shard", ""))}
 }

@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"sqsd/node/plural"
+	"github.com/dustin/go-humanize/english"
+
 	"sqsd/wire"
 )
 
@@ -48,7 +49,7 @@ func (do Do) Delete(queue string, selection []wire.MessageRef) (deleted int, err
 	for batch := range slices.Chunk(selection, wire.MaxBatchEntries) {
 		resp, err := do(&wire.DiscardRequest{QueueRef: wire.QueueRef{QueueURL: queue, Name: queue}, Messages: batch})
 		if err != nil && deleted > 0 {
-			err = wire.Errorf(err.Code, "Stopped after deleting %d of %s: %s", deleted, plural.Count(len(selection), "message"), err.Text)
+			err = wire.Errorf(err.Code, "Stopped after deleting %d of %s: %s", deleted, english.Plural(len(selection), "message", ""), err.Text)
 		}
 		if err != nil {
 			return deleted, err

@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/backupfile"
@@ -22,7 +23,6 @@ import (
 	"sqsd/cmd/sqsd/internal/datadir/repair"
 	"sqsd/cmd/sqsd/internal/encrypt"
 	"sqsd/node/backup"
-	"sqsd/node/plural"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -119,9 +119,9 @@ func (c *contents) visitor() backup.Visitor {
 }
 
 func (c *contents) describe(s backup.Summary) string {
-	text := plural.Count(s.Queues, "queue") + " and " + plural.Count(s.Messages, "message")
+	text := english.Plural(s.Queues, "queue", "") + " and " + english.Plural(s.Messages, "message", "")
 	if c.topics > 0 {
-		text = plural.Count(c.topics, "topic") + ", " + text
+		text = english.Plural(c.topics, "topic", "") + ", " + text
 	}
 	return text
 }
@@ -164,7 +164,7 @@ func (o *omissions) print(w io.Writer) {
 	}
 
 	for _, l := range o.Unreadable {
-		fmt.Fprintf(w, "the backup is partial: %q was corrupt, and lacks at least %s\n", l.Queue, plural.Count(l.Messages, "message"))
+		fmt.Fprintf(w, "the backup is partial: %q was corrupt, and lacks at least %s\n", l.Queue, english.Plural(l.Messages, "message", ""))
 	}
 }
 
@@ -273,7 +273,7 @@ func (s *session) checkBackup(cmd *cobra.Command, in io.Reader) error {
 	err = s.output.Print(cmd, result, func(w io.Writer) {
 		fmt.Fprintf(w, "%s: %s\n", verdict, found.describe(got))
 		for _, id := range slices.Sorted(maps.Keys(keys)) {
-			fmt.Fprintf(w, "needs encryption key %s for %s\n", id, plural.Count(keys[id], "message"))
+			fmt.Fprintf(w, "needs encryption key %s for %s\n", id, english.Plural(keys[id], "message", ""))
 		}
 		found.print(w)
 	})
@@ -309,7 +309,7 @@ stale or corrupt, the command writes the rest and exits with 1.
 			}
 
 			w := out.summary
-			fmt.Fprintf(w, "wrote %s and %s to %s\n", plural.Count(got.Queues, "queue"), plural.Count(got.Messages, "message"), out)
+			fmt.Fprintf(w, "wrote %s and %s to %s\n", english.Plural(got.Queues, "queue", ""), english.Plural(got.Messages, "message", ""), out)
 			if len(got.Missing) > 0 {
 				fmt.Fprintf(w, "shards %v are missing: add the data directories of other nodes, if there are any\n", got.Missing)
 			}
@@ -318,7 +318,7 @@ stale or corrupt, the command writes the rest and exits with 1.
 			}
 			for _, dir := range slices.Sorted(maps.Keys(got.Rescued)) {
 				fmt.Fprintf(w, "rescued %s from damaged, forked or old data in %s: some may be duplicates or have been deleted\n",
-					plural.Count(got.Rescued[dir], "message"), dir)
+					english.Plural(got.Rescued[dir], "message", ""), dir)
 			}
 			for _, file := range got.Backups {
 				fmt.Fprintf(w, "%s may have other messages: import it separately\n", file)

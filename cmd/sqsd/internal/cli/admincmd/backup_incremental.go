@@ -8,15 +8,15 @@ import (
 	"net/http"
 	"syscall"
 
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 	"github.com/go-json-experiment/json"
 	"github.com/spf13/cobra"
 
-	"sqsd/cmd/sqsd/internal/admin/doctor"
 	"sqsd/cmd/sqsd/internal/backupfile"
 	"sqsd/cmd/sqsd/internal/cli/adminclient"
 	"sqsd/node/backup"
 	"sqsd/node/backup/repository"
-	"sqsd/node/plural"
 )
 
 const keepHourlyHelp = "also keep the last restore point of this `number` of hours"
@@ -81,7 +81,7 @@ func (s *session) addPoint(cmd *cobra.Command, dir backupfile.Directory, keep re
 	}
 
 	fmt.Fprintf(cmd.OutOrStdout(), "wrote %s to %s, adding %s\n", (&contents{topics: p.Topics}).describe(p.Summary), dir.Path(p.Name),
-		backupSize(p.Added))
+		humanize.IBytes(uint64(p.Added)))
 
 	if l, err := repository.List(dir); err == nil && unclean == nil && !keep.IsDue(l) {
 		keep = repository.Retention{}
@@ -118,13 +118,5 @@ func (s *session) fetchIncrement(cmd *cobra.Command, base *backup.Base, shown io
 }
 
 func printPruned(w io.Writer, done repository.Pruned) {
-	fmt.Fprintf(w, "pruned %s, freeing %s\n", plural.Count(len(done.Points), "restore point"), backupSize(done.Bytes))
-}
-
-// backupSize is like doctor.Size, but does not round a typical increment to zero.
-func backupSize(n int64) string {
-	if n < 10<<20 {
-		return fmt.Sprintf("%d KiB", (n+1023)>>10)
-	}
-	return doctor.Size(uint64(n))
+	fmt.Fprintf(w, "pruned %s, freeing %s\n", english.Plural(len(done.Points), "restore point", ""), humanize.IBytes(uint64(done.Bytes)))
 }

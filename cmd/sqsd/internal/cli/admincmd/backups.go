@@ -10,12 +10,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/backupfile"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/node/backup/repository"
-	"sqsd/node/plural"
 )
 
 // backups is the command "sqsd backups".
@@ -132,7 +133,7 @@ func (s *session) listPoints(cmd *cobra.Command, dir backupfile.Directory, verif
 			if r.Full {
 				counts = "-\t-"
 			}
-			fmt.Fprintf(w, "%s\t%s\t%s", r.File, counts, backupSize(r.Added))
+			fmt.Fprintf(w, "%s\t%s\t%s", r.File, counts, humanize.IBytes(uint64(r.Added)))
 			if r.Problem != "" {
 				fmt.Fprintf(w, "\t%s", r.Problem)
 			}
@@ -140,13 +141,13 @@ func (s *session) listPoints(cmd *cobra.Command, dir backupfile.Directory, verif
 		}
 
 		if verify && broken == 0 {
-			fmt.Fprintln(w, "intact:", plural.Count(len(rows), "restore point"))
+			fmt.Fprintln(w, "intact:", english.Plural(len(rows), "restore point", ""))
 		}
 	})
 
 	if err == nil && broken > 0 {
 		err = fmt.Errorf("%s cannot be restored: if this directory is a copy, copy it again; otherwise, "+
-			"if the newest is one of them, run sqsd backup --incremental --full", plural.Count(broken, "restore point"))
+			"if the newest is one of them, run sqsd backup --incremental --full", english.Plural(broken, "restore point", ""))
 	}
 	return err
 }

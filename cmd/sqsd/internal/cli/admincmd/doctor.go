@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/text"
@@ -18,7 +19,6 @@ import (
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/node/health"
-	"sqsd/node/plural"
 )
 
 // exitFindings is the exit code of sqsd doctor if it finds a problem.
@@ -45,7 +45,7 @@ func (s *session) doctor() *cobra.Command {
 			}
 			return s.report(cmd, found, found, exitFindings, func(w io.Writer) {
 				if !hasProblems(found) {
-					fmt.Fprintf(w, "no problems found in %s and %s\n", plural.Count(f.NodeCount(), "node"), plural.Count(f.Queues, "queue"))
+					fmt.Fprintf(w, "no problems found in %s and %s\n", english.Plural(f.NodeCount(), "node", ""), english.Plural(f.Queues, "queue", ""))
 				}
 			})
 		},
@@ -76,7 +76,7 @@ func (s *session) examineCluster(cmd *cobra.Command, f *doctor.Facts) error {
 	found := slices.DeleteFunc(doctor.Examine(f), func(found doctor.Finding) bool { return found.Problem == doctor.DroppedCopies })
 	return s.report(cmd, found, found, exitFindings, func(w io.Writer) {
 		if !hasProblems(found) {
-			fmt.Fprintf(w, "no problems found in %s\n", plural.Count(f.NodeCount(), "node"))
+			fmt.Fprintf(w, "no problems found in %s\n", english.Plural(f.NodeCount(), "node", ""))
 		}
 	})
 }
@@ -115,7 +115,7 @@ func (s *session) examineTestServer(cmd *cobra.Command) error {
 	return s.report(cmd, found, found, exitFindings, func(w io.Writer) {
 		fmt.Fprintln(w, testModeNote)
 		if !hasProblems(found) {
-			fmt.Fprintf(w, "no problems found in %s and %s\n", plural.Count(f.Queues, "queue"), plural.Count(f.Topics, "topic"))
+			fmt.Fprintf(w, "no problems found in %s and %s\n", english.Plural(f.Queues, "queue", ""), english.Plural(f.Topics, "topic", ""))
 		}
 	})
 }

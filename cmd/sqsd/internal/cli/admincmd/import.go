@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/admin"
@@ -20,7 +21,6 @@ import (
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/node"
 	"sqsd/node/backup"
-	"sqsd/node/plural"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -327,7 +327,7 @@ func (i *importCommand) restore(in io.Reader) error {
 	isWhole := len(i.choice.Queues)+len(i.choice.Topics)+len(i.choice.Shards) == 0
 	switch {
 	case got.Orphaned > 0:
-		return fmt.Errorf("%s could not be restored, because queues were deleted during the import", plural.Count(got.Orphaned, "message"))
+		return fmt.Errorf("%s could not be restored, because queues were deleted during the import", english.Plural(got.Orphaned, "message", ""))
 	case got.Partial:
 		return errors.New("the import is partial: it has restored everything except what is listed above")
 	case isWhole && i.lacks.isPartial():

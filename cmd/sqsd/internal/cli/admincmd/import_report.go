@@ -7,10 +7,11 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"github.com/dustin/go-humanize/english"
+
 	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqsd/internal/admin/doctor"
 	"sqsd/node/backup"
-	"sqsd/node/plural"
 )
 
 func (i *importCommand) tense(done, planned string) string {
@@ -24,17 +25,18 @@ func (i *importCommand) tense(done, planned string) string {
 func (i *importCommand) printResult(got *backup.Restored) {
 	w := i.cmd.OutOrStdout()
 	restored := i.tense("restored", "would restore")
-	were := func(n int) string { return i.tense(plural.Pick(n, "was", "were"), "would be") }
+	were := func(n int) string { return i.tense(english.PluralWord(n, "was", "were"), "would be") }
 
 	if len(got.Replaced) > 0 {
 		fmt.Fprintf(w, "%s what earlier imports restored in %s\n", i.tense("discarded", "would discard"), doctor.Named("shard", got.Replaced))
 	}
 	if !i.hasOnlyTopics() {
-		fmt.Fprintf(w, "%s %s and %s from %s\n", restored, plural.Count(got.Queues, "queue"), plural.Count(got.Messages, "new message"), i.name)
+		fmt.Fprintf(w, "%s %s and %s from %s\n", restored,
+			english.Plural(got.Queues, "queue", ""), english.Plural(got.Messages, "new message", ""), i.name)
 	}
 
 	if got.Topics > 0 {
-		which := plural.Pick(got.Topics, "its", "their")
+		which := english.PluralWord(got.Topics, "its", "their")
 		if len(i.choice.Topics) > 0 {
 			which = "any missing"
 		}
@@ -42,24 +44,25 @@ func (i *importCommand) printResult(got *backup.Restored) {
 		if slices.ContainsFunc(got.Differences, func(d backup.Difference) bool { return !d.Applied && strings.HasPrefix(d.Resource, "topic") }) {
 			except = ", except as listed below"
 		}
-		fmt.Fprintf(w, "%s %s with %s subscriptions%s\n", restored, plural.Count(got.Topics, "topic"), which, except)
+		fmt.Fprintf(w, "%s %s with %s subscriptions%s\n", restored, english.Plural(got.Topics, "topic", ""), which, except)
 	}
 
 	if got.Skipped > 0 {
-		fmt.Fprintf(w, "%s %s skipped: an earlier import of this file handled %s%s\n", plural.Count(got.Skipped, "message"), were(got.Skipped),
-			plural.Pick(got.Skipped, "it", "them"), i.againAdvice(got))
+		fmt.Fprintf(w, "%s %s skipped: an earlier import of this file handled %s%s\n",
+			english.Plural(got.Skipped, "message", ""), were(got.Skipped),
+			english.PluralWord(got.Skipped, "it", "them"), i.againAdvice(got))
 	}
 	if got.Expired > 0 {
-		fmt.Fprintf(w, "%s %s left out: older than the queue's MessageRetentionPeriod; %s\n", plural.Count(got.Expired, "expired message"),
+		fmt.Fprintf(w, "%s %s left out: older than the queue's MessageRetentionPeriod; %s\n", english.Plural(got.Expired, "expired message", ""),
 			were(got.Expired), i.expiryAdvice(got))
 	}
 	if got.Forgotten > 0 {
-		fmt.Fprintf(w, "%s %s restored: that needs format 4, and for topics format 5\n", plural.Count(got.Forgotten, "deduplication ID"),
-			i.tense(plural.Pick(got.Forgotten, "was", "were")+" not", "would not be"))
+		fmt.Fprintf(w, "%s %s restored: that needs format 4, and for topics format 5\n", english.Plural(got.Forgotten, "deduplication ID", ""),
+			i.tense(english.PluralWord(got.Forgotten, "was", "were")+" not", "would not be"))
 	}
 
 	if i.planned && !i.hasOnlyTopics() {
-		fmt.Fprintf(w, "these queues %s %s\n", i.tense("now hold", "would hold"), plural.Count(got.Stored, "message"))
+		fmt.Fprintf(w, "these queues %s %s\n", i.tense("now hold", "would hold"), english.Plural(got.Stored, "message", ""))
 	}
 	if i.choice.DryRun && len(got.ByQueue) > 0 {
 		table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
@@ -116,7 +119,7 @@ func (i *importCommand) printDifferences(w io.Writer, all []backup.Difference) {
 
 // expiryAdvice says how to restore expired messages. An import records them as handled, so the next one needs --again.
 func (i *importCommand) expiryAdvice(got *backup.Restored) string {
-	advice := "to restore " + plural.Pick(got.Expired, "it", "them")
+	advice := "to restore " + english.PluralWord(got.Expired, "it", "them")
 	if i.choice.DryRun {
 		return advice + ", add --restart-retention"
 	}
@@ -135,7 +138,7 @@ func (i *importCommand) expiryAdvice(got *backup.Restored) string {
 	}
 	advice += ", import with " + strings.Join(append([]string{"--restart-retention --again"}, queues...), " --queue ")
 	if others > 0 {
-		advice += " --force, which duplicates up to " + plural.Count(others, "other message")
+		advice += " --force, which duplicates up to " + english.Plural(others, "other message", "")
 	}
 	return advice
 }

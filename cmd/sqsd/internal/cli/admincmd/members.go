@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/go-json-experiment/json"
 	"github.com/spf13/cobra"
 
@@ -20,7 +21,6 @@ import (
 	"sqsd/node"
 	"sqsd/node/cluster"
 	"sqsd/node/membership"
-	"sqsd/node/plural"
 	"sqsd/node/topology"
 )
 
@@ -182,7 +182,7 @@ func follow(ctx context.Context, w io.Writer, body io.Reader) error {
 // printMembers prints a node's view of its cluster.
 func printMembers(w io.Writer, now *membership.ClusterStatus) {
 	if now.Cluster == (cluster.ID{}) {
-		fmt.Fprintf(w, "node %d is a single-node server with %s\n", now.Node, plural.Count(now.Shards, "shard"))
+		fmt.Fprintf(w, "node %d is a single-node server with %s\n", now.Node, english.Plural(now.Shards, "shard", ""))
 		return
 	}
 
@@ -217,7 +217,7 @@ func printMembers(w io.Writer, now *membership.ClusterStatus) {
 			fmt.Fprintf(w, "\nnode %d was replaced: other nodes have its replicas; restart it, or run sqsd members remove %[1]d\n", n.ID)
 		}
 		if n.Gone && left > 0 { // a shard may need its vote in order to leave it
-			fmt.Fprintf(w, "\nnode %d was removed but still has %s: keep it running for now\n", n.ID, plural.Count(left, "replica"))
+			fmt.Fprintf(w, "\nnode %d was removed but still has %s: keep it running for now\n", n.ID, english.Plural(left, "replica", ""))
 		} else if n.Gone {
 			fmt.Fprintf(w, "\nnode %d was removed but is still running: stop it\n", n.ID)
 		}
@@ -234,10 +234,10 @@ func printMembers(w io.Writer, now *membership.ClusterStatus) {
 		fmt.Fprintf(w, "\nthis node (%d) is new and stays inactive until it has contacted nodes %v\n", now.Node, now.Missing)
 	}
 	if now.Waiting > 0 {
-		fmt.Fprintf(w, "\nthis node (%d) is joining and is waiting for %s\n", now.Node, plural.Count(now.Waiting, "shard"))
+		fmt.Fprintf(w, "\nthis node (%d) is joining and is waiting for %s\n", now.Node, english.Plural(now.Waiting, "shard", ""))
 	}
 	if now.Removed > 0 {
-		fmt.Fprintf(w, "\nthis node (%d) was removed from %s, so its view may be stale\n", now.Node, plural.Count(now.Removed, "shard"))
+		fmt.Fprintf(w, "\nthis node (%d) was removed from %s, so its view may be stale\n", now.Node, english.Plural(now.Removed, "shard", ""))
 	}
 }
 

@@ -5,8 +5,9 @@ import (
 	"io"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"sqsd/cmd/internal/system"
-	"sqsd/cmd/sqsd/internal/admin/doctor"
 )
 
 // progress reports the number of bytes written to it. On a terminal it updates one line; elsewhere, as in a log, it adds one periodically.
@@ -35,7 +36,7 @@ func (p *progress) Write(b []byte) (int, error) {
 	}
 	if time.Since(p.shown) > interval {
 		p.shown = time.Now()
-		fmt.Fprintf(p.out, format, p.verb, doctor.Size(p.bytes))
+		fmt.Fprintf(p.out, format, p.verb, humanize.IBytes(p.bytes))
 	}
 	return len(b), nil
 }

@@ -8,13 +8,14 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/admin/doctor"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/node"
-	"sqsd/node/plural"
 	"sqsd/wire"
 )
 
@@ -79,7 +80,7 @@ type shardsNow struct {
 }
 
 func (n shardsNow) String() string {
-	text := plural.Count(n.Shards, "shard")
+	text := english.Plural(n.Shards, "shard", "")
 	if n.Target > 0 {
 		text += fmt.Sprintf(", growing to %d", n.Target)
 	}
@@ -87,7 +88,7 @@ func (n shardsNow) String() string {
 		text += ", waiting because " + doctor.AreDown(n.WaitsFor)
 	}
 	if n.ToMove > 0 {
-		text += fmt.Sprintf(", %s left to move to new shards", plural.Count(n.ToMove, "queue"))
+		text += fmt.Sprintf(", %s left to move to new shards", english.Plural(n.ToMove, "queue", ""))
 	}
 	if n.Splitting && n.ToMove == 0 && n.Target == 0 {
 		text += ", splitting"
@@ -100,7 +101,7 @@ func splitBytes(toMove, copied uint64) string {
 	if toMove == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" (about %s; %s copied)", doctor.Size(toMove), doctor.Size(copied))
+	return fmt.Sprintf(" (about %s; %s copied)", humanize.IBytes(toMove), humanize.IBytes(copied))
 }
 
 func (s *session) shardsNow(cmd *cobra.Command) (shardsNow, error) {
@@ -160,7 +161,7 @@ func (s *session) listShards(cmd *cobra.Command, queue string) error {
 				shard.State += ", waits for an import"
 			}
 			fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%d\t%s\n", shard.ID, shard.State, leader, nodes(shard.Voters),
-				nodes(now.Down(shard.Voters)), nodes(shard.Learners), shard.Queues, doctor.Size(shard.Bytes))
+				nodes(now.Down(shard.Voters)), nodes(shard.Learners), shard.Queues, humanize.IBytes(shard.Bytes))
 		}
 	})
 }

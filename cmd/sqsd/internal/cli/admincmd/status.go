@@ -14,6 +14,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/admin"
@@ -22,7 +24,6 @@ import (
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/cmd/sqsd/internal/config"
 	"sqsd/node/health"
-	"sqsd/node/plural"
 )
 
 // status is the command "sqsd status".
@@ -105,7 +106,7 @@ func printQueueSummary(w io.Writer, s *admin.QueueSummary) {
 	blocked := slices.Concat(s.Paused, s.Blocked)
 	if len(blocked) > 0 || s.WithBackoff > 0 || s.WithLimits > 0 {
 		fmt.Fprintf(w, "\n%s paused, %d with retry backoff, %d with delivery limits\n",
-			plural.Count(len(s.Paused), "queue"), s.WithBackoff, s.WithLimits)
+			english.Plural(len(s.Paused), "queue", ""), s.WithBackoff, s.WithLimits)
 	}
 
 	for _, q := range blocked[:min(len(blocked), maxRows)] {
@@ -160,7 +161,7 @@ func printStatus(w io.Writer, now *admin.Status, at time.Time) {
 		fmt.Fprintf(w, ", %d waiting for an import", n)
 	}
 	if now.ToMove > 0 {
-		fmt.Fprintf(w, ", %s left to move to new shards%s", plural.Count(now.ToMove, "queue"), splitBytes(now.BytesToMove, now.BytesCopied))
+		fmt.Fprintf(w, ", %s left to move to new shards%s", english.Plural(now.ToMove, "queue", ""), splitBytes(now.BytesToMove, now.BytesCopied))
 	}
 	if g := now.ControlGroup; g != nil {
 		fmt.Fprintf(w, "\ncontrol group %s", g.State)
@@ -180,7 +181,7 @@ func printStatus(w io.Writer, now *admin.Status, at time.Time) {
 		}
 		r := n.Report
 		fmt.Fprintf(w, "%d%s\t%d\t%v\t%+.3f s\t%s\t%s\t%s%s\n", n.ID, zone(n.Zone), n.Leads, at.Sub(r.Started).Round(time.Second),
-			r.ClockAhead, doctor.Size(r.DataSize), doctor.Size(r.DiskFree), r.Version, machine(r.Machine))
+			r.ClockAhead, humanize.IBytes(r.DataSize), humanize.IBytes(r.DiskFree), r.Version, machine(r.Machine))
 	}
 
 	printCatchUps(w, now.CatchUps)

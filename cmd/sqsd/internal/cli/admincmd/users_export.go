@@ -6,13 +6,13 @@ import (
 	"io"
 	"slices"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/auth/users"
-	"sqsd/node/plural"
 )
 
 func (s *session) exportUsers() *cobra.Command {
@@ -51,9 +51,9 @@ the command writes what that node knows, and exits with 1.
 				return err
 			}
 
-			written := plural.Count(len(now.All), "user")
+			written := english.Plural(len(now.All), "user", "")
 			if len(now.Roles) > 0 {
-				written += ", " + plural.Count(len(now.Roles), "role")
+				written += ", " + english.Plural(len(now.Roles), "role", "")
 			}
 			fmt.Fprintf(out.summary, "wrote %s and their secret keys to %s: store it securely\n", written, out)
 			if len(now.StaleShards) > 0 {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/text"
@@ -16,7 +17,6 @@ import (
 	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/node/backup"
-	"sqsd/node/plural"
 	"sqsd/node/queue"
 )
 
@@ -68,7 +68,7 @@ deleted. If the cluster therefore differs from the file, the command names the d
 				return err
 			}
 
-			fmt.Fprintf(cmd.OutOrStdout(), "the cluster now has the %s from %s\n", plural.Count(len(saved.All), "user"), name)
+			fmt.Fprintf(cmd.OutOrStdout(), "the cluster now has the %s from %s\n", english.Plural(len(saved.All), "user", ""), name)
 			return nil
 		},
 	})
@@ -159,7 +159,7 @@ func (p *importPlan) addUsers(saved, current []*users.User) {
 	for _, u := range saved {
 		if existing[u.Name] == nil {
 			existing[u.Name] = u
-			p.add(u.Name, "new, with "+plural.Count(len(validKeys(u)), "access key"))
+			p.add(u.Name, "new, with "+english.Plural(len(validKeys(u)), "access key", ""))
 		} else {
 			p.keep(u.Name, notImported(u, existing[u.Name])...)
 		}

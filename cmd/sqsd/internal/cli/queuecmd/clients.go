@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqsd/internal/clients"
-	"sqsd/node/plural"
 	"sqsd/wire/httpapi"
 )
 
@@ -107,7 +107,7 @@ func printClients(w io.Writer, report *clients.Report, withNames bool) {
 	}
 
 	if report.Omitted > 0 {
-		fmt.Fprintf(w, "and %s\n", plural.Count(report.Omitted, "less busy client"))
+		fmt.Fprintf(w, "and %s\n", english.Plural(report.Omitted, "less busy client", ""))
 	}
 	fmt.Fprintf(w, "\n%s\n", report.Summary(span))
 }

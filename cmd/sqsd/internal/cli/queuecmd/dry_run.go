@@ -10,12 +10,12 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sns"
+	"github.com/dustin/go-humanize/english"
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqsd/internal/delivery"
-	"sqsd/node/plural"
 	"sqsd/wire"
 )
 
@@ -98,7 +98,8 @@ func (p *prediction) write(w io.Writer) {
 		fmt.Fprintf(w, "%s\t%s\t%s\n", v.Queue, outcome, strings.Join(details(&v, &p.topic.Subscriptions[i]), "\n\t\t"))
 	}
 
-	fmt.Fprintf(w, "\n%d of %s would get the message. Nothing was published.\n", delivered, plural.Count(len(p.Verdicts), "subscribed queue"))
+	fmt.Fprintf(w, "\n%d of %s would get the message. Nothing was published.\n", delivered,
+		english.Plural(len(p.Verdicts), "subscribed queue", ""))
 	if wire.IsFIFO(p.topic.Name) {
 		fmt.Fprintln(w, "Not checked: whether the topic would discard it as a duplicate of a message from the last five minutes.")
 	}

@@ -9,11 +9,12 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
-	"sqsd/node/plural"
 	"sqsd/wire"
 )
 
@@ -42,7 +43,7 @@ func listPrefix(args []string) string { return strings.TrimSuffix(first(args), "
 // warnOfDenied reports the rows that a list omits, such as those of other teams.
 func warnOfDenied(cmd *cobra.Command, denied int, kind wire.Kind) {
 	if denied > 0 {
-		cmdkit.Warn(cmd, fmt.Sprintf("the list omits %s that you may not read", plural.Count(denied, kind.String())))
+		cmdkit.Warn(cmd, fmt.Sprintf("the list omits %s that you may not read", english.Plural(denied, kind.String(), "")))
 	}
 }
 
@@ -136,5 +137,5 @@ func printQueues(w io.Writer, queues []listedQueue, withHeading, withSizes bool)
 
 // sizeCell has no space, so that scripts can split a row into fields.
 func sizeCell(bytes uint64) string {
-	return strings.NewReplacer(" bytes", "B", " ", "").Replace(admin.FormatBytes(bytes))
+	return strings.ReplaceAll(humanize.IBytes(bytes), " ", "")
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/text"
@@ -18,7 +19,6 @@ import (
 	"sqsd/cmd/sqsd/internal/cli/adminclient"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/cmd/sqsd/internal/testserver/timeline"
-	"sqsd/node/plural"
 	"sqsd/wire"
 )
 
@@ -181,7 +181,7 @@ func (s *session) printMessage(w io.Writer, m *triage.Message, now time.Time) {
 	at, _ := strconv.ParseInt(sent, 10, 64)
 	received, _ := m.Message.Attributes.Get("ApproximateReceiveCount")
 	times, _ := strconv.Atoi(received)
-	fmt.Fprintf(w, "%d  %s, received %s, sent %s ago, id %s\n", m.Position, state, plural.Count(times, "time"),
+	fmt.Fprintf(w, "%d  %s, received %s, sent %s ago, id %s\n", m.Position, state, english.Plural(times, "time", ""),
 		now.Sub(time.UnixMilli(at)).Round(time.Second), m.Message.MessageID)
 
 	// These notes are indented less than anything that the sender wrote, so a message cannot forge them.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/text"
@@ -19,7 +20,6 @@ import (
 	"sqsd/cmd/sqsd/internal/queuefile"
 	"sqsd/cmd/sqsd/internal/queuefile/provision"
 	"sqsd/node/iam"
-	"sqsd/node/plural"
 	"sqsd/wire"
 )
 
@@ -170,15 +170,15 @@ func (r *applyReport) line(id queuefile.ID, change string) {
 func (r *applyReport) summary(dryRun bool) string {
 	switch {
 	case r.skipped > 0 && dryRun: // the changes of a skipped definition may have been listed
-		return "Dry run: would skip " + plural.Count(r.skipped, "definition") + ", and apply the others."
+		return "Dry run: would skip " + english.Plural(r.skipped, "definition", "") + ", and apply the others."
 	case r.skipped > 0:
-		return "Skipped " + plural.Count(r.skipped, "definition") + ", and applied the others."
+		return "Skipped " + english.Plural(r.skipped, "definition", "") + ", and applied the others."
 	case r.changes == 0:
 		return "No changes to apply."
 	case dryRun:
-		return "Dry run: would apply " + plural.Count(r.changes, "change") + "."
+		return "Dry run: would apply " + english.Plural(r.changes, "change", "") + "."
 	}
-	return "Applied " + plural.Count(r.changes, "change") + "."
+	return "Applied " + english.Plural(r.changes, "change", "") + "."
 }
 
 func (r *applyReport) Created(id queuefile.ID) { r.line(id, "new") }

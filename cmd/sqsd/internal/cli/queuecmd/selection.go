@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"sqsd/cmd/sqsd/internal/admin/triage"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
-	"sqsd/node/plural"
 )
 
 // filterFlags are the flags that select messages.
@@ -128,7 +128,7 @@ func printSelection(w io.Writer, plan *triage.Plan) {
 	}
 }
 
-func messageCount(n int) string { return plural.Count(n, "message") }
+func messageCount(n int) string { return english.Plural(n, "message", "") }
 
 func (s *session) deleteMessages() *cobra.Command {
 	var flags filterFlags

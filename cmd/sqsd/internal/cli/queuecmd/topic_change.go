@@ -2,10 +2,10 @@ package queuecmd
 
 import (
 	"github.com/aws/aws-sdk-go-v2/service/sns"
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
-	"sqsd/node/plural"
 	"sqsd/wire"
 )
 
@@ -84,7 +84,7 @@ func (s *session) deleteTopic() *cobra.Command {
 			}
 
 			subscriptions, err := s.subscriptionsOf(cmd.Context(), topic)
-			loss := plural.Count(len(subscriptions), "subscription")
+			loss := english.Plural(len(subscriptions), "subscription", "")
 			if hasCode(err, "AuthorizationError") {
 				cmdkit.Warn(cmd, "you may not read the topic's subscriptions, so the policies of their queues will still allow it")
 				loss = "subscriptions"

@@ -8,12 +8,12 @@ import (
 	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/service/sns"
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/cmd/sqsd/internal/delivery"
-	"sqsd/node/plural"
 	"sqsd/wire/filter"
 )
 
@@ -117,9 +117,9 @@ func (t *shownTopic) write(w io.Writer) {
 }
 
 func printCopies(w io.Writer, t *delivery.Topic) {
-	fmt.Fprintf(w, "\n%s published\n", plural.Count(t.Published, "message"))
+	fmt.Fprintf(w, "\n%s published\n", english.Plural(int(t.Published), "message", ""))
 	if n := t.UnattributedDrops(); n > 0 && !t.OldFormat {
-		fmt.Fprintf(w, "%s dropped for former subscriptions, or before data format 5\n", plural.Count(n, "copy"))
+		fmt.Fprintf(w, "%s dropped for former subscriptions, or before data format 5\n", english.Plural(int(n), "copy", ""))
 	}
 
 	if len(t.Subscriptions) == 0 {

@@ -116,7 +116,7 @@ func (s *sender) locate(ctx context.Context) {
 		if !s.connected.Load() {
 			s.tryGuesses(ctx)
 			again = time.After(pause)
-			pause = min(2*pause, maxLocatePause)
+			pause = task.Backoff(pause, maxLocatePause)
 		}
 
 		select {

@@ -13,6 +13,7 @@ import (
 	"sqsd/cmd/internal/system"
 	"sqsd/node"
 	"sqsd/node/peers"
+	"sqsd/node/task"
 )
 
 const (
@@ -90,7 +91,7 @@ func (s *sender) run(ctx context.Context) {
 		case <-s.retry:
 		case <-attempt.Done():
 		}
-		backoff = min(2*backoff, maxBackoff)
+		backoff = task.Backoff(backoff, maxBackoff)
 	}
 }
 

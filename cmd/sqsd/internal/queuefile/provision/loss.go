@@ -8,8 +8,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"sqsd/cmd/sqsd/internal/queuefile"
-	"sqsd/node/plural"
 	"sqsd/wire"
 )
 
@@ -46,7 +47,7 @@ func ExpiredMessages(current *queuefile.Definition, retention string) string {
 	for _, state := range []string{"", "NotVisible", "Delayed"} {
 		stored += number(current.Get("ApproximateNumberOfMessages" + state))
 	}
-	return fmt.Sprintf("every message older than %s seconds (the queue has %s in all)", retention, plural.Count(stored, "message"))
+	return fmt.Sprintf("every message older than %s seconds (the queue has %s in all)", retention, english.Plural(stored, "message", ""))
 }
 
 // lostStatements names the statements of a policy that its replacement lacks or changes, by their Sid or position.
@@ -71,5 +72,5 @@ func lostStatements(is, wanted string) string {
 	if len(lost) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s of its current %s (%s)", plural.Count(len(lost), "statement"), wire.AttrPolicy, strings.Join(lost, ", "))
+	return fmt.Sprintf("%s of its current %s (%s)", english.Plural(len(lost), "statement", ""), wire.AttrPolicy, strings.Join(lost, ", "))
 }

@@ -8,8 +8,9 @@ import (
 	"sort"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"sqsd/cmd/sqsd/internal/testserver/timeline"
-	"sqsd/node/plural"
 )
 
 // A short report leaves room on one screen for the test's own output.
@@ -61,15 +62,15 @@ func (in *Injector) reportMessages(b *strings.Builder, all bool) {
 	touched := before(timeline.HandlerFailed)
 	missed := len(suspects) - before(timeline.Refused)
 
-	fmt.Fprintf(b, "sqsd: faults touched %d of %s", touched, plural.Count(total, "message"))
+	fmt.Fprintf(b, "sqsd: faults touched %d of %s", touched, english.Plural(total, "message", ""))
 	if plan != nil {
 		fmt.Fprintf(b, " (seed %v)", plan)
 	}
 	if failed := len(suspects) - touched - missed; failed > 0 {
-		fmt.Fprintf(b, "; the handler failed on %s", plural.Count(failed, "untouched message"))
+		fmt.Fprintf(b, "; the handler failed on %s", english.Plural(failed, "untouched message", ""))
 	}
 	if missed > 0 {
-		fmt.Fprintf(b, "; %s missed a queue", plural.Count(missed, "published message"))
+		fmt.Fprintf(b, "; %s missed a queue", english.Plural(missed, "published message", ""))
 	}
 	b.WriteString("\n")
 
