@@ -78,7 +78,7 @@ func (t *failoverTrial) shareCluster() bool {
 	s.failMessages(2)
 	s.reachQuota()
 	s.reachDeadLetterLimit()
-	if w.plan.cluster.maxQueue > 0 { // otherwise the checks do not expect a queue to refuse copies
+	if w.plan.cluster.maxQueue > 0 || w.plan.cluster.smallQueue > 0 { // only then do the checks follow the sizes of queues
 		s.overflowSubscriber()
 	}
 	if w.plan.cluster.smallQueue > 0 {

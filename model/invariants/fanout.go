@@ -152,7 +152,7 @@ func (s *index) isLost(p *published, b *subscriber) bool {
 	if !isAccepted && (mayLackDeadLetterQueue || slices.ContainsFunc(b.deadLetterQueues, mayReject)) {
 		return false
 	}
-	if !isAccepted || s.h.Config.MaxQueueBytes > 0 {
+	if !isAccepted || len(s.overflow.refused) > 0 {
 		first = append(first, b.deadLetterQueues...)
 	}
 
