@@ -206,3 +206,13 @@ func BenchmarkMeasure10000Queues(b *testing.B) {
 		newUsage(quotas, history{{Report: r}})
 	}
 }
+
+// Otherwise an idle meter would forget the queue, and a topic that is rarely used would fill it without bound.
+func TestQueueAtTwiceItsLimitKeepsTheMeterRunning(t *testing.T) {
+	for bytes, want := range map[uint64]bool{199: false, 200: true} {
+		report := Report{Catalog: []Entry{{Key: "mail", Limit: 100}}, Bytes: []uint64{bytes}}
+		if got := newUsage(nil, history{{Report: report}}).mayReject(); got != want {
+			t.Errorf("with %d bytes: mayReject = %t, want %t", bytes, got, want)
+		}
+	}
+}
