@@ -117,7 +117,7 @@ func TestTeamsSeeTheClientsOfTheirOwnQueues(t *testing.T) {
 	})
 	t.Run("the operator, with a node down", func(t *testing.T) {
 		nodes[2].stop(t)
-		wantParts(t, runCurrent(t, "queue", "clients", "*", "--data-dir", m.Dirs[0]), "partner", "mail", "the clients of node 3 are missing")
+		nodes[0].wantOutput(t, "queue clients *", exitFailed, "partner", "mail", "the clients of node 3 are missing")
 	})
 }
 
@@ -181,10 +181,14 @@ func TestClientsAreListedDuringAnUpgrade(t *testing.T) {
 		nodes[0] = startChild(t, m.BootstrapArgs(1, 3)...)
 		nodes[0].waitReady(t)
 		send(t, nodes[0].client(), createQueue(t, nodes[0].client(), "jobs"), "a")
-		wantParts(t, nodes[0].runClient(t, exitOK, "queue", "clients", "jobs"), "producer")
+		wantCode := exitOK
 		if r.Format < 8 { // later releases have the query
+			wantCode = exitFailed
+		}
+		wantParts(t, nodes[0].runClient(t, wantCode, "queue", "clients", "jobs"), "producer")
+		if r.Format < 8 {
 			eventually(t, func() bool {
-				return strings.Count(nodes[0].runClient(t, exitOK, "queue", "clients", "jobs"), "runs an older version") == 2
+				return strings.Count(nodes[0].runClient(t, wantCode, "queue", "clients", "jobs"), "runs an older version") == 2
 			})
 			wantParts(t, nodes[1].runClient(t, exitFailed, "queue", "clients", "jobs"), "runs an older release")
 		}
