@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"regexp"
 	"slices"
 	"testing"
 
@@ -71,6 +72,9 @@ func (r *release) provide(t *testing.T, command string) {
 	}
 }
 
+// changedDefault matches the defaults that the changelog has changed, and the empty list that the help no longer prints.
+var changedDefault = regexp.MustCompile(`--(max-receives=5|success-status=200|[a-z]+=\[\])$`)
+
 // lockBuild keeps test processes that run side by side from compiling the same binary at once.
 func lockBuild(t *testing.T, name string) (unlock func()) {
 	t.Helper()
@@ -104,7 +108,8 @@ func (r *release) wantKept(t *testing.T, before, now []string) {
 	}
 	slices.Sort(before)
 	for _, what := range slices.Compact(before) {
-		if !slices.Contains(now, what) && what != fmt.Sprint("sqsd --max-format=", r.Format) { // that default is the newest format
+		isNewestFormat := what == fmt.Sprint("sqsd --max-format=", r.Format)
+		if !slices.Contains(now, what) && !isNewestFormat && !changedDefault.MatchString(what) {
 			t.Errorf("release %s has %q, and this version has not", r.Version, what)
 		}
 	}

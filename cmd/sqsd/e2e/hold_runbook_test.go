@@ -20,7 +20,7 @@ func TestHoldExpiryRunbookKeepsAnOverdueMessage(t *testing.T) {
 		nodes = m.start(t, 1, flags...)
 	}
 	setRetention := func(seconds string) {
-		nodes[0].runClient(t, exitOK, "queue", "set", "jobs", book.quote(t, heading, "RetentionPeriod")+"="+seconds, "--yes")
+		nodes[0].runClient(t, exitOK, "queue", "set", "jobs", "--yes", book.quote(t, heading, "RetentionPeriod")+"="+seconds, "--yes")
 	}
 	wantMessage := func(p *process, when string) {
 		if got := visible(t, p.client(), "jobs"); got != "1" {

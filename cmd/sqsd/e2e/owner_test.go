@@ -59,7 +59,7 @@ func TestNodeThatJoinsWithoutAccessControlIsReported(t *testing.T) {
 	m := newMembership(t, 2)
 	first := start(t, m.BootstrapArgs(1, 1, "--shards", "1", "--access", "enforce")...)
 	first.waitReady(t)
-	second := start(t, append(m.JoinArgs(2, 1), "--admin-listen", "127.0.0.1:0")...)
+	second := start(t, append(m.JoinArgs(2, 1), "--access", "off", "--admin-listen", "127.0.0.1:0")...)
 	second.waitLog(t, "--access is off, but the cluster uses enforce")
 	first.waitFinding(t, "node 2: --access is off")
 	var out strings.Builder

@@ -135,7 +135,7 @@ func TestLowDiskReportsNameTheLargestQueues(t *testing.T) {
 	}
 	for _, page := range []string{"", "cluster"} {
 		eventually(t, func() bool { // the console caches the status
-			return strings.Contains(team.sees(page, nil, http.StatusOK, "Log out"), "that you may see with sqsd queue clients: shop-mail (5 bytes)")
+			return strings.Contains(team.sees(page, nil, http.StatusOK, "Log out"), "that you may see with sqsd queue clients: shop-mail (5 B)")
 		})
 		team.misses(page, "scans")
 	}

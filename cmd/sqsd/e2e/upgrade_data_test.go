@@ -235,6 +235,7 @@ func fixtureLines(t *testing.T, c *child, client *sqs.Client) (lines []string) {
 		tags, err := client.ListQueueTags(t.Context(), &sqs.ListQueueTagsInput{QueueUrl: &name})
 		must(t, err)
 		_, messages := socket.get(t, "/queues/"+name+"/messages")
+		delete(attributes.Attributes, "SqsManagedSseEnabled") // releases up to 0.8.0 report true without encryption
 		lines = append(lines, fmt.Sprint(name, attributes.Attributes), fmt.Sprint(name, tags.Tags), name+" "+messages)
 		for _, counter := range regexp.MustCompile(`(?m)^\w+_total\{queue="`+name+`"\} .+`).FindAllString(counters, -1) {
 			if !strings.HasPrefix(counter, "sqsd_queue_empty_receives_total") { // the leader counts them since its start
@@ -243,8 +244,8 @@ func fixtureLines(t *testing.T, c *child, client *sqs.Client) (lines []string) {
 		}
 	}
 	_, users := socket.get(t, "/users")
-	return append(lines, lastUse.ReplaceAllString(users, ""))
+	return append(lines, notStored.ReplaceAllString(users, ""))
 }
 
-// lastUse matches a key's last use, which is not stored with the key, and which release 0.1.0 does not report.
-var lastUse = regexp.MustCompile(`,"(lastUsed|unusedSince)":"[^"]*"`)
+// notStored matches what is reported with the users but not stored with them: a key's last use, and the account and region.
+var notStored = regexp.MustCompile(`,"(lastUsed|unusedSince)":"[^"]*"|,"namespace":\{[^}]*\}`)

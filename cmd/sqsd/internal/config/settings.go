@@ -96,7 +96,7 @@ func (s *Settings) addSecuritySettings() {
 		"declare that the disks of all nodes are encrypted, so that queues and topics may report encryption without --encryption-keys")
 	s.addOptionalSwitch("trust-forwarded", &s.TrustForwarded,
 		"trust the X-Forwarded-* headers; use only if all requests come through a proxy that sets them. With false, policies test the "+
-			"proxy's address (default: the address of a proxy's client is unknown)")
+			"proxy's address; if unset, the address of a proxy's client is unknown")
 	s.add("web-origins", s.setWebOrigins, "",
 		"`list` of origins whose web pages may send requests when authentication is off: http://localhost:3000,… or * for all")
 }
