@@ -84,7 +84,9 @@ func (s *Settings) addOptionalSwitch(name string, target **bool, usage string) {
 	isOn := new(bool)
 	s.addSwitch(name, isOn, usage)
 
-	v := s.Flags.Lookup(name).Value.(*setting)
+	flag := s.Flags.Lookup(name)
+	flag.DefValue = ""
+	v := flag.Value.(*setting)
 	parse := v.parse
 	v.parse = func(text string) error {
 		*target = isOn
