@@ -82,7 +82,6 @@ policy is sufficient.`,
 
 	flags.StringSliceVar(&f.rejections, "reject-status", strings.Split(worker.DefaultRejections, ","),
 		"HTTP `statuses` that blame the message: they count as a receive, until 50 messages in a row open the circuit breaker")
-	cmdkit.AddNegation(flags, "reject-status", "treat no HTTP status as a rejection")
 	flags.IntVar(&f.Concurrency, "concurrency", 1, "`number` of concurrent calls")
 	cmdkit.DurationVar(flags, &f.Timeout, "timeout", worker.DefaultTimeout, "time limit of a call")
 	cmdkit.DurationVar(flags, &f.retryAfter, "retry-after", 0,
