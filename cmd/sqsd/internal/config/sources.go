@@ -2,6 +2,7 @@ package config
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"log/slog"
 	"regexp"
@@ -80,16 +81,24 @@ func (s *Settings) readFile(name string) error {
 	return nil
 }
 
-// DataDirIn returns the data directory that a configuration file sets, or "" if it sets none or cannot be read. It ignores other lines,
-// which may be meant for another release.
-func DataDirIn(file string) (dir string) {
-	content, _ := text.ReadCommented(value.Unquote(file), maxConfig)
-	for _, line := range text.Lines(content) {
-		if setting, given := parseLine(line); setting == "data-dir" {
-			dir, _ = value.Path(given)
+// DataDirIn returns the data directory that a configuration file sets, or "" if it sets none. It ignores other lines, which may be meant
+// for another release.
+func DataDirIn(file string) (dir string, _ error) {
+	content, err := text.ReadCommented(value.Unquote(file), maxConfig)
+	if err != nil {
+		return "", err
+	}
+
+	for number, line := range text.Lines(content) {
+		setting, given := parseLine(line)
+		if setting != "data-dir" {
+			continue
+		}
+		if dir, err = value.Path(given); dir == "" {
+			return "", fmt.Errorf("%s: line %d: data-dir %w", file, number, cmp.Or(err, errors.New("has no value")))
 		}
 	}
-	return dir
+	return dir, nil
 }
 
 // duplicate is a setting that two lines of the configuration file set. The later line applies.

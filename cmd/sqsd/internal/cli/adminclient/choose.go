@@ -10,7 +10,6 @@ import (
 	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqsd/internal/config"
 	"sqsd/cmd/sqsd/internal/config/value"
-	"sqsd/node/cluster"
 )
 
 // The first row that is set selects the server of a command, as docs/cli.md says:
@@ -55,9 +54,6 @@ func (c *Client) QueueServer(ctx context.Context, configured string) (Server, er
 		return c.confirmed(ctx, Server{URL: configured}, admin)
 	}
 
-	if err := CheckEndpointVariables(); err != nil {
-		return Server{}, err
-	}
 	admin, err := c.namedAdmin()
 	if err != nil {
 		return Server{}, err
@@ -110,11 +106,15 @@ func (c *Client) adminServer(ctx context.Context) (Server, error) {
 		return Server{}, err
 	case node.DataDir != "":
 		return c.confirmed(ctx, node, endpoint)
-	case endpoint.URL != "" && !isDefaultEndpoint(endpoint.URL):
-		return Server{}, fmt.Errorf("cannot determine the admin endpoint of the server at %s: specify its data directory with --data-dir, "+
-			"or its --admin-listen address with --admin or %s", endpoint, config.AdminVariable)
 	}
-	return Server{URL: c.defaultURL}, nil
+
+	// The default admin port belongs to whichever local server started first.
+	server, err := c.confirmed(ctx, Server{URL: c.defaultURL}, endpoint)
+	if err != nil {
+		return Server{}, fmt.Errorf("cannot determine the admin endpoint of the server at %s (%w): specify its data directory with "+
+			"--data-dir, or its --admin-listen address with --admin or %s", endpoint, errors.Unwrap(err), config.AdminVariable)
+	}
+	return server, nil
 }
 
 func (c *Client) namedAdmin() (Server, error) {
@@ -123,11 +123,6 @@ func (c *Client) namedAdmin() (Server, error) {
 	}
 	address, err := variable(config.AdminVariable)
 	return Server{URL: value.Unquote(address)}, err
-}
-
-func isDefaultEndpoint(endpoint string) bool {
-	u, err := url.Parse(WithScheme(endpoint))
-	return err == nil && cluster.IsLoopback(u.Hostname()) && u.Port() == DefaultPort
 }
 
 // variable reads an environment variable that names a server. An empty one is an error, because a script may have meant any server.
@@ -139,9 +134,17 @@ func variable(name string) (string, error) {
 	return text, nil
 }
 
-// CheckEndpointVariables rejects an empty variable for the SQS endpoint, which the SDK ignores.
-func CheckEndpointVariables() error {
-	_, forSQS := variable(sqsVariable)
-	_, forAll := variable(endpointVariable)
-	return errors.Join(forSQS, forAll)
+// CheckEndpointVariables rejects an empty variable where it would select the server. The SDK ignores it, and uses the next setting.
+func CheckEndpointVariables(forTopics bool) error {
+	names := []string{sqsVariable, endpointVariable}
+	if forTopics {
+		names = []string{sqsVariable, snsVariable, endpointVariable}
+	}
+
+	for _, name := range names {
+		if endpoint, err := variable(name); endpoint != "" || err != nil {
+			return err
+		}
+	}
+	return nil
 }

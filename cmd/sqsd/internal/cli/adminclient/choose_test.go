@@ -46,16 +46,18 @@ func newMachine(t *testing.T) machine {
 	t.Cleanup(balancer.Close)
 	m["aBalancer"] = balancer.URL
 
-	m["bConfig"] = filepath.Join(m["stopped"], "sqsd.conf")
-	if err := os.WriteFile(m["bConfig"], fmt.Appendf(nil, "data-dir \"%s\"\n", m["bNode"]), 0o600); err != nil {
-		t.Fatal(err)
+	for name, dir := range map[string]string{"bConfig": m["bNode"], "emptyConfig": "", "invalidConfig": "~/staging"} {
+		m[name] = filepath.Join(m["stopped"], name)
+		if err := os.WriteFile(m[name], fmt.Appendf(nil, "data-dir \"%s\"\n", dir), 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
 	m["absent"] = filepath.Join(m["stopped"], "absent")
 	m["default"] = m["down"] + "/admin"
 	return m
 }
 
-// client applies settings: flags, variables, and what is in the usual places (dir) and at the default SQS endpoint (port).
+// client applies settings: flags, variables, and what is in the usual places (dir) and at the default endpoints (port, admin).
 func (m machine) client(t *testing.T, settings string) *Client {
 	unsetVariables(t)
 	c := New(&Target{}, m["default"])
@@ -70,6 +72,8 @@ func (m machine) client(t *testing.T, settings string) *Client {
 			c.Usual.DataDirs = append(c.Usual.DataDirs, m[name])
 		case key == "port":
 			c.Usual.Address = m[name]
+		case key == "admin":
+			c.defaultURL = m[name]
 		case strings.HasPrefix(key, "--"):
 			flags.Parse([]string{key, m[name]})
 		default:
@@ -111,10 +115,11 @@ func TestOneRuleChoosesTheServer(t *testing.T) {
 		{"AWS_ENDPOINT_URL_SQS=aBalancer dir=aNode", "aBalancer", "aNode"},
 		{"AWS_ENDPOINT_URL_SQS=bPort dir=aNode", "bPort", "error"},
 		{"AWS_ENDPOINT_URL_SQS=bPort", "bPort", "error"},
+		{"AWS_ENDPOINT_URL_SQS=aPort admin=aAdmin", "aPort", "aAdmin"},
+		{"AWS_ENDPOINT_URL_SQS=aPort port=aPort admin=bAdmin", "aPort", "error"},
 		{"AWS_ENDPOINT_URL_SQS=test dir=aNode", "test", "test"},
 		{"SQSD_ADMIN=aAdmin SQSD_DATA_DIR=aNode", "aNode", "aAdmin"},
 		{"SQSD_ADMIN=bAdmin SQSD_DATA_DIR=aNode", "error", "bAdmin"},
-		{"AWS_ENDPOINT_URL_SQS= SQSD_DATA_DIR=aNode", "error", "aNode"},
 		{"SQSD_ADMIN= dir=aNode", "error", "error"},
 
 		// A node in the environment, as in a container
@@ -125,6 +130,8 @@ func TestOneRuleChoosesTheServer(t *testing.T) {
 		{"SQSD_DATA_DIR= dir=aNode", "error", "error"},
 		{"SQSD_CONFIG=bConfig dir=aNode", "bNode", "bNode"},
 		{"SQSD_CONFIG=absent dir=aNode", "error", "error"},
+		{"SQSD_CONFIG=emptyConfig dir=aNode", "error", "error"},
+		{"SQSD_CONFIG=invalidConfig dir=aNode", "error", "error"},
 
 		// Nothing is named.
 		{"dir=aNode", "aNode", "aNode"},

@@ -65,15 +65,16 @@ func namedDataDir() (string, error) {
 	if err != nil || file == "" {
 		return "", err
 	}
-	if _, err := os.ReadFile(value.Unquote(file)); err != nil {
+	if dir, err = config.DataDirIn(file); err != nil {
 		return "", fmt.Errorf("cannot read the data directory from %s: %w", configVariable, err)
 	}
-	return config.DataDirIn(file), nil
+	return dir, nil
 }
 
 // usualNode returns the node in the usual places whose admin socket this user can open, or the zero value.
 func (c *Client) usualNode(ctx context.Context) (found Server, _ error) {
-	for _, dir := range append([]string{config.DataDirIn(c.Usual.Config)}, c.Usual.DataDirs...) {
+	configured, _ := config.DataDirIn(c.Usual.Config) // most machines lack the file, and most users may not read it
+	for _, dir := range append([]string{configured}, c.Usual.DataDirs...) {
 		switch node := (Server{DataDir: dir}); {
 		case dir == "" || !hasSocket(ctx, dir):
 		case found.DataDir == "":

@@ -38,9 +38,10 @@ func (t *Target) AddCAFlag(flags *pflag.FlagSet) {
 	flags.StringVar(&t.CA, "ca", "", "CA certificate `file` for HTTPS, if the system does not trust the server's CA")
 }
 
-// The SDK's variables for the SQS endpoint.
+// The SDK's variables for endpoints.
 const (
 	sqsVariable      = "AWS_ENDPOINT_URL_SQS"
+	snsVariable      = "AWS_ENDPOINT_URL_SNS"
 	endpointVariable = "AWS_ENDPOINT_URL"
 )
 

@@ -71,16 +71,18 @@ func (s *session) open(ctx context.Context) error {
 // chooseServer applies [adminclient.Client.QueueServer]. It makes the clients if they use the admin socket, and sets the endpoint unless
 // the SDK's settings have it.
 func (s *session) chooseServer(ctx context.Context, settings aws.Config) error {
+	if s.Endpoint == "" && s.admin.DataDir == "" {
+		if err := adminclient.CheckEndpointVariables(s.forTopics); err != nil {
+			return err
+		}
+	}
+	if s.forWorker {
+		return nil
+	}
+
 	configured := aws.ToString(sqs.NewFromConfig(settings).Options().BaseEndpoint)
 	if s.forTopics && !isSetForSQS(settings) {
 		configured = cmp.Or(aws.ToString(sns.NewFromConfig(settings).Options().BaseEndpoint), configured)
-	}
-
-	switch {
-	case s.forWorker && cmp.Or(s.Endpoint, configured) == "":
-		return adminclient.CheckEndpointVariables()
-	case s.forWorker:
-		return nil
 	}
 
 	server, err := s.admin.QueueServer(ctx, configured)

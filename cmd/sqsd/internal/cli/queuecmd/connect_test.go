@@ -95,6 +95,31 @@ func TestOnlyAUserWithoutCredentialsOrWithDataDirIsAnAdministrator(t *testing.T)
 	}
 }
 
+func TestEmptyEndpointVariableDoesNotSelectTheNextServer(t *testing.T) {
+	const next = "http://127.0.0.1:1"
+	profile := "AWS_CONFIG_FILE=" + fileWith(t, "[default]\nendpoint_url = "+next+"\n")
+	for name, c := range map[string]struct {
+		env                string
+		forTopics, isError bool
+	}{
+		"before a node":            {"AWS_ENDPOINT_URL_SQS=\nSQSD_DATA_DIR=" + fakeNode(t, ""), false, true},
+		"before a variable":        {"AWS_ENDPOINT_URL_SQS=\nAWS_ENDPOINT_URL=" + next, false, true},
+		"before a profile":         {"AWS_ENDPOINT_URL=\n" + profile, false, true},
+		"for topics":               {"AWS_ENDPOINT_URL_SNS=\nAWS_ENDPOINT_URL=" + next, true, true},
+		"for another service":      {"AWS_ENDPOINT_URL_SNS=\nAWS_ENDPOINT_URL=" + next, false, false},
+		"after the one that names": {"AWS_ENDPOINT_URL=\nAWS_ENDPOINT_URL_SQS=" + next, false, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			setOnly(t, c.env)
+			s := newSession("")
+			s.forTopics = c.forTopics
+			if err := s.open(t.Context()); (err != nil) != c.isError {
+				t.Errorf("endpoint %q, error %v", s.Endpoint, err)
+			}
+		})
+	}
+}
+
 func TestQueueURLMustBelongToTheServer(t *testing.T) {
 	other := startFileServer(t)
 	other.wantSaid(t, true, "queue create jobs", "jobs")
@@ -108,7 +133,7 @@ func TestQueueURLMustBelongToTheServer(t *testing.T) {
 	stopped.Close()
 
 	for _, command := range []string{
-		"queue purge %s --yes", "queue create mail --dead-letter-queue %s", "topic subscribe news %s",
+		"queue purge %s --yes", "queue create mail --dead-letter-queue %s", "topic subscribe news %s", "queue list %s",
 	} {
 		at := func(endpoint string) string { return fmt.Sprintf(command, endpoint+"/000000000000/jobs") }
 		s.wantSaid(t, false, at(other.Endpoint), "are different servers")

@@ -1,6 +1,7 @@
 package queuecmd
 
 import (
+	"os"
 	"strings"
 	"testing"
 
@@ -55,8 +56,13 @@ func TestSNSEndpointPrecedence(t *testing.T) {
 		{"", "", "http://127.0.0.1:2", "http://127.0.0.1:2"},
 		{"127.0.0.1:3", "http://127.0.0.1:1", "http://127.0.0.1:2", "http://127.0.0.1:3"},
 	} {
-		t.Setenv("AWS_ENDPOINT_URL_SQS", c.sqs)
-		t.Setenv("AWS_ENDPOINT_URL_SNS", c.sns)
+		for name, endpoint := range map[string]string{"AWS_ENDPOINT_URL_SQS": c.sqs, "AWS_ENDPOINT_URL_SNS": c.sns} {
+			t.Setenv(name, endpoint)
+			if endpoint == "" {
+				os.Unsetenv(name)
+			}
+		}
+
 		s := newSession("")
 		s.Endpoint = c.flag
 		if err := s.open(t.Context()); err != nil || s.snsEndpoint != c.want { // open sends no request

@@ -40,6 +40,9 @@ func (s *session) resolveArguments(cmd *cobra.Command, args []string) (err error
 		case "PREFIX":
 			if ref, err := cmdkit.ParseReference(wire.QueueKind, args[i]); err == nil {
 				args[i] = ref.Name
+				if ref.URL != "" {
+					s.references[ref.Resource] = ref
+				}
 			}
 		}
 	}
