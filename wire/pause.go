@@ -57,6 +57,7 @@ func validPause(name, value string) (string, *Error) {
 	switch stored, isStored := originalDuration(strings.ToLower(strings.TrimSpace(value))); {
 	case err != nil && isStored:
 		return "", Errorf(InvalidAttributeValue, "Invalid value for the parameter %s: %v.", name, err)
+	case strings.TrimSpace(value) == "1": // more likely true than a second, so PauseEnd rejects it
 	case err == nil && d != stored:
 		value = FormatDuration(d)
 	}
