@@ -18,7 +18,7 @@ import (
 func lossOf(current *queuefile.Definition, wanted wire.Pair) string {
 	switch is := current.Get(wanted.Name); {
 	case wanted.Name == wire.AttrMessageRetentionPeriod:
-		return ExpiredMessages(current, wanted.Value)
+		return expiredMessages(current, wanted.Value)
 	case wanted.Name == wire.AttrPolicy && (is == "" || hasDefaultPolicy(current)):
 		return ""
 	case wanted.Value == "" && is != "":
@@ -31,9 +31,9 @@ func lossOf(current *queuefile.Definition, wanted wire.Pair) string {
 	return ""
 }
 
-// ExpiredMessages describes what a new retention period deletes, or returns "". It gives only an upper bound, because the SQS API does not
+// expiredMessages describes what a new retention period deletes, or returns "". It gives only an upper bound, because the SQS API does not
 // reveal the ages of messages.
-func ExpiredMessages(current *queuefile.Definition, retention string) string {
+func expiredMessages(current *queuefile.Definition, retention string) string {
 	number := func(text string) int {
 		n, _ := strconv.Atoi(text)
 		return n
