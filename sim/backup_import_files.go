@@ -21,6 +21,7 @@ func importWrittenFiles(r engine.Random) {
 	t := fileTrial{newServerWithLead(r, 0)}
 	t.now += 30 * day
 	t.importIntoIntactQueue()
+	t.importOverlappingBackup()
 	t.importExpiredMessages()
 	t.importPendingCopy()
 	t.importFromAnotherAccount()
@@ -64,6 +65,24 @@ func (t fileTrial) importIntoIntactQueue() {
 		if stops := len(plan.Problems) > 0; stops != (m.ID == held.ID) {
 			engine.Violate(model.AtMostOnce, "", "an import of message %s into a queue that holds %s reports %s", m.ID, held.ID, inspect.JSON(plan))
 		}
+	}
+}
+
+// importOverlappingBackup plans an import into a queue that holds new messages, and behind them those of an earlier backup. The later
+// backup has only the last of those.
+func (t fileTrial) importOverlappingBackup() {
+	const count = wire.MaxPeekResults + 10
+	q := queue.BackupQueue{Name: "restarted"}
+	var recent, earlier []queue.BackupMessage
+	for i := range count {
+		recent = append(recent, queue.BackupMessage{ID: importedID(1000 + i), Sent: t.ago(0)})
+		earlier = append(earlier, queue.BackupMessage{ID: importedID(2000 + i), Sent: t.ago(3*time.Hour) + wire.Time(i)})
+	}
+	t.restore(backup.Selection{}, t.header("recent", 0), q, recent...)
+	t.restore(backup.Selection{}, t.header("earlier", 2*time.Hour), q, earlier...)
+
+	if plan := t.restore(backup.Selection{DryRun: true}, t.header("later", time.Hour), q, earlier[count-1]); len(plan.Problems) == 0 {
+		engine.Violate(model.AtMostOnce, "", "an import would duplicate a message that an earlier one has put behind %d newer ones", count)
 	}
 }
 

@@ -89,6 +89,10 @@ func (r *restorer) add(a *queue.BackupMessage) error {
 		return nil
 	}
 
+	if len(q.streams) == 1 && s.length == begun { // no window has any of its messages yet
+		q.firstSent = cmp.Or(a.FirstSent, a.Sent)
+	}
+
 	t, err := r.transfer(q, a)
 	if err != nil {
 		return err

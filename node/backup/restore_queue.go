@@ -37,8 +37,9 @@ type target struct {
 	unguarded  error  // why a restriction in its policy would no longer apply
 	comparison
 
-	oldest     map[string]bool // see sampleQueue
-	duplicates bool            // one of the new messages is among them
+	firstSent  wire.Time       // the SentTimestamp of its first message in the backup
+	sample     map[string]bool // see sampleQueue
+	duplicates bool            // one of the new messages is in the sample
 }
 
 // isRestored reports whether the queue gets its definition and its stored messages. Others get at most messages that were on their way.
