@@ -47,7 +47,7 @@ func (d *disaster) restore(ctx context.Context, at *process) error {
 		// The shard has resumed. A client may since have deleted a subscribed queue, and a queue that survived in a split is spared only
 		// by a command with the same --again label. The operator accepts that the queue returns, or gets duplicates.
 		plan.Problems = slices.DeleteFunc(plan.Problems, func(p string) bool {
-			return strings.Contains(p, "but a subscription of topic") || strings.Contains(p, "would deliver them twice")
+			return strings.Contains(p, "but a subscription of topic") || (r.usedAgain && strings.Contains(p, "would deliver them twice"))
 		})
 	}
 	switch {
@@ -111,6 +111,7 @@ func (d *disaster) giveUp(ctx context.Context, at *process) error {
 func (r *restores) detour(ctx context.Context, at *process, file []byte) error {
 	w := r.world
 	s := backup.Selection{Shards: r.waiting(), Again: oneOf(r.random, "", "", "again")}
+	r.usedAgain = r.usedAgain || s.Again != ""
 	switch content, _ := readBackup(file); {
 	case r.random.Chance(30):
 		s.Shards = []node.ShardID{oneOf(r.random, s.Shards...)}
@@ -176,6 +177,7 @@ type restores struct {
 	givenUp []node.ShardID
 
 	triedWrongFiles bool
+	usedAgain       bool              // an attempt has had an --again label
 	replaced        []node.ShardID    // shards replaced by sqsd import --replace
 	subscribed      []subscribedQueue // the subscriptions that no rollback can have discarded
 }
