@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
+	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
@@ -28,7 +30,9 @@ func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wir
 		if err := b.leaveToPeers(ctx, got, req.Resource().Name); err != nil {
 			return nil, err
 		}
-		if err := b.Keys.decrypt(got, req.Resource().Name); err != nil {
+		waiting, err := b.Keys.decrypt(got, req.Resource().Name)
+		b.postpone(context.WithoutCancel(ctx), req.(*wire.ReceiveMessageRequest), waiting)
+		if err != nil {
 			return nil, err
 		}
 	case *wire.PeekResponse:
@@ -67,23 +71,30 @@ func (k *Keys) Verify(body string) error {
 }
 
 // decrypt handles a receive response. It omits a message that cannot be decrypted, and in a FIFO queue the later messages of its group.
-// They become visible again after their visibility timeout, as if the consumer had failed. It returns an error if no message remains.
-func (k *Keys) decrypt(got *wire.ReceiveMessageResponse, queue string) (failed *wire.Error) {
+// It returns an error if no message remains.
+//
+// waiting has the receipt handles of the omitted messages that may still be delivered. The others are corrupt or have a forgotten key, so
+// their receive counts as if the consumer had failed.
+func (k *Keys) decrypt(got *wire.ReceiveMessageResponse, queueName string) (waiting []string, failed *wire.Error) {
 	r := k.ring.Load()
 	kept := got.Messages[:0]
-	fifo := wire.IsFIFO(queue)
+	fifo := wire.IsFIFO(queueName)
 	var held []string
 	for _, m := range got.Messages {
 		group, _ := m.Attributes.Get("MessageGroupId")
 		if fifo && slices.Contains(held, group) {
+			waiting = append(waiting, m.ReceiptHandle)
 			continue
 		}
 
 		if err := r.decrypt(&m); err != nil {
 			k.failed.Add("reason", err.Text)
-			k.latest.Store(&Failure{At: time.Now(), Queue: strings.Clone(queue), Reason: err.Text, ring: r})
+			k.latest.Store(&Failure{At: time.Now(), Queue: strings.Clone(queueName), Reason: err.Text, ring: r})
 			failed = err
 			held = append(held, group)
+			if id := r.missingKey(m.Body); id != "" && !r.cluster.isForgotten(id) {
+				waiting = append(waiting, m.ReceiptHandle)
+			}
 			continue
 		}
 		kept = append(kept, m)
@@ -91,9 +102,36 @@ func (k *Keys) decrypt(got *wire.ReceiveMessageResponse, queue string) (failed *
 
 	got.Messages = kept
 	if len(kept) > 0 {
-		return nil
+		return waiting, nil
 	}
-	return failed
+	return waiting, failed
+}
+
+// maxPostponeSeconds limits how long messages stay hidden after their key is back.
+const maxPostponeSeconds = 15 * 60
+
+// postpone undoes the receives of messages that no consumer has seen, so that they do not become dead letters. They stay hidden for their
+// visibility timeout, or they would keep the messages behind them from being received. If it fails, the receives count.
+func (b *Backend) postpone(ctx context.Context, receive *wire.ReceiveMessageRequest, handles []string) {
+	if len(handles) == 0 {
+		return
+	}
+
+	attributes, _ := wire.ReadAttributes(ctx, b.Backend, receive.Resource())
+	text, _ := attributes.Get(wire.AttrVisibilityTimeout)
+	ofQueue, _ := strconv.ParseInt(text, 10, 32)
+	timeout := wire.Int(min(receive.VisibilityTimeout.Or(int32(ofQueue)), maxPostponeSeconds))
+
+	change := &wire.ChangeMessageVisibilityBatchRequest{QueueRef: wire.QueueRef{Name: receive.Name}, Mode: wire.VisibilityDefer}
+	for i, handle := range handles {
+		entry := wire.ChangeMessageVisibilityBatchEntry{ID: strconv.Itoa(i), ReceiptHandle: handle, VisibilityTimeout: timeout}
+		change.Entries = append(change.Entries, entry)
+	}
+	resp, _ := b.Backend.Do(ctx, change)
+
+	if done, ok := resp.(*wire.BatchResponse); !ok || len(done.Failed) > 0 { // a FIFO queue rejects the change once the timeout has ended
+		_, _ = b.Backend.Do(ctx, &queue.ReleaseCommand{QueueName: receive.Name, Handles: handles})
+	}
 }
 
 // Failure describes a message that a receive could not decrypt.

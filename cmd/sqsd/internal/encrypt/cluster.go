@@ -76,6 +76,11 @@ func (r *ring) chosen() choice {
 	return *r.cluster.choice.Load()
 }
 
+// isForgotten reports whether the operator has given up a key.
+func (c *cluster) isForgotten(id string) bool {
+	return c != nil && slices.Contains(c.View().Own.ForgottenKeys, id)
+}
+
 // admit returns an error if this node lacks a key for a request.
 func (c *cluster) admit(ctx context.Context, req wire.Request) (err *wire.Error) {
 	if c == nil {

@@ -20,7 +20,8 @@ type MissingKey struct {
 }
 
 // RestoreAdvice says what to do about a missing key.
-const RestoreAdvice = "put the key back in its place in the --encryption-keys file; if the key is lost, delete the messages"
+const RestoreAdvice = "put the key back in its place in the --encryption-keys file; if the key is lost, delete the messages, " +
+	"or start with --forget-encryption-keys to let them become dead letters"
 
 // Store is the replicas of a node.
 type Store interface {
