@@ -42,7 +42,10 @@ func startBalancer(t *testing.T, nodes []*child) *balancer {
 	}
 	server := httptest.NewServer(&httputil.ReverseProxy{
 		Transport: &http.Transport{MaxIdleConnsPerHost: 100},
-		Rewrite:   func(r *httputil.ProxyRequest) { r.SetURL(b.pick()) },
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.SetURL(b.pick())
+			r.Out.Host = r.In.Host // signatures cover it
+		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
 			http.Error(w, err.Error(), http.StatusBadGateway)
 		},

@@ -1,11 +1,14 @@
 package e2e
 
 import (
+	"crypto/rand"
 	"fmt"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"sqsd/node"
 )
@@ -36,6 +39,49 @@ func TestClusterIsUpgradedNodeByNodeUnderLoad(t *testing.T) {
 					t.Errorf("%d calls failed, the first: %v", len(l.failed), l.failed[0])
 				}
 			})
+		}
+	})
+}
+
+// The clients have a user's key, and that of a profile without a policy, whose rights depend on the release. A denied request fails the
+// test like any other.
+func TestProtectedClusterIsUpgradedNodeByNodeUnderLoad(t *testing.T) {
+	const shards = 2
+	eachReleaseSince(t, 9, func(t *testing.T, r *release) {
+		flags := []string{
+			"--credentials", privateFile(t, "[any]\naws_access_key_id = any\naws_secret_access_key = any\n"),
+			"--encryption-keys", privateFile(t, newEncryptionKey()+newEncryptionKey()), "--peer-certs", filepath.Join(newCA(t), "node"),
+		}
+		m := newMembership(t, 3)
+		nodes := m.bootstrap(t, r.program(), 3, shards, flags...)
+		shop := nodes[0].addUser(t, "shop", "operator")
+		b := startBalancer(t, nodes)
+		user := b.as(shop.AccessKeyId, shop.SecretAccessKey, "", oneAttempt)
+		profile := b.as("any", "any", "", oneAttempt)
+
+		kept := createQueue(t, user, "kept")
+		secret := rand.Text()
+		send(t, user, kept, secret)
+		l := startLoadOn(t, []*sqs.Client{user, profile}, "load", 4, 4*waitLimit, nil)
+		must(t, setPolicy(t, user, l.url, `{"Effect":"Allow","Principal":{"Service":"sns.amazonaws.com"},"Action":"sqs:SendMessage"}`))
+		l.addTopic(t, &b.process, shards)
+
+		m.roll(t, nodes, l, flags...)
+		nodes[0].waitLog(t, fmt.Sprintf("to %d; older binaries", node.NewestFormat))
+		l.wantProgress(t)
+		l.finish(t)
+		l.wantNoFailure(t, "during the upgrade")
+
+		if got := bodies(receive(t, profile, kept, 1)); got != secret {
+			t.Errorf("received %q, want the message that the release has encrypted", got)
+		}
+		for _, c := range nodes {
+			_, err := c.as("stranger", "any", "").ListQueues(t.Context(), nil)
+			wantRefused(t, err, "InvalidClientTokenId")
+			c.wantStop(t)
+			if found := finds(t, c.dir, secret, " of worker ", " by worker "); len(found) > 0 {
+				t.Errorf("found the plaintext %q", found)
+			}
 		}
 	})
 }
