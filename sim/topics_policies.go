@@ -137,6 +137,8 @@ func checkPolicies(w *World) {
 		return
 	}
 
+	checkChangedAccount("q0", "t0")
+
 	plan := w.plan
 	plan.work.topics.names = []string{"t0", "t1.fifo"} // a plan file does not list the run's topics
 	c := &client{world: &World{plan: plan}, random: engine.NewRandom(plan.environment(), "policies")}

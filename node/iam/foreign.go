@@ -51,6 +51,38 @@ func (a Account) checkLocal(lists [][]wire.PolicyWord) error {
 	return nil
 }
 
+// updateRestrictions moves a Deny, or the exceptions of an Allow, from a former account and region to the current ones, so that a change of
+// those grants nothing. It returns a warning if it has moved a name, because backups do not record the former ones.
+func (a Account) updateRestrictions(c *wire.PolicyStatement) (warning error) {
+	if c.Effect != "Deny" {
+		c = restrictions(c) // it shares the lists
+	}
+
+	for _, list := range namesIn(c) {
+		for i, word := range list {
+			if !a.wasLocal(string(word)) {
+				continue
+			}
+			if local := wire.PolicyWord(a.localize(string(word))); !slices.Contains(list, local) {
+				list[i] = local
+				warning = cmp.Or(warning, fmt.Errorf("%s has a former account or region, so it would not match after a restore: write %s",
+					wire.Clip(string(word)), wire.Clip(string(local))))
+			}
+		}
+	}
+	return warning
+}
+
+func (a Account) wasLocal(word string) bool {
+	for former := range strings.FieldsSeq(a.Former) {
+		id, region, _ := strings.Cut(former, ":")
+		if (Account{ID: id, Region: region}).localize(word) == word {
+			return true
+		}
+	}
+	return false
+}
+
 func (s *statement) coversAnything() bool {
 	q := &s.resources
 	return len(s.actions) > 0 && (q.not || len(q.names[wire.QueueKind])+len(q.names[wire.TopicKind]) > 0)

@@ -14,7 +14,11 @@ import (
 )
 
 // Account is the AWS account that owns all queues and users.
-type Account struct{ ID, Region string }
+type Account struct {
+	ID, Region string
+	// Former lists the IDs and regions that the cluster had before, as "ID:REGION ID:REGION". A text keeps accounts comparable.
+	Former string
+}
 
 // userARN begins the ARN of every user. Its account follows.
 const userARN = "arn:aws:iam::"
@@ -57,6 +61,10 @@ func (a Account) parse(text string, ofQueue bool) (*Policy, error) {
 	for i := range d.Statement {
 		c := &d.Statement[i]
 		name := cmp.Or(c.Sid, strconv.Itoa(i+1))
+		if outdated := a.updateRestrictions(c); outdated != nil && p.Warning == nil {
+			p.Warning = fmt.Errorf("statement %s: %w", name, outdated)
+		}
+
 		s, err := a.statement(c, ofQueue)
 		if err != nil {
 			return nil, fmt.Errorf("statement %s: %w", name, err)

@@ -85,3 +85,25 @@ func TestIdentityPolicyIsCheckedOnlyForQueuesAndTopics(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyRestrictionsFollowAChangeOfAccount(t *testing.T) {
+	moved := home
+	moved.Former = "000000000000:us-east-1 123456789012:eu-west-1"
+	const formerQueue, foreignQueue = `"arn:aws:sqs:eu-west-1:123456789012:jobs"`, `"arn:aws:sqs:us-east-1:123456789012:jobs"`
+	const denyAllBut = `"Effect":"Deny","Action":"sqs:*","NotPrincipal":`
+
+	for elements, want := range map[string]Effect{
+		denyAnyone + `"Resource":` + formerQueue:                              Deny,
+		denyAnyone + `"Resource":"arn:aws:sqs:*:000000000000:j*"`:             Deny,
+		`"Effect":"Deny","Action":"sqs:*","Principal":{"AWS":"000000000000"}`: Deny,
+		denyAllBut + `{"AWS":"arn:aws:iam::000000000000:user/shop"}`:          ImplicitDeny,
+		denyAnyone + `"Resource":` + foreignQueue:                             ImplicitDeny,
+		allowAnyone + `"Resource":` + formerQueue:                             ImplicitDeny,
+		allowAnyone + `"NotResource":` + formerQueue:                          ImplicitDeny,
+	} {
+		request := &Request{Permission: Permission{Action: "SendMessage", Name: "jobs"}, By: &wire.Access{Principal: home.UserARN("shop")}}
+		if got := moved.StoredPolicy(policyOf(`{` + elements + `}`)).Evaluate(request).Effect; got != want {
+			t.Errorf("%s: got %v, want %v", elements, got, want)
+		}
+	}
+}

@@ -34,6 +34,7 @@ func (a Account) StoredPolicy(text string) *Policy {
 	for i, raw := range statements {
 		var c wire.PolicyStatement
 		readErr := json.Unmarshal(raw, &c, json.RejectUnknownMembers(true))
+		_ = a.updateRestrictions(&c) // the policy already has a warning
 		s, err := a.statement(&c, true)
 		s.name = cmp.Or(c.Sid, strconv.Itoa(i+1))
 		switch err = cmp.Or(headerErr, readErr, err); {

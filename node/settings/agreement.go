@@ -334,7 +334,8 @@ func (a *Agreement) publish() {
 	if !v.Known {
 		v.tied = ties(a.votes(), len(a.round.nodes))
 	}
-	v.Policies = iam.NewCache(iam.Account{ID: v.Account, Region: v.Region})
+	former := strings.Join(v.agreed.elements(formerName), " ")
+	v.Policies = iam.NewCache(iam.Account{ID: v.Account, Region: v.Region, Former: former})
 
 	for _, observe := range a.observers {
 		observe(v)

@@ -128,6 +128,7 @@ func (r Record) tally(votes []Values, nodes int, rights map[string]string) Recor
 		}
 	}
 
+	r.trackFormer(next)
 	r.trackProfiles(next, nodes)
 	r.trackDisputes(next, votes, nodes)
 	r.trackRights(next, rights)

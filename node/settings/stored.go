@@ -53,6 +53,20 @@ func (l Local) vote(r Record) Values {
 	return own.values()
 }
 
+// formerName is the set of the accounts and regions that the cluster has left, as in iam.Account.Former. It keeps its elements, because no
+// vote reports it.
+const formerName = "account:former"
+
+// trackFormer adds the account and region of r to the values that succeed it, if those have others.
+func (r Record) trackFormer(next Values) {
+	account, region := r.Values[AccountFlag], r.Values[RegionFlag]
+	if account == "" || region == "" || (account == next[AccountFlag] && region == next[RegionFlag]) {
+		return
+	}
+	next[formerName] = present
+	next[formerName+"/"+account+":"+region] = present
+}
+
 // checkStart returns why a node must not start with its record, or nil. A cluster node starts without its encryption keys, because its
 // record may be outdated. It stays unready while it lacks one.
 func (a *Agreement) checkStart(wasSigned bool) error {

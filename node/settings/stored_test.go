@@ -152,3 +152,18 @@ func TestClusterDropsForgottenKeys(t *testing.T) {
 	c.configureAll(forgetting(bare, "a", "b"))
 	c.want(Settings{Account: protected.Account, Region: protected.Region, Access: Enforced, ActiveKey: NoKey})
 }
+
+func TestClusterRemembersItsFormerAccount(t *testing.T) {
+	c := startCluster(t, protected, protected, protected)
+	moved := Local{Settings: protected}
+	moved.Account = "222222222222"
+	c.configureAll(moved)
+	moved.Access = Audited // a later record keeps it
+	c.configureAll(moved)
+
+	for id, a := range c.up {
+		if got := a.View().Policies.Former; got != "111111111111:eu-west-1" {
+			t.Errorf("node %d remembers %q", id, got)
+		}
+	}
+}

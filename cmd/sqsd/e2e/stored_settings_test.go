@@ -1,10 +1,13 @@
 package e2e
 
 import (
+	"fmt"
 	"os"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"sqsd/wire"
 	"sqsd/wire/wiretest"
@@ -42,6 +45,22 @@ func TestQueueFileUsesTheStoredAccountAndRegion(t *testing.T) {
 	p.waitReady(t)
 	wantParts(t, p.stdout.String(), "--region eu-west-1")
 	p.wantQueueOutput(t, []string{":111111111111:news"}, "show", "jobs", "--output", "json")
+}
+
+func TestDenyOutlastsAChangeOfAccount(t *testing.T) {
+	p := start(t, "--data-dir", shortDir(t), "--shards", "1", "--access", "enforce")
+	root, shop := p.addUser(t, "root", "admin"), p.addUser(t, "shop", "operator")
+	deny := `{"Effect":"Deny","Principal":{"AWS":"arn:aws:iam::000000000000:user/shop"},"Action":"sqs:*","Resource":"` + queueARN("q") + `"}`
+	must(t, setPolicy(t, p.by(root), createQueue(t, p.by(root), "q"), deny))
+
+	for _, flags := range [][]string{{"--account", "111111111111"}, nil} {
+		p.stop(t)
+		p = start(t, append(flags, "--data-dir", p.dir)...)
+		send(t, p.by(shop), createQueue(t, p.by(shop), "other"), "a")
+		_, err := p.by(shop).SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: new("q"), MessageBody: new("a")})
+		wantParts(t, fmt.Sprint(err), "explicit deny")
+	}
+	p.wantOutput(t, "doctor", exitFailed, "has a former account or region")
 }
 
 func TestStoredAuthenticationNeedsPeerSecurity(t *testing.T) {
