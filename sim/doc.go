@@ -87,6 +87,7 @@
 //	tenants.go                              a slow tenant in a fair queue
 //	access.go                               clients' principals and addresses
 //	keys.go, settings.go, upgrade.go        access keys, wrong settings, old binaries
+//	settings_change.go                      a change of the account and region
 //	upgrade_loss.go                         data loss during an upgrade
 //	catchup_*.go                            log retention, snapshots and rebuilt replicas
 //	health.go, readiness_*.go, readings.go  verdicts, the load balancer and shutdowns, statistics
