@@ -19,6 +19,9 @@ func (r *reader) skip(err error, what string, ids ...ID) {
 	}
 }
 
+// someSubscription stands for a subscription that cannot be read, and whose queue may thus be unknown.
+func someSubscription(topic string) ID { return ID{Topic: topic, Queue: "*"} }
+
 // skipUnresolved is like skip for an unresolved value. It returns any other error.
 func (r *reader) skipUnresolved(err error, what string, ids ...ID) error {
 	if !tree.IsUnresolved(err) {
@@ -118,6 +121,11 @@ func (r *reader) skipDependents(all []*Definition) {
 // removeSkipped takes the skipped entries and their dependents out of a result.
 func (r *reader) removeSkipped(f *File) {
 	r.skipDependents(slices.Concat(f.Queues, f.Topics, f.Subscriptions))
+	for id := range r.skipped {
+		if topic := r.defined[ID{Topic: id.Topic}]; topic != nil && !r.OmitSettings {
+			topic.LacksSubscription = true
+		}
+	}
 
 	isSkipped := func(d *Definition) bool { return r.skipped[d.ID] }
 	f.Queues = slices.DeleteFunc(f.Queues, isSkipped)

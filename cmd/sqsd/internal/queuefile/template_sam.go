@@ -46,16 +46,18 @@ func (t *template) expandSAM(id tree.Key, resource *tree.Value) {
 		t.skip(events.Err(), "the events of "+id.Name)
 		for name, event := range events.Fields() {
 			t.events[name] = true
+			var subscriptions []ID
 			err := event.Get("Type").Err()
 			if event.Get("Type").Text() == "SNS" || event.Get("Properties").Peek("SqsSubscription") != nil {
 				err = t.expandSNSEvent(id, name, resource, event)
+				subscriptions = append(subscriptions, someSubscription(lastPart(event.Get("Properties", "Topic").Text())))
 			} else if strings.EqualFold(event.Get("Type").Text(), "SQS") {
 				t.deferTrigger(func() {
 					t.addMapping(name.Pos, resource, id.NewString(id.Name), event.Get("Properties", "Queue"), event.Get("Properties"), mappingKeys)
 					warnAboutUnread(event, "event "+name.Name, "Properties")
 				})
 			}
-			t.skip(err, "event "+name.Name+" of "+id.Name)
+			t.skip(err, "event "+name.Name+" of "+id.Name, subscriptions...)
 		}
 	case "AWS::Serverless::Connector":
 		t.links = append(t.links, func() { t.readConnector(id, resource, resource, t.connected(resource.Get("Properties", "Source"))) })
@@ -92,7 +94,7 @@ func (t *template) expandSNSEvent(function, name tree.Key, resource, event *tree
 	t.links = append(t.links, func() {
 		s, err := t.readSubscription(name.Pos, properties.Get("Topic"), endpoint, properties, "Topic", "SqsSubscription")
 		if err != nil {
-			t.skip(err, what)
+			t.skip(err, what, someSubscription(lastPart(properties.Get("Topic").Text())))
 			return
 		}
 

@@ -75,7 +75,7 @@ func (t *template) readTopic(id tree.Key, resource *tree.Value) error {
 	for _, s := range oneOrMore(resource.Get("Properties", "Subscription")) {
 		t.links = append(t.links, func() {
 			if what := "a subscription of " + what; !skipsProtocol(s, what) {
-				t.skip(t.readProtocol(s.Pos, name, s), what)
+				t.skip(t.readProtocol(s.Pos, name, s), what, someSubscription(topic.Topic))
 			}
 		})
 	}
@@ -93,7 +93,7 @@ func (t *template) linkSubscription(id tree.Key, resource *tree.Value) {
 	topic := properties.Get("TopicArn")
 	subscription := ID{Topic: lastPart(topic.Text()), Queue: lastPart(properties.Get("Endpoint").Text())}
 	read := func(tree.Key, *tree.Value) error { return t.readProtocol(id.Pos, topic, properties) }
-	t.skip(t.readIfCreated(id, resource, read, subscription), what)
+	t.skip(t.readIfCreated(id, resource, read, subscription), what, someSubscription(subscription.Topic))
 }
 
 // skipsProtocol warns about a subscription whose protocol is not sqs.

@@ -134,7 +134,7 @@ func (r *reader) readListTopic(item *tree.Value) (named []tree.Key, err error) {
 	for _, entry := range item.Get("subscriptions").Items() {
 		s, granted, err := r.readListSubscription(topic, entry)
 		if err != nil {
-			if err := r.reject(err, "a subscription of topic "+topic); err != nil {
+			if err := r.reject(err, "a subscription of topic "+topic, someSubscription(topic)); err != nil {
 				return nil, err
 			}
 			continue

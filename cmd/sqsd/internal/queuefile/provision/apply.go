@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -113,6 +114,13 @@ func (a *applier) checkNeeds(d *queuefile.Definition) error {
 	return nil
 }
 
+// lacksSubscription reports whether a subscription of a topic is skipped, or will be.
+func (a *applier) lacksSubscription(topic *queuefile.Definition) bool {
+	return topic.LacksSubscription || slices.ContainsFunc(a.file.Subscriptions, func(s *queuefile.Definition) bool {
+		return s.Topic == topic.Topic && a.checkNeeds(s) != nil
+	})
+}
+
 // ensure creates or updates a queue, topic or subscription.
 func (a *applier) ensure(ctx context.Context, declared *queuefile.Definition) error {
 	current, err := a.server.Get(ctx, declared.ID, declared.IsQueue() || len(declared.Tags) > 0)
@@ -135,6 +143,11 @@ func (a *applier) ensure(ctx context.Context, declared *queuefile.Definition) er
 		isSubscription := !wanted.IsQueue() && !wanted.IsTopic()
 		if isSubscription && a.isProtected(queuefile.ID{Topic: wanted.Topic}) {
 			a.Withhold("subscription", wanted.ID)
+			return nil
+		}
+		if wanted.IsTopic() && a.lacksSubscription(wanted) {
+			a.skipped[wanted.ID] = true
+			a.report.Warn(fmt.Sprintf("skipping new %s, because it would accept messages that a skipped subscription never gets", wanted.ID))
 			return nil
 		}
 		if wanted.IsTopic() && a.needsProtectedGrant(wanted.Topic) {

@@ -127,8 +127,10 @@ func (s *fakeServer) Failed(d *queuefile.Definition, _ error) error {
 	return nil
 }
 
-func (*fakeServer) Created(queuefile.ID) {}
-func (*fakeServer) Differs(Difference)   {}
+func (*fakeServer) Created(queuefile.ID)     {}
+func (*fakeServer) Differs(Difference)       {}
+func (*fakeServer) Warn(string)              {}
+func (*fakeServer) Granted(string, []string) {}
 
 func applyToFakeServer(t *testing.T, content string, existing ...*queuefile.Definition) *fakeServer {
 	t.Helper()
@@ -137,7 +139,7 @@ func applyToFakeServer(t *testing.T, content string, existing ...*queuefile.Defi
 		s.stored[d.ID] = d
 	}
 
-	file, err := queuefile.Parse("queues.yaml", content, testAccount, queuefile.Options{})
+	file, err := queuefile.Parse("queues.yaml", content, testAccount, queuefile.Options{SkipInvalid: true})
 	if err == nil {
 		err = Apply(t.Context(), file, s, s, Options{})
 	}
@@ -148,7 +150,8 @@ func applyToFakeServer(t *testing.T, content string, existing ...*queuefile.Defi
 }
 
 func TestRejectedQueueSkipsWhatNeedsIt(t *testing.T) {
-	s := applyToFakeServer(t, "[{name: jobs, deadLetters: refused}, {name: mail}, {topic: news, subscriptions: [jobs]}]")
+	s := applyToFakeServer(t, "[{name: jobs, deadLetters: refused}, {name: mail}, {topic: news, subscriptions: [jobs]}]",
+		&queuefile.Definition{ID: queuefile.ID{Topic: "news"}})
 	if got := strings.Join(s.failed, ", "); got != "queue refused, queue jobs, subscription of jobs to news" || len(s.stored) != 2 {
 		t.Errorf("skipped %s, and created %v", got, s.stored)
 	}
@@ -185,5 +188,31 @@ func TestOnlyANewImpliedDeadLetterQueueGetsTheLongestRetention(t *testing.T) {
 		if got := s.stored[queuefile.ID{Queue: name}].Get(wire.AttrMessageRetentionPeriod); got != want {
 			t.Errorf("%s: got %q, want %q", name, got, want)
 		}
+	}
+}
+
+func TestSkippedSubscriptionSkipsOnlyANewTopic(t *testing.T) {
+	const (
+		resources = "Resources: {mail: {Type: AWS::SQS::Queue}, news: {Type: AWS::SNS::Topic"
+		function  = resources + "}, F: {Type: AWS::Serverless::Function, Properties: {Events: {E: {Type: SNS, Properties: {Topic: !Ref news, "
+	)
+	topic := queuefile.ID{Topic: "news"}
+	for _, content := range []string{
+		`[{name: mail, tags: {"sqsd:max-inflight": "5"}}, {topic: news, subscriptions: [mail]}]`,
+		"[{topic: news, subscriptions: [refused]}]",
+		"[{topic: news, subscriptions: [{queu: mail}]}]",
+		resources + ", Properties: {Subscription: [{Protocol: sqs, Endpoint: !ImportValue Mail}]}}}",
+		resources + "}, S: {Type: AWS::SNS::Subscription, Properties: {TopicArn: !Ref news, Protocol: sqs, Endpoint: !ImportValue Mail}}}",
+		function + "SqsSubscription: !ImportValue Mail}}}}}}",
+		function + "SqsSubscription: true, FilterPolicy: !ImportValue Filter}}}}}}",
+	} {
+		if s := applyToFakeServer(t, content); s.stored[topic] != nil {
+			t.Errorf("%s: the topic was created", content)
+		}
+	}
+
+	s := applyToFakeServer(t, "[{topic: news, subscriptions: [{queu: mail}, jobs]}]", &queuefile.Definition{ID: topic})
+	if s.stored[queuefile.ID{Topic: "news", Queue: "jobs"}] == nil {
+		t.Errorf("the existing topic lacks its valid subscription: %v", s.stored)
 	}
 }
