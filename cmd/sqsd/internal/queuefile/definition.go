@@ -77,6 +77,8 @@ type Definition struct {
 	Initial wire.Pairs
 	// HasPartialPolicy is set if the Policy lacks Allow statements that could not be resolved. It must not replace an existing policy.
 	HasPartialPolicy bool
+	// OmitsMaxReceives is set if the count in a queue's RedrivePolicy is only the default. It must not replace an existing count.
+	OmitsMaxReceives bool
 	// LacksSubscription is set for a topic of which a subscription is skipped.
 	LacksSubscription bool
 

@@ -95,7 +95,11 @@ func (r *reader) readListItem(item *tree.Value) error {
 		}
 	}
 
-	return r.add(q)
+	if err := r.add(q); err != nil {
+		return err
+	}
+	q.definition.OmitsMaxReceives = target.Text() != "" && receives.Text() == ""
+	return nil
 }
 
 // eachField calls visit for the entries of an optional mapping, until it fails.

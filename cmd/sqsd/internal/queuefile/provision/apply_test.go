@@ -216,3 +216,21 @@ func TestSkippedSubscriptionSkipsOnlyANewTopic(t *testing.T) {
 		t.Errorf("the existing topic lacks its valid subscription: %v", s.stored)
 	}
 }
+
+func TestOmittedMaxReceivesKeepsTheStoredCount(t *testing.T) {
+	policy := func(target string, count int) string {
+		return wire.RedrivePolicy{TargetARN: wire.QueueARN(testAccount.Region, testAccount.ID, target), MaxReceiveCount: count}.String()
+	}
+	id := queuefile.ID{Queue: "jobs"}
+	for _, c := range []struct{ stored, keys, want string }{
+		{policy("old", 10), "deadLetters: old", policy("old", 10)},
+		{policy("old", 10), "deadLetters: new", policy("new", 10)},
+		{policy("old", 10), "deadLetters: old, maxReceives: 5", policy("old", 5)},
+		{"", "deadLetters: new", policy("new", 5)},
+	} {
+		s := applyToFakeServer(t, "- {name: jobs, "+c.keys+"}", setting(id, wire.AttrRedrivePolicy, c.stored))
+		if got := s.stored[id].Get(wire.AttrRedrivePolicy); got != c.want {
+			t.Errorf("%s: %q became %s, want %s", c.keys, c.stored, got, c.want)
+		}
+	}
+}

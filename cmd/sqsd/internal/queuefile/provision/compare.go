@@ -102,6 +102,9 @@ func withDependents(current, wanted *queuefile.Definition) wire.Pairs {
 	scope, hasScope := all.Get(wire.AttrFilterPolicyScope)
 	switch {
 	case wanted.IsQueue():
+		if wanted.OmitsMaxReceives && current.DeadLetterQueue() != "" {
+			all = withStoredMaxReceives(current, wanted)
+		}
 		if wire.CheckAttributes(wire.MergeAttributes(current.Attributes, all)) != nil {
 			return all.With(wire.AttrFIFOThroughputLimit, "perQueue")
 		}
@@ -115,6 +118,14 @@ func withDependents(current, wanted *queuefile.Definition) wire.Pairs {
 		}
 	}
 	return all
+}
+
+// withStoredMaxReceives returns a queue's wanted attributes, with the count of its current RedrivePolicy.
+func withStoredMaxReceives(current, wanted *queuefile.Definition) wire.Pairs {
+	stored, _ := wire.ParseRedrivePolicy(current.Get(wire.AttrRedrivePolicy)) // both have been validated
+	policy, _ := wire.ParseRedrivePolicy(wanted.Get(wire.AttrRedrivePolicy))
+	policy.MaxReceiveCount = cmp.Or(stored.MaxReceiveCount, policy.MaxReceiveCount)
+	return wanted.Attributes.With(wire.AttrRedrivePolicy, policy.String())
 }
 
 // orderFilter arranges a change of a filter, whose policy and scope take a request each. A nested policy needs the scope MessageBody at all
