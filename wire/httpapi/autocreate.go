@@ -31,6 +31,12 @@ func (h *Handler) createAndRetry(r *http.Request, req wire.Request, requestID st
 		return nil, wire.CheckDelay(&send.NewMessage, 0) // the new queue would reject it
 	}
 
+	if h.config.CheckAutoCreate != nil {
+		if err := h.config.CheckAutoCreate(req.Resource().Name); err != nil {
+			return nil, notCreated(err.Error())
+		}
+	}
+
 	create := &wire.CreateQueueRequest{Caller: wire.Caller{Identity: req.By().Identity}, QueueName: req.Resource().Name}
 	if h.config.Policies {
 		create.Access = h.config.Access(r)
@@ -50,7 +56,11 @@ func (h *Handler) createAndRetry(r *http.Request, req wire.Request, requestID st
 	case err == nil:
 		return h.backend.Do(r.Context(), req)
 	case err.Code.SenderFault():
-		return nil, wire.Errorf(wire.QueueDoesNotExist, wire.AbsentQueue+". It cannot be created automatically: %s", err.Text)
+		return nil, notCreated(err.Text)
 	}
 	return nil, err
+}
+
+func notCreated(reason string) *wire.Error {
+	return wire.Errorf(wire.QueueDoesNotExist, wire.AbsentQueue+". It cannot be created automatically: %s", reason)
 }

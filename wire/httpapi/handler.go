@@ -36,6 +36,8 @@ type Config struct {
 	Access func(*http.Request) *wire.Access
 	// AutoCreateQueues creates a missing queue, with default attributes, when a request names it.
 	AutoCreateQueues bool
+	// CheckAutoCreate, if not nil, returns the reason why a queue must not be created with default attributes, or nil.
+	CheckAutoCreate func(queue string) error
 	// maxBodyBytes limits a request body; 0 means [wire.DefaultMaxBodyBytes]. Tests lower it.
 	maxBodyBytes int64
 	// requestID generates request IDs and must be safe for concurrent use. It defaults to randomUUID; tests replace it.

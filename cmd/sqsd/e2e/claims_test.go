@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
 // These tests cover settings that would look like a protection without being one.
@@ -48,6 +50,18 @@ func TestQueueFileSkipsAQueueWhoseDenyCannotMatch(t *testing.T) {
 	p.waitLog(t, "would not restrict access as written")
 	p.wantOutput(t, "doctor", exitFailed, "payroll", "users/shop")
 	wantQueues(t, p.by(p.addUser(t, "shop", "operator")), "jobs")
+}
+
+func TestSkippedQueueIsNotCreatedAutomatically(t *testing.T) {
+	file := privateFile(t, "- name: payroll\n  attributes: {Policy: '"+mistypedDeny+"'}\n- {name: mail, delay: 1}\n")
+	p := startAtNewestFormat(t, 1, "--access", "enforce", "--auto-create-queues", "--queues", file)
+	c := p.by(p.addUser(t, "shop", "operator"))
+	for _, name := range []string{"payroll", "mail"} {
+		_, err := c.GetQueueUrl(t.Context(), &sqs.GetQueueUrlInput{QueueName: &name})
+		wantRefused(t, err, "AWS.SimpleQueueService.NonExistentQueue")
+	}
+	send(t, c, new("other"), "a")
+	wantQueues(t, c, "other")
 }
 
 func TestUserPolicyWhoseDenyCannotMatchIsRejected(t *testing.T) {

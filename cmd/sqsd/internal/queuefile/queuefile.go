@@ -24,6 +24,8 @@ type File struct {
 	Triggers []Trigger
 	// Faults describe the declarations that are missing from the result, with file names and line numbers.
 	Faults []string
+	// Skipped holds the entries among those whose names are known.
+	Skipped map[ID]bool
 	// Warnings likewise describe what was assumed, or has no equivalent in sqsd.
 	Warnings []string
 	// UsesAccount reports that the account ID affects more than the ARNs of dead-letter queues.
@@ -169,7 +171,7 @@ func (r *reader) read(name, content string) (_ *File, err error) {
 
 	f := &File{
 		Account: r.account, Queues: ordered, Topics: r.topics, Subscriptions: r.subscriptions, Grants: r.grants,
-		Triggers: r.triggers, UsesAccount: r.usesAccount,
+		Triggers: r.triggers, Skipped: r.skipped, UsesAccount: r.usesAccount,
 	}
 	r.removeSkipped(f)
 	f.Faults = loader.Faults

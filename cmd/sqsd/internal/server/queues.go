@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -29,8 +30,8 @@ type queueFileLoader struct {
 	// lacksMajority is set if the file may be stale or foreign, and hasWithheld once a part of it was skipped for that reason.
 	lacksMajority, hasWithheld bool
 
-	// rejected describes the entries that the latest pass could not apply.
-	rejected []string
+	// rejected holds the entries that the latest pass could not apply.
+	rejected []rejection
 	mu       sync.Mutex // guards rejected
 
 	// waiting is set once the wait has been logged.
@@ -39,6 +40,11 @@ type queueFileLoader struct {
 	subscriptionIDs map[string]map[string]string // by topic and queue
 	postponed       []*wire.TagQueueRequest      // see creation
 	lacking         byte                         // the lowest format that the cluster has rejected, or 0
+}
+
+type rejection struct {
+	id  queuefile.ID
+	err error
 }
 
 const (
@@ -193,7 +199,19 @@ func (f *queueFileLoader) Failed(d *queuefile.Definition, err error) error {
 
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.rejected = append(f.rejected, fmt.Sprintf("skipping %s: %v", d.ID, err))
+	f.rejected = append(f.rejected, rejection{d.ID, err})
+	return nil
+}
+
+// checkAutoCreate fails for a skipped queue, which would lack the policy and the other settings that the file declares.
+func (f *queueFileLoader) checkAutoCreate(name string) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	id := queuefile.ID{Queue: name}
+	if f.file.Skipped[id] || slices.ContainsFunc(f.rejected, func(r rejection) bool { return r.id == id }) {
+		return errors.New("its entry in the server's queue file is skipped; sqsd doctor says why")
+	}
 	return nil
 }
 
@@ -205,7 +223,10 @@ func (f *queueFileLoader) faults() []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
-	all := slices.Concat(f.file.Faults, f.rejected)
+	all := slices.Clone(f.file.Faults)
+	for _, r := range f.rejected {
+		all = append(all, fmt.Sprintf("skipping %s: %v", r.id, r.err))
+	}
 	if len(all) > maxFaults {
 		all = append(all[:maxFaults], fmt.Sprintf("and %d more", len(all)-maxFaults))
 	}

@@ -111,6 +111,7 @@ func (v *Server) configureEndpoint(s *settings.View) {
 	sqs.Account = s.Account
 	sqs.Region = s.Region
 	sqs.AutoCreateQueues = s.AutoCreateQueues
+	sqs.CheckAutoCreate = v.queues.checkAutoCreate
 	sqs.Policies = access >= settings.Audited
 	sqs.Clients = v.listClients
 	sqs.Exchange = v.users.Exchange
