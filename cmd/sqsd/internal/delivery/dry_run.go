@@ -87,7 +87,7 @@ func (t *Topic) DryRun(ctx context.Context, req *wire.PublishRequest, read Attri
 		case s.DeadLetterQueue != "" && v.offer(route{t, s, true}, e, read):
 			v.Outcome = DeadLettered
 			v.DeadLetterQueue = s.DeadLetterQueue
-		case t.keepsOverflow() && v.isOverflow():
+		case t.KeepsOverflow() && v.isOverflow():
 			v.Outcome = Delivered
 		default:
 			v.Outcome = Dropped

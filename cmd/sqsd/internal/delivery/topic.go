@@ -135,7 +135,7 @@ func (r Rules) Describe(status queue.TopicStatus, find Lookup) Topic {
 				s.DeadLetterBacklog = q.Visible
 			}
 		}
-		if t.keepsOverflow() {
+		if t.KeepsOverflow() {
 			own, more = withOverflow(own, more, s.DeadLetterQueue != "")
 		}
 		s.Problems = append(own, more...)
@@ -197,14 +197,14 @@ func (r Rules) problems(to route, find Lookup) (all []Problem) {
 	if size.IsFull() {
 		all = append(all, to.problem(queue.Full, Always, limit))
 	}
-	if size.IsOverfull() && to.topic.keepsOverflow() {
+	if size.IsOverfull() && to.topic.KeepsOverflow() {
 		all = append(all, to.problem(queue.Full, StopsTopic, limit))
 	}
 	return all
 }
 
-// keepsOverflow assumes the newest format if the topic's is unknown.
-func (t *Topic) keepsOverflow() bool { return t.Format == 0 || t.Format >= codec.FormatKeptOverflow }
+// KeepsOverflow reports whether a size limit drops no copy. It assumes the newest format if the topic's is unknown.
+func (t *Topic) KeepsOverflow() bool { return t.Format == 0 || t.Format >= codec.FormatKeptOverflow }
 
 // withOverflow removes the size limits that have no effect from the problems of a subscription's two queues. A full queue refuses only the
 // copies that a dead-letter queue takes, and only the queue that stores the copies can stop the topic.

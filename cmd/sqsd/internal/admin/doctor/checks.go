@@ -284,6 +284,8 @@ var checks = slices.Concat([]check{
 		limitedQueues((*admin.Queue).IsNearlyFull, "and the limit will also stop the queues whose dead letters it takes")},
 	{"messages from topics are not reaching their queues",
 		"start the nodes that are down, and free disk space where it is low: the messages then arrive", true, stalledDeliveries},
+	{"a topic's messages go to a dead-letter queue, because a subscriber is full",
+		"make room in each subscriber, then run sqsd queue redrive on its subscription's dead-letter queue", false, overflows},
 	{"a queue refuses every message of a topic", refusalAdvice, false, refusals(delivery.Always)},
 	{"a queue will refuse every message of a topic once policies are enforced", refusalAdvice, false, refusals(delivery.IfEnforced)},
 	{"a queue refuses the largest messages of a topic", refusalAdvice, false, refusals(delivery.IfLarge)},

@@ -63,6 +63,9 @@ func TestEachCheckDetectsOnlyItsOwnProblem(t *testing.T) {
 			n.UnreachableSince, n.CertificateExpired, n.Report = time.Now(), time.Now().Add(-time.Hour), nil
 		},
 		"messages from topics are not reaching their queues": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Backlogs[0].Stalled = 60 },
+		"a topic's messages go to a dead-letter queue, because a subscriber is full": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
+			f.TopicList[0].Subscriptions[0].Problems = []delivery.Problem{{Cause: queue.Full, When: delivery.Always}}
+		},
 		"a queue refuses every message of a topic": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.TopicList[0].Subscriptions[0].DeadLetterFault = "does not exist"
 		},

@@ -12,6 +12,7 @@ import (
 	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/node"
 	"sqsd/node/health"
+	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
@@ -74,7 +75,7 @@ func refusals(condition delivery.When) func(*Facts) []string {
 		if len(f.AwaitingImport()) > 0 { // the import may restore the queues
 			return nil
 		}
-		return subscriptions(f, func(_ *delivery.Topic, s *delivery.Subscription) (found []string) {
+		return subscriptions(f, func(t *delivery.Topic, s *delivery.Subscription) (found []string) {
 			if len(s.Problems) == 0 && condition == delivery.Always { // release 0.3.0 reports only faults
 				return []string{
 					when(s.Fault != "", "queue %s %s", s.Queue, s.Fault),
@@ -82,11 +83,25 @@ func refusals(condition delivery.When) func(*Facts) []string {
 				}
 			}
 			for _, p := range s.Problems {
-				found = append(found, when(p.When == condition, "%v", p))
+				found = append(found, when(p.When == condition && !isOverflow(t, p), "%v", p))
 			}
 			return found
 		})
 	}
+}
+
+// isOverflow reports whether a problem only diverts copies to a dead-letter queue that keeps them.
+func isOverflow(t *delivery.Topic, p delivery.Problem) bool {
+	return p.Cause == queue.Full && p.When == delivery.Always && t.KeepsOverflow()
+}
+
+func overflows(f *Facts) []string {
+	return subscriptions(f, func(t *delivery.Topic, s *delivery.Subscription) (found []string) {
+		for _, p := range s.Problems {
+			found = append(found, when(isOverflow(t, p), "%v", p))
+		}
+		return found
+	})
 }
 
 // deadLetters finds the dead-letter queues of queues and subscriptions that have messages.

@@ -8,6 +8,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/node"
+	"sqsd/node/codec"
 	"sqsd/node/health"
 	"sqsd/node/queue"
 	"sqsd/wire"
@@ -53,5 +54,16 @@ func TestSubscriptionsDeadLettersAreReportedWithTheirCause(t *testing.T) {
 	got := examineCopies(t, f, queue.Copies{DeadLettered: 1, Refusal: queue.Full})
 	if !strings.Contains(got, "dead: 1 message (topic t0: queue jobs was at its size limit") || !strings.Contains(got, "sqsd queue redrive") {
 		t.Error(got)
+	}
+}
+
+func TestFullSubscriberIsSaidToLoseCopiesOnlyInAFormatThatDropsThem(t *testing.T) {
+	for format, want := range map[codec.Format]string{codec.FormatKeptOverflow - 1: "is lost", codec.FormatKeptOverflow: "queue redrive"} {
+		f := well()
+		f.TopicList[0].Format = format
+		f.TopicList[0].Subscriptions[0].Problems = []delivery.Problem{{Cause: queue.Full, When: delivery.Always}}
+		if found := Examine(f); len(found) != 1 || !strings.Contains(found[0].Advice, want) {
+			t.Errorf("format %d: %v", format, found)
+		}
 	}
 }
