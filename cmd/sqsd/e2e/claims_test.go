@@ -44,6 +44,22 @@ func TestStoredEncryptionAttributesMayBeRepeatedButAreReportedOnlyIfTrue(t *test
 	}
 }
 
+func TestEarlierQueueAcceptsARequestForEncryptionOnceTheServerEncrypts(t *testing.T) {
+	args := []string{"--data-dir", t.TempDir(), "--shards", "1", "--access", "enforce"}
+	p := start(t, args...)
+	p.waitReady(t)
+	p.wantOutput(t, "queue create plain", exitOK)
+	p.stop(t)
+
+	p = start(t, append(args, "--encrypted-disks")...)
+	p.waitReady(t)
+	p.wantOutput(t, "queue create keyed --set KmsMasterKeyId=k", exitOK)
+	p.wantOutput(t, "queue create keyed --set SqsManagedSseEnabled=true", exitFailed, "QueueAlreadyExists")
+	p.wantOutput(t, "queue create plain --set SqsManagedSseEnabled=true --set DelaySeconds=1", exitFailed, "QueueAlreadyExists")
+	p.wantOutput(t, "queue create plain --set SqsManagedSseEnabled=true", exitOK)
+	p.wantOutput(t, "queue show plain", exitOK, "true")
+}
+
 func TestQueueFileSkipsAQueueWhoseDenyCannotMatch(t *testing.T) {
 	file := privateFile(t, "- name: payroll\n  attributes: {Policy: '"+mistypedDeny+"'}\n- name: jobs\n")
 	p := startAtNewestFormat(t, 1, "--access", "enforce", "--queues", file)

@@ -20,7 +20,12 @@ type Attributes struct {
 // Do implements wire.Backend.
 func (a *Attributes) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
 	v := a.View()
-	if v.EntryAccess() == settings.Unsigned || v.ActiveKey != settings.NoKey || v.EncryptedDisks {
+	isEncrypted := v.ActiveKey != settings.NoKey || v.EncryptedDisks
+	create, isCreate := req.(*wire.CreateQueueRequest)
+	if isCreate && isEncrypted {
+		return a.createEncrypted(ctx, create)
+	}
+	if isEncrypted || v.EntryAccess() == settings.Unsigned {
 		return a.Next.Do(ctx, req)
 	}
 
@@ -30,7 +35,7 @@ func (a *Attributes) Do(ctx context.Context, req wire.Request) (wire.Response, *
 		}
 		return a.Next.Do(ctx, req)
 	}
-	if create, ok := req.(*wire.CreateQueueRequest); ok {
+	if isCreate {
 		return a.createUnencrypted(ctx, create)
 	}
 
@@ -51,6 +56,8 @@ func (a *Attributes) Do(ctx context.Context, req wire.Request) (wire.Response, *
 	return resp, nil
 }
 
+var managed = wire.Pair{Name: wire.AttrManagedSSE, Value: "true"}
+
 // claimOf returns the attribute with which a request asks for encryption. A valid request has at most one.
 func claimOf(req wire.Request) (claim wire.Pair, found bool) {
 	attributes := wire.AttributesOf(req)
@@ -63,7 +70,7 @@ func claimOf(req wire.Request) (claim wire.Pair, found bool) {
 
 func isClaim(p wire.Pair) bool {
 	hasKey := p.Name == wire.AttrKMSMasterKeyID && p.Value != ""
-	return hasKey || p == wire.Pair{Name: wire.AttrManagedSSE, Value: "true"}
+	return hasKey || p == managed
 }
 
 func withoutClaims(attributes wire.Pairs) wire.Pairs {
@@ -101,4 +108,26 @@ func (a *Attributes) createUnencrypted(ctx context.Context, req *wire.CreateQueu
 	either := *req
 	either.Attributes = req.Attributes.Without(wire.AttrManagedSSE)
 	return a.Next.Do(ctx, &either)
+}
+
+// createEncrypted grants a request for SqsManagedSseEnabled to a queue from before the encryption, for which createUnencrypted has stored
+// false. A queue with a KMS key still conflicts with the request.
+func (a *Attributes) createEncrypted(ctx context.Context, req *wire.CreateQueueRequest) (wire.Response, *wire.Error) {
+	resp, err := a.Next.Do(ctx, req)
+	if err == nil || err.Code != wire.QueueNameExists || !slices.Contains(req.Attributes, managed) {
+		return resp, err
+	}
+
+	keyless := *req
+	keyless.Attributes = req.Attributes.Without(wire.AttrManagedSSE).With(wire.AttrKMSMasterKeyID, "")
+	if resp, err = a.Next.Do(ctx, &keyless); err != nil {
+		return nil, err
+	}
+
+	queue := wire.QueueRef{Caller: req.Caller, QueueURL: req.QueueName, Name: req.QueueName}
+	_, err = a.Next.Do(ctx, &wire.SetQueueAttributesRequest{QueueRef: queue, Attributes: wire.Pairs{managed}})
+	if err != nil && err.Code != wire.AccessDenied { // the messages are encrypted even if the caller may not set the attribute
+		return nil, err
+	}
+	return resp, nil
 }
