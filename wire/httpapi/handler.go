@@ -215,7 +215,7 @@ func (h *Handler) do(
 		return c, nil, err
 	}
 
-	resp, err = h.backend.Do(r.Context(), c.req)
+	resp, err = h.backend.Do(backendContext(r, c.req), c.req)
 	if err != nil && err.Code == wire.QueueDoesNotExist && h.autoCreates(r, c.req) {
 		resp, err = h.createAndRetry(r, c.req, requestID)
 	}

@@ -44,6 +44,16 @@ func TestStoredEncryptionAttributesMayBeRepeatedButAreReportedOnlyIfTrue(t *test
 	}
 }
 
+func TestExportAndApplySeeHiddenEncryptionAttributes(t *testing.T) {
+	file := privateFile(t, "- {name: keyed, attributes: {KmsMasterKeyId: alias/payroll}}\n"+
+		"- {name: managed, attributes: {SqsManagedSseEnabled: true}}\n- {topic: news, attributes: {KmsMasterKeyId: alias/news}}\n")
+	p := startAtNewestFormat(t, 1, "--access", "enforce", "--queues", file)
+	p.wantOutput(t, "queue export", exitOK, "alias/payroll", "alias/news")
+	if said := p.wantOutput(t, "queue apply "+file, exitOK); strings.Contains(said, "the file specifies") {
+		t.Errorf("apply found a difference: %s", said)
+	}
+}
+
 func TestEarlierQueueAcceptsARequestForEncryptionOnceTheServerEncrypts(t *testing.T) {
 	args := []string{"--data-dir", t.TempDir(), "--shards", "1", "--access", "enforce"}
 	p := start(t, args...)

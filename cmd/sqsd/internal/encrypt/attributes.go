@@ -6,6 +6,7 @@ import (
 
 	"sqsd/node/settings"
 	"sqsd/wire"
+	"sqsd/wire/httpapi"
 )
 
 // Attributes is a wire.Backend that keeps queues and topics from claiming an encryption that their messages lack. It leaves their stored
@@ -40,7 +41,7 @@ func (a *Attributes) Do(ctx context.Context, req wire.Request) (wire.Response, *
 	}
 
 	resp, err := a.Next.Do(ctx, req)
-	if err != nil {
+	if err != nil || httpapi.WantsStored(ctx) {
 		return resp, err
 	}
 	switch req.(type) {

@@ -9,11 +9,13 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	snstypes "github.com/aws/aws-sdk-go-v2/service/sns/types"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/queuefile"
 	"sqsd/node/iam"
 	"sqsd/wire"
+	"sqsd/wire/httpapi"
 )
 
 // apiServer implements provision.Server with the public APIs of SQS and SNS, so it works with any server.
@@ -27,7 +29,11 @@ type apiServer struct {
 	subscriptions map[string]map[string]*string // their ARNs, by topic and queue
 }
 
+// asStored also reads the encryption attributes that a server hides while it does not encrypt.
+var asStored = smithyhttp.SetHeaderValue(httpapi.StoredHeader, "true")
+
 func (s *session) apiServer(account iam.Account, assumed bool) *apiServer {
+	s.sqs = sqs.New(s.sqs.Options(), sqs.WithAPIOptions(asStored))
 	return &apiServer{s, account, assumed, map[queuefile.ID]*string{}, map[string]map[string]*string{}}
 }
 
@@ -107,7 +113,7 @@ func (a *apiServer) confirmRetentions(cmd *cobra.Command, approval approval, fil
 }
 
 func (a *apiServer) getTopic(ctx context.Context, d *queuefile.Definition, withTags bool) error {
-	got, err := a.sns.GetTopicAttributes(ctx, &sns.GetTopicAttributesInput{TopicArn: a.arnOf(d.Topic)})
+	got, err := a.sns.GetTopicAttributes(ctx, &sns.GetTopicAttributesInput{TopicArn: a.arnOf(d.Topic)}, sns.WithAPIOptions(asStored))
 	if err != nil {
 		return err
 	}
