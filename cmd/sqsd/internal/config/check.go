@@ -88,7 +88,8 @@ func (s *Settings) checkListen() error {
 	default:
 		return fmt.Errorf("--listen %q is not a loopback address, so choose who may use the queues: add --access enforce "+
 			"(SQSD_ACCESS=enforce) or --credentials for signed requests, or --open-access (SQSD_OPEN_ACCESS=true) for everyone who can "+
-			"connect", s.Listen)
+			"connect. If the data directory last ran with authentication, it is still protected: repeat that flag, because "+
+			"--open-access turns authentication off", s.Listen)
 	}
 	return nil
 }

@@ -25,3 +25,13 @@ func TestTestModeImpliesOpenAccessOnlyBeyondLoopback(t *testing.T) {
 		}
 	}
 }
+
+func TestListenerBeyondLoopbackWithoutAccessFlagWarnsOfAProtectedDirectory(t *testing.T) {
+	s := New()
+	if err := s.Flags.Parse([]string{"--listen", "0.0.0.0:9324"}); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.check(); err == nil || !strings.Contains(err.Error(), "it is still protected") {
+		t.Errorf("got %v", err)
+	}
+}
