@@ -60,6 +60,9 @@ func storedDuration(text string) (time.Duration, error) {
 	previous := time.Duration(math.MaxInt64)
 	for more := true; more; more = rest != "" {
 		m := durationTerm.FindStringSubmatch(rest)
+		if bareNumber.MatchString(rest) {
+			return 0, errors.New("each number of a duration needs its unit, as in 1h30m")
+		}
 		if m == nil {
 			return 0, errors.New("a duration is a number and a unit, such as 90s, 5min, 2h or 30d")
 		}

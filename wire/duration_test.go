@@ -21,7 +21,7 @@ func TestDurationsAreAcceptedAsTyped(t *testing.T) {
 
 func TestInvalidDurationNamesItsCause(t *testing.T) {
 	for text, want := range map[string]string{
-		"": "a number and a unit", "-5s": "a number and a unit", "1h30": "a number and a unit", "1,5h": "a number and a unit",
+		"": "a number and a unit", "-5s": "a number and a unit", "1h30": "as in 1h30m", "1,5h": "a number and a unit",
 		"1M": "ambiguous", "2 months": "days", "3 moons": `"moons"`, "0.5ms": "whole number", "999999999999y": "100 years",
 		"1s 5s": "must decrease", "120.000s": "ambiguous", "1.800": "ambiguous", " 1.234 min": "ambiguous",
 	} {
