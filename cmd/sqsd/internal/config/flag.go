@@ -154,6 +154,16 @@ func window(target *time.Duration) func(string) error {
 	}
 }
 
+// gracePeriod parses a [window] after which messages expire or replicas are given up, so that 24 must not mean 24 seconds by mistake.
+func gracePeriod(target *time.Duration) func(string) error {
+	return func(text string) error {
+		if err := value.RequireUnit(text); err != nil {
+			return err
+		}
+		return window(target)(text)
+	}
+}
+
 // rate parses bytes per second. Below its minimum, a large message would delay others for too long.
 func rate(target *int) func(string) error {
 	return func(text string) error {

@@ -128,7 +128,7 @@ func (s *Settings) addClusterSettings() {
 	s.add("machine", label(&s.Machine, 253), "", // the length of a host name
 		"`name` of the machine that runs this node; sqsd doctor reports replicas that share one (default: the host name, unless "+
 			"--peer-address is a loopback address)")
-	s.add("replace-after", window(&s.ReplaceAfter), "10m",
+	s.add("replace-after", gracePeriod(&s.ReplaceAfter), "10m",
 		"with --replicas: `duration` for which a node may be unreachable before its replicas are rebuilt on other nodes")
 	s.add("move-rate", rate(&s.MoveRate), "32MiB",
 		"rate limit, in `bytes` per second, for the data this node sends to rebalance, split or catch up shards")
@@ -155,7 +155,7 @@ func (s *Settings) addSQSSettings() {
 	s.add("max-queue-bytes", sizeLimit(&s.MaxQueueBytes), "0",
 		"`bytes` of messages at which a queue rejects sends, unless its tag "+wire.SizeLimitTag+" sets another limit; 0 for no limit")
 	s.add("purge-window", window(&s.PurgeWindow), "60s", "minimum `duration` between two purges of a queue; 0s disables the wait")
-	s.add("hold-expiry", window(&s.HoldExpiry), "0s",
+	s.add("hold-expiry", gracePeriod(&s.HoldExpiry), "0s",
 		"`duration` after the start for which messages are kept past their retention period; set it on all nodes after a long downtime")
 	s.addSwitch("trust-clock", &s.TrustClock,
 		"on a single-node server, expire messages at once after a downtime or a suspend, instead of allowing for a wrong clock")

@@ -40,3 +40,15 @@ func TestLeaderZonesInAnotherNotationAreRejected(t *testing.T) {
 		}
 	}
 }
+
+func TestGracePeriodsNeedAUnit(t *testing.T) {
+	for _, flag := range []string{"--hold-expiry", "--replace-after"} {
+		if _, err := parseSettings([]string{flag, "24"}); err == nil || !strings.Contains(err.Error(), "24h") {
+			t.Errorf("%s 24: got %v, want an error that shows units", flag, err)
+		}
+		for _, text := range []string{"0", "2s", "24h"} {
+			_, err := parseSettings([]string{flag, text})
+			must(t, err)
+		}
+	}
+}

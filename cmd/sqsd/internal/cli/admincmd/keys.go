@@ -9,6 +9,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/cmd/sqsd/internal/config/value"
 )
 
 const keyHelp = "KEY is an access key ID, or the name of a user who has exactly one key."
@@ -44,6 +45,10 @@ func (s *session) rotateKey() *cobra.Command {
 		Use: "rotate KEY", Short: "Replace an access key with a new one", Args: cobra.ExactArgs(1),
 		Long: "Creates a new access key for the same user and revokes the old key.\n" + keyHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := value.RequireUnit(c.For); err != nil {
+				return fmt.Errorf("--keep %w", err)
+			}
+
 			c.Key = args[0]
 			return s.changeUsers(cmd, c)
 		},
