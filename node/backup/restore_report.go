@@ -228,8 +228,11 @@ func (r *restorer) reviewQueue(q *target) {
 	case !q.listed && !q.current.exists():
 		r.warn("queue %s gets default attributes: the backup has only messages that were on their way to it", q.Name)
 	case q.duplicates:
-		r.problem("queue %s still holds messages of this backup, and would deliver them twice: select the queues that lost messages "+
-			"with --queue", q.Name)
+		advice := ": select the queues that lost messages with --queue"
+		if len(r.selection.Queues) > 0 {
+			advice = ""
+		}
+		r.problem("queue %s still holds messages of this backup, and would deliver them twice%s", q.Name, advice)
 	}
 
 	attributes := q.Attributes

@@ -28,7 +28,7 @@ func TestImportOfAnOldBackupStopsForExpiredMessages(t *testing.T) {
 func TestImportOfARecentBackupNamesTheFlagsThatRestoreExpiredMessages(t *testing.T) {
 	const flags = "--restart-retention --again --queue jobs"
 	p, file := start(t, "--data-dir", shortDir(t), "--shards", "1"), backupOfOneMessage(t, time.Now().Add(-time.Hour), 10*time.Minute)
-	p.wantOutput(t, "import --dry-run "+file, exitOK, "add --restart-retention")
+	p.wantOutput(t, "import --dry-run "+file, exitFailed, "add --restart-retention", "the import would be partial")
 	p.wantOutput(t, "import "+file, exitFailed, "restored 1 queue", "1 expired message", flags, "the import is partial")
 	p.wantOutput(t, "import "+flags+" "+file, exitOK, "1 new message")
 	if got := bodies(receive(t, p.client(), new("jobs"), 1)); got != "old" {

@@ -228,8 +228,11 @@ func (i *importCommand) run(file rereadable) (err error) {
 		return fmt.Errorf("%s; nothing was imported", strings.TrimSuffix(err.Error(), "."))
 	}
 
-	if err := i.review(&plan); err != nil || i.choice.DryRun {
+	if err := i.review(&plan); err != nil {
 		return err
+	}
+	if i.choice.DryRun {
+		return i.checkComplete(&plan)
 	}
 
 	i.choice.Verified = plan.Checksum
@@ -298,11 +301,17 @@ func (i *importCommand) review(plan *backup.Restored) error {
 		i.printResult(plan)
 	}
 
-	i.printNotes(i.cmd.ErrOrStderr(), "problem", plan.Problems)
-	if len(plan.Problems) > 0 && !i.force {
-		return errors.New("nothing was imported: solve these problems, avoid them with --queue or --shard, or accept them with --force")
+	if i.force || len(plan.Problems) == 0 {
+		i.printNotes(i.cmd.ErrOrStderr(), "accepted problem", plan.Problems)
+		return nil
 	}
-	return nil
+
+	i.printNotes(i.cmd.ErrOrStderr(), "problem", plan.Problems)
+	avoid := "avoid them with --queue or --shard"
+	if len(i.choice.Queues) > 0 {
+		avoid = "leave those queues out"
+	}
+	return fmt.Errorf("nothing was imported: solve these problems, %s, or accept them with --force", avoid)
 }
 
 // restore uploads a backup to a node, which restores the selected queues.
@@ -324,14 +333,20 @@ func (i *importCommand) restore(in io.Reader) error {
 	}
 
 	i.printResult(&got)
+	return i.checkComplete(&got)
+}
+
+// checkComplete fails if an import has left anything out, or if a dry run expects that.
+func (i *importCommand) checkComplete(got *backup.Restored) error {
+	partial := i.tense("the import is partial: it has restored", "the import would be partial: it would restore")
 	isWhole := len(i.choice.Queues)+len(i.choice.Topics)+len(i.choice.Shards) == 0
 	switch {
 	case got.Orphaned > 0:
 		return fmt.Errorf("%s could not be restored, because queues were deleted during the import", english.Plural(got.Orphaned, "message", ""))
 	case got.Partial:
-		return errors.New("the import is partial: it has restored everything except what is listed above")
+		return fmt.Errorf("%s everything except what is listed above", partial)
 	case isWhole && i.lacks.isPartial():
-		return fmt.Errorf("the import is partial: it has restored everything in %s, which is a partial backup", i.name)
+		return fmt.Errorf("%s everything in %s, which is a partial backup", partial, i.name)
 	}
 	return nil
 }

@@ -2,10 +2,13 @@ package admincmd
 
 import (
 	"context"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/cli/adminclient"
 	"sqsd/node"
@@ -33,6 +36,17 @@ func TestImportSuggestsAgainFlagOnlyIfUnsetAndNotResuming(t *testing.T) {
 			if strings.Contains(got, "use --again") != (again == "" && resumed == nil) {
 				t.Errorf("--again=%s, resuming %v: got %q", again, resumed, got)
 			}
+		}
+	}
+}
+
+func TestImportSuggestsQueueFlagOnlyIfUnset(t *testing.T) {
+	for _, queues := range [][]string{nil, {"jobs"}} {
+		i := importCommand{cmd: &cobra.Command{}, planned: true, choice: backup.Selection{Queues: queues}}
+		i.cmd.SetErr(io.Discard)
+		err := i.review(&backup.Restored{Problems: []string{"duplicates"}})
+		if err == nil || strings.Contains(err.Error(), "--queue") != (queues == nil) {
+			t.Errorf("--queue %v: got %v", queues, err)
 		}
 	}
 }
