@@ -67,25 +67,46 @@ func (s *Settings) unknownVariables() (unknown []string) {
 // fileSuffix matches what other programs append to a variable that names a file, as in SQSD_CREDENTIALS_FILE.
 var fileSuffix = regexp.MustCompile(`(?i)-(file|path)$`)
 
-// checkVariableNames rejects a variable that nearly matches a setting, unless the correct name would change nothing. Other variables may
-// belong to a deployment script or a newer release. Call it before the environment is read.
+// meantBy returns the setting whose variable a name nearly matches, or "".
+func meantBy(name string, settings []string) string {
+	word := strings.ReplaceAll(name[len(variablePrefix):], "_", "-")
+	return cmp.Or(spelling.Meant(word, settings), spelling.Meant(fileSuffix.ReplaceAllString(word, ""), settings))
+}
+
+// VariablesLike returns the unknown variables in the environment that look like the variable of a flag.
+func VariablesLike(flag string) []string {
+	isUnrelated := func(name string) bool {
+		return meantBy(name, []string{flag}) == "" && !strings.EqualFold(name, variable(flag)+"_URL")
+	}
+	return slices.DeleteFunc(New().unknownVariables(), isUnrelated)
+}
+
+// checkVariableNames applies [Settings.checkVariableName] to the unknown variables. Call it before the environment is read.
 func (s *Settings) checkVariableNames() error {
 	for _, name := range s.unknownVariables() {
-		word := strings.ReplaceAll(name[len(variablePrefix):], "_", "-")
-		meant := cmp.Or(spelling.Meant(word, s.allNames()), spelling.Meant(fileSuffix.ReplaceAllString(word, ""), s.allNames()))
-		if meant == "" {
-			continue
-		}
-
-		f := s.Flags.Lookup(meant)
-		if !f.Changed && os.Getenv(name) != os.Getenv(variable(f.Name)) {
-			return fmt.Errorf("unknown environment variable %s: rename it to %s to set --%s, or unset it", name, variable(f.Name), f.Name)
+		if err := s.checkVariableName(name); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// WarnUnknownVariables warns about the SQSD_ variables that match no setting.
+// checkVariableName rejects a variable that nearly matches a setting, unless the correct name would change nothing. Other variables may
+// belong to a deployment script or a newer release.
+func (s *Settings) checkVariableName(name string) error {
+	meant := meantBy(name, s.allNames())
+	if meant == "" {
+		return nil
+	}
+
+	f := s.Flags.Lookup(meant)
+	if !f.Changed && os.Getenv(name) != os.Getenv(variable(f.Name)) {
+		return fmt.Errorf("unknown environment variable %s: rename it to %s to set --%s, or unset it", name, variable(f.Name), f.Name)
+	}
+	return nil
+}
+
+// WarnUnknownVariables warns about the SQSD_ variables that match no setting, and do not stop the server.
 func (s *Settings) WarnUnknownVariables(logger *slog.Logger) {
 	var known []string
 	for _, name := range Names(s.Flags) {
@@ -93,6 +114,8 @@ func (s *Settings) WarnUnknownVariables(logger *slog.Logger) {
 	}
 
 	for _, name := range s.unknownVariables() {
-		logger.Warn("ignoring unknown environment variable"+spelling.DidYouMean("", name, known), "variable", name)
+		if s.checkVariableName(name) == nil {
+			logger.Warn("ignoring unknown environment variable"+spelling.DidYouMean("", name, known), "variable", name)
+		}
 	}
 }

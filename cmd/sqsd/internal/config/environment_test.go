@@ -69,3 +69,15 @@ func TestOtherVariablesDoNotStopTheServer(t *testing.T) {
 		})
 	}
 }
+
+func TestRejectedVariableIsNotReportedAsIgnored(t *testing.T) {
+	t.Setenv("SQSD_ENCRYPTION_KEY", "x")
+	s := New()
+	err := s.Complete()
+
+	log := &strings.Builder{}
+	s.WarnUnknownVariables(slog.New(slog.NewTextHandler(log, nil)))
+	if err == nil || strings.Contains(log.String(), "SQSD_ENCRYPTION_KEY") {
+		t.Errorf("got %v, and the log says %q", err, log)
+	}
+}

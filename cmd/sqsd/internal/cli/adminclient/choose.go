@@ -96,6 +96,9 @@ func (c *Client) adminServer(ctx context.Context) (Server, error) {
 
 	// An SQS endpoint names a server too, although only a test server has its admin API there.
 	endpoint := Server{URL: c.sqsEndpoint()}
+	if err := c.checkSpelling("endpoint", sqsVariable, endpoint.URL); err != nil && c.Endpoint == "" {
+		return Server{}, err
+	}
 	if control := c.testControl(ctx, endpoint.URL); control != "" {
 		return Server{URL: control}, nil
 	}
@@ -121,8 +124,26 @@ func (c *Client) namedAdmin() (Server, error) {
 	if c.URL != "" {
 		return Server{URL: c.URL}, nil
 	}
-	address, err := variable(config.AdminVariable)
+	address, err := c.flagVariable("admin", config.AdminVariable)
 	return Server{URL: value.Unquote(address)}, err
+}
+
+// flagVariable reads the variable that stands for a flag.
+func (c *Client) flagVariable(flag, name string) (string, error) {
+	if err := c.checkSpelling(flag, name, os.Getenv(name)); err != nil {
+		return "", err
+	}
+	return variable(name)
+}
+
+// checkSpelling rejects a variable that looks like the one for a flag, unless it has the value in effect: it may name another server.
+func (c *Client) checkSpelling(flag, correct, inEffect string) error {
+	for _, name := range config.VariablesLike(flag) {
+		if !c.IsHealthCheck && os.Getenv(name) != inEffect {
+			return fmt.Errorf("unknown environment variable %s: rename it to %s, or unset it", name, correct)
+		}
+	}
+	return nil
 }
 
 // variable reads an environment variable that names a server. An empty one is an error, because a script may have meant any server.
@@ -134,8 +155,13 @@ func variable(name string) (string, error) {
 	return text, nil
 }
 
-// CheckEndpointVariables rejects an empty variable where it would select the server. The SDK ignores it, and uses the next setting.
-func CheckEndpointVariables(forTopics bool) error {
+// CheckEndpointVariables rejects an empty or misspelt variable where it would select the server. The SDK ignores it, and uses the next
+// setting.
+func (c *Client) CheckEndpointVariables(forTopics bool) error {
+	if err := c.checkSpelling("endpoint", sqsVariable, c.sqsEndpoint()); err != nil {
+		return err
+	}
+
 	names := []string{sqsVariable, endpointVariable}
 	if forTopics {
 		names = []string{sqsVariable, snsVariable, endpointVariable}

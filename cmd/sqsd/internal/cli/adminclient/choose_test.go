@@ -133,6 +133,17 @@ func TestOneRuleChoosesTheServer(t *testing.T) {
 		{"SQSD_CONFIG=emptyConfig dir=aNode", "error", "error"},
 		{"SQSD_CONFIG=invalidConfig dir=aNode", "error", "error"},
 
+		// A misspelt variable is an error where the correct one would count.
+		{"SQSD_DATADIR=bNode dir=aNode", "error", "error"},
+		{"SQSD_DATADIR=bNode SQSD_DATA_DIR=aNode", "error", "error"},
+		{"SQSD_DATADIR=aNode SQSD_DATA_DIR=aNode", "aNode", "aNode"},
+		{"SQSD_DATADIR=bNode --data-dir=aNode", "aNode", "aNode"},
+		{"SQSD_CONFIG_FILE=bConfig dir=aNode", "error", "error"},
+		{"SQSD_ADMIN_URL=bAdmin dir=aNode", "error", "error"},
+		{"SQSD_ENDPOINT=aPort AWS_ENDPOINT_URL_SQS=aPort dir=aNode", "aPort", "aNode"},
+		{"SQSD_ENDPOINT=bPort AWS_ENDPOINT_URL_SQS=aPort dir=aNode", "aPort", "error"}, // see CheckEndpointVariables
+		{"SQSD_VERSION=bNode SQSD_ADMIN_LISTEN=bAdmin dir=aNode", "aNode", "aNode"},
+
 		// Nothing is named.
 		{"dir=aNode", "aNode", "aNode"},
 		{"dir=stopped dir=aNode port=aPort", "aNode", "aNode"},

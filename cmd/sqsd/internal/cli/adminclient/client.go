@@ -34,8 +34,8 @@ type Client struct {
 	// SQSClient reaches the SQS endpoint of a queue or topic command. The admin API then adds details, and must belong to that server.
 	SQSClient aws.HTTPClient
 
-	// IgnoresEndpoint keeps the SQS endpoint in the environment from affecting the choice of a server.
-	IgnoresEndpoint bool
+	// IsHealthCheck keeps the SQS endpoint and unknown variables in the environment from affecting the choice of a server.
+	IsHealthCheck bool
 
 	defaultURL string
 	http       aws.HTTPClient // nil until the first request

@@ -56,8 +56,10 @@ func TestCommandStaysWithTheNodeThatItHasFound(t *testing.T) {
 }
 
 func unsetVariables(t *testing.T) {
-	for _, name := range []string{dataVariable, configVariable, ListenVariable, sqsVariable, endpointVariable, "SQSD_ADMIN"} {
-		t.Setenv(name, "")
-		os.Unsetenv(name)
+	for _, entry := range os.Environ() {
+		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "SQSD_") || strings.HasPrefix(name, endpointVariable) {
+			t.Setenv(name, "")
+			os.Unsetenv(name)
+		}
 	}
 }

@@ -15,6 +15,12 @@ import (
 // confirmTimeout limits the comparison of two addresses.
 const confirmTimeout = 5 * time.Second
 
+// DownError is the cause of an error of [Client.Confirm] if one of the addresses does not respond.
+type DownError struct {
+	Server Server
+	error
+}
+
 // confirmed returns a server if the other addresses belong to it. It ignores those that are zero.
 func (c *Client) confirmed(ctx context.Context, server Server, others ...Server) (Server, error) {
 	for _, other := range others {
@@ -75,7 +81,7 @@ func (c *Client) clusterID(ctx context.Context, server Server) (string, error) {
 	resp, err := probe(ctx, client, base+"/health/live")
 	switch {
 	case err != nil:
-		return "", errors.Unwrap(err) // without the URL, which may have a password
+		return "", DownError{server, errors.Unwrap(err)} // without the URL, which may have a password
 	case resp.Header.Get(admin.ClusterHeader) == "":
 		return "", fmt.Errorf("%s reports no cluster ID", server)
 	}

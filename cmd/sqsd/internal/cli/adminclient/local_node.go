@@ -40,7 +40,7 @@ const socketURL = "http://localhost"
 
 // namedNode returns the node that the environment names, whether or not it runs, or the zero value.
 func (c *Client) namedNode(ctx context.Context) (Server, error) {
-	dir, err := namedDataDir()
+	dir, err := c.namedDataDir()
 	if err != nil || dir == "" {
 		return Server{}, err
 	}
@@ -52,8 +52,8 @@ func (c *Client) namedNode(ctx context.Context) (Server, error) {
 	return Server{DataDir: dir}, nil
 }
 
-func namedDataDir() (string, error) {
-	dir, err := variable(dataVariable)
+func (c *Client) namedDataDir() (string, error) {
+	dir, err := c.flagVariable("data-dir", dataVariable)
 	if err != nil {
 		return "", err
 	}
@@ -61,7 +61,7 @@ func namedDataDir() (string, error) {
 		return value.Path(dir)
 	}
 
-	file, err := variable(configVariable)
+	file, err := c.flagVariable("config", configVariable)
 	if err != nil || file == "" {
 		return "", err
 	}

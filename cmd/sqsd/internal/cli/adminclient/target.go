@@ -47,7 +47,7 @@ const (
 
 // sqsEndpoint returns the SQS endpoint that the user has named, or "".
 func (c *Client) sqsEndpoint() string {
-	if c.IgnoresEndpoint {
+	if c.IsHealthCheck {
 		return ""
 	}
 	return cmp.Or(c.Endpoint, os.Getenv(sqsVariable), os.Getenv(endpointVariable))

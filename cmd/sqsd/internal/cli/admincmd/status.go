@@ -213,7 +213,7 @@ func (s *session) health() *cobra.Command {
 		Use: "health", Short: "Check that a node is ready to serve requests; exit code 1 if it is not",
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			s.admin.IgnoresEndpoint = true // a container asks its own node, whatever server its environment names
+			s.admin.IsHealthCheck = true // a container asks its own node, whatever server its environment names
 			resp, err := s.askReadiness(cmd.Context())
 			if err != nil {
 				return err
@@ -232,13 +232,22 @@ func (s *session) health() *cobra.Command {
 func (s *session) askReadiness(ctx context.Context) (*http.Response, error) {
 	isNamed := s.admin.URL != "" || s.admin.DataDir != "" || os.Getenv(config.AdminVariable) != ""
 	resp, err := s.admin.Request(ctx, http.MethodGet, "/health/ready", nil)
-	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "dial" && !isNamed {
-		local := adminclient.Client{Target: s.admin.Target, URL: s.admin.LocalAddress()}
-		if os.Getenv(adminclient.ListenVariable) != "" || (s.admin.DataDir == "" && local.IsTestServer(ctx, local.URL)) {
-			return local.Request(ctx, http.MethodGet, "/health/ready", nil)
+	if !isDialError(err) || isNamed {
+		return resp, err
+	}
+
+	local := adminclient.Client{Target: s.admin.Target, URL: s.admin.LocalAddress()}
+	if os.Getenv(adminclient.ListenVariable) != "" || (s.admin.DataDir == "" && local.IsTestServer(ctx, local.URL)) {
+		if resp, err := local.Request(ctx, http.MethodGet, "/health/ready", nil); !isDialError(err) {
+			return resp, err
 		}
 	}
-	return resp, err
+	return nil, err
+}
+
+func isDialError(err error) bool {
+	failed, ok := errors.AsType[*net.OpError](err)
+	return ok && failed.Op == "dial"
 }
 
 // trace is the command "sqsd trace".

@@ -3,6 +3,7 @@ package queuecmd
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"os"
 	"strings"
 
@@ -71,8 +72,9 @@ func (s *session) open(ctx context.Context) error {
 // chooseServer applies [adminclient.Client.QueueServer]. It makes the clients if they use the admin socket, and sets the endpoint unless
 // the SDK's settings have it.
 func (s *session) chooseServer(ctx context.Context, settings aws.Config) error {
-	if s.Endpoint == "" && s.admin.DataDir == "" {
-		if err := adminclient.CheckEndpointVariables(s.forTopics); err != nil {
+	s.hasServerFlag = s.Endpoint != "" || s.admin.DataDir != ""
+	if !s.hasServerFlag {
+		if err := s.admin.CheckEndpointVariables(s.forTopics); err != nil {
 			return err
 		}
 	}
@@ -81,8 +83,11 @@ func (s *session) chooseServer(ctx context.Context, settings aws.Config) error {
 	}
 
 	configured := aws.ToString(sqs.NewFromConfig(settings).Options().BaseEndpoint)
-	if s.forTopics && !isSetForSQS(settings) {
-		configured = cmp.Or(aws.ToString(sns.NewFromConfig(settings).Options().BaseEndpoint), configured)
+	if s.forTopics && !s.hasServerFlag {
+		var err error
+		if configured, err = s.topicEndpoint(ctx, settings, configured); err != nil {
+			return err
+		}
 	}
 
 	server, err := s.admin.QueueServer(ctx, configured)
@@ -95,6 +100,24 @@ func (s *session) chooseServer(ctx context.Context, settings aws.Config) error {
 		s.Endpoint = server.URL
 	}
 	return nil
+}
+
+// topicEndpoint returns the endpoint that the SDK's settings give a topic command. The command also changes the policies of queues, so
+// endpoints for SQS and for SNS must belong to one server, except on AWS.
+func (s *session) topicEndpoint(ctx context.Context, settings aws.Config, forSQS string) (string, error) {
+	forSNS := aws.ToString(sns.NewFromConfig(settings).Options().BaseEndpoint)
+	if !isSetForSQS(settings) {
+		return cmp.Or(forSNS, forSQS), nil
+	}
+
+	isSetForSNS := os.Getenv("AWS_ENDPOINT_URL_SNS") != "" || forSNS != aws.ToString(settings.BaseEndpoint)
+	if !isSetForSNS || awsHost.MatchString(forSQS) {
+		return forSQS, nil
+	}
+	if err := s.admin.Confirm(ctx, adminclient.Server{URL: forSQS}, adminclient.Server{URL: forSNS}); err != nil {
+		return "", fmt.Errorf("%w: set AWS_ENDPOINT_URL_SQS and AWS_ENDPOINT_URL_SNS to one server, or specify it with --endpoint", err)
+	}
+	return forSQS, nil
 }
 
 // isSetForSQS reports whether an endpoint is configured for SQS alone.

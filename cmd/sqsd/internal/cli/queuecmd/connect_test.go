@@ -15,6 +15,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/wire"
 )
 
 const localURL = "https://node.example:8443"
@@ -129,15 +130,65 @@ func TestQueueURLMustBelongToTheServer(t *testing.T) {
 
 	balancer := httptest.NewTLSServer(httputil.NewSingleHostReverseProxy(succeeded(url.Parse(s.Endpoint))))
 	defer balancer.Close()
-	stopped := httptest.NewServer(nil)
-	stopped.Close()
 
 	for _, command := range []string{
 		"queue purge %s --yes", "queue create mail --dead-letter-queue %s", "topic subscribe news %s", "queue list %s",
 	} {
 		at := func(endpoint string) string { return fmt.Sprintf(command, endpoint+"/000000000000/jobs") }
-		s.wantSaid(t, false, at(other.Endpoint), "are different servers")
-		s.wantSaid(t, false, at(stopped.URL), "cannot confirm")
+		s.wantSaid(t, false, at(other.Endpoint), "are different servers: to use the server in the URL, specify --endpoint "+other.Endpoint)
 		s.wantSaid(t, true, at(balancer.URL), "")
+	}
+}
+
+func TestQueueURLOfAStoppedNodeNeedsAFlagThatNamesTheServer(t *testing.T) {
+	running := startFileServer(t).Endpoint
+	stopped := httptest.NewServer(nil)
+	stopped.Close()
+
+	for _, flag := range []string{"", running} {
+		for _, forWorker := range []bool{false, true} {
+			setOnly(t, "AWS_ENDPOINT_URL="+running)
+			s := newSession("")
+			s.Endpoint = flag
+			s.forWorker = forWorker
+			succeeded(s.references.Resolve(wire.QueueKind, stopped.URL+"/000000000000/jobs"))
+			if err := s.open(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+
+			if err := s.confirmReferences(t.Context()); (err == nil) != (flag != "") {
+				t.Errorf("--endpoint %q, worker %t: got %v", flag, forWorker, err)
+			}
+		}
+	}
+}
+
+func TestEndpointVariablesMustNameOneServer(t *testing.T) {
+	own, other := startFileServer(t).Endpoint, startFileServer(t).Endpoint
+	balancer := httptest.NewServer(httputil.NewSingleHostReverseProxy(succeeded(url.Parse(own))))
+	defer balancer.Close()
+
+	for name, c := range map[string]struct {
+		env, flag          string
+		forTopics, isError bool
+	}{
+		"SNS elsewhere":               {"AWS_ENDPOINT_URL_SNS=" + other, "", true, true},
+		"SNS elsewhere, for queues":   {"AWS_ENDPOINT_URL_SNS=" + other, "", false, false},
+		"SNS elsewhere, with a flag":  {"AWS_ENDPOINT_URL_SNS=" + other, own, true, false},
+		"SNS at a load balancer":      {"AWS_ENDPOINT_URL_SNS=" + balancer.URL, "", true, false},
+		"other services elsewhere":    {"AWS_ENDPOINT_URL=" + other, "", true, false},
+		"an unknown name":             {"SQSD_ENDPOINT=" + other, "", false, true},
+		"an unknown name and a flag":  {"SQSD_ENDPOINT=" + other, own, false, false},
+		"an unknown name that agrees": {"SQSD_ENDPOINT=" + own, "", false, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			setOnly(t, "AWS_ENDPOINT_URL_SQS="+own+"\n"+c.env)
+			s := newSession("")
+			s.Endpoint = c.flag
+			s.forTopics = c.forTopics
+			if err := s.open(t.Context()); (err != nil) != c.isError || (err == nil && s.snsEndpoint != own) {
+				t.Errorf("SNS endpoint %q, error %v", s.snsEndpoint, err)
+			}
+		})
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/spf13/cobra"
 
+	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqsd/internal/cli/adminclient"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/wire"
@@ -51,7 +52,6 @@ func (s *session) resolveArguments(cmd *cobra.Command, args []string) (err error
 
 // confirmReferences rejects a queue URL of another server, which would otherwise select this server's queue of the same name.
 func (s *session) confirmReferences(ctx context.Context) error {
-	own := s.server(s.Endpoint)
 	for _, ref := range s.references {
 		endpoint := ref.Endpoint()
 		mayBeWebhook := s.forTopics && ref.Account == "" && !queueURLShape.MatchString(ref.URL) // see checkSubscriber
@@ -59,15 +59,29 @@ func (s *session) confirmReferences(ctx context.Context) error {
 			continue
 		}
 
-		err := fmt.Errorf("%s is an AWS endpoint, but the command uses %s", endpoint, own)
-		if !isAWSService(endpoint) {
-			err = s.admin.Confirm(ctx, own, adminclient.Server{URL: endpoint})
-		}
-		if err != nil {
-			return fmt.Errorf("queue %s: %w: specify its server with --endpoint, or give only the queue's name", ref.Name, err)
+		if err := s.confirmHost(ctx, adminclient.Server{URL: endpoint}); err != nil {
+			return fmt.Errorf("queue %s: %w", ref.Name, err)
 		}
 	}
 	return nil
+}
+
+// confirmHost checks the host of a queue URL. One that is down may be a node of this cluster or another server, so a flag must decide.
+func (s *session) confirmHost(ctx context.Context, host adminclient.Server) error {
+	own := s.server(s.Endpoint)
+	err := fmt.Errorf("%s is an AWS endpoint, but the command uses %s", host, own)
+	if !isAWSService(host.URL) {
+		err = s.admin.Confirm(ctx, own, host)
+	}
+
+	down, _ := errors.AsType[adminclient.DownError](err)
+	switch {
+	case err == nil, down.Server == host && s.hasServerFlag:
+		return nil
+	case down.Server == host:
+		return fmt.Errorf("%w: start that server, or specify a running node of its cluster with --endpoint", err)
+	}
+	return fmt.Errorf("%w: to use the server in the URL, specify --endpoint %s", err, text.Escape(adminclient.WithScheme(host.URL)))
 }
 
 // hasIssued reports whether a queue URL is the server's own. With --public-url, its host may be unreachable from here.

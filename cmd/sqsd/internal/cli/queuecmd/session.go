@@ -30,12 +30,13 @@ type session struct {
 	// lackedExtensions counts the newest extensions whose attributes the server has rejected.
 	lackedExtensions atomic.Int32
 
-	isPartial  bool // the command has left a part of its job undone
-	references cmdkit.References
-	forTopics  bool   // the command belongs to "sqsd topic"
-	forExport  bool   // the command reads from servers that need not be sqsd
-	forWorker  bool   // the command is an application, which never uses the admin socket
-	region     string // of the topic's ARN, if given: SNS rejects a request that is signed for another
+	isPartial     bool // the command has left a part of its job undone
+	references    cmdkit.References
+	hasServerFlag bool   // --endpoint or --data-dir was given
+	forTopics     bool   // the command belongs to "sqsd topic"
+	forExport     bool   // the command reads from servers that need not be sqsd
+	forWorker     bool   // the command is an application, which never uses the admin socket
+	region        string // of the topic's ARN, if given: SNS rejects a request that is signed for another
 
 	sns         *sns.Client
 	snsEndpoint string
