@@ -14,7 +14,10 @@ import (
 
 // reconnect returns a new client of a worker's server, with the credentials and CAs that the files have now.
 func (s *session) reconnect(ctx context.Context, connections int) (*sqs.Client, error) {
-	fresh := &session{Target: s.Target, region: s.region, forWorker: true}
+	fresh := newSession("")
+	fresh.Target = s.Target
+	fresh.region = s.region
+	fresh.forWorker = true
 	if err := fresh.open(ctx); err != nil {
 		return nil, err
 	}

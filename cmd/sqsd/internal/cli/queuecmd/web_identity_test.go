@@ -67,7 +67,8 @@ func TestWhereATokenIsExchanged(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			setOnly(t, c.env)
-			s := &session{forWorker: true}
+			s := newSession("")
+			s.forWorker = true
 			s.Endpoint = c.endpoint
 			got := "nowhere"
 			if err := s.open(t.Context()); err != nil {
