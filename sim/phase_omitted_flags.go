@@ -45,6 +45,7 @@ func omittedFlagsPhase(w *World) {
 			omitFlags(own)
 		})
 	}
+	w.causes.update() // a health check may come before the next sample
 	w.Until(w.Now()+voteTime, nil)
 
 	for _, p := range nodes {
