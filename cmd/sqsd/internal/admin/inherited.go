@@ -11,8 +11,8 @@ import (
 	"sqsd/wire"
 )
 
-// A stored policy may name a user or role that does not exist, because the policy came from AWS, or has outlived it. Whoever gets that name
-// next inherits the access.
+// A stored policy may name a user or role that does not exist, because the policy came from AWS, or has outlived it. The name's next owner
+// inherits the access.
 
 // maxNamed limits the queues and topics that a message about a new user or role lists.
 const maxNamed = 20

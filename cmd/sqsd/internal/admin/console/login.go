@@ -128,7 +128,7 @@ func (c *Console) logout(w http.ResponseWriter, r *http.Request) {
 	if silent := c.endElsewhere(w, r); len(silent) > 0 {
 		c.write(w, &visit{Request: r, Console: c}, failed(http.StatusServiceUnavailable, fmt.Sprintf(
 			"This browser is logged out, but %s did not confirm the end of its session there. "+
-				"If somebody may have copied your cookies, revoke your access key.", doctor.Named("node", silent))))
+				"If your cookies may have been copied, revoke your access key.", doctor.Named("node", silent))))
 		return
 	}
 	redirect(w, "login")

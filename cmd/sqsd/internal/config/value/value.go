@@ -99,7 +99,7 @@ var throughParents = regexp.MustCompile(`^(.*/)?\.\.(/|$)`)
 func ResolveParents(path string) string {
 	prefix := throughParents.FindString(path)
 	dir, err := filepath.EvalSymlinks(prefix)
-	if prefix == "" || err != nil { // whoever opens the path reports the error
+	if prefix == "" || err != nil { // opening the path reports the error
 		return path
 	}
 	return filepath.Join(dir, path[len(prefix):])
