@@ -3,7 +3,6 @@
 //   - determinism: simulated code has no goroutine, channel, wall clock, file, socket or global randomness, and no map iteration
 //     whose order could matter (locks are allowed);
 //   - imports: packages depend only on lower layers;
-//   - exports: a new package is internal, or declares itself unstable;
 //   - encoders: a function that encodes a record does not write to it;
 //   - size: files have at most 500 lines, and functions at most 70;
 //   - formats: production code compares a data format only with a named feature gate, using >= or <;

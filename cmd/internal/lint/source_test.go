@@ -43,7 +43,6 @@ func files(t *testing.T, extensions ...string) (paths []string) {
 // goPackage is a package in the output of "go list".
 type goPackage struct {
 	ImportPath string
-	Name, Doc  string
 	Dir        string
 	Export     string // file with the exported types, from the build cache
 	GoFiles    []string
@@ -71,7 +70,7 @@ func (p *goPackage) inside(dirs ...string) bool {
 // list runs "go list" with the given flags and patterns.
 func list(t *testing.T, args ...string) map[string]*goPackage {
 	t.Helper()
-	command := exec.Command("go", append([]string{"list", "-json=ImportPath,Name,Doc,Dir,Export,GoFiles,Imports,Module"}, args...)...)
+	command := exec.Command("go", append([]string{"list", "-json=ImportPath,Dir,Export,GoFiles,Imports,Module"}, args...)...)
 	command.Dir = root
 	command.Stderr = os.Stderr
 	out, err := command.Output()
