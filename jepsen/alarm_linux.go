@@ -9,9 +9,7 @@ import (
 )
 
 // safetyAlarm matches the log lines of a safety violation that clients may not notice: a node lost synced data, or an invariant failed.
-// The last wording is that of releases up to 0.2.0.
-var safetyAlarm = regexp.MustCompile(
-	`msg="[^"]*(it had promised|it had acknowledged|an invariant violation|found an invariant broken)[^"]*"|^sqsd: stopped: .*`)
+var safetyAlarm = regexp.MustCompile(`msg="[^"]*(it had acknowledged|an invariant violation)[^"]*"|^sqsd: stopped: .*`)
 
 // SafetyAlarms returns the distinct alarms that the node has logged since the last call.
 func (h *Host) SafetyAlarms() (all []error) {

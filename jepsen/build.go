@@ -16,14 +16,14 @@ const programName = "jepsen-node"
 
 // Build compiles cmd/sqsd into a directory and returns the binary's path.
 func Build(dir string) (string, error) {
-	return buildAs(harness.Build, dir, programName)
+	return buildAs(harness.Build, dir)
 }
 
-func buildAs(build func(dir string, commands ...string) error, dir, name string) (string, error) {
+func buildAs(build func(dir string, commands ...string) error, dir string) (string, error) {
 	if err := build(dir, "sqsd"); err != nil {
 		return "", err
 	}
-	binary := filepath.Join(dir, name)
+	binary := filepath.Join(dir, programName)
 	return binary, os.Rename(filepath.Join(dir, "sqsd"), binary)
 }
 

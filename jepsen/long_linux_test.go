@@ -20,7 +20,7 @@ var (
 	long    = flag.Duration("long", 0, "duration of TestLong; 0 skips it")
 	bug     = flag.String("bug", "", "mutant to build into the nodes of TestLong")
 	busy    = flag.Int("busy", 3, "producers of each queue in TestLong")
-	release = flag.String("release", "", "binary that the nodes of TestLong run before the upgrade; if empty, the seed picks a release")
+	release = flag.String("release", "", "binary that the nodes of TestLong run before the upgrade; if empty, the previous release")
 	rest    = flag.Duration("rest", pause, "pause between the requests of a client in TestLong")
 	seed    = flag.Uint64("seed", 0, "seed of TestLong's faults; 0 picks a random one")
 )
@@ -44,11 +44,7 @@ func TestLong(t *testing.T) {
 
 	// The sandbox has no network, and a build may have to download modules.
 	binary := buildUnless(t, *program, func(dir string) (string, error) { return BuildFaulty(dir, *bug) })
-	first := buildUnless(t, *release, func(dir string) (string, error) {
-		r := harness.Releases[*seed%uint64(len(harness.Releases))]
-		t.Logf("upgrading from release %s", r.Version)
-		return buildAs(r.Build, dir, programName)
-	})
+	first := buildUnless(t, *release, func(dir string) (string, error) { return buildAs(harness.PreviousRelease().Build, dir) })
 	os.Args = append(os.Args, "-seed", fmt.Sprint(*seed), "-sqsd", binary, "-release", first) // for the process in the sandbox
 
 	inside, err := Sandboxed(t.Output())
@@ -74,11 +70,9 @@ func TestLong(t *testing.T) {
 	go func() { check(l.cluster.died(ctx)) }()
 	var all sync.WaitGroup
 	all.Go(func() { check(l.nemesis.Run(ctx, *long)) })
-	hasTopics := false
 	for i := 0; ctx.Err() == nil && time.Since(l.page.start) < *long; i++ {
 		name := fmt.Sprintf("wave%d", i)
-		hasTopics = hasTopics || l.cluster.HasTopics(ctx)
-		wave, err := BeginWave(ctx, name, l.cluster, longLoad(name, hasTopics))
+		wave, err := BeginWave(ctx, name, l.cluster, longLoad(name))
 		if check(err); err != nil {
 			break
 		}
@@ -167,8 +161,8 @@ func buildUnless(t *testing.T, program string, build func(dir string) (string, e
 // metadataShards are the first shards, which have only metadata queues.
 const metadataShards = 4
 
-// longLoad uses standard queues, FIFO queues, queues whose dead letters go to other shards, metadata queues, bursts, and perhaps topics.
-func longLoad(wave string, hasTopics bool) Load {
+// longLoad uses standard queues, FIFO queues, queues whose dead letters go to other shards, metadata queues, bursts, and topics.
+func longLoad(wave string) Load {
 	load := Load{Pause: *rest, Visibility: 4, Timeout: 2 * time.Second, SDK: true, DeadLetters: map[string]string{}}
 	number := 0
 	name := func(kind, end string, fits func(node.ShardID) bool) string {
@@ -189,10 +183,9 @@ func longLoad(wave string, hasTopics bool) Load {
 			return int(shard) == i%metadataShards
 		}))
 	}
-	if q := load.Queues; hasTopics { // the queues come in fours, and the last two of each have no redrive policy
-		load.Topics = []Topic{
-			{name("events", "", hasMessages), []string{q[2], q[6], q[10]}}, {name("events", ".fifo", hasMessages), []string{q[3], q[7], q[14]}},
-		}
+	q := load.Queues // the queues come in fours, and the last two of each have no redrive policy
+	load.Topics = []Topic{
+		{name("events", "", hasMessages), []string{q[2], q[6], q[10]}}, {name("events", ".fifo", hasMessages), []string{q[3], q[7], q[14]}},
 	}
 	load.Producers, load.Consumers = *busy*len(load.Queues), (*busy+1)*len(load.Queues)
 	load.MetadataClients = clientsPerMetadataQueue * len(load.MetadataQueues)

@@ -47,23 +47,9 @@ func (r *Running) publish(ctx context.Context, c *Client, t Topic) error {
 	}
 }
 
-// HasTopics reports whether all shards of a cluster support topics, which they do not before an upgrade from an earlier release.
-func (c *Cluster) HasTopics(ctx context.Context) bool {
-	client := NewClient(0, c.Nodes, 0, NewHistory())
-	defer client.Close()
-	for client.next = range c.Nodes {
-		if client.Attempt(ctx, &wire.ListTopicsRequest{}).Outcome == Succeeded {
-			return true
-		}
-	}
-	return false
-}
-
 // askSNS makes an SNS request, and completes the attempt's response.
 func (s *sdk) askSNS(ctx context.Context, a *Attempt) (err error) {
 	switch req := a.Request.(type) {
-	case *wire.ListTopicsRequest:
-		_, err = s.topics.ListTopics(ctx, &sns.ListTopicsInput{})
 	case *wire.CreateTopicRequest:
 		in := &sns.CreateTopicInput{Name: &req.Name}
 		if wire.IsFIFO(req.Name) {

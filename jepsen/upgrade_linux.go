@@ -6,14 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"time"
-
-	"sqsd/jepsen/harness"
 )
-
-// BuildRelease compiles the oldest release into dir and returns the path of the binary.
-func BuildRelease(dir string) (string, error) {
-	return buildAs(harness.Releases[0].Build, dir, "jepsen-release")
-}
 
 // Upgrade is the binary that nodes are upgraded to, with its flags.
 type Upgrade struct {

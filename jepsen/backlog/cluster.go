@@ -109,13 +109,7 @@ func (c *cluster) stop() error { return c.StopNode(c.Nodes[0], syscall.SIGTERM) 
 
 func (c *cluster) erase() error { return os.RemoveAll(c.DataDir(c.Nodes[0])) }
 
-func (c *cluster) catchUp(ctx context.Context) error {
-	if err := c.StartNodes(ctx, c.Nodes[0]); err != nil {
-		return err
-	}
-	// Releases up to 0.4.0 are ready before they have caught up.
-	return testbed.Await(ctx, c.Err, func() error { return c.command(c.Nodes[1], "safe-to-stop") })
-}
+func (c *cluster) catchUp(ctx context.Context) error { return c.StartNodes(ctx, c.Nodes[0]) }
 
 func (c *cluster) replace(ctx context.Context) error {
 	old := c.Nodes[0]

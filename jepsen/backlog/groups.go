@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"log"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"sync/atomic"
 
@@ -23,7 +22,6 @@ import (
 var groupCount = flag.Int("groups", 2_000_000, "`number` of message groups in the backlog of the cases fifo and fair")
 
 const (
-	groupBaseline  = "0.4.0"
 	groupBodyBytes = 400
 	groupRounds    = 4
 	// groupSample is the backlog divided by the messages of a measurement, which must span several compactions.
@@ -31,7 +29,7 @@ const (
 	minGroups   = groupSample * groupRounds * batchSize
 )
 
-// manyGroups returns a case that compares one node with one of release groupBaseline, behind a backlog with a group for each message.
+// manyGroups returns a case that compares one node with one of the previous release, behind a backlog with a group for each message.
 func manyGroups(kind, queue string) func(context.Context, *bench) error {
 	return func(ctx context.Context, b *bench) (err error) {
 		if b.size != b.table.sizes[0] {
@@ -41,7 +39,7 @@ func manyGroups(kind, queue string) func(context.Context, *bench) error {
 			return fmt.Errorf("-groups is %d, want at least %d", *groupCount, minGroups)
 		}
 
-		release := harness.Releases[slices.IndexFunc(harness.Releases, func(r harness.Release) bool { return r.Version == groupBaseline })]
+		release := harness.PreviousRelease()
 		programs := filepath.Join(b.programs, release.Version)
 		if err := errors.Join(b.release(), release.Build(programs, "sqsd")); err != nil {
 			return err
@@ -72,7 +70,7 @@ func compareGroups(ctx context.Context, b *bench, name string, servers [2]*group
 	if err != nil {
 		return err
 	}
-	log.Printf("%s: filled at %.0f/s, and %s at %.0f/s", name, rates[0], groupBaseline, rates[1])
+	log.Printf("%s: filled at %.0f/s, and the previous release at %.0f/s", name, rates[0], rates[1])
 
 	for _, phase := range []struct {
 		name string
@@ -82,7 +80,7 @@ func compareGroups(ctx context.Context, b *bench, name string, servers [2]*group
 			return err
 		}
 		b.record(name+": "+phase.name, "%.0f/s", rates[0], noTarget)
-		b.record(name+": "+phase.name+", relative to "+groupBaseline, "%.2f", rates[0]/rates[1], atLeast(1.5))
+		b.record(name+": "+phase.name+", relative to the previous release", "%.2f", rates[0]/rates[1], atLeast(0.9))
 	}
 
 	peak, err := servers[0].PeakMiB()

@@ -107,7 +107,7 @@ prepare_kubernetes() {
 # build puts artifacts of the latest release into $LAB/share/old, and those of the working tree into $LAB/share/new.
 build() { # kind…: binary, chart or deb
 	local kind version source
-	read -r version source < <(go run ./jepsen/harness/sources | tail -n 1)
+	read -r version source < <(go run ./jepsen/harness/previous)
 	mkdir "$LAB"/share/{old,new}
 	for kind in "$@"; do
 		cached "$cache/$version-$kind" "build_$kind" "$source"

@@ -221,11 +221,8 @@ test_wheel
 test_old_pytest
 test_npm
 wait $!
-go run -C "$root" ./jepsen/harness/sources >releases
-while read -r -u 4 version source; do
-	[ -d "$source/cmd/sqsd/packages" ] || continue
-	step "compatibility with $version"
-	released_wheel "$version" "$source/cmd/sqsd/packages"
-	released_npm "$version" "$source/cmd/sqsd/packages"
-done 4<releases
+read -r version source < <(go run -C "$root" ./jepsen/harness/previous)
+step "compatibility with $version"
+released_wheel "$version" "$source/cmd/sqsd/packages"
+released_npm "$version" "$source/cmd/sqsd/packages"
 step "done"

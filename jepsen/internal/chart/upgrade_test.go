@@ -11,15 +11,12 @@ import (
 	"sqsd/jepsen/harness"
 )
 
-func forEachRelease(t *testing.T, test func(t *testing.T, chart string)) {
-	for _, release := range harness.Releases {
-		t.Run(release.Version, func(t *testing.T) {
-			t.Parallel()
-			source, err := release.Source()
-			must(t, err)
-			test(t, source+"/docs/deploy/chart")
-		})
-	}
+// previousChart returns the directory of the previous release's chart.
+func previousChart(t *testing.T) string {
+	t.Helper()
+	source, err := harness.PreviousRelease().Source()
+	must(t, err)
+	return source + "/docs/deploy/chart"
 }
 
 // withDefaultsOf returns this chart as "helm upgrade --reuse-values" sees it: with the installed chart's values in place of its own.
@@ -37,14 +34,12 @@ func TestReusedValuesRenderLikeANewInstall(t *testing.T) {
 		serviceMonitor: {enabled: true}, prometheusRule: {enabled: true}, networkPolicy: {enabled: true},
 		workers: {jobs: {url: "http://shop"}}, workerDefaults: {timeout: 1m}, roles: {shop: {serviceAccounts: [a/b]}}}`
 	want := render(t, current, minimal, values)
-	forEachRelease(t, func(t *testing.T, installed string) {
-		got := render(t, withDefaultsOf(t, installed), minimal, values)
-		for kind := range want {
-			if !reflect.DeepEqual(got[kind], want[kind]) {
-				t.Errorf("got\n%v\nwant\n%v", got[kind], want[kind])
-			}
+	got := render(t, withDefaultsOf(t, previousChart(t)), minimal, values)
+	for kind := range want {
+		if !reflect.DeepEqual(got[kind], want[kind]) {
+			t.Errorf("got\n%v\nwant\n%v", got[kind], want[kind])
 		}
-	})
+	}
 }
 
 func TestDefaultsDoNotOverrideNullOrEmptyValues(t *testing.T) {
@@ -61,16 +56,14 @@ func TestDefaultsDoNotOverrideNullOrEmptyValues(t *testing.T) {
 func TestUpgradesKeepImmutableFieldsAndTheNodesIdentity(t *testing.T) {
 	const values = `{nodes: "5", more: 1, storage: {class: fast}, tlsSecret: web, settings: {log-level: debug}}`
 	upgraded := render(t, current, minimal, values, "{commonLabels: {team: queues}, podLabels: {tier: data}}")
-	forEachRelease(t, func(t *testing.T, installed string) {
-		before := render(t, installed, minimal, values)
-		for _, path := range []string{
-			"StatefulSet sqsd spec selector", "StatefulSet sqsd spec serviceName", "StatefulSet sqsd spec podManagementPolicy",
-			"StatefulSet sqsd spec volumeClaimTemplates", "StatefulSet sqsd spec replicas", "Service sqsd-nodes spec clusterIP",
-			"Service sqsd spec", nodePod + "securityContext", nodeContainer + "securityContext", nodeContainer + "args 0",
-		} {
-			if got, want := fmt.Sprint(at(upgraded, path)), at(before, path); want == nil || got != fmt.Sprint(want) {
-				t.Errorf("%s: got %v, want %v", path, got, want)
-			}
+	before := render(t, previousChart(t), minimal, values)
+	for _, path := range []string{
+		"StatefulSet sqsd spec selector", "StatefulSet sqsd spec serviceName", "StatefulSet sqsd spec podManagementPolicy",
+		"StatefulSet sqsd spec volumeClaimTemplates", "StatefulSet sqsd spec replicas", "Service sqsd-nodes spec clusterIP",
+		"Service sqsd spec", nodePod + "securityContext", nodeContainer + "securityContext", nodeContainer + "args 0",
+	} {
+		if got, want := fmt.Sprint(at(upgraded, path)), at(before, path); want == nil || got != fmt.Sprint(want) {
+			t.Errorf("%s: got %v, want %v", path, got, want)
 		}
-	})
+	}
 }

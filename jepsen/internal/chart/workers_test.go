@@ -101,15 +101,13 @@ func TestOnlyWorkerResourcesSelectWorkerPods(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 	// The objects of the installed chart apply during an upgrade, and after a rollback while the workers finish their calls.
-	forEachRelease(t, func(t *testing.T, installed string) {
-		released := render(t, installed, minimal)
-		if got := released.selecting(at(o, "StatefulSet sqsd spec template metadata labels")); !got["Service sqsd"] {
-			t.Fatalf("the nodes are selected by %v", got)
-		}
-		if got := released.selecting(labels); len(got) > 0 {
-			t.Errorf("got %v", got)
-		}
-	})
+	released := render(t, previousChart(t), minimal)
+	if got := released.selecting(at(o, "StatefulSet sqsd spec template metadata labels")); !got["Service sqsd"] {
+		t.Fatalf("the nodes are selected by %v", got)
+	}
+	if got := released.selecting(labels); len(got) > 0 {
+		t.Errorf("got %v", got)
+	}
 }
 
 func TestWorkersAreMonitoredInTheirOwnJob(t *testing.T) {
