@@ -77,16 +77,20 @@ test-long: ## the tests that the fast suite skips or reduces, and those of the t
 	@long=$$(go run ./cmd/internal/longtests $(FAST_PACKAGES)) && go test -vet=off -timeout 45m $(TEST_FLAGS) $$long
 	@go test -vet=off -timeout 45m $(TEST_FLAGS) $(TOOL_PACKAGES)
 
-test-processes: ## real servers and clusters, side by side, with upgrades from the latest release; needs git
+test-processes: ## real servers and clusters, side by side, with upgrades from the previous release; needs git
 	for package in $(PROCESS_PACKAGES); do \
 		go test -vet=off -timeout 45m -exec 'go run sqsd/cmd/internal/sidebyside' $(TEST_FLAGS) $$package || exit 1; \
 	done
 
+.PHONY: test-upgrades
+test-upgrades: ## the process tests that build old releases, or a future one; needs git
+	go test -vet=off -timeout 45m -exec 'go run sqsd/cmd/internal/sidebyside' -run 'OldRelease|NextVersion' $(TEST_FLAGS) \
+		./cmd/sqsd/e2e -other-releases
+
 test-platforms: ## trace hashes, a server's first steps and a mixed cluster, on this machine and on PLATFORMS; needs qemu-user, Wine and GNU ld
 	go test -count=1 -vet=off -v -timeout 60m ./jepsen/internal/platforms -platforms 'native,$(PLATFORMS)' $(TEST_FLAGS)
 
-test-all: export TEST_ALL_RELEASES = 1
-test-all: test test-long test-processes ## the three suites above, with upgrades from every release, and the other Go modules
+test-all: test test-long test-processes test-upgrades ## these four suites, and the other Go modules
 	go test -C cmd/sqsbench/natsload -vet=off .
 
 release-check: ## everything that a release must pass: .ci/run, and the checks that rarely change their verdict

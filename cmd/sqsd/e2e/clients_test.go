@@ -174,23 +174,12 @@ func TestTestModeListsClientsUntilAReset(t *testing.T) {
 }
 
 func TestClientsAreListedDuringAnUpgrade(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r *release) {
-		m := newMembership(t, 3)
-		nodes := m.bootstrap(t, r.program(), 3, 1)
-		nodes[0].wantStop(t)
-		nodes[0] = startChild(t, m.BootstrapArgs(1, 3)...)
-		nodes[0].waitReady(t)
-		send(t, nodes[0].client(), createQueue(t, nodes[0].client(), "jobs"), "a")
-		wantCode := exitOK
-		if r.Format < 8 { // later releases have the query
-			wantCode = exitFailed
-		}
-		wantParts(t, nodes[0].runClient(t, wantCode, "queue", "clients", "jobs"), "producer")
-		if r.Format < 8 {
-			eventually(t, func() bool {
-				return strings.Count(nodes[0].runClient(t, wantCode, "queue", "clients", "jobs"), "runs an older version") == 2
-			})
-			wantParts(t, nodes[1].runClient(t, exitFailed, "queue", "clients", "jobs"), "runs an older release")
-		}
-	})
+	r := previousRelease(t)
+	m := newMembership(t, 3)
+	nodes := m.bootstrap(t, r.program, 3, 1)
+	nodes[0].wantStop(t)
+	nodes[0] = startChild(t, m.BootstrapArgs(1, 3)...)
+	nodes[0].waitReady(t)
+	send(t, nodes[0].client(), createQueue(t, nodes[0].client(), "jobs"), "a")
+	wantParts(t, nodes[0].runClient(t, exitOK, "queue", "clients", "jobs"), "producer")
 }

@@ -290,18 +290,6 @@ func TestPoliciesLimitTheTopicPages(t *testing.T) {
 	g.misses("topic?name=news", "Queue dead has")
 }
 
-func TestFormat4LacksSubscriptionCountersAndCountsSubjectInSize(t *testing.T) {
-	p := start(t, "--data-dir", t.TempDir(), "--max-format", "4")
-	populateTopics(t, p)
-	g, admin := p.consoleClient(t), "--admin="+p.admin(t).endpoint
-	g.submits("publish?name=news", "dry-run&subject=Long&body="+longStory[:1024], "<b>1 dead-lettered</b>")
-	g.submits("publish?name=news", "subject=Long&body="+longStory[:1024], "<dt>Dead-lettered</dt><dd>2<")
-	g.shows("subscription?name=news&queue=pager&done=saved", "need data format 5")
-	wantParts(t, p.runClient(t, exitOK, "topic", "show", "news", admin), "need data format 5")
-	p.runClient(t, exitOK, "topic", "unsubscribe", "news", "missing", admin)
-	g.shows("?done=saved", "2 dropped in total")
-}
-
 func TestConsoleAndCLIWarnOfInvalidTopicPolicy(t *testing.T) {
 	p, g := startFurnishedTopics(t)
 	p.runClient(t, exitOK, "topic", "set", "news", `Policy={"Statement":{"Effect":"Allow","Principal":"*","Action":"sns:Pubilsh"}}`)

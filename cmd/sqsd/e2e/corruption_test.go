@@ -19,7 +19,6 @@ import (
 
 	"sqsd/cmd/sqsd/internal/cli"
 	"sqsd/node"
-	"sqsd/node/codec"
 )
 
 // corruptFiles changes a byte in the middle of every matching file in a directory.
@@ -125,10 +124,10 @@ const smallMessages, largeMessages = 400, 10
 //
 // The last checkpoint must truncate the log before the final restart. Otherwise that restart does, and leaves an sstable that only a
 // background compaction reads, at an unpredictable time. Package repair tests that case.
-func stoppedNode(t *testing.T, format node.Format) string {
+func stoppedNode(t *testing.T, program string) string {
 	t.Helper()
 	for _, laterSends := range []int{0, 100, 1000, 10_000} {
-		dir := fillNode(t, format, laterSends)
+		dir := fillNode(t, program, laterSends)
 		tables, err := filepath.Glob(filepath.Join(dir, "log", "*.sst"))
 		must(t, err)
 		var total int64
@@ -144,12 +143,15 @@ func stoppedNode(t *testing.T, format node.Format) string {
 }
 
 // fillNode writes the data of stoppedNode. The later sends keep the server running while its last checkpoint completes.
-func fillNode(t *testing.T, format node.Format, laterSends int) (dir string) {
+func fillNode(t *testing.T, program string, laterSends int) (dir string) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "data")
-	args := []string{"--data-dir", dir, "--shards", "1", "--log-level", "debug", "--max-format", fmt.Sprint(format)}
-	c := startChild(t, args...)
-	c.waitLog(t, `msg="format upgraded"`) // with queues, the upgrade would add a checkpoint at an arbitrary point
+	args := []string{"--data-dir", dir, "--shards", "1", "--log-level", "debug"}
+	c := startProgram(t, program, args...)
+	if program == os.Args[0] {
+		c.waitLog(t, `msg="format upgraded"`) // with queues, the upgrade would add a checkpoint at an arbitrary point
+		waitSegments(t, dir)
+	}
 	client := c.client()
 	small, large, passing := createQueue(t, client, "small"), createQueue(t, client, "large"), createQueue(t, client, "passing")
 	for i := range smallMessages / 10 {
@@ -166,10 +168,7 @@ func fillNode(t *testing.T, format node.Format, laterSends int) (dir string) {
 		send(t, client, large, strings.Repeat("y", 5_000))
 	}
 	c.wantStop(t) // gives the large messages a blob file without purged values
-	c = startChild(t, args...)
-	if format >= codec.FormatSegmentLog {
-		waitSegments(t, dir)
-	}
+	c = startProgram(t, program, args...)
 	client = c.client()
 	for range 40 { // so that there are checkpoints, and the log is trimmed
 		send(t, client, passing, strings.Repeat("z", 1_000_000))
@@ -180,7 +179,7 @@ func fillNode(t *testing.T, format node.Format, laterSends int) (dir string) {
 	_, err := client.PurgeQueue(t.Context(), &sqs.PurgeQueueInput{QueueUrl: passing})
 	must(t, err)
 	c.wantStop(t)
-	startChild(t, args...).wantStop(t) // drops what the log does not need
+	startProgram(t, program, args...).wantStop(t) // drops what the log does not need
 	return dir
 }
 
@@ -188,12 +187,7 @@ func fillNode(t *testing.T, format node.Format, laterSends int) (dir string) {
 // each outcome.
 func TestCorruptSingleNodeServesIntactDataOrGivesAdvice(t *testing.T) {
 	skipIfShort(t)
-	current, withPebbleLog := stoppedNode(t, node.NewestFormat), stoppedNode(t, codec.FormatSegmentLog-1)
-	for _, c := range []struct {
-		name, file string
-		which      func(t *testing.T, names []string) []string // selects among the matching files
-		how        func([]byte) []byte
-	}{
+	tryDamage(t, stoppedNode(t, os.Args[0]), []fileDamage{
 		{"nothing", "state/*.sst", largest, func(data []byte) []byte { return data }},
 		{"state: bit flipped in a table", "state/*.sst", largest, flip(0.4)},
 		{"state: block of a table zero", "state/*.sst", largest, clearBlock},
@@ -218,22 +212,34 @@ func TestCorruptSingleNodeServesIntactDataOrGivesAdvice(t *testing.T) {
 		{"log: latest segment missing", "log/*.seg", latest, remove},
 		{"log: all segments missing", "log/*.seg", every, remove},
 		{"log: segments cut short", "log/*.seg", every, func(data []byte) []byte { return data[:10] }},
-		{"Pebble log: bit flipped in a table", "log/*.sst", largest, flip(0.4)},
-		{"Pebble log: table missing", "log/*.sst", largest, remove},
-		{"Pebble log: bit flipped in the latest journal", "log/*.log", latest, flip(0.1)},
-		{"Pebble log: bit flipped in the manifest", "log/MANIFEST-*[0-9]", latest, flip(0.4)},
-		{"Pebble log: both manifests missing", "log/MANIFEST-*", every, remove},
-		{"Pebble log: marker of the manifest missing", "log/marker.manifest*", latest, remove},
 		{"marker of the directory", "sqsd.json", latest, flip(0.4)},
-	} {
+	})
+}
+
+func TestCorruptPebbleLogOfOldReleaseServesIntactDataOrGivesAdvice(t *testing.T) {
+	tryDamage(t, stoppedNode(t, oldRelease(t, "0.3.0").program), []fileDamage{
+		{"bit flipped in a table", "log/*.sst", largest, flip(0.4)},
+		{"table missing", "log/*.sst", largest, remove},
+		{"bit flipped in the latest journal", "log/*.log", latest, flip(0.1)},
+		{"bit flipped in the manifest", "log/MANIFEST-*[0-9]", latest, flip(0.4)},
+		{"both manifests missing", "log/MANIFEST-*", every, remove},
+		{"marker of the manifest missing", "log/marker.manifest*", latest, remove},
+	})
+}
+
+type fileDamage struct {
+	name, file string
+	which      func(t *testing.T, names []string) []string // selects among the matching files
+	how        func([]byte) []byte
+}
+
+// tryDamage starts a server on a damaged copy of a data directory, for each case.
+func tryDamage(t *testing.T, intact string, cases []fileDamage) {
+	for _, c := range cases {
 		t.Run(strings.ReplaceAll(c.name, " ", "_"), func(t *testing.T) {
 			t.Parallel()
 			dir := filepath.Join(t.TempDir(), "data")
-			if strings.HasPrefix(c.name, "Pebble") {
-				copyData(t, dir, withPebbleLog)
-			} else {
-				copyData(t, dir, current)
-			}
+			copyData(t, dir, intact)
 			names, err := filepath.Glob(filepath.Join(dir, c.file))
 			must(t, err)
 			for _, name := range c.which(t, names) {

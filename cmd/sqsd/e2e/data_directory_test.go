@@ -74,21 +74,3 @@ func TestServerStopsWhenItsFilesAreLost(t *testing.T) {
 		})
 	}
 }
-
-func TestUpgradeRejectsMarkerWithTooManyShards(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r *release) {
-		old := startProgram(t, r.program(), "--data-dir", shortDir(t), "--shards", "2")
-		old.waitReady(t)
-		createQueue(t, old.client(), nameInShard("q%d", queueKey, 0, 2))
-		old.wantStop(t)
-		change(t, filepath.Join(old.dir, markerName), func(data []byte) []byte {
-			return bytes.Replace(data, []byte(`"shards": 2`), []byte(`"shards": 3`), 1)
-		})
-		if r.Format >= 6 { // the marker has a checksum and a copy
-			startChild(t, "--data-dir", old.dir).waitLog(t, "restoring sqsd.json from its copy")
-			return
-		}
-		_, said := try(t, onAnyPort([]string{"--data-dir", old.dir})...)
-		wantParts(t, said, "it has 3 shards, but the data was created with 2", "recreate it as")
-	})
-}

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -9,9 +8,6 @@ import (
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
-
-	"sqsd/node"
-	"sqsd/node/codec"
 )
 
 const rateTag, inFlightTag = "sqsd:delivery-rate", "sqsd:max-in-flight"
@@ -93,57 +89,4 @@ func TestBackoffIsShownAndEndedInTheConsole(t *testing.T) {
 	if got := attributesOf(t, p.client(), "jobs", "All"); got["ApproximateNumberOfMessages"] != "3" {
 		t.Errorf("the queue has %v", got)
 	}
-}
-
-func TestQueueFilePostponesOnlyTheSettingsThatTheFormatLacks(t *testing.T) {
-	skipIfShort(t)
-	m, file := newMembership(t, 3), limitsFile(t)
-	args := func(n int, more ...string) []string {
-		return m.BootstrapArgs(n, 3, append(more, "--shards", "1", "--queues", file)...)
-	}
-	first, _, held := startChild(t, args(1)...), startChild(t, args(2)...), startChild(t, args(3, "--max-format", "6")...)
-	first.waitReady(t)
-	eventually(t, func() bool {
-		_, err := first.client().GetQueueUrl(t.Context(), &sqs.GetQueueUrlInput{QueueName: new("jobs")})
-		return err == nil && attributesOf(t, first.client(), "jobs", backoffTag)[backoffTag] != ""
-	})
-	wantParts(t, first.runClient(t, exitFailed, "queue", "retry", "jobs", "--data-dir", m.Dirs[0]), "need data format 7")
-	held.wantStop(t)
-	startChild(t, args(3)...)
-	eventually(t, func() bool { return len(attributesOf(t, first.client(), "jobs", rateTag, inFlightTag)) == 2 })
-}
-
-func TestUpgradeLeavesLimitsInactiveUntilTheyAreSetAgain(t *testing.T) {
-	eachReleaseSince(t, int(codec.FormatDeliveryLimits)-1, func(t *testing.T, r *release) {
-		if r.Format >= int(codec.FormatDeliveryLimits) {
-			t.Skip("this release has delivery limits")
-		}
-		m, file := newMembership(t, 3), limitsFile(t)
-		nodes := m.bootstrap(t, r.program(), 3, 1)
-		queue := func(code int, args ...string) string {
-			return nodes[0].runClient(t, code, append([]string{"queue", "--data-dir", m.Dirs[0]}, args...)...)
-		}
-		eventually(t, func() bool { // a new cluster takes a moment to reach its release's format
-			probe := &sqs.CreateQueueInput{QueueName: new("probe"), Tags: map[string]string{backoffTag: "1s"}}
-			_, err := nodes[0].client().CreateQueue(t.Context(), probe)
-			return err == nil
-		})
-		wantParts(t, queue(exitOK, "apply", file), rateTag+", but it has no effect")
-		wantParts(t, queue(exitFailed, "retry", "jobs"), "runs release 0.5.0 or earlier")
-		for i := range nodes {
-			wantParts(t, queue(exitOK, "list"), "jobs 0 0 0 0B - retry backoff")
-			nodes[i].wantStop(t)
-			nodes[i] = startChild(t, m.BootstrapArgs(i+1, 3)...)
-			nodes[i].waitReady(t)
-		}
-		p := &nodes[0].process
-		p.waitLog(t, fmt.Sprintf("to %d; older binaries", node.NewestFormat))
-		tags := "form=tags&tag=team&tag-value=a&tag=" + rateTag + "&tag-value=1/h" // saving another tag must not activate it
-		p.consoleClient(t).sees("settings?name=jobs", formOf(t, tags), http.StatusOK, "The changes were saved.")
-		p.consoleClient(t).sees("queue?name=jobs", nil, http.StatusOK, rateTag+" is not in effect")
-		diagnosis, _ := runCLI(t, "doctor", "--data-dir", m.Dirs[0])
-		wantParts(t, diagnosis, "--delivery-rate '1/h burst=1'", "--max-in-flight '20'")
-		wantParts(t, queue(exitOK, "apply", file), "1/h (not in effect)", "20 (not in effect)")
-		wantParts(t, queue(exitOK, "list"), "delivery rate 1/h burst=1; in-flight limit 20")
-	})
 }

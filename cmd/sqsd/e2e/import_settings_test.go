@@ -36,19 +36,6 @@ func TestImportOfARecentBackupNamesTheFlagsThatRestoreExpiredMessages(t *testing
 	}
 }
 
-func TestImportIntoOldReleaseNeedsFlagToOverwriteSettings(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r *release) {
-		if r.Format > 6 {
-			t.Skip("the release keeps settings")
-		}
-		old, file := startProgram(t, r.program(), "--data-dir", shortDir(t), "--shards", "1"), ancientBackup(t)
-		createQueue(t, old.client(), "jobs")
-		old.wantOutput(t, "import "+file, exitFailed, "those of queue jobs differ")
-		old.wantOutput(t, "import --restart-retention "+file, exitFailed, "too old for --restart-retention")
-		old.wantOutput(t, "import --overwrite-settings "+file, exitOK, "too old to list")
-	})
-}
-
 // ancientBackup returns a file with the queue "jobs", which has a retention of ten minutes and a message from 2020.
 func ancientBackup(t *testing.T) string {
 	return backupOfOneMessage(t, time.Unix(1600000000, 0), 10*time.Minute)

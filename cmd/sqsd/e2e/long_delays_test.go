@@ -31,18 +31,16 @@ func TestLongDelaysFromCLIAndConsoleEndInTestMode(t *testing.T) {
 	wantParts(t, queue("peek", "jobs"), "timeline: sent")
 }
 
-func TestLongDelayIsRejectedWithoutTheTagInEveryFormat(t *testing.T) {
-	for _, format := range []string{"7", "8"} {
-		c := start(t, "--data-dir", t.TempDir(), "--shards", "1", "--max-format", format).client()
-		url := createQueue(t, c, "jobs")
-		_, err := c.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: url, MessageBody: new("m"), DelaySeconds: 901})
-		wantParts(t, fmt.Sprint(err), "InvalidParameterValue", "Must be between 0 and 900", "sqsd:max-delay")
-		got, err := c.SendMessageBatch(t.Context(), &sqs.SendMessageBatchInput{QueueUrl: url, Entries: []types.SendMessageBatchRequestEntry{
-			{Id: new("long"), MessageBody: new("m"), DelaySeconds: 901}, {Id: new("short"), MessageBody: new("m"), DelaySeconds: 900},
-		}})
-		must(t, err)
-		if len(got.Failed) != 1 || *got.Failed[0].Id != "long" || *got.Failed[0].Code != "InvalidParameterValue" {
-			t.Errorf("format %s: the failed entries are %+v", format, got.Failed)
-		}
+func TestLongDelayIsRejectedWithoutTheTag(t *testing.T) {
+	c := start(t, "--data-dir", t.TempDir(), "--shards", "1").client()
+	url := createQueue(t, c, "jobs")
+	_, err := c.SendMessage(t.Context(), &sqs.SendMessageInput{QueueUrl: url, MessageBody: new("m"), DelaySeconds: 901})
+	wantParts(t, fmt.Sprint(err), "InvalidParameterValue", "Must be between 0 and 900", "sqsd:max-delay")
+	got, err := c.SendMessageBatch(t.Context(), &sqs.SendMessageBatchInput{QueueUrl: url, Entries: []types.SendMessageBatchRequestEntry{
+		{Id: new("long"), MessageBody: new("m"), DelaySeconds: 901}, {Id: new("short"), MessageBody: new("m"), DelaySeconds: 900},
+	}})
+	must(t, err)
+	if len(got.Failed) != 1 || *got.Failed[0].Id != "long" || *got.Failed[0].Code != "InvalidParameterValue" {
+		t.Errorf("the failed entries are %+v", got.Failed)
 	}
 }

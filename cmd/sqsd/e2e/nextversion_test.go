@@ -16,11 +16,10 @@ import (
 )
 
 // nextVersion returns the path of a future release of sqsd: this tree with one more data format, and one more action that needs it. A build
-// overlay makes these changes, so that the product needs no hooks for them.
+// overlay makes these changes, so that the product needs no hooks for them. "make test-upgrades" selects its tests by "NextVersion".
 func nextVersion(t *testing.T) string {
 	t.Helper()
-	skipIfShort(t)
-	skipUnlessAllReleases(t)
+	skipUnlessOtherReleases(t)
 	defer lockBuild(t, "next")()
 	program, err := buildNextVersion()
 	must(t, err)
@@ -129,7 +128,7 @@ func TestFormatAdvancesOnceAllNodesRunTheNextVersion(t *testing.T) {
 	}
 }
 
-func TestRollbackIsPossibleUntilTheFormatAdvances(t *testing.T) {
+func TestNextVersionRollsBackUntilTheFormatAdvances(t *testing.T) {
 	next := nextVersion(t)
 	dir := t.TempDir()
 	p := start(t, "--data-dir", dir, "--shards", "3")
@@ -171,7 +170,7 @@ func TestRollbackIsPossibleUntilTheFormatAdvances(t *testing.T) {
 }
 
 // A new cluster has no older binary to roll back to.
-func TestFirstStartDoesNotWarnAboutOlderBinaries(t *testing.T) {
+func TestFirstStartOfNextVersionDoesNotWarnAboutOlderBinaries(t *testing.T) {
 	next := nextVersion(t)
 	m := newMembership(t, 3)
 	start := func(id int) *child {

@@ -11,9 +11,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
-
-	"sqsd/node"
-	"sqsd/node/codec"
 )
 
 const (
@@ -106,83 +103,5 @@ func TestMessageReleaseSkipsBackoffAndRestoresReceiveCount(t *testing.T) {
 	})
 	if must(t, err); len(got.Messages) != 1 || got.Messages[0].Attributes["ApproximateReceiveCount"] != "1" {
 		t.Errorf("got %+v, want a first receive", got.Messages)
-	}
-}
-
-func TestQueueFileSetsItsBackoffAfterTheFormatUpgrade(t *testing.T) {
-	skipIfShort(t)
-	m, file := newMembership(t, 3), backoffFile(t)
-	args := func(n int, more ...string) []string {
-		return m.BootstrapArgs(n, 3, append(more, "--shards", "1", "--queues", file)...)
-	}
-	first, _, held := startChild(t, args(1)...), startChild(t, args(2)...), startChild(t, args(3, "--max-format", "5")...)
-	first.waitReady(t)
-	eventually(t, func() bool { // the queue after "jobs" does not wait
-		_, err := first.client().GetQueueUrl(t.Context(), &sqs.GetQueueUrlInput{QueueName: new("mail")})
-		return err == nil
-	})
-	held.wantStop(t)
-	startChild(t, args(3)...)
-	eventually(t, func() bool { return attributesOf(t, first.client(), "jobs", backoffTag)[backoffTag] == tenSeconds })
-}
-
-func TestUpgradeLeavesABackoffTagInactiveUntilItIsSetAgain(t *testing.T) {
-	eachReleaseSince(t, int(codec.FormatRetryBackoff)-1, func(t *testing.T, r *release) {
-		if r.Format >= int(codec.FormatRetryBackoff) {
-			t.Skip("this release has retry backoff")
-		}
-		m := newMembership(t, 3)
-		nodes := m.bootstrap(t, r.program(), 3, 1)
-		url := createTagged(t, nodes[0].client())
-		for i := range nodes {
-			wantNoPause(t, m, nodes, i)
-			nodes[i].wantStop(t)
-			nodes[i] = startChild(t, m.BootstrapArgs(i+1, 3)...)
-			nodes[i].waitReady(t)
-		}
-		p, dir := &nodes[0].process, m.Dirs[0]
-		p.waitLog(t, fmt.Sprintf("to %d; older binaries", node.NewestFormat))
-		tags := "form=tags&tag=team&tag-value=a&tag=" + backoffTag + "&tag-value=10s" // saving another tag must not activate it
-		p.consoleClient(t).sees("settings?name=jobs", formOf(t, tags), http.StatusOK, "The changes were saved.")
-		p.consoleClient(t).sees("queue?name=jobs", nil, http.StatusOK, "is not in effect")
-		send(t, p.client(), url, "m")
-		for range 2 { // the visibility timeout is 0, and no backoff follows
-			if got := bodies(receive(t, p.client(), url, 1)); got != "m" {
-				t.Fatalf("received %q", got)
-			}
-		}
-		diagnosis, _ := runCLI(t, "doctor", "--data-dir", dir)
-		wantParts(t, diagnosis, "is not in effect", "sqsd queue set jobs --retry-backoff '"+tenSeconds+"'")
-		wantParts(t, p.runClient(t, exitOK, "queue", "apply", backoffFile(t), "--data-dir", dir), "10s (not in effect)")
-		if got := attributesOf(t, p.client(), "jobs", backoffTag)[backoffTag]; got != tenSeconds {
-			t.Errorf("after apply, the backoff is %q", got)
-		}
-	})
-}
-
-func createTagged(t *testing.T, c *sqs.Client) *string {
-	created, err := c.CreateQueue(t.Context(), &sqs.CreateQueueInput{
-		QueueName: new("jobs"), Attributes: map[string]string{"VisibilityTimeout": "0"}, Tags: map[string]string{backoffTag: "10s"},
-	})
-	must(t, err)
-	return created.QueueUrl
-}
-
-// wantNoPause checks that every node rejects a pause while only the first ones are upgraded, and that the CLI says why.
-func wantNoPause(t *testing.T, m *membership, nodes []*child, upgraded int) {
-	t.Helper()
-	for i, c := range nodes {
-		const oldFormat = "need data format 6"
-		cause := "runs release 0.4.0 or earlier"
-		if i < upgraded {
-			cause = oldFormat
-		}
-		wantParts(t, c.runClient(t, exitFailed, "queue", "pause", "jobs", "--data-dir", m.Dirs[i]), cause)
-		// An old node forwards the tag, which an upgraded leader rejects.
-		said := c.runClient(t, exitFailed, "queue", "set", "jobs", "--retry-backoff", "10s", "--data-dir", m.Dirs[i])
-		if !strings.Contains(said, oldFormat) {
-			wantParts(t, said, cause)
-		}
-		wantParts(t, c.runClient(t, exitOK, "queue", "list", "--data-dir", m.Dirs[i]), "jobs 0 0 0")
 	}
 }

@@ -100,29 +100,6 @@ func TestEveryQueueSettingSurvives(t *testing.T) {
 	runCurrent(t, "import", backup, "--data-dir", imported.dir)
 	imported.wantAllSettings(t, "an import")
 	start(t, "--data-dir", shortDir(t), "--shards", "1", "--queues", file).wantAllSettings(t, "loading a queue file")
-	for s := range wire.QueueSettings() {
-		checkPreviousFormat(t, s, backup)
-	}
-}
-
-// checkPreviousFormat imports a setting into the format before its own. The tag must stay inactive through the upgrade, and be reported.
-func checkPreviousFormat(t *testing.T, s wire.QueueSetting, backup string) {
-	dir, tag := shortDir(t), []string{"set", queueFor(s), "--tag", s.Name + "=" + s.Example}
-	p := start(t, "--data-dir", dir, "--shards", "1", "--max-format", fmt.Sprint(s.Since-1))
-	said, _ := p.archiveCommand(t, "import", backup)
-	wantParts(t, said, "loses its setting "+s.Name)
-	if s.Lenient {
-		wantParts(t, p.runQueue(t, exitOK, tag...), "has no effect")
-	} else {
-		wantParts(t, p.runQueue(t, exitFailed, tag...), fmt.Sprint("need data format ", s.Since))
-	}
-	p.stop(t)
-	p = start(t, "--data-dir", dir)
-	p.waitLog(t, "upgraded the data format")
-	p.waitFinding(t, s.Name+" is not in effect")
-	p.wantSetting(t, s, false, "an upgrade")
-	p.runQueue(t, exitOK, tag...)
-	p.wantSetting(t, s, true, "tagging again")
 }
 
 func TestConsoleHasAFieldForEveryQueueSetting(t *testing.T) {

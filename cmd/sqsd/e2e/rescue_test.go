@@ -11,7 +11,6 @@ import (
 
 	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/cmd/sqsd/internal/datadir/repair"
-	"sqsd/node"
 )
 
 func TestSingleNodeWithCorruptLogIsRestoredFromItsExport(t *testing.T) {
@@ -59,7 +58,7 @@ func TestSingleNodeWithCorruptLogIsRestoredFromItsExport(t *testing.T) {
 func TestRepairQuarantinesMessagesOfReplayedDeletesForImport(t *testing.T) {
 	skipIfShort(t)
 	dir := shortDir(t)
-	copyData(t, dir, stoppedNode(t, node.NewestFormat))
+	copyData(t, dir, stoppedNode(t, os.Args[0]))
 	c := startChild(t, "--data-dir", dir)
 	var incompressible string
 	for range 500 {

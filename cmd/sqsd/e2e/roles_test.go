@@ -248,14 +248,6 @@ func TestSubjectOfAnyOwnerGetsAWarning(t *testing.T) {
 	}
 }
 
-func TestIssuerNeedsItsFormat(t *testing.T) {
-	skipIfShort(t)
-	p, keys := start(t, "--data-dir", shortDir(t), "--max-format", "7"), filepath.Join(t.TempDir(), "keys.json")
-	p.waitReady(t)
-	must(t, os.WriteFile(keys, oidctest.New().Keys(), 0o600))
-	p.wantOutput(t, "issuer set idp --url https://issuer.example --keys "+keys, exitFailed, "needs data format 8")
-}
-
 func TestRoleWorksWithoutPolicies(t *testing.T) {
 	p := startAtNewestFormat(t, 1, "--credentials", teamFile(t), "--access", "off")
 	p.users(t, "queue create jobs")

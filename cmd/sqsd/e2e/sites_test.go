@@ -15,7 +15,6 @@ import (
 	"sqsd/jepsen"
 	"sqsd/jepsen/harness"
 	"sqsd/model"
-	"sqsd/node"
 	"sqsd/wire"
 )
 
@@ -153,23 +152,18 @@ func TestSitesAreCutOffInTurn(t *testing.T) {
 }
 
 func TestSitesUpgradeFailsNoRequest(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r *release) {
-		s := newSites(t, nearTrip, nearTrip, farTrip)
-		nodes := s.bootstrap(t, r.program(), 3, 4)
-		b := startBalancer(t, nodes)
-		l := startLoad(t, []*balancer{b})
-		if r.Format >= topicsFormat {
-			l.addTopic(t, &b.process, 4)
-		}
+	r := previousRelease(t)
+	s := newSites(t, nearTrip, nearTrip, farTrip)
+	nodes := s.bootstrap(t, r.program, 3, 4)
+	b := startBalancer(t, nodes)
+	l := startLoad(t, []*balancer{b})
+	l.addTopic(t, &b.process, 4)
 
-		s.roll(t, nodes, l, "--leader-zone", "a,b")
-		if r.Format < int(node.NewestFormat) {
-			nodes[0].waitLog(t, fmt.Sprintf("to %d; older binaries", node.NewestFormat))
-		}
-		waitSettled(t, nodes)
+	s.roll(t, nodes, l, "--leader-zone", "a,b")
+	nodes[0].waitUpgraded(t)
+	waitSettled(t, nodes)
 
-		l.wantProgress(t)
-		l.finish(t)
-		l.wantNoFailure(t, "during the upgrade")
-	})
+	l.wantProgress(t)
+	l.finish(t)
+	l.wantNoFailure(t, "during the upgrade")
 }

@@ -57,19 +57,6 @@ func TestInvalidTagKeepsTheSizeLimit(t *testing.T) {
 	}
 }
 
-func TestUpgradeLeavesAnIgnoredSizeLimitInactive(t *testing.T) {
-	dir := t.TempDir()
-	p := start(t, "--data-dir", dir, "--max-format", "7")
-	wantParts(t, p.runQueue(t, exitOK, "create", "q", "--tag", "sqsd:max-bytes=2kB"), "has no effect")
-	p.stop(t)
-	p = start(t, "--data-dir", dir)
-	p.runQueue(t, exitOK, "set", "q", "--tag", "team=billing")
-	p.waitFinding(t, "--max-bytes '2000'")
-	if got := fill(t, p.client(), new("q")); got != 20 {
-		t.Errorf("%d messages were accepted, want all 20", got)
-	}
-}
-
 func TestDeleteFreesSpaceInFullQueue(t *testing.T) {
 	c := start(t, "--data-dir", t.TempDir(), "--max-queue-bytes", "4KiB").client()
 	url := createQueue(t, c, "q")

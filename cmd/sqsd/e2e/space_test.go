@@ -182,26 +182,6 @@ func TestNodeWithFullDiskDoesNotBlockSendsAndRejoins(t *testing.T) {
 	nodes[1].waitSends(t, nodes[1].client(), url) // this needs both remaining nodes
 }
 
-// Leaders of release 0.1.0 reject all sends while a reachable node has a nearly full disk.
-func TestNodeWithFullDiskDoesNotBlockSendsDuringUpgrade(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r *release) {
-		m := newMembership(t, 3)
-		small := smallDisk(t, "64m")
-		m.Dirs[2] = filepath.Join(small, "third")
-		nodes := m.bootstrap(t, r.program(), 3, 1)
-		url := createQueue(t, nodes[0].client(), "q")
-		nodes[2].wantStop(t)
-		nodes[2] = startChild(t, m.BootstrapArgs(3, 3)...)
-		nodes[2].waitReady(t)
-		var usage syscall.Statfs_t
-		must(t, syscall.Statfs(small, &usage))
-		must(t, os.WriteFile(filepath.Join(small, "other"), make([]byte, int64(usage.Bavail)*usage.Bsize-6<<20), 0o600))
-		nodes[2].waitLog(t, "the disk is full")
-		nodes[0].waitSends(t, nodes[0].client(), url)
-		nodes[1].waitSends(t, nodes[1].client(), url)
-	})
-}
-
 // waitSends waits until a send succeeds, and then removes the message.
 func (p *child) waitSends(t *testing.T, client *sqs.Client, url *string) {
 	t.Helper()

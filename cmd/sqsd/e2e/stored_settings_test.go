@@ -83,19 +83,18 @@ func TestServerWithLostKeysStartsAsItsErrorAdvises(t *testing.T) {
 	start(t, append(flags, "--data-dir", p.dir)...).wantMissingKey(t, id)
 }
 
-// The latest release is killed, so that its settings may be only in the log.
+// The previous release is killed, so that its settings may be only in the log.
 func TestUpgradeWithoutFlagsKeepsTheProtectionOfASingleNode(t *testing.T) {
-	eachReleaseSince(t, 9, func(t *testing.T, r *release) {
-		dir, keys := shortDir(t), privateFile(t, newEncryptionKey())
-		old := startProgram(t, r.program(), "--data-dir", dir, "--shards", "2", "--account", "111111111111", "--encryption-keys", keys)
-		send(t, old.client(), createQueue(t, old.client(), "jobs"), "a")
-		old.users(t, "user add shop")
-		old.users(t, "key create shop")
-		must(t, old.Kill())
+	r := previousRelease(t)
+	dir, keys := shortDir(t), privateFile(t, newEncryptionKey())
+	old := startProgram(t, r.program, "--data-dir", dir, "--shards", "2", "--account", "111111111111", "--encryption-keys", keys)
+	send(t, old.client(), createQueue(t, old.client(), "jobs"), "a")
+	old.users(t, "user add shop")
+	old.users(t, "key create shop")
+	must(t, old.Kill())
 
-		wantNoStart(t, "--access off", "--data-dir", dir, "--encryption-keys", keys)
-		wantNoStart(t, "--forget-encryption-keys", "--data-dir", dir, "--access", "off")
-		p := startProgram(t, os.Args[0], "--data-dir", dir, "--access", "off", "--encryption-keys", keys)
-		wantParts(t, *createQueue(t, p.client(), "jobs"), "/111111111111/")
-	})
+	wantNoStart(t, "--access off", "--data-dir", dir, "--encryption-keys", keys)
+	wantNoStart(t, "--forget-encryption-keys", "--data-dir", dir, "--access", "off")
+	p := startProgram(t, os.Args[0], "--data-dir", dir, "--access", "off", "--encryption-keys", keys)
+	wantParts(t, *createQueue(t, p.client(), "jobs"), "/111111111111/")
 }

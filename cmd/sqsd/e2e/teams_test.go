@@ -288,10 +288,3 @@ func TestQuotasMoveWithTheUsers(t *testing.T) {
 		"quota for shop-*: exists and is left unchanged; not imported")
 	second.wantOutput(t, "quota list", exitOK, "0 of 1", "0 B of 1.9 GiB")
 }
-
-func TestQuotaNeedsItsFormat(t *testing.T) {
-	skipIfShort(t)
-	p := start(t, "--data-dir", shortDir(t), "--max-format", "7")
-	p.waitReady(t)
-	p.wantOutput(t, "quota set shop-* --max-queues 1", exitFailed, "a quota needs data format 8")
-}

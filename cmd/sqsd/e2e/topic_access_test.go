@@ -78,15 +78,14 @@ func TestBuiltInPoliciesSufficeForTheTopicCommands(t *testing.T) {
 	g.sees("topic?name=orders", nil, http.StatusOK, ">Publish</a>")
 }
 
-func TestOldReleaseAcceptsStoredSNSUserPolicy(t *testing.T) {
-	eachReleaseSince(t, topicsFormat, func(t *testing.T, r *release) {
-		settings := []string{"--data-dir", shortDir(t), "--shards", "1", "--access", "enforce"}
-		p := start(t, append(settings, "--max-format", fmt.Sprint(r.Format))...)
-		p.waitReady(t)
-		useKey(t, p.addUser(t, "ops", "sns:operator"))
-		p.stop(t)
-		old := startProgram(t, r.program(), settings...)
-		old.waitReady(t)
-		old.runClient(t, exitOK, "topic", "create", "orders")
-	})
+func TestPreviousReleaseAcceptsStoredSNSUserPolicy(t *testing.T) {
+	r := previousRelease(t)
+	settings := []string{"--data-dir", shortDir(t), "--shards", "1", "--access", "enforce"}
+	p := start(t, append(settings, "--max-format", fmt.Sprint(r.Format))...)
+	p.waitReady(t)
+	useKey(t, p.addUser(t, "ops", "sns:operator"))
+	p.stop(t)
+	old := startProgram(t, r.program, settings...)
+	old.waitReady(t)
+	old.runClient(t, exitOK, "topic", "create", "orders")
 }

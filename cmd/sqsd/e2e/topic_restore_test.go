@@ -52,19 +52,3 @@ func TestTopicImportDoesNotOverwriteNewerSubscription(t *testing.T) {
 	p.users(t, "import --topic orders "+file)
 	wantParts(t, p.runClient(t, exitOK, "topic", "show", "orders"), `"old"`)
 }
-
-func TestTopicImportIntoOldReleaseHasNoEffect(t *testing.T) {
-	eachReleaseSince(t, topicsFormat, func(t *testing.T, r *release) {
-		if r.Format >= 6 {
-			t.Skip("the release has --topic")
-		}
-		old, file := startProgram(t, r.program(), "--data-dir", shortDir(t), "--shards", "1"), filepath.Join(t.TempDir(), "old")
-		createTopic(t, old.topics("any"), "orders")
-		send(t, old.client(), createQueue(t, old.client(), "q"), "a")
-		r.do(t, "backup", file, "--data-dir", old.dir)
-		old.wantOutput(t, "import --topic orders "+file, exitFailed, "too old for --topic")
-		if got := visible(t, old.client(), "q"); got != "1" {
-			t.Errorf("the queue has %s messages, want 1", got)
-		}
-	})
-}

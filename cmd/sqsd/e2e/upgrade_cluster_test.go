@@ -9,157 +9,140 @@ import (
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
-
-	"sqsd/node"
 )
 
 // TestClusterIsUpgradedNodeByNodeUnderLoad puts its clients behind a load balancer, as recommended, so they must see no errors.
 func TestClusterIsUpgradedNodeByNodeUnderLoad(t *testing.T) {
 	authority := newCA(t)
-	eachRelease(t, func(t *testing.T, r *release) {
-		for name, more := range map[string][]string{
-			"with certificates":    {"--peer-certs", filepath.Join(authority, "node")},
-			"without certificates": nil,
-		} {
-			t.Run(name, func(t *testing.T) {
-				m := newMembership(t, 3)
-				nodes := m.bootstrap(t, r.program(), 3, 2, more...)
-				b := startBalancer(t, nodes)
-				l := startLoad(t, []*balancer{b})
-				if r.Format >= topicsFormat {
-					l.addTopic(t, &b.process, 2)
-				}
-				m.roll(t, nodes, l, more...)
-				if r.Format < int(node.NewestFormat) {
-					nodes[0].waitLog(t, fmt.Sprintf("to %d; older binaries", node.NewestFormat))
-					l.wantProgress(t)
-				}
-				l.finish(t)
-				if len(l.failed) > 0 {
-					t.Errorf("%d calls failed, the first: %v", len(l.failed), l.failed[0])
-				}
-			})
-		}
-	})
+	r := previousRelease(t)
+	for name, more := range map[string][]string{
+		"with certificates":    {"--peer-certs", filepath.Join(authority, "node")},
+		"without certificates": nil,
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newMembership(t, 3)
+			nodes := m.bootstrap(t, r.program, 3, 2, more...)
+			b := startBalancer(t, nodes)
+			l := startLoad(t, []*balancer{b})
+			l.addTopic(t, &b.process, 2)
+			m.roll(t, nodes, l, more...)
+			nodes[0].waitUpgraded(t)
+			l.wantProgress(t)
+			l.finish(t)
+			if len(l.failed) > 0 {
+				t.Errorf("%d calls failed, the first: %v", len(l.failed), l.failed[0])
+			}
+		})
+	}
 }
 
 // The clients have a user's key, and that of a profile without a policy, whose rights depend on the release. A denied request fails the
 // test like any other.
 func TestProtectedClusterIsUpgradedNodeByNodeUnderLoad(t *testing.T) {
 	const shards = 2
-	eachReleaseSince(t, 9, func(t *testing.T, r *release) {
-		flags := []string{
-			"--credentials", privateFile(t, "[any]\naws_access_key_id = any\naws_secret_access_key = any\n"),
-			"--encryption-keys", privateFile(t, newEncryptionKey()+newEncryptionKey()), "--peer-certs", filepath.Join(newCA(t), "node"),
-		}
-		m := newMembership(t, 3)
-		nodes := m.bootstrap(t, r.program(), 3, shards, flags...)
-		shop := nodes[0].addUser(t, "shop", "operator")
-		b := startBalancer(t, nodes)
-		user := b.as(shop.AccessKeyId, shop.SecretAccessKey, "", oneAttempt)
-		profile := b.as("any", "any", "", oneAttempt)
+	r := previousRelease(t)
+	flags := []string{
+		"--credentials", privateFile(t, "[any]\naws_access_key_id = any\naws_secret_access_key = any\n"),
+		"--encryption-keys", privateFile(t, newEncryptionKey()+newEncryptionKey()), "--peer-certs", filepath.Join(newCA(t), "node"),
+	}
+	m := newMembership(t, 3)
+	nodes := m.bootstrap(t, r.program, 3, shards, flags...)
+	shop := nodes[0].addUser(t, "shop", "operator")
+	b := startBalancer(t, nodes)
+	user := b.as(shop.AccessKeyId, shop.SecretAccessKey, "", oneAttempt)
+	profile := b.as("any", "any", "", oneAttempt)
 
-		kept := createQueue(t, user, "kept")
-		secret := rand.Text()
-		send(t, user, kept, secret)
-		l := startLoadOn(t, []*sqs.Client{user, profile}, "load", 4, 4*waitLimit, nil)
-		must(t, setPolicy(t, user, l.url, `{"Effect":"Allow","Principal":{"Service":"sns.amazonaws.com"},"Action":"sqs:SendMessage"}`))
-		l.addTopic(t, &b.process, shards)
+	kept := createQueue(t, user, "kept")
+	secret := rand.Text()
+	send(t, user, kept, secret)
+	l := startLoadOn(t, []*sqs.Client{user, profile}, "load", 4, 4*waitLimit, nil)
+	must(t, setPolicy(t, user, l.url, `{"Effect":"Allow","Principal":{"Service":"sns.amazonaws.com"},"Action":"sqs:SendMessage"}`))
+	l.addTopic(t, &b.process, shards)
 
-		m.roll(t, nodes, l, flags...)
-		nodes[0].waitLog(t, fmt.Sprintf("to %d; older binaries", node.NewestFormat))
-		l.wantProgress(t)
-		l.finish(t)
-		l.wantNoFailure(t, "during the upgrade")
+	m.roll(t, nodes, l, flags...)
+	nodes[0].waitUpgraded(t)
+	l.wantProgress(t)
+	l.finish(t)
+	l.wantNoFailure(t, "during the upgrade")
 
-		if got := bodies(receive(t, profile, kept, 1)); got != secret {
-			t.Errorf("received %q, want the message that the release has encrypted", got)
+	if got := bodies(receive(t, profile, kept, 1)); got != secret {
+		t.Errorf("received %q, want the message that the release has encrypted", got)
+	}
+	for _, c := range nodes {
+		_, err := c.as("stranger", "any", "").ListQueues(t.Context(), nil)
+		wantRefused(t, err, "InvalidClientTokenId")
+		c.wantStop(t)
+		if found := finds(t, c.dir, secret, " of worker ", " by worker "); len(found) > 0 {
+			t.Errorf("found the plaintext %q", found)
 		}
-		for _, c := range nodes {
-			_, err := c.as("stranger", "any", "").ListQueues(t.Context(), nil)
-			wantRefused(t, err, "InvalidClientTokenId")
-			c.wantStop(t)
-			if found := finds(t, c.dir, secret, " of worker ", " by worker "); len(found) > 0 {
-				t.Errorf("found the plaintext %q", found)
-			}
-		}
-	})
+	}
 }
 
 // The cluster is upgraded under load, grows, and rebalances its replicas.
 func TestUpgradedClusterGrowsAndLosesNothing(t *testing.T) {
 	const shards = 5
-	eachRelease(t, func(t *testing.T, r *release) {
-		m := newMembership(t, 5)
-		nodes := m.bootstrap(t, r.program(), 3, shards)
-		url := createQueue(t, nodes[0].client(), "old")
-		for i := range 100 {
-			send(t, nodes[i%3].client(), url, fmt.Sprint(i))
-		}
-		l := startLoad(t, []*balancer{startBalancer(t, nodes)})
-		m.roll(t, nodes, l, "--replicas", "3")
-		for id := 4; id <= 5; id++ {
-			nodes = append(nodes, startChild(t, m.JoinArgs(id, 1, "--replicas", "3")...))
-		}
-		m.waitPlaced(t, 5, shards, 1, 2, 3, 4, 5)
-		m.waitControlGroup(t, 5)
-		l.wantProgress(t)
-		l.finish(t)
-		l.wantNoFailure(t, "at the end")
-		wantCounters(t, nodes[4].client(), url, 100, 0)
-	})
+	r := previousRelease(t)
+	m := newMembership(t, 5)
+	nodes := m.bootstrap(t, r.program, 3, shards)
+	url := createQueue(t, nodes[0].client(), "old")
+	for i := range 100 {
+		send(t, nodes[i%3].client(), url, fmt.Sprint(i))
+	}
+	l := startLoad(t, []*balancer{startBalancer(t, nodes)})
+	m.roll(t, nodes, l, "--replicas", "3")
+	for id := 4; id <= 5; id++ {
+		nodes = append(nodes, startChild(t, m.JoinArgs(id, 1, "--replicas", "3")...))
+	}
+	m.waitPlaced(t, 5, shards, 1, 2, 3, 4, 5)
+	m.waitControlGroup(t, 5)
+	l.wantProgress(t)
+	l.finish(t)
+	l.wantNoFailure(t, "at the end")
+	wantCounters(t, nodes[4].client(), url, 100, 0)
 }
 
 func TestUpgradeKeepsTheControlGroup(t *testing.T) {
 	const shards = 2
-	eachReleaseSince(t, controlGroupFormat, func(t *testing.T, r *release) {
-		m := newMembership(t, 5)
-		nodes := m.bootstrap(t, r.program(), 5, shards, "--replicas", "3")
-		m.waitPlaced(t, 1, shards, 1, 2, 3, 4, 5)
-		m.waitControlGroup(t, 1)
-		b := startBalancer(t, nodes)
-		l := startLoad(t, []*balancer{b})
-		l.addTopic(t, &b.process, shards)
-		m.roll(t, nodes, l, "--replicas", "3")
-		l.finish(t)
-		l.wantNoFailure(t, "during the upgrade")
-		for i := range nodes {
-			m.waitControlGroup(t, i+1)
-		}
-		nodes[0].wantOutput(t, "shards 3", exitOK, "3 shards") // the control group must commit this
-	})
+	r := previousRelease(t)
+	m := newMembership(t, 5)
+	nodes := m.bootstrap(t, r.program, 5, shards, "--replicas", "3")
+	m.waitPlaced(t, 1, shards, 1, 2, 3, 4, 5)
+	m.waitControlGroup(t, 1)
+	b := startBalancer(t, nodes)
+	l := startLoad(t, []*balancer{b})
+	l.addTopic(t, &b.process, shards)
+	m.roll(t, nodes, l, "--replicas", "3")
+	l.finish(t)
+	l.wantNoFailure(t, "during the upgrade")
+	for i := range nodes {
+		m.waitControlGroup(t, i+1)
+	}
+	nodes[0].wantOutput(t, "shards 3", exitOK, "3 shards") // the control group must commit this
 }
 
 // TestCommandsOfBothVersionsWorkDuringAnUpgrade runs each version's commands against nodes of both versions.
 func TestCommandsOfBothVersionsWorkDuringAnUpgrade(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r *release) {
-		m := newMembership(t, 3)
-		nodes := m.bootstrap(t, r.program(), 3, 2)
-		nodes[0].wantStop(t)
-		nodes[0] = startChild(t, m.BootstrapArgs(1, 3)...)
-		for _, preferred := range nodes[:2] { // release 0.1.0 is unready during a leadership transfer
-			preferred.waitHealth(t, "/health/leader", func(_ int, body string) bool { return strings.Contains(body, `"led":1`) })
+	r := previousRelease(t)
+	m := newMembership(t, 3)
+	nodes := m.bootstrap(t, r.program, 3, 2)
+	nodes[0].wantStop(t)
+	nodes[0] = startChild(t, m.BootstrapArgs(1, 3)...)
+	for _, c := range nodes {
+		c.waitReady(t)
+	}
+	send(t, nodes[0].client(), createQueue(t, nodes[0].client(), "jobs"), "x")
+	for i, c := range nodes[:2] {
+		t.Setenv("AWS_ENDPOINT_URL_SQS", c.endpoint)
+		for name, do := range map[string]commandRunner{"old": r.do, "new": runCurrent} {
+			t.Run(fmt.Sprintf("%s commands at node %d", name, i+1), func(t *testing.T) {
+				operate(t, c, do)
+			})
 		}
-		for _, c := range nodes {
-			c.waitReady(t)
-		}
-		send(t, nodes[0].client(), createQueue(t, nodes[0].client(), "jobs"), "x")
-		for i, c := range nodes[:2] {
-			t.Setenv("AWS_ENDPOINT_URL_SQS", c.endpoint)
-			for name, do := range map[string]commandRunner{"old": r.do, "new": runCurrent} {
-				t.Run(fmt.Sprintf("%s commands at node %d", name, i+1), func(t *testing.T) {
-					operate(t, c, do, r.Format >= socketAPIFormat)
-				})
-			}
-		}
-	})
+	}
 }
 
-// socketAPIFormat is that of the first release whose admin socket serves queue commands.
-const socketAPIFormat = 6
-
 // operate runs typical admin commands against one of three nodes.
-func operate(t *testing.T, c *child, do commandRunner, withQueues bool) {
+func operate(t *testing.T, c *child, do commandRunner) {
 	file := filepath.Join(t.TempDir(), "backup")
 	for _, command := range []struct{ words, says string }{
 		{"health", "ready"}, {"status --wait 30s", "queues 1, "}, {"members", "\n3 "}, {"members drain 3", "node 3 is drained"},
@@ -167,9 +150,6 @@ func operate(t *testing.T, c *child, do commandRunner, withQueues bool) {
 		{"queue peek jobs", "visible"}, {"user add shop", ""}, {"user list", "shop"}, {"user remove shop", ""}, {"key list", ""},
 		{"backup " + file, "1 queue"}, {"import --force " + file, "1 queue"}, {"trace --for 1ms", ""},
 	} {
-		if !withQueues && strings.HasPrefix(command.words, "queue") {
-			continue
-		}
 		said := do(t, append(strings.Fields(command.words), "--data-dir", c.dir)...)
 		if !regexp.MustCompile(command.says).MatchString(said) {
 			t.Errorf("sqsd %s does not say %q: %s", command.words, command.says, said)

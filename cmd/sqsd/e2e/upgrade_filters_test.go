@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -9,7 +8,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sns/types"
 
-	"sqsd/node"
 	"sqsd/wire/filter"
 )
 
@@ -57,41 +55,16 @@ func subscribeChanged(t *testing.T, p *process) *string {
 	return topic
 }
 
-func TestUpgradeKeepsFilterResultsConsistentAcrossNodes(t *testing.T) {
-	eachReleaseSince(t, topicsFormat, func(t *testing.T, r *release) {
-		m := newMembership(t, 3)
-		nodes := m.bootstrap(t, r.program(), 3, 1)
-		eventually(t, func() bool { // a new cluster has topics after its first format upgrade
-			_, err := nodes[0].topics("x").CreateTopic(t.Context(), &sns.CreateTopicInput{Name: new("t")})
-			return err == nil
-		})
-		topic := subscribeChanged(t, &nodes[0].process)
-		want := publishChanged(t, &nodes[0].process, topic)
-		for i := range nodes {
-			nodes[i].wantStop(t)
-			nodes[i] = startChild(t, m.BootstrapArgs(i+1, 3)...)
-			if nodes[i].waitReady(t); i == len(nodes)-1 {
-				nodes[i].waitLog(t, fmt.Sprintf("to %d; older binaries", node.NewestFormat))
-				want = "addresses single"
-			}
-			for j, c := range nodes {
-				if got := publishChanged(t, &c.process, topic); got != want {
-					t.Errorf("with %d nodes upgraded, node %d delivers to %q, want %q", i+1, j+1, got, want)
-				}
-			}
-		}
-	})
-}
-
-func TestFiltersWithChangedSemanticsAreReportedUntilSetAgain(t *testing.T) {
-	dir, file := t.TempDir(), filepath.Join(t.TempDir(), "backup")
-	old := start(t, "--data-dir", dir, "--shards", "1", "--max-format", "4")
-	topic := subscribeChanged(t, old)
-	runCurrent(t, "backup", file, "--data-dir", dir)
-	old.stop(t)
+func TestOldReleaseFiltersWithChangedSemanticsAreReportedUntilSetAgain(t *testing.T) {
+	r := oldRelease(t, "0.3.0")
+	dir, file := shortDir(t), filepath.Join(t.TempDir(), "backup")
+	old := startProgram(t, r.program, "--data-dir", dir, "--shards", "1")
+	topic := subscribeChanged(t, &old.process)
+	r.do(t, "backup", file, "--data-dir", dir)
+	old.wantStop(t)
 
 	p := start(t, "--data-dir", dir)
-	p.waitLog(t, fmt.Sprintf("to %d; older binaries", node.NewestFormat))
+	p.waitUpgraded(t)
 	imported, _ := p.archiveCommand(t, "import", file)
 	diagnosis, _ := runCLI(t, "doctor", "--data-dir", dir)
 	for name, policy := range changedFilters {

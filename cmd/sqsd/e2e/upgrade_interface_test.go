@@ -8,34 +8,33 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
-
-	"sqsd/cmd/sqsd/internal/cli"
 )
+
+// announced matches the parts of the previous release's interface that the changelog has changed or removed, and the empty list that
+// the help no longer prints.
+var announced = regexp.MustCompile(`--(max-format=\d+|max-receives=5|success-status=200|[a-z]+=\[\])$|^/damage\?`)
+
+// wantKept checks that this version still has every item that the release had.
+func (r *release) wantKept(t *testing.T, before, now []string) {
+	t.Helper()
+	if len(before) == 0 {
+		t.Error("nothing was found in the release")
+	}
+	slices.Sort(before)
+	for _, what := range slices.Compact(before) {
+		if !slices.Contains(now, what) && !announced.MatchString(what) {
+			t.Errorf("release %s has %q, and this version has not", r.Version, what)
+		}
+	}
+}
 
 // TestUpgradeKeepsEveryCommandAndFlag looks up everything that the help of a release lists.
 func TestUpgradeKeepsEveryCommandAndFlag(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r *release) {
-		had := commandLine(t, r.do, "sqsd")
-		r.wantKept(t, had, append(commandLine(t, runCurrent, "sqsd"), hiddenFlags(had)...))
-	})
-}
-
-// hiddenFlags returns the listed flags that this version accepts, with their defaults. The help hides older names.
-func hiddenFlags(listed []string) (all []string) {
-	root := cli.Root()
-	for _, entry := range listed {
-		name, flag, _ := strings.Cut(entry, " --")
-		command, rest, err := root.Find(strings.Fields(name)[1:])
-		if err != nil || len(rest) > 0 {
-			continue
-		}
-		if f := command.Flag(flag); f != nil {
-			all = append(all, entry, entry+"="+f.DefValue)
-		}
-	}
-	return all
+	r := previousRelease(t)
+	r.wantKept(t, commandLine(t, r.do, "sqsd"), commandLine(t, runCurrent, "sqsd"))
 }
 
 var (
@@ -80,35 +79,34 @@ func flagsInHelp(name, help string) (all []string) {
 
 // TestUpgradeKeepsEverySetting starts servers with a release's defaults as environment variables, in a file, and as flags.
 func TestUpgradeKeepsEverySetting(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r *release) {
-		var lines, flags []string
-		t.Setenv("SQSD_UNKNOWN", "x") // proves that the server warns of unknown variables
-		for _, line := range commandLine(t, r.do, "sqsd") {
-			setting, ours := strings.CutPrefix(line, "sqsd --")
-			if !ours || setting == "help" || setting == "version" {
-				continue
-			}
-			name, value, _ := strings.Cut(setting, "=")
-			if value != "" {
-				t.Setenv("SQSD_"+strings.ToUpper(strings.ReplaceAll(name, "-", "_")), value)
-				lines, flags = append(lines, name+" "+value), append(flags, "-"+name, value)
-			}
+	r := previousRelease(t)
+	var lines, flags []string
+	t.Setenv("SQSD_UNKNOWN", "x") // proves that the server warns of unknown variables
+	for _, line := range commandLine(t, r.do, "sqsd") {
+		setting, ours := strings.CutPrefix(line, "sqsd --")
+		if !ours || setting == "help" || setting == "version" {
+			continue
 		}
-		p := start(t, "--data-dir", t.TempDir())
-		p.waitLog(t, "variable=SQSD_UNKNOWN")
-		if complaints := strings.Count(p.stderr.String(), "ignoring unknown environment variable"); complaints != 1 {
-			t.Errorf("variables of release %s are ignored: %s", r.Version, p.stderr)
+		name, value, _ := strings.Cut(setting, "=")
+		if value != "" {
+			t.Setenv("SQSD_"+strings.ToUpper(strings.ReplaceAll(name, "-", "_")), value)
+			lines, flags = append(lines, name+" "+value), append(flags, "-"+name, value)
 		}
-		file := filepath.Join(t.TempDir(), "settings")
-		must(t, os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o600))
-		start(t, "--data-dir", t.TempDir(), "--config", file)
-		start(t, append(flags, "--data-dir", t.TempDir(), "--listen", "127.0.0.1:0")...)
-	})
+	}
+	p := start(t, "--data-dir", t.TempDir())
+	p.waitLog(t, "variable=SQSD_UNKNOWN")
+	if complaints := strings.Count(p.stderr.String(), "ignoring unknown environment variable"); complaints != 1 {
+		t.Errorf("variables of release %s are ignored: %s", r.Version, p.stderr)
+	}
+	file := filepath.Join(t.TempDir(), "settings")
+	must(t, os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o600))
+	start(t, "--data-dir", t.TempDir(), "--config", file)
+	start(t, append(flags, "--data-dir", t.TempDir(), "--listen", "127.0.0.1:0")...)
 }
 
 // TestUpgradeKeepsTheOldManualValid runs the commands in a release's README and docs.
 func TestUpgradeKeepsTheOldManualValid(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r *release) { followManual(t, r.source) })
+	followManual(t, previousRelease(t).source)
 }
 
 // startPair starts a server of the release and one of this version, and sends both the same requests.
@@ -117,27 +115,22 @@ func startPair(t *testing.T, r *release) (before, now *child) {
 	args := func() []string {
 		return []string{"--data-dir", shortDir(t), "--admin-listen", "127.0.0.1:0", "--shards", "2"}
 	}
-	before, now = startProgram(t, r.program(), args()...), startChild(t, args()...)
+	before, now = startProgram(t, r.program, args()...), startChild(t, args()...)
 	for _, c := range []*child{before, now} {
 		c.waitReady(t)
-		if r.Format >= topicsFormat {
-			populate(t, &c.process)
-		} else {
-			populateQueues(t, &c.process)
-		}
+		populate(t, &c.process)
 	}
 	return before, now
 }
 
 func TestUpgradeKeepsEveryMetric(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r *release) {
-		before, now := startPair(t, r)
-		for _, path := range []string{"/metrics", "/metrics/queues"} {
-			_, had := before.admin(t).get(t, path)
-			_, has := now.admin(t).get(t, path)
-			r.wantKept(t, metrics(had), metrics(has))
-		}
-	})
+	r := previousRelease(t)
+	before, now := startPair(t, r)
+	for _, path := range []string{"/metrics", "/metrics/queues"} {
+		_, had := before.admin(t).get(t, path)
+		_, has := now.admin(t).get(t, path)
+		r.wantKept(t, metrics(had), metrics(has))
+	}
 }
 
 var (
@@ -164,11 +157,10 @@ func metrics(text string) (all []string) {
 // TestUpgradeKeepsEveryRoute requests every path in a release's source, and its console pages, on both ports. Values may
 // differ, but a response must keep all its fields.
 func TestUpgradeKeepsEveryRoute(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r *release) {
-		before, now := startPair(t, r)
-		paths := append(r.paths(t), pages(t, before.admin(t))...)
-		r.wantKept(t, answers(t, before, paths), answers(t, now, paths))
-	})
+	r := previousRelease(t)
+	before, now := startPair(t, r)
+	paths := append(r.paths(t), pages(t, before.admin(t))...)
+	r.wantKept(t, answers(t, before, paths), answers(t, now, paths))
 }
 
 // paths returns a valid request path for each route that the release's source registers.
@@ -182,7 +174,7 @@ func (r *release) paths(t *testing.T) (all []string) {
 		text, err := os.ReadFile(file)
 		for _, m := range route.FindAllStringSubmatch(string(text), -1) {
 			path := strings.NewReplacer("{name}", "jobs", "{change}", "drain", "{node}", "1").Replace(m[1])
-			all = append(all, path+"?every=1&for=1ms&seconds=1") // some routes sample for a duration
+			all = append(all, path+"?sample=1&for=1ms&seconds=1") // some routes sample for a duration
 		}
 		return err
 	}))

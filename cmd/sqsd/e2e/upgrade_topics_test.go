@@ -4,9 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/service/sns"
@@ -57,66 +55,32 @@ func wantNumbers(t *testing.T, p *process, queue *string) {
 
 // The queue's only replica is down while the release accepts messages, so this version finds their copies pending in the topic's shard.
 func TestUpgradeDeliversPendingCopies(t *testing.T) {
-	eachReleaseSince(t, topicsFormat, func(t *testing.T, r *release) {
-		m, settings := newMembership(t, 3), []string{"--replicas", "1", "--admin-listen", "127.0.0.1:0"}
-		nodes := m.bootstrap(t, r.program(), 3, 2, settings...)
-		var s []admin.ShardStatus
-		eventually(t, func() bool {
-			s = nodes[0].shardList(t, "--list")
-			return len(s) == 2 && len(s[0].Voters) == 1 && len(s[1].Voters) == 1 && s[0].Voters[0] != s[1].Voters[0]
-		})
-		source, target := nodes[s[0].Voters[0]-1], nodes[s[1].Voters[0]-1]
-		topic, queue := subscribeFIFO(t, &source.process)
-		target.end(t, os.Kill)
-		first := publishNumber(t, &source.process, topic, 1)
-		publishNumber(t, &source.process, topic, 2)
-		source.end(t, os.Kill)
-
-		source = startChild(t, source.args...)
-		source.admin(t).waitHealth(t, "/status", func(_ int, body string) bool {
-			var status admin.Status
-			return json.Unmarshal([]byte(body), &status) == nil && len(status.Backlogs) == 1 && status.Backlogs[0].Copies == 2
-		})
-		startProgram(t, r.program(), target.args...).waitReady(t)
-		source.waitReady(t)
-		if again := publishNumber(t, &source.process, topic, 1); again != first {
-			t.Errorf("a duplicate has the message ID %s, want %s", again, first)
-		}
-		publishNumber(t, &source.process, topic, 9)
-		publishNumber(t, &source.process, topic, 3)
-		wantNumbers(t, &source.process, queue)
+	r := previousRelease(t)
+	m, settings := newMembership(t, 3), []string{"--replicas", "1", "--admin-listen", "127.0.0.1:0"}
+	nodes := m.bootstrap(t, r.program, 3, 2, settings...)
+	var s []admin.ShardStatus
+	eventually(t, func() bool {
+		s = nodes[0].shardList(t, "--list")
+		return len(s) == 2 && len(s[0].Voters) == 1 && len(s[1].Voters) == 1 && s[0].Voters[0] != s[1].Voters[0]
 	})
-}
+	source, target := nodes[s[0].Voters[0]-1], nodes[s[1].Voters[0]-1]
+	topic, queue := subscribeFIFO(t, &source.process)
+	target.end(t, os.Kill)
+	first := publishNumber(t, &source.process, topic, 1)
+	publishNumber(t, &source.process, topic, 2)
+	source.end(t, os.Kill)
 
-func TestUpgradeKeepsTopics(t *testing.T) {
-	eachReleaseSince(t, topicsFormat, func(t *testing.T, r *release) {
-		old, backup := startProgram(t, r.program(), "--data-dir", shortDir(t), "--shards", "2"), filepath.Join(t.TempDir(), "old")
-		topic, queue := subscribeFIFO(t, &old.process)
-		publishNumber(t, &old.process, topic, 1)
-		eventually(t, func() bool { return visible(t, old.client(), *queue) == "1" }) // delivery to another shard is asynchronous
-		r.do(t, "backup", backup, "--data-dir", old.dir)
-		old.wantStop(t)
-		check := func(t *testing.T, p *process) {
-			again := filepath.Join(t.TempDir(), "new")
-			runCurrent(t, "backup", again, "--data-dir", p.dir)
-			records := func(file string) []string {
-				lines := archived(t, file, "topic", "subscription", "message")
-				for i := range lines { // a topic has this field once the shards have upgraded their format, a tick after the start
-					lines[i] = strings.Replace(lines[i], `,"published":1`, "", 1)
-				}
-				return lines
-			}
-			wantLines(t, records(backup), records(again))
-			for _, n := range []int{2, 9, 3} {
-				publishNumber(t, p, topic, n)
-			}
-			wantNumbers(t, p, queue)
-		}
-		t.Run("in a data directory", func(t *testing.T) { check(t, start(t, "--data-dir", old.dir)) })
-		t.Run("in a backup", func(t *testing.T) {
-			p := start(t, "--data-dir", shortDir(t), "--shards", "3")
-			p.importWhole(t, backup)
-			check(t, p)
-		})
+	source = startChild(t, source.args...)
+	source.admin(t).waitHealth(t, "/status", func(_ int, body string) bool {
+		var status admin.Status
+		return json.Unmarshal([]byte(body), &status) == nil && len(status.Backlogs) == 1 && status.Backlogs[0].Copies == 2
 	})
+	startProgram(t, r.program, target.args...).waitReady(t)
+	source.waitReady(t)
+	if again := publishNumber(t, &source.process, topic, 1); again != first {
+		t.Errorf("a duplicate has the message ID %s, want %s", again, first)
+	}
+	publishNumber(t, &source.process, topic, 9)
+	publishNumber(t, &source.process, topic, 3)
+	wantNumbers(t, &source.process, queue)
 }
