@@ -15,13 +15,12 @@ import (
 )
 
 const usage = `Usage:
-  sqsbench [flags]            generate load and report throughput, latency, duplicates and losses, or compare two endpoints
-  sqsbench suite [flags]      start servers and run the benchmark suite of docs/performance.md
-  sqsbench volumes [flags]    run the benchmark of docs/volumes.md on emulated cloud volumes; needs Linux and root
-  sqsbench page [flags]       regenerate the page and the chart from the suite's benchmarks.json
-  sqsbench null [flags]       run the null server, a minimal SQS server that serves as a baseline
-  sqsbench relay [flags]      forward TCP connections with a delay, to simulate a network between nodes
-  sqsbench neighbour [flags]  measure how bulk work on one queue affects send latency on another queue in its shard
+  sqsbench [flags]          generate load and report throughput, latency, duplicates and losses, or compare two endpoints
+  sqsbench suite [flags]    start servers and run the benchmark suite of docs/performance.md
+  sqsbench volumes [flags]  run the benchmark of docs/volumes.md on emulated cloud volumes; needs Linux and root
+  sqsbench page [flags]     regenerate the page and the chart from the suite's benchmarks.json
+  sqsbench null [flags]     run the null server, a minimal SQS server that serves as a baseline
+  sqsbench relay [flags]    forward TCP connections with a delay, to simulate a network between nodes
 
 Every flag is also an environment variable, such as SQSBENCH_ENDPOINT for -endpoint. Requests are signed if
 AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are set.
@@ -31,8 +30,7 @@ AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are set.
 type command func(ctx context.Context, args []string) error
 
 var commands = map[string]command{
-	"null": nullCommand, "neighbour": neighbourCommand, "page": pageCommand, "relay": relayCommand, "suite": suiteCommand,
-	"volumes": volumesCommand,
+	"null": nullCommand, "page": pageCommand, "relay": relayCommand, "suite": suiteCommand, "volumes": volumesCommand,
 }
 
 func main() {

@@ -49,7 +49,6 @@ func TestBadCommandLinesAreRejected(t *testing.T) {
 		{loadCommand, []string{"-mode", "sned"}, `unknown mode "sned"`},
 		{loadCommand, []string{"-against", "b:1"}, "-against:"},
 		{loadCommand, []string{"-against", "http://b:1", "-rounds", "0"}, "-rounds is 0"},
-		{neighbourCommand, []string{"-shards", "1"}, "-shards is 1"},
 		{pageCommand, []string{"-out", "internal"}, "-out must name a directory written by sqsbench suite"},
 		{suiteCommand, []string{"-out", "../../docs", "-against", "old/sqsd"}, "-against cannot update"},
 		{suiteCommand, []string{"-out", "", "-only", "no such row"}, `-only "no such row" matches no row`},
@@ -69,8 +68,8 @@ func TestBadCommandLinesAreRejected(t *testing.T) {
 	}
 }
 
-// The test data is docs/benchmarks.json of release 0.1.0, reduced to four rows.
-func TestPageRendersResultsOfFirstRelease(t *testing.T) {
+// The test data is a docs/benchmarks.json, reduced to four rows.
+func TestPageRendersStoredResults(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS("testdata/results")); err != nil {
 		t.Fatal(err)

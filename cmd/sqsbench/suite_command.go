@@ -18,7 +18,7 @@ func suiteCommand(ctx context.Context, args []string) error {
 	plan := suite.Plan{Load: load.Default(), Smaller: 1, Progress: progress}
 	flags := flag.NewFlagSet("sqsbench suite", flag.ContinueOnError)
 	programs := flags.String("programs", "bin", "`directory` that contains sqsd and, for a NATS JetStream baseline, nats-server and natsload")
-	out := flags.String("out", "out", "output `directory`: update the table in its performance.md or sizing.md, otherwise write\n"+
+	out := flags.String("out", "out", "output `directory`: update the table in its performance.md, otherwise write\n"+
 		"benchmarks.json, benchmarks.md and benchmarks.svg; empty for no output files")
 	flags.StringVar(&plan.Against, "against", "", "`path` of another sqsd build to use as the baseline of every row")
 	also := flags.String("also-against", "", "`path` of another sqsd build to compare every row with, in addition to its baselines")
@@ -85,15 +85,13 @@ func suiteCommand(ctx context.Context, args []string) error {
 	}
 }
 
-// resultsPage returns the page in dir that has the table of results, or "". Releases up to 0.4.0 have the table in sizing.md.
+// resultsPage returns the page in dir that has the table of results, or "".
 func resultsPage(dir string) string {
-	for _, name := range []string{"performance.md", "sizing.md"} {
-		page := filepath.Join(dir, name)
-		if _, err := os.Stat(page); dir != "" && err == nil {
-			return page
-		}
+	page := filepath.Join(dir, "performance.md")
+	if _, err := os.Stat(page); dir == "" || err != nil {
+		return ""
 	}
-	return ""
+	return page
 }
 
 func pageCommand(_ context.Context, args []string) error {

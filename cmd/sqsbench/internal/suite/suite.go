@@ -67,9 +67,6 @@ func (p *Plan) baselines(r row) (sides []side) {
 		other := r.this
 		other.name = p.Against
 		other.program = p.Against
-		// Older builds have neither quotas nor roles.
-		other.teams = false
-		other.signsAs = min(other.signsAs, withStoredKey)
 		sides = append(sides, other)
 	}
 	return sides
