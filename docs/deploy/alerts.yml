@@ -38,11 +38,10 @@ groups:
           summary: "Shard {{ $labels.shard }} has no leader on {{ $labels.instance }}; sqsd status names its queues and the nodes that are down"
           runbook: docs/operations.md#alerts
 
-      # Only a shard's replicas report on it. Nodes of release 0.2.0 do not, so the rule is silent until all nodes are upgraded.
+      # Only a shard's replicas report on it.
       - alert: SqsdShardWithoutReplica
         expr: >-
           max by (namespace, job) (sqsd_shards) - count by (namespace, job) (count by (namespace, job, shard) (sqsd_shard_has_leader)) > 0
-          unless on (namespace, job) (sqsd_shards unless sqsd_diverged_replicas)
         for: 30s
         labels: {severity: critical}
         annotations:

@@ -8,7 +8,6 @@ tests:
       - {series: 'up{job="other", instance="a"}', values: 1x119 0x600}
       - {series: 'sqsd_log_lines_dropped_total{instance="b", kind="audit"}', values: 0x119 7x600}
       - {series: 'sqsd_shards{job="sqsd", instance="b"}', values: 2x720}
-      - {series: 'sqsd_diverged_replicas{job="sqsd", instance="b"}', values: 0x720}
       - {series: 'sqsd_shard_has_leader{job="sqsd", instance="b", shard="0"}', values: 1x119 0x600}
       - {series: 'sqsd_shard_has_leader{job="sqsd", instance="a", shard="1"}', values: 1x119 stale}
       - {series: 'sqsd_shard_awaits_import{instance="b", shard="3"}', values: 0x119 1x600}
@@ -215,8 +214,6 @@ tests:
       - {series: 'up{namespace="good", job="q", instance="q-1"}', values: 1x40}
       - {series: 'sqsd_shards{namespace="bad", job="q", instance="q-1"}', values: 2x40}
       - {series: 'sqsd_shards{namespace="good", job="q", instance="q-1"}', values: 2x40}
-      - {series: 'sqsd_diverged_replicas{namespace="bad", job="q", instance="q-1"}', values: 0x40}
-      - {series: 'sqsd_diverged_replicas{namespace="good", job="q", instance="q-1"}', values: 0x40}
       - {series: 'sqsd_shard_has_leader{namespace="bad", job="q", instance="q-1", shard="0"}', values: 1x40}
       - {series: 'sqsd_shard_has_leader{namespace="good", job="q", instance="q-1", shard="0"}', values: 1x40}
       - {series: 'sqsd_shard_has_leader{namespace="good", job="q", instance="q-1", shard="1"}', values: 1x40}

@@ -114,15 +114,6 @@ reload() {
 	[ "$(main_pid "$1")" = "$pid" ] || fail "the reload ended the process"
 }
 
-# A package upgrade loads the new unit before it restarts the service, and rolling back an archive may leave that unit in place.
-test_reload_spares_the_old_release() {
-	on a 'cp /share/new/usr/lib/systemd/system/sqsd.service /etc/systemd/system; systemctl daemon-reload'
-	reload a
-	restart a
-	reload a
-	on a 'rm /etc/systemd/system/sqsd.service; systemctl daemon-reload'
-}
-
 test_upgrade_and_roll_back() {
 	under_load -- follow_everywhere -block 1 Upgrade
 	expect_version new
@@ -331,7 +322,7 @@ test_single_node_with_a_worker() {
 	on d 'apt-get remove -y sqsd; ! systemctl is-active sqsd && test -e /var/lib/sqsd/sqsd.json'
 }
 
-for name in install reload_spares_the_old_release upgrade_and_roll_back cli reload worker scale replace_a_disk resize_a_disk \
+for name in install upgrade_and_roll_back cli reload worker scale replace_a_disk resize_a_disk \
 	another_data_directory port_443 memory_limit crash power_cut stalled_journald back_up restore archive single_node_with_a_worker; do
 	step "${name//_/ }"
 	"test_$name"
