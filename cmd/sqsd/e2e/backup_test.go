@@ -244,7 +244,7 @@ func TestImportCanSelectQueues(t *testing.T) {
 
 func TestQueueIsRestoredWithoutItsDeadLetterQueue(t *testing.T) {
 	old := start(t, "--data-dir", t.TempDir(), "--shards", "1")
-	old.wantQueueOutput(t, nil, "create", "jobs", "--dead-letters", "failed")
+	old.wantQueueOutput(t, nil, "create", "jobs", "--dead-letter-queue", "failed")
 	old.wantQueueOutput(t, nil, "send", "jobs", "x")
 	old.wantQueueOutput(t, nil, "delete", "failed", "--yes")
 	file := filepath.Join(t.TempDir(), "backup.jsonl")

@@ -62,9 +62,9 @@ func populate(t *testing.T, p *process) {
 func populateQueues(t *testing.T, p *process) {
 	t.Helper()
 	p.wantQueueOutput(t, nil, "create", "failed")
-	p.wantQueueOutput(t, nil, "create", "jobs", "--dead-letters", "failed", "--max-receives", "1", "--tag", "team=a")
+	p.wantQueueOutput(t, nil, "create", "jobs", "--dead-letter-queue", "failed", "--max-receives", "1", "--tag", "team=a")
 	p.wantQueueOutput(t, nil, "create", longName)
-	p.wantQueueOutput(t, nil, "create", "orders.fifo", "--dead-letters", longName)
+	p.wantQueueOutput(t, nil, "create", "orders.fifo", "--dead-letter-queue", longName)
 	p.wantQueueOutput(t, nil, "send", "jobs", `{"id": 7, "to": "مرحبا"}`, "--attribute", "kind=x")
 	p.wantQueueOutput(t, nil, "send", "jobs", "ستصل هذه الرسالة بعد ربع ساعة", "--delay", "900")
 	p.wantQueueOutput(t, nil, "send", "failed", "<b>not bold</b>")

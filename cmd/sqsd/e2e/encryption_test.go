@@ -100,7 +100,7 @@ func TestEncryptionLeavesNoPlaintextOnDiskOrInLogs(t *testing.T) {
 		t.Fatalf("without keys only these were found, so the search is no good: %q", found)
 	}
 
-	file, keys := filepath.Join(t.TempDir(), "seal.keys"), newEncryptionKey()+newEncryptionKey()
+	file, keys := filepath.Join(t.TempDir(), "encryption.keys"), newEncryptionKey()+newEncryptionKey()
 	must(t, os.WriteFile(file, []byte(keys), 0o600))
 	nodes := newMembership(t, 2).startInProcess(t, "--encryption-keys", file, "--log-level", "debug")
 	s = nodes[0].sendSecrets(t)
@@ -120,7 +120,7 @@ func TestEncryptionLeavesNoPlaintextOnDiskOrInLogs(t *testing.T) {
 			t.Errorf("found %q", found)
 		}
 	}
-	other := start(t, "--data-dir", t.TempDir(), "--seal-keys", file) // the older name
+	other := start(t, "--data-dir", t.TempDir(), "--encryption-keys", file)
 	if said, code := other.archiveCommand(t, "import", backup); code != exitOK {
 		t.Fatal(said)
 	}
@@ -163,7 +163,7 @@ func (p *process) seesSecrets(t *testing.T, s secrets) {
 }
 
 func TestEncryptionDoesNotReduceMessageLimits(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "seal.keys")
+	file := filepath.Join(t.TempDir(), "encryption.keys")
 	must(t, os.WriteFile(file, []byte(newEncryptionKey()), 0o600))
 	c := start(t, "--data-dir", t.TempDir(), "--encryption-keys", file).client()
 	createQueue(t, c, "jobs")
@@ -199,7 +199,7 @@ func TestEncryptionKeysRotateWithoutARestart(t *testing.T) {
 	send(t, before.client(), new("jobs"), "never-sealed")
 	before.stop(t)
 
-	first, file := newEncryptionKey(), filepath.Join(t.TempDir(), "seal.keys")
+	first, file := newEncryptionKey(), filepath.Join(t.TempDir(), "encryption.keys")
 	must(t, os.WriteFile(file, []byte(first), 0o600))
 	p := start(t, "--data-dir", dir, "--encryption-keys", file)
 	c := p.client(func(o *sqs.Options) { o.RetryMaxAttempts = 1 })

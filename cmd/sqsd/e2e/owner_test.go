@@ -19,7 +19,7 @@ func TestAuthenticationExemptsOnlyTheNodesOSUser(t *testing.T) {
 		t.Errorf("the socket has mode %v", info.Mode())
 	}
 	for _, path := range []string{
-		"/users", "/archive", "/queues/q/messages", "/access?action=SendMessage&queue=q", "/debug/pprof/", "/trace?every=1&for=1ms", "/members",
+		"/users", "/archive", "/queues/q/messages", "/access?action=SendMessage&queue=q", "/debug/pprof/", "/trace?sample=1&for=1ms", "/members",
 		"/users/secrets",
 	} {
 		if status, said := p.admin(t).get(t, path); status != http.StatusForbidden || !strings.Contains(said, "with sudo") {

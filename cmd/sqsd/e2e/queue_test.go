@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"net/http"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -42,30 +41,13 @@ func TestQueueCommandsWorkEndToEnd(t *testing.T) {
 	p.wantQueueOutput(t, nil, "delete", "jobs", "--yes")
 }
 
-func TestLegacyFlagAndRouteAliasesStillWork(t *testing.T) {
+func TestPeekStopsAtItsLimit(t *testing.T) {
 	p := start(t, "--data-dir", t.TempDir())
 	queue := createQueue(t, p.client(), "q")
 	for range 3 {
 		send(t, p.client(), queue, "m")
 	}
-	for _, name := range []string{"limit", "most"} {
-		p.wantQueueOutput(t, []string{"more: --after 2\n"}, "peek", "q", "--"+name, "2")
-		if _, body := p.admin(t).get(t, "/queues/q/messages?"+name+"=2"); strings.Count(body, `"MessageId"`) != 2 {
-			t.Errorf("%s=2 returns %s", name, body)
-		}
-	}
-	for _, name := range []string{"dead-letter-queue", "dead-letters"} {
-		p.wantQueueOutput(t, nil, "set", "q", "--"+name, name)
-		p.wantQueueOutput(t, []string{":" + name + `"`}, "show", "q")
-	}
-	for _, path := range []string{"/corruption", "/damage", "/trace?sample=1&for=1ms", "/trace?every=1&for=1ms"} {
-		if status, body := p.admin(t).get(t, path); status != http.StatusOK {
-			t.Errorf("%s returns %d %s", path, status, body)
-		}
-	}
-	if help, _ := p.queueCommand(t, "peek", "--help"); !strings.Contains(help, "--limit") || strings.Contains(help, "--most") {
-		t.Errorf("the help must show only the standard name:\n%s", help)
-	}
+	p.wantQueueOutput(t, []string{"more: --after 2\n"}, "peek", "q", "--limit", "2")
 }
 
 func TestCLIMistakesAreExplained(t *testing.T) {
@@ -77,7 +59,7 @@ func TestCLIMistakesAreExplained(t *testing.T) {
 		{"peek q --limit 1000", "--limit must be between 1 and 100"},
 		{"peek q --admin http://127.0.0.1:1", "cannot confirm that"},
 		{"list --output xml", "must be text or json"},
-		{"create a --dead-letters none.fifo", "must be of the same type"},
+		{"create a --dead-letter-queue none.fifo", "must be of the same type"},
 		{"set q VisibilityTimeout", "VisibilityTimeout=60"},
 		{"set none VisibilityTimeout=60", "the queue does not exist; run sqsd queue list"},
 		{"purge q", "not confirmed"},

@@ -45,7 +45,7 @@ func TestReferenceListsEveryAdminRoute(t *testing.T) {
 	}
 	listed := adminRoutes(t)
 	for route := range registered {
-		if listed[route] == "" && !strings.Contains(readDoc(t, "older-names.md"), "`"+route+"`") {
+		if listed[route] == "" {
 			t.Errorf("%s is not listed", route)
 		}
 	}

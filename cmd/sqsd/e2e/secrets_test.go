@@ -44,7 +44,7 @@ func TestSecretsDoNotLeak(t *testing.T) {
 	p.logInAfterTypo(t, told)
 	p.importSecrets(t, told)
 	secrets := append(p.useKey(t, told), planted)
-	for _, path := range []string{"/metrics", "/metrics/queues", "/status", "/queues", "/damage"} {
+	for _, path := range []string{"/metrics", "/metrics/queues", "/status", "/queues", "/corruption"} {
 		_, told[path] = p.admin(t).get(t, path)
 	}
 	command, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", p.PID()))

@@ -34,9 +34,6 @@ func TestHelpListsEverySetting(t *testing.T) {
 	if !slices.Equal(got, []string{"--test", "--url-file", "--chaos", "--exit-with-parent"}) {
 		t.Errorf("the help ends with %q, want the flags of test mode", got)
 	}
-	if strings.Contains(out.String(), "seal-keys") {
-		t.Error("the help shows an older name")
-	}
 }
 
 func TestExitCodesAndOutputStreams(t *testing.T) {

@@ -13,7 +13,7 @@ func TestAnyNodeReportsClusterStatus(t *testing.T) {
 	nodes := startCluster(t)
 	dead := createQueue(t, nodes[0].client(), "dead")
 	send(t, nodes[0].client(), dead, "letter")
-	nodes[0].wantQueueOutput(t, nil, "create", "jobs", "--dead-letters", "dead")
+	nodes[0].wantQueueOutput(t, nil, "create", "jobs", "--dead-letter-queue", "dead")
 	admin := nodes[1].admin(t)
 	admin.waitHealth(t, "/queues", func(_ int, body string) bool { // a follower may lag briefly
 		return strings.Contains(body, `"visible":1`) && strings.Contains(body, `"deadLetterQueue":"dead"`)

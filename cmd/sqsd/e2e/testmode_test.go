@@ -34,17 +34,15 @@ func TestClockCanBeAdvancedInTestMode(t *testing.T) {
 	url := createQueue(t, p.client(), "q")
 	send(t, p.client(), url, "a")
 	receive(t, p.client(), url, 1)
-	for _, route := range []string{"advance", "forward"} {
-		if status, body := p.ask(t, "POST", route+"?seconds=31"); status != http.StatusNoContent {
-			t.Fatalf("%s responds %d %s", route, status, body)
-		}
-		if got := bodies(receive(t, p.client(), url, 1)); got != "a" {
-			t.Errorf("after %s by 31 s received %q, want %q", route, got, "a")
-		}
-		for _, wrong := range []string{"", "?seconds=", "?seconds=-1", "?seconds=NaN", "?seconds=1e300", "?seconds=31s"} {
-			if status, body := p.ask(t, "POST", route+wrong); status != http.StatusBadRequest {
-				t.Errorf("%s%s responds %d %s", route, wrong, status, body)
-			}
+	if status, body := p.ask(t, "POST", "advance?seconds=31"); status != http.StatusNoContent {
+		t.Fatalf("advance responds %d %s", status, body)
+	}
+	if got := bodies(receive(t, p.client(), url, 1)); got != "a" {
+		t.Errorf("after 31 s received %q, want %q", got, "a")
+	}
+	for _, wrong := range []string{"", "?seconds=", "?seconds=-1", "?seconds=NaN", "?seconds=1e300", "?seconds=31s"} {
+		if status, body := p.ask(t, "POST", "advance"+wrong); status != http.StatusBadRequest {
+			t.Errorf("advance%s responds %d %s", wrong, status, body)
 		}
 	}
 }
@@ -103,7 +101,7 @@ func TestControlRoutesExistOnlyInTestMode(t *testing.T) {
 	url := createQueue(t, p.client(), "q")
 	send(t, p.client(), url, "a")
 	for call, method := range map[string]string{
-		"advance?seconds=1000000": "POST", "forward?seconds=1000000": "POST", "purge": "POST", "chaos?seed=1": "POST", "messages?queue=q": "GET",
+		"advance?seconds=1000000": "POST", "purge": "POST", "chaos?seed=1": "POST", "messages?queue=q": "GET",
 		"reset": "POST", "fail?action=ReceiveMessage": "POST", "lose?action=ReceiveMessage": "POST", "store-twice": "POST",
 		"deliver-twice?message=x": "POST", "expire?message=x": "POST", "timelines": "GET", "report": "GET", "console/": "GET",
 		"queues/q/messages": "GET",

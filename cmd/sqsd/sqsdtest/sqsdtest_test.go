@@ -70,25 +70,13 @@ func TestVisibilityTimeoutExpires(t *testing.T) {
 	q.want("a")
 }
 
-func TestForwardIsAliasForAdvance(t *testing.T) {
-	q := newQueue(t, "jobs", nil)
-	q.send(sqs.SendMessageInput{MessageBody: aws.String("a"), DelaySeconds: 900})
-	q.want()
-	q.server.Forward(900 * time.Second)
-	q.want("a")
-}
-
 func TestFaultInjectionStops(t *testing.T) {
-	for name, stop := range map[string]func(*sqsdtest.Server){"StopChaos": (*sqsdtest.Server).StopChaos, "Calm": (*sqsdtest.Server).Calm} {
-		t.Run(name, func(t *testing.T) {
-			q := newQueue(t, "jobs", nil)
-			q.send(sqs.SendMessageInput{MessageBody: aws.String("a")})
-			q.server.Chaos(1, sqsdtest.Rates{Empty: 1})
-			q.want()
-			stop(q.server)
-			q.want("a")
-		})
-	}
+	q := newQueue(t, "jobs", nil)
+	q.send(sqs.SendMessageInput{MessageBody: aws.String("a")})
+	q.server.Chaos(1, sqsdtest.Rates{Empty: 1})
+	q.want()
+	q.server.StopChaos()
+	q.want("a")
 }
 
 func TestDelayExpires(t *testing.T) {

@@ -41,8 +41,6 @@ tlsSecret: ""
 
 # Encryption at rest: a Secret whose key `encryption.keys` is the file for --encryption-keys. See docs/security.md.
 encryptionSecret: ""
-# The older name of encryptionSecret. Its key is `seal.keys`.
-sealSecret: ""
 
 # Queues and topics to create at startup: a Secret whose key `queues.yaml` is the file for --queues. See docs/queue-files.md.
 queuesSecret: ""
@@ -81,8 +79,8 @@ resources:
 # `leader-zone: [eu-west-1a, eu-west-1b]` keeps the leaders in those zones; see "Leader zones" in docs/scaling.md.
 settings: {}
 
-# Deployments of `sqsd worker`, by name; see docs/worker.md. Each has the keys of workerDefaults, and null removes one. They need an image
-# of release 0.5.0 or later, and are unready while their queue or target is down, which `helm upgrade --wait` reports as a failure.
+# Deployments of `sqsd worker`, by name; see docs/worker.md. Each has the keys of workerDefaults, and null removes one. They are unready
+# while their queue or target is down, which `helm upgrade --wait` reports as a failure.
 #   jobs: {url: "http://shop:8000/jobs", replicas: 2, credentialsSecret: jobs-key, settings: {concurrency: 8}}
 # Two more keys default to the worker's name: `queue`, and `profile`, which selects the key in credentialsSecret.
 # Without `replicas`, a worker starts with one pod, and upgrades leave the number to an autoscaler.

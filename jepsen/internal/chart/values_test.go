@@ -156,9 +156,9 @@ func TestAlertRulesAndDashboardMatchDeployFiles(t *testing.T) {
 }
 
 func TestSettingsAreRenderedAsWritten(t *testing.T) {
-	o := render(t, current, minimal, `{sealSecret: a, settings: {account: 123456789012, move-rate: 67108864, console: off, web-origins: [a, b],
+	o := render(t, current, minimal, `{settings: {account: 123456789012, move-rate: 67108864, console: off, web-origins: [a, b],
 		queues-param: {Env: prod, Sizes: [1, 67108864], Unset: null}, queues-import-value: [Env=prod, {Sizes: "1,67108864"}]}}`)
-	for flag := range strings.FieldsSeq(`--seal-keys=/etc/sqsd/seal/seal.keys --account=123456789012 --move-rate=67108864 --console=off
+	for flag := range strings.FieldsSeq(`--account=123456789012 --move-rate=67108864 --console=off
 		--web-origins=a,b --queues-param=Env=prod,Sizes=1,67108864 --queues-import-value=Env=prod,Sizes=1,67108864`) {
 		o.wantItem(t, nodeContainer+"args", flag)
 	}
@@ -182,7 +182,8 @@ func TestErrorsNameTheWrongValue(t *testing.T) {
 		"networkPolicy: {clients: [{app: shop}]}": "clients",
 		"openAccess: false":                       "Client authentication is not configured",
 		"insecurePeers: false":                    "Peer authentication is not configured",
-		"{encryptionSecret: a, sealSecret: b}":    "remove one",
+		"sealSecret: a":                           "from seal.keys to encryption.keys",
+		"settings: {seal-keys: /keys}":            "settings.encryption-keys",
 		"backup: {claim: a, pod: 4}":              "backup.pod is 4",
 		"settings: {account: 000000000123}":       "octal",
 		"prometheusRule: {enabled: true}":         "serviceMonitor.enabled=true",

@@ -58,7 +58,7 @@ func (n *Node) changeMembers(w http.ResponseWriter, r *http.Request) {
 // streamProgress runs a change within the request's timeout parameter. It responds with one line of JSON per progress report, and a last
 // one with the outcome.
 func streamProgress(w http.ResponseWriter, r *http.Request, change func(r *http.Request, report func(text string)) error) {
-	text := param(r, "timeout", "within")
+	text := r.FormValue("timeout")
 	timeout, err := wire.ParseDuration(text)
 	if err != nil || timeout <= 0 {
 		http.Error(w, fmt.Sprintf("invalid timeout %q: must be a positive duration, such as 10m", text), http.StatusBadRequest)

@@ -56,7 +56,7 @@ func (n *Node) peek(r *http.Request) (_ *Peeked, err error) {
 			return nil, wire.Errorf(wire.InvalidParameterValue, "invalid after %q: must be a message position", after)
 		}
 	}
-	if limit := param(r, "limit", "most"); limit != "" {
+	if limit := r.FormValue("limit"); limit != "" {
 		n, err := strconv.ParseInt(limit, 10, 32)
 		if err != nil {
 			return nil, wire.Errorf(wire.InvalidParameterValue, "invalid limit %q: must be an integer", limit)

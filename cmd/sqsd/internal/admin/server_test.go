@@ -64,3 +64,17 @@ func TestRequestThatWaitsForTheStartCanStillSendItsBody(t *testing.T) {
 		}
 	})
 }
+
+func TestRemovedParametersAreRejected(t *testing.T) {
+	for target, want := range map[string]string{
+		"/queues/q/messages?after=1&most=2": "most was removed: use limit",
+		"/trace?every=1&for=1s":             "every was removed: use sample",
+		"/members/drain/1?within=1m":        "within was removed: use timeout",
+	} {
+		w := httptest.NewRecorder()
+		Protect(http.NotFoundHandler()).ServeHTTP(w, httptest.NewRequest(http.MethodGet, target, nil))
+		if w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), want) {
+			t.Errorf("%s: got %d %q, want %q", target, w.Code, w.Body, want)
+		}
+	}
+}

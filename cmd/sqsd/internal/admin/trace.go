@@ -35,7 +35,7 @@ type Span struct {
 
 // trace samples requests for a while and responds with their latency by action and stage.
 func (o *Server) trace(w http.ResponseWriter, r *http.Request) {
-	every, err := strconv.ParseUint(param(r, "sample", "every"), 10, 32)
+	every, err := strconv.ParseUint(r.FormValue("sample"), 10, 32)
 	long, late := wire.ParseDuration(r.FormValue("for"))
 	if err != nil || late != nil || every == 0 || long <= 0 || long > writeTimeout/2 {
 		http.Error(w, "sample must be a positive integer and for must be a duration of up to 30s, as in ?sample=10&for=5s", http.StatusBadRequest)

@@ -137,7 +137,6 @@ Flags override environment variables, which override the file.`,
 	root.SetFlagErrorFunc(explainFlag)
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.Flags().SetInterspersed(false)
-	root.Flags().SetNormalizeFunc(s.Flags.GetNormalizeFunc())
 	root.Flags().AddFlagSet(s.Flags)
 
 	root.AddCommand(queuecmd.Commands(server.DefaultAdminListen)...)

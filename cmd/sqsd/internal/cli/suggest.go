@@ -59,7 +59,7 @@ var commandAdvice = map[string]string{
 	"stop down shutdown":               "stop the server with Ctrl-C or SIGTERM",
 }
 
-// flagSynonyms lists what other tools call a flag. The first row whose flag a command has applies.
+// flagSynonyms lists what other tools or earlier releases call a flag. The first row whose flag a command has applies.
 var flagSynonyms = []struct{ flag, example, synonyms string }{
 	{"listen", "HOST:PORT", "port p host bind address addr http-port"},
 	{"endpoint", "", "endpoint-url url server host port address addr"},
@@ -67,6 +67,7 @@ var flagSynonyms = []struct{ flag, example, synonyms string }{
 	{"admin-listen", "HOST:PORT", "admin-port ui-port console-port"},
 	{"data-dir", "", "dir d db path storage"},
 	{"config", "", "c config-file"},
+	{"encryption-keys", "", "seal-keys"},
 	{"test", "", "in-memory memory dev"},
 	{"log-level", "debug", "debug verbose"},
 	{"account", "", "account-id"},
@@ -79,13 +80,14 @@ var flagSynonyms = []struct{ flag, example, synonyms string }{
 	{"delay", "", "delay-seconds"},
 	{"attribute", "", "message-attributes attributes header"},
 	{"set", "", "attributes attribute visibility-timeout delay-seconds retention"},
-	{"limit", "", "max-number-of-messages max-results max-items max count n"},
+	{"limit", "", "max-number-of-messages max-results max-items max most count n"},
+	{"sample", "", "every"},
 	{"follow", "", "wait-time-seconds wait watch tail"},
 	{"find", "", "grep search filter"},
 	{"id", "", "message-id receipt-handle"},
 	{"to", "", "destination-arn destination target"},
 	{"rate", "", "max-number-of-messages-per-second"},
-	{"dead-letter-queue", "", "dlq redrive-policy"},
+	{"dead-letter-queue", "", "dlq dead-letters redrive-policy"},
 	{"delivery-rate", "", "rate rate-limit throttle"},
 	{"max-in-flight", "", "concurrency max-concurrency max-ack-pending"},
 	{"max-receives", "", "max-receive-count"},

@@ -42,6 +42,14 @@ func TestUnknownCommandsAndFlagsGetSuggestions(t *testing.T) {
 		"queue set q --set A=1":            "as an argument: sqsd queue set QUEUE [ATTRIBUTE=VALUE]",
 		"topic set t --set A=1":            "as an argument: sqsd topic set TOPIC ATTRIBUTE=VALUE",
 		"queue create q A=1 B=2":           "did you mean --set A=1 --set B=2?",
+
+		// Removed flags.
+		"--seal-keys k":                   "did you mean --encryption-keys?",
+		"check b --seal-keys k":           "did you mean --encryption-keys?",
+		"queue peek q --most 1":           "did you mean --limit?",
+		"queue create q --dead-letters d": "did you mean --dead-letter-queue?",
+		"queue set q --dead-letters d":    "did you mean --dead-letter-queue?",
+		"trace --every 1":                 "did you mean --sample?",
 	} {
 		root := parseOnly(Root())
 		root.SetArgs(strings.Fields(typed))

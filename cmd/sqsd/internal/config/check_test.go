@@ -1,8 +1,11 @@
 package config
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+
+	"sqsd/node/codec"
 )
 
 func checked(t *testing.T, args string) *Settings {
@@ -15,6 +18,16 @@ func checked(t *testing.T, args string) *Settings {
 		t.Fatalf("%s: %v", args, err)
 	}
 	return s
+}
+
+func TestMaxFormatMustBeServed(t *testing.T) {
+	checked(t, fmt.Sprintf("--max-format %d", codec.ServedFormat))
+
+	t.Setenv("SQSD_MAX_FORMAT", fmt.Sprintf("%d", codec.ServedFormat-1))
+	_, err := parseSettings(nil)
+	if text := fmt.Sprint(err); !strings.HasPrefix(text, "SQSD_MAX_FORMAT: --max-format") || !strings.Contains(text, "stop all nodes") {
+		t.Errorf("got %v", err)
+	}
 }
 
 // On loopback, a test server keeps its defence against DNS rebinding.

@@ -24,25 +24,19 @@ func variable(setting string) string {
 	return variablePrefix + strings.ToUpper(strings.ReplaceAll(setting, "-", "_"))
 }
 
-// allNames returns the current names of all settings, followed by the older names.
-func (s *Settings) allNames() []string {
-	return slices.AppendSeq(Names(s.Flags), maps.Keys(olderNames))
-}
-
-// readEnvironment reads the settings that no flag has set. A current name takes precedence over an older one.
+// readEnvironment reads the settings that no flag has set.
 func (s *Settings) readEnvironment() error {
-	for _, name := range s.allNames() {
-		f := s.Flags.Lookup(name)
+	for _, name := range Names(s.Flags) {
 		text, isSet := os.LookupEnv(variable(name))
 		switch isEmpty := value.Unquote(text) == ""; {
-		case !isSet || f.Changed:
-		case isEmpty && slices.Contains(neverEmpty, f.Name):
+		case !isSet || s.Flags.Changed(name):
+		case isEmpty && slices.Contains(neverEmpty, name):
 			return fmt.Errorf("%s is empty: give it a value, or unset it", variable(name))
 		case !isEmpty:
 			if err := s.Flags.Set(name, text); err != nil {
 				return fmt.Errorf("%s: %w", variable(name), err)
 			}
-			s.places[f.Name] = variable(name)
+			s.places[name] = variable(name)
 		}
 	}
 	return nil
@@ -56,7 +50,7 @@ func (s *Settings) unknownVariables() (unknown []string) {
 	for _, entry := range os.Environ() {
 		name, _, _ := strings.Cut(entry, "=")
 		isOurs := strings.HasPrefix(strings.ToUpper(name), variablePrefix) && !serviceVariable.MatchString(entry)
-		isSetting := slices.ContainsFunc(s.allNames(), func(setting string) bool { return variable(setting) == name })
+		isSetting := slices.ContainsFunc(Names(s.Flags), func(setting string) bool { return variable(setting) == name })
 		if isOurs && !isSetting && name != AdminVariable {
 			unknown = append(unknown, name)
 		}
@@ -91,17 +85,20 @@ func (s *Settings) checkVariableNames() error {
 	return nil
 }
 
-// checkVariableName rejects a variable that nearly matches a setting, unless the correct name would change nothing. Other variables may
-// belong to a deployment script or a newer release.
+// checkVariableName rejects the variable of a removed setting, and one that nearly matches a setting unless the correct name would change
+// nothing. Other variables may belong to a deployment script or a newer release.
 func (s *Settings) checkVariableName(name string) error {
-	meant := meantBy(name, s.allNames())
+	if successor := removedSettings[meantBy(name, slices.Collect(maps.Keys(removedSettings)))]; successor != "" {
+		return fmt.Errorf("unsupported environment variable %s: rename it to %s to set --%s", name, variable(successor), successor)
+	}
+
+	meant := meantBy(name, Names(s.Flags))
 	if meant == "" {
 		return nil
 	}
 
-	f := s.Flags.Lookup(meant)
-	if !f.Changed && os.Getenv(name) != os.Getenv(variable(f.Name)) {
-		return fmt.Errorf("unknown environment variable %s: rename it to %s to set --%s, or unset it", name, variable(f.Name), f.Name)
+	if !s.Flags.Changed(meant) && os.Getenv(name) != os.Getenv(variable(meant)) {
+		return fmt.Errorf("unknown environment variable %s: rename it to %s to set --%s, or unset it", name, variable(meant), meant)
 	}
 	return nil
 }

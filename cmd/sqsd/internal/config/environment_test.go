@@ -39,6 +39,15 @@ func TestMisspeltVariableIsRejected(t *testing.T) {
 	}
 }
 
+func TestVariableOfARemovedSettingIsRejectedEvenBesideItsSuccessor(t *testing.T) {
+	t.Setenv("SQSD_SEAL_KEYS", "/keys")
+	for _, args := range [][]string{nil, {"--encryption-keys", "/keys"}} {
+		if _, err := parseSettings(args); err == nil || !strings.Contains(err.Error(), "SQSD_SEAL_KEYS: rename it to SQSD_ENCRYPTION_KEYS") {
+			t.Errorf("%q: got %v", args, err)
+		}
+	}
+}
+
 // An entry point may pass its own variable to a flag.
 func TestMisspeltVariableIsAcceptedIfAFlagOverridesIt(t *testing.T) {
 	t.Setenv("SQSD_QUEUE_FILE", "queues.yaml")
@@ -49,7 +58,7 @@ func TestMisspeltVariableIsAcceptedIfAFlagOverridesIt(t *testing.T) {
 func TestOtherVariablesDoNotStopTheServer(t *testing.T) {
 	for entry, warns := range map[string]bool{
 		"SQSD_VERSION=0.9.0": true, "SQSD_HOST=a": true, "SQSD_HOME=/srv": true, "SQSD_PID=1": true, "SQSD_PORT=9324": true,
-		"SQSD_ADMIN=http://a": false, "SQSD_SEAL_KEYS=/keys": false, "SQSDATA=/data": false,
+		"SQSD_ADMIN=http://a": false, "SQSDATA=/data": false,
 
 		// Kubernetes has the services sqsd, sqsd-peers and sqsd-admin.
 		"SQSD_SERVICE_HOST=a": false, "SQSD_SERVICE_PORT_SQS=9324": false, "SQSD_PORT=tcp://a:1": false, "SQSD_PORT_1_TCP_PORT=1": false,

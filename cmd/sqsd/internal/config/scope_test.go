@@ -51,7 +51,7 @@ func TestChartSchemaListsEverySetting(t *testing.T) {
 	if err := json.Unmarshal(text, &schema); err != nil {
 		t.Fatal(err)
 	}
-	want := slices.Collect(maps.Keys(olderNames))
+	want := slices.Collect(maps.Keys(removedSettings)) // the chart rejects them with a better message
 	New().Flags.VisitAll(func(f *pflag.Flag) { want = append(want, f.Name) })
 	slices.Sort(want)
 	if got := schema.Properties.Settings.PropertyNames.Enum; !slices.Equal(got, want) {

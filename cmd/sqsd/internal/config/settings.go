@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -43,9 +42,6 @@ const (
 // New declares all settings and sets them to their defaults.
 func New() *Settings {
 	s := &Settings{Flags: pflag.NewFlagSet("sqsd", pflag.ContinueOnError), places: map[string]string{}}
-	s.Flags.SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
-		return pflag.NormalizedName(cmp.Or(olderNames[name], name))
-	})
 	s.addServerSettings()
 	s.addSecuritySettings()
 	s.addClusterSettings()
@@ -55,9 +51,9 @@ func New() *Settings {
 	return s
 }
 
-// olderNames maps the released names of renamed settings to their current names. An older name works as a flag, as an environment variable
-// and in the configuration file, and does not appear in the help.
-var olderNames = map[string]string{"seal-keys": "encryption-keys"}
+// removedSettings maps the names that settings no longer have to their successors. A variable or a line with such a name is an error:
+// if it were ignored, a node would start without encryption. A flag is rejected like any unknown one.
+var removedSettings = map[string]string{"seal-keys": "encryption-keys"}
 
 func (s *Settings) addServerSettings() {
 	s.beginGroup("Server")
@@ -72,7 +68,7 @@ func (s *Settings) addServerSettings() {
 		"`bytes` of memory for requests and responses in progress, beyond which requests wait; give the node four times as much "+
 			"(default: a quarter of the container's memory limit, from 32MiB to 1GiB; 256MiB without a limit)")
 	s.add("max-format", count(&s.MaxFormat, node.NewestFormat), fmt.Sprint(node.NewestFormat),
-		"newest data `format` to read and write; keep it low during an upgrade to allow a rollback")
+		"newest data `format` to read and write; keep the previous release's during an upgrade to allow a rollback")
 }
 
 func (s *Settings) addSecuritySettings() {

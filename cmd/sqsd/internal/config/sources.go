@@ -115,6 +115,8 @@ func (s *Settings) WarnDuplicates(logger *slog.Logger) {
 func (s *Settings) setLine(name, text string) error {
 	f := s.Flags.Lookup(name)
 	switch {
+	case removedSettings[name] != "":
+		return fmt.Errorf("the setting %s was removed: rename it to %s", name, removedSettings[name])
 	case f == nil:
 		return fmt.Errorf("unknown setting %q%s: write each line as \"name value\"", name, spelling.DidYouMean("", name, Names(s.Flags)))
 	case value.Unquote(text) != "":
@@ -127,7 +129,7 @@ func (s *Settings) setLine(name, text string) error {
 	return nil
 }
 
-// parseLine returns the current name of a line's setting, and its value. After a space, # starts a comment, except within quotes.
+// parseLine returns the name and the value of a line's setting. After a space, # starts a comment, except within quotes.
 func parseLine(line string) (name, value string) {
 	if strings.HasPrefix(line, "#") {
 		return "", ""
@@ -138,7 +140,6 @@ func parseLine(line string) (name, value string) {
 	if end := strings.IndexFunc(line, unicode.IsSpace); end >= 0 {
 		name, rest = line[:end], line[end:]
 	}
-	name = cmp.Or(olderNames[name], name)
 	if m := quotedValue.FindStringSubmatch(rest); m != nil {
 		return name, m[1]
 	}

@@ -59,7 +59,8 @@ func TestConfigurationFileErrorsNameTheirLine(t *testing.T) {
 		"data_dir /var/lib/sqsd": `unknown setting "data_dir" (did you mean data-dir?): write each line as "name value"`,
 		"region=eu-west-1":       `unknown setting "region=eu-west-1": write each line as "name value"`,
 		"data-dir":               `data-dir has no value: write the line as "name value", or remove it`,
-		`seal-keys ""`:           `encryption-keys has no value: write the line as "name value", or remove it`,
+		"seal-keys /keys":        "the setting seal-keys was removed: rename it to encryption-keys",
+		`encryption-keys ""`:     `encryption-keys has no value: write the line as "name value", or remove it`,
 		"data-dir ~/x":           `invalid argument "~/x" for "--data-dir" flag: begins with ~, which only a shell expands: write the full path`,
 		"account 12":             `account "12": must be 12 digits`,
 		"listen 9324":            `--listen "9324": must be host:port, such as 127.0.0.1:9324`,
@@ -121,39 +122,5 @@ func TestBootstrapAndJoiningNodesCanShareSettings(t *testing.T) {
 		if got := fmt.Sprintf("node %d of %d, joins %d", s.Node, len(s.Peers), len(s.Join)); err != nil || got != want {
 			t.Errorf("at %s: %s, %v; want %s", address, got, err, want)
 		}
-	}
-}
-
-func TestSourcePrecedenceAppliesToLegacyAliases(t *testing.T) {
-	names := []string{"encryption-keys", "seal-keys"}
-	for _, inFile := range names {
-		for _, inEnvironment := range names {
-			for _, asFlag := range names {
-				t.Run(inFile+","+inEnvironment+","+asFlag, func(t *testing.T) {
-					t.Chdir(t.TempDir())
-					must(t, os.WriteFile("sqsd.conf", []byte(inFile+" from-file\n"), 0o600))
-					wantKeys(t, "from-file", "--config", "sqsd.conf")
-					t.Setenv(variable(inEnvironment), "from-environment")
-					wantKeys(t, "from-environment", "--config", "sqsd.conf")
-					wantKeys(t, "from-flag", "--config", "sqsd.conf", "-"+asFlag, "from-flag")
-				})
-			}
-		}
-	}
-}
-
-func TestSettingAndLegacyAliasPrecedenceWithinOneSource(t *testing.T) {
-	t.Chdir(t.TempDir())
-	must(t, os.WriteFile("sqsd.conf", []byte("encryption-keys a\nseal-keys b\n"), 0o600))
-	wantKeys(t, "b", "--config", "sqsd.conf")
-	t.Setenv("SQSD_SEAL_KEYS", "older")
-	t.Setenv("SQSD_ENCRYPTION_KEYS", "current")
-	wantKeys(t, "current")
-}
-
-func wantKeys(t *testing.T, want string, args ...string) {
-	t.Helper()
-	if s, err := parseSettings(args); err != nil || s.EncryptionKeys != want {
-		t.Errorf("%q: the key file is %q (%v), want %q", args, s.EncryptionKeys, err, want)
 	}
 }

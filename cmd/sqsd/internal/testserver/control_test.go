@@ -34,7 +34,8 @@ func TestWrongParameterIsRejectedWithItsCause(t *testing.T) {
 	w.create("q")
 	w.send("q", wire.NewMessage{MessageBody: "a"})
 	for call, says := range map[string]string{
-		"POST chaos?sed=7": `unknown parameter "sed"`, "POST chaos?twice=1": "must begin with a seed",
+		"POST purge?queue=q": `unknown parameter "queue": purge takes none`,
+		"POST chaos?sed=7":   `unknown parameter "sed"`, "POST chaos?twice=1": "must begin with a seed",
 		"POST chaos?seed=7&seed=8": "more than once",
 		"POST chaos?seed=7&by=id":  "call, body, order", "POST chaos?seed=7&lost=2": "from 0 (never) to 1", "POST reset?queue=q": "takes keep",
 		"POST reset?keep=all": "keep=queues", "POST fail?action=Send": "SendMessageBatch", "POST lose": "unknown action",

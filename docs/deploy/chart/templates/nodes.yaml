@@ -1,4 +1,10 @@
 {{- include "sqsd.defaults" . }}
+{{- /* If a removed value were ignored, the nodes would start without encryption. */}}
+{{- if .Values.sealSecret }}
+{{- fail "sealSecret was removed: set encryptionSecret instead. The Secret's key changes from seal.keys to encryption.keys." }}
+{{- else if index .Values.settings "seal-keys" }}
+{{- fail "settings.seal-keys was removed: rename it to settings.encryption-keys." }}
+{{- end }}
 {{- $domain := printf "%s-nodes.%s.svc:7001" .Release.Name .Release.Namespace }}
 {{- $addresses := list }}
 {{- $peers := list }}
@@ -11,7 +17,7 @@
 {{- $scheme := ternary "HTTPS" "HTTP" (not (empty .Values.tlsSecret)) }}
 {{- $secrets := dict }}
 {{- range $name, $secret := dict "keys" .Values.credentialsSecret "peers" .Values.peerCertsSecret "queues" .Values.queuesSecret
-  "encryption" .Values.encryptionSecret "seal" .Values.sealSecret "tls" .Values.tlsSecret }}
+  "encryption" .Values.encryptionSecret "tls" .Values.tlsSecret }}
 {{- if $secret }}{{ $_ := set $secrets $name $secret }}{{ end }}
 {{- end }}
 apiVersion: apps/v1
@@ -52,7 +58,6 @@ spec:
       containers:
         - name: sqsd
           {{- include "sqsd.container" . | nindent 10 }}
-          # Newer settings are environment variables, because an older image ignores those but exits on an unknown flag.
           env:
             - name: POD
               valueFrom:
@@ -98,12 +103,8 @@ spec:
             - --tls-cert=/etc/sqsd/tls/tls.crt
             - --tls-key=/etc/sqsd/tls/tls.key
             {{- end }}
-            {{- if and .Values.encryptionSecret .Values.sealSecret }}
-            {{- fail "encryptionSecret and its older name sealSecret are both set: remove one." }}
-            {{- else if .Values.encryptionSecret }}
+            {{- if .Values.encryptionSecret }}
             - --encryption-keys=/etc/sqsd/encryption/encryption.keys
-            {{- else if .Values.sealSecret }}
-            - --seal-keys=/etc/sqsd/seal/seal.keys
             {{- end }}
             {{- if .Values.queuesSecret }}
             - --queues=/etc/sqsd/queues/queues.yaml

@@ -70,7 +70,7 @@ func (s *session) changeMembers(change, short string) *cobra.Command {
 			if empty {
 				change = "empty"
 			}
-			path := fmt.Sprintf("/members/%s/%d?within=%v", change, id, timeout) // every release understands "within"
+			path := fmt.Sprintf("/members/%s/%d?timeout=%v", change, id, timeout)
 			resp, err := s.admin.Change(cmd.Context(), path, nil, "retry the command")
 			if err != nil {
 				return err

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/wire"
 )
 
@@ -25,7 +24,6 @@ type deadLetters struct {
 func (d *deadLetters) addFlags(s *session, flags *pflag.FlagSet) {
 	s.references.NameVar(flags, wire.QueueKind, &d.queue, "dead-letter-queue",
 		"dead-letter `queue`; a missing one is created, and keeps messages for 14 days")
-	cmdkit.AliasFlag(flags, "dead-letters", "dead-letter-queue")
 	flags.IntVar(&d.maxReceives, "max-receives", 0,
 		fmt.Sprintf("number of receives after which a message moves to the dead-letter queue (default: unchanged, or %d)", defaultMaxReceives))
 }

@@ -31,7 +31,7 @@ func retry(t *testing.T) {
 		if err != nil || len(got.Messages) != 1 || *got.Messages[0].Body != t.Name() {
 			t.Fatalf("received %v, %v", got, err)
 		}
-		s.Forward(30 * time.Second)
+		s.Advance(30 * time.Second)
 	}
 }
 
