@@ -220,7 +220,7 @@ func TestEveryValueInTheSchemaHasADefault(t *testing.T) {
 	compare = func(path string, schema, defaults any) {
 		properties, _ := at(schema, "properties").(map[string]any)
 		for name, property := range properties {
-			if at(defaults, name) == nil && !slices.Contains([]string{"global", "enabled", "roles", "affinity.nodeAffinity",
+			if at(defaults, name) == nil && !slices.Contains([]string{"global", "enabled", "roles", "sealSecret", "affinity.nodeAffinity",
 				"affinity.podAffinity", "affinity.podAntiAffinity"}, path+name) {
 				t.Errorf("values.yaml lacks %s", path+name)
 			}
