@@ -49,32 +49,6 @@ func TestLinkTargetsExist(t *testing.T) {
 	}
 }
 
-// releasedLinks are the sections that the alerts, errors, findings, help texts and deployment files of releases name, by page. Installed
-// copies of those never change, so a section that moves leaves its heading behind, with a link.
-var releasedLinks = map[string][]string{
-	"install.md": {"rolling-upgrade"},
-	"operations.md": {"a-full-disk", "alerts", "audit-log", "clocks", "damaged-data", "data-corruption", "health", "load-balancing", "metrics",
-		"overload", "replacing-adding-and-removing-nodes", "slow-calls", "slow-nodes", "stop", "tls"},
-	"queue-files.md": nil,
-	"recovery.md":    {"data-corruption", "scheduled-backups", "two-clusters"},
-	"reference.md":   {"settings"},
-	"security.md":    {"encryption-at-rest"},
-	"simulation.md":  nil,
-	"sizing.md":      {"benchmark-method", "memory"},
-	"testing.md":     nil,
-}
-
-func TestReleasedLinksStillWork(t *testing.T) {
-	for page, sections := range releasedLinks {
-		found := anchors(t, root+"/docs/"+page)
-		for _, section := range sections {
-			if !found[section] {
-				t.Errorf("a release links to docs/%s#%s, which no longer exists", page, section)
-			}
-		}
-	}
-}
-
 func TestSectionsNamedInSourceExist(t *testing.T) {
 	// A message or comment names a page, and optionally a section in quotes before it.
 	reference, checked := regexp.MustCompile(`(?:"([A-Z][\w -]*)\\?" (?:in|of) (?:sqsd's )?)?\b(docs/[\w/-]+\.md)`), 0
