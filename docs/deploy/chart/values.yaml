@@ -39,7 +39,7 @@ insecurePeers: false
 # HTTPS: a Secret with `tls.crt` and `tls.key`, valid for the host names that clients use.
 tlsSecret: ""
 
-# Encryption at rest: a Secret whose key `encryption.keys` is the file for --encryption-keys. See docs/security.md.
+# Encryption at rest: a Secret whose key `encryption.keys` is the file for --encryption-keys. See docs/encryption.md.
 encryptionSecret: ""
 
 # Queues and topics to create at startup: a Secret whose key `queues.yaml` is the file for --queues. See docs/queue-files.md.
