@@ -163,7 +163,7 @@ func (v *Server) setAuthorizers(c *node.Config) {
 	c.OnDeniedDelivery = auth.DeliveryAuditor(v.daemon.Settings, v.daemon.Now, v.audit)
 }
 
-// formatOfPeers returns a format that all other nodes support. Unlike clusterFormat, it is cheap enough for every request.
+// formatOfPeers returns a format that all other nodes support.
 func (v *Server) formatOfPeers() node.Format {
 	if v.peerPort == nil {
 		return node.NewestFormat

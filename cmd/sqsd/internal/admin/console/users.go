@@ -184,7 +184,7 @@ func policiesOf(u *users.User) (all []policyRow) {
 
 func rulesOf(p users.Policy) string {
 	switch actions, _ := iam.BuiltIn(p.Name); {
-	case p.Text != "" && p.Text != iam.BuiltInText(p.Name):
+	case !p.IsBuiltIn():
 		return p.Text
 	case len(actions) > 0:
 		return fmt.Sprintf("On all %vs: %s", iam.Permission{Action: actions[0]}.Resource().Kind, strings.Join(actions, ", "))

@@ -39,6 +39,9 @@ type Policy struct {
 	Text string `json:"text,omitempty"`
 }
 
+// IsBuiltIn reports whether the name selects a built-in policy. Releases up to 0.8.0 stored some of those with their text.
+func (p Policy) IsBuiltIn() bool { return p.Text == "" || p.Text == iam.BuiltInText(p.Name) }
+
 // Key is an access key with its secret.
 type Key struct {
 	ID      string    `json:"id"`

@@ -22,7 +22,7 @@ import (
 // Usage records the UTC day on which each access key was last used. Each node tracks its own requests in a local file and merges the
 // records of its peers. Usage therefore costs no log entry, and little is lost when a node leaves permanently.
 type Usage struct {
-	// Since is the day from which the record is complete. Releases that do not track usage report nothing.
+	// Since is the day from which the record is complete.
 	Since string            `json:"since"`
 	Days  map[string]string `json:"days"` // by access key
 }
@@ -34,7 +34,7 @@ const usesFormat = 1
 type usesFile struct {
 	Format int `json:"format"`
 	Usage
-	// Checksum keeps a corrupt date from spreading to the peers. Releases up to 0.4.0 neither write nor read it.
+	// Checksum keeps a corrupt date from spreading to the peers. The files of releases up to 0.4.0 have none.
 	Checksum uint32 `json:"checksum,omitzero"`
 }
 
@@ -162,10 +162,9 @@ func (r *Registry) learnUses(ctx context.Context) {
 	}
 	for _, answer := range r.uses.cfg.Others(ctx) {
 		var u Usage
-		if json.Unmarshal(answer, &u) != nil || u.Since == "" {
-			u = Usage{Since: tomorrow()} // the peer does not track usage yet
+		if json.Unmarshal(answer, &u) == nil {
+			r.uses.merge(u)
 		}
-		r.uses.merge(u)
 	}
 }
 

@@ -81,8 +81,5 @@ func TestUsageSurvivesRestartAndMergesFromPeers(t *testing.T) {
 		if known := start(false); known.Since != always || known.Days["k"] != "1999-12-31" {
 			t.Errorf("after a restart it knows %v", known)
 		}
-		if known := start(false, `{"refused":true}`); known.Since != tomorrow() {
-			t.Errorf("beside a node that notes nothing, it misses nothing since %v", known.Since)
-		}
 	})
 }

@@ -202,7 +202,7 @@ func notImported(saved, current *users.User) (all []string) {
 
 func samePolicies(saved, current []users.Policy) bool {
 	return slices.EqualFunc(saved, current, func(a, b users.Policy) bool {
-		return a.Name == b.Name && (a.Text == b.Text || a.Text == "") // the server may add the text of a built-in policy
+		return a.Name == b.Name && (a.Text == b.Text || (a.IsBuiltIn() && b.IsBuiltIn()))
 	})
 }
 
