@@ -31,14 +31,14 @@ func (allowAll) FilterClients(context.Context, *wire.Caller, map[wire.Resource]b
 	return nil
 }
 
-// peers are the tables of nodes 2, 3 and so on. A nil table stands for an older release.
+// peers are the tables of nodes 2, 3 and so on. A nil table stands for a node whose request fails.
 type peers []*Table
 
 func (peers) Reaches(node.NodeID) bool { return true }
 
 func (p peers) Request(_ context.Context, id node.NodeID, path string, _ io.Reader) (io.ReadCloser, error) {
 	if p[id-2] == nil {
-		return nil, errors.New("older version")
+		return nil, errors.New("connection reset")
 	}
 	w := httptest.NewRecorder()
 	p[id-2].ServeHTTP(w, httptest.NewRequest("GET", path, nil))
@@ -188,7 +188,7 @@ func TestResetForgetsClients(t *testing.T) {
 }
 
 func TestReportNamesNodesWithoutTheQuery(t *testing.T) {
-	if got := list(t, jobs, NewTable(), NewTable(), nil).Missing; len(got) != 1 || got[0] != (MissingNode{3, "older version"}) {
+	if got := list(t, jobs, NewTable(), NewTable(), nil).Missing; len(got) != 1 || got[0] != (MissingNode{3, "connection reset"}) {
 		t.Errorf("got %v", got)
 	}
 }

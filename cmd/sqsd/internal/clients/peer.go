@@ -15,7 +15,7 @@ import (
 	"sqsd/wire/httpapi"
 )
 
-// PeerPath is the path of the query between nodes. Releases that lack it respond with 404.
+// PeerPath is the path of the query between nodes.
 const PeerPath = "/clients"
 
 // peerTimeout is how long a node has to respond.

@@ -16,17 +16,13 @@ import (
 	"sqsd/node"
 )
 
-// Nodes use HTTP for frequent requests and large responses. Such a connection opens like one for [Ask], so that a node without HTTP support
-// rejects it with an error message. Connections are reused.
+// Nodes use HTTP for frequent requests and large responses. Such a connection opens like one for [Ask], and is reused.
 
 const (
 	httpQuestion = "HTTP"
 	httpAnswer   = "HTTP follows"
 	httpIdle     = time.Minute // timeout of an idle connection
 )
-
-// errOldVersion means that a peer's version does not support a request.
-var errOldVersion = errors.New("the node runs an older version that does not support this request")
 
 // Request sends an HTTP request to a peer; body may be nil. The caller must close the returned response body.
 func (t *Transport) Request(ctx context.Context, id node.NodeID, path string, body io.Reader) (io.ReadCloser, error) {
@@ -51,17 +47,13 @@ func (t *Transport) Request(ctx context.Context, id node.NodeID, path string, bo
 	}
 	resp.Body = releasingBody{resp.Body, release}
 
-	switch resp.StatusCode {
-	case http.StatusOK:
+	if resp.StatusCode == http.StatusOK {
 		return resp.Body, nil
-	case http.StatusNotFound:
-		err = errOldVersion
-	default:
-		text, _ := io.ReadAll(io.LimitReader(resp.Body, 1000))
-		err = errors.New(strings.TrimSpace(string(text)))
 	}
-	resp.Body.Close()
-	return nil, err
+
+	defer resp.Body.Close()
+	text, _ := io.ReadAll(io.LimitReader(resp.Body, 1000))
+	return nil, errors.New(strings.TrimSpace(string(text)))
 }
 
 type releasingBody struct {
@@ -92,7 +84,7 @@ func (t *Transport) dialHTTP(ctx context.Context, _, address string) (net.Conn, 
 
 	if string(answer) != httpAnswer {
 		conn.Close()
-		return nil, errOldVersion
+		return nil, fmt.Errorf("the node does not accept HTTP requests: it responded with %.200q", answer)
 	}
 	return conn, nil
 }

@@ -90,33 +90,6 @@ func TestRequestReturnsPeerError(t *testing.T) {
 	}
 }
 
-func TestRequestErrorNamesOldPeerVersion(t *testing.T) {
-	newer := startHTTP(t, http.NotFoundHandler())
-	l := listenLocal(t)
-	defer l.Close()
-	go func() { // acts as a node without HTTP support
-		for {
-			conn, err := l.Accept()
-			if err != nil {
-				return
-			}
-			readOpening(conn)
-			readFrame(bufio.NewReader(conn), maxFrameBytes)
-			conn.Write(appendFrame(askOpening.encode(), Frame{Body: []byte(`{"why":"what?","refused":true}`)}))
-			conn.Close()
-		}
-	}()
-	hints := cluster.Peers{1: l.Addr().String()}
-	table := openTable(t, newDisk(t), peers.Config{Identity: identity.Config{Node: 2}, Hints: hints})
-	older := New(Config{Table: table, Logger: slog.New(slog.DiscardHandler)})
-	defer older.Close()
-	for name, asks := range map[string]*Transport{"a question that it does not know": newer, "HTTP": older} {
-		if _, err := asks.Request(t.Context(), 1, "/", nil); !errors.Is(err, errOldVersion) {
-			t.Errorf("%s: %v, want %v", name, err, errOldVersion)
-		}
-	}
-}
-
 // Node 2 announces the address of node 3, whose settings were copied. Node 1 still connects to it at the address in its own settings.
 func TestRequestsReachAPeerThatIsConnectedAtAHint(t *testing.T) {
 	listeners := map[node.NodeID]net.Listener{2: listenLocal(t), 3: listenLocal(t)}

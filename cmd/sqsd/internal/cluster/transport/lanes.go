@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// keepaliveEvery is how often an idle lane sends an empty frame, which all releases ignore, to prevent the receiver's idleTimeout.
+	// keepaliveEvery is how often an idle lane sends an empty frame, which the receiver ignores, to prevent its idleTimeout.
 	keepaliveEvery = idleTimeout / 4
 	// writeBytes is the maximum size of one write of a body, and stallTimeout limits that write. It is generous because a busy receiver pauses
 	// its reads; missing heartbeats reveal a dead one much sooner.

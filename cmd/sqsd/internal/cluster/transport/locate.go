@@ -25,7 +25,7 @@ import (
 // that handshake verifies the peer as always. The name has a head start, so that a proxy to which it leads stays in the path.
 
 const (
-	// whereQuestion, followed by a node ID, asks for the route to that node. Earlier releases reject it with a text that is not an address.
+	// whereQuestion, followed by a node ID, asks for the route to that node.
 	whereQuestion = "WHERE "
 	whereTimeout  = time.Second
 	// maxLocatePause is long because a peer that returns makes itself known.
@@ -131,11 +131,7 @@ func (s *sender) locate(ctx context.Context) {
 // tryGuesses does not wait for its probes, so that a silent address cannot delay a later guess.
 func (s *sender) tryGuesses(ctx context.Context) {
 	t := s.transport
-	guesses, allLocate := t.askWhere(ctx, s.to)
-	if !allLocate { // the moved node would otherwise become ready and lead shards that the older peer cannot reach yet
-		return
-	}
-
+	guesses := t.askWhere(ctx, s.to)
 	source, route := s.trail.clues()
 	_, port, _ := net.SplitHostPort(s.addresses[0])
 	atSource, _ := netip.ParseAddrPort(net.JoinHostPort(source.String(), port))
@@ -157,8 +153,8 @@ func (s *sender) try(ctx context.Context, at netip.AddrPort) {
 	}
 }
 
-// askWhere asks the connected peers for their routes to a node. allLocate is false if one of them runs a release that only uses DNS.
-func (t *Transport) askWhere(ctx context.Context, id node.NodeID) (routes []netip.AddrPort, allLocate bool) {
+// askWhere asks the connected peers for their routes to a node.
+func (t *Transport) askWhere(ctx context.Context, id node.NodeID) (routes []netip.AddrPort) {
 	ctx, cancel := context.WithTimeout(ctx, whereTimeout)
 	defer cancel()
 
@@ -167,12 +163,11 @@ func (t *Transport) askWhere(ctx context.Context, id node.NodeID) (routes []neti
 
 	for _, answer := range answers {
 		var at netip.AddrPort
-		if at.UnmarshalText(answer) != nil {
-			return nil, false
+		if at.UnmarshalText(answer) == nil {
+			routes = append(routes, at)
 		}
-		routes = append(routes, at)
 	}
-	return routes, true
+	return routes
 }
 
 // answerWhere returns the route to a connected peer, or nothing.

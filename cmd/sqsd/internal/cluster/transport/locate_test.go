@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -26,8 +25,6 @@ type pods struct {
 	names map[string]string // what DNS says; a lookup of any other name never ends
 	// hidden makes all connections seem to come from one address, as behind NAT.
 	hidden string
-	// older is the address of a node that does not support the route query.
-	older string
 
 	mu        sync.Mutex
 	listeners map[string]string // by the pod's address; all others are silent
@@ -92,9 +89,6 @@ func (p *pods) connectFrom(ip string) func(context.Context, string, string) (net
 			return nil, err
 		}
 		p.sources[conn.LocalAddr().String()+listener] = ip + ":50000"
-		if address == p.older+":7001" {
-			conn = toOlderNode{conn}
-		}
 		return podConn{conn, address}, nil
 	}
 }
@@ -121,17 +115,6 @@ type podConn struct {
 
 func (c podConn) RemoteAddr() net.Addr {
 	return net.TCPAddrFromAddrPort(netip.MustParseAddrPort(c.remote))
-}
-
-// toOlderNode replaces the route query with another, to which the node responds with its ID.
-type toOlderNode struct{ net.Conn }
-
-func (c toOlderNode) Write(b []byte) (int, error) {
-	if !bytes.Contains(b, []byte(whereQuestion)) {
-		return c.Conn.Write(b)
-	}
-	_, err := c.Conn.Write(appendFrame(askOpening.encode(), Frame{Body: []byte("who")}))
-	return len(b), err
 }
 
 func eventually(condition func() bool) bool {
@@ -195,24 +178,6 @@ func TestPeersWithNewAddressesDiscoverEachOtherViaThirdNode(t *testing.T) {
 	b, c := p.start(2), p.start(3)
 	b.expectAt(t, 3, ipOf(3))
 	c.expectAt(t, 2, ipOf(2))
-}
-
-func TestOldReleasePeerDisablesAddressGuessing(t *testing.T) {
-	for older, want := range map[string]bool{"": true, ipOf(3): false} {
-		t.Run("older node at "+older, func(t *testing.T) {
-			p := newPods(t, map[string]string{"n1.test": ipOf(1), "n2.test": oldIP, "n3.test": ipOf(3)})
-			p.older = older
-			a := p.start(1)
-			p.start(3)
-			a.expectAt(t, 3, ipOf(3))
-			if !eventually(func() bool {
-				routes, all := a.askWhere(t.Context(), 2)
-				return all == want && (len(routes) > 0) == want
-			}) {
-				t.Errorf("askWhere never reports %v", want)
-			}
-		})
-	}
 }
 
 func TestSavedRoutesReachPeersWithoutDNS(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 
 const (
 	handshakeTimeout = 5 * time.Second
-	// idleTimeout ends a connection on which nothing arrives. Releases up to 0.3.0 have the same timeout.
+	// idleTimeout ends a connection on which nothing arrives.
 	idleTimeout = time.Minute
 	readBytes   = 64 << 10
 )
