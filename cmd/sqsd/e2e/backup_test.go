@@ -264,7 +264,7 @@ func TestInterruptedImportResumes(t *testing.T) {
 	data, err := os.ReadFile(file)
 	must(t, err)
 	begin := data[:bytes.Index(data, []byte(`"job 15"`))]
-	resp, err := http.Post(p.admin(t).endpoint+"/archive", "", bytes.NewReader(begin))
+	resp, err := http.Post(p.admin(t).endpoint+"/archive/restore", "", bytes.NewReader(begin))
 	must(t, err)
 	must(t, resp.Body.Close())
 	if resp.StatusCode == http.StatusOK {

@@ -254,7 +254,7 @@ func (d *disaster) interruptImport(t *testing.T, file string, shards []node.Shar
 	data, err := os.ReadFile(file)
 	must(t, err)
 	at, end := d.survivor.atSocket(), bytes.LastIndex(data, fmt.Appendf(nil, "%q", d.queues[0].name))
-	resp, err := at.http.Post(at.endpoint+"/archive?shard="+doctor.List(shards, "&shard="), "", bytes.NewReader(data[:end]))
+	resp, err := at.http.Post(at.endpoint+"/archive/restore?shard="+doctor.List(shards, "&shard="), "", bytes.NewReader(data[:end]))
 	must(t, err)
 	if said := body(t, resp); resp.StatusCode == http.StatusOK {
 		t.Fatalf("the interrupted import succeeded: %s", said)

@@ -141,7 +141,7 @@ func (c *child) importSecrets(t *testing.T, told map[string]string) {
 		"whole": backup, "cut off": backup[:strings.Index(backup, "PLANTED body")+9],
 		"changed": strings.Replace(backup, `"PLANTED body"`, `{PLANTED`, 1),
 	} {
-		resp, err := owner.http.Post(archive, "", bytes.NewReader([]byte(text)))
+		resp, err := owner.http.Post(archive+"/restore", "", bytes.NewReader([]byte(text)))
 		must(t, err)
 		told["the answer to the import of a backup that is "+name] = body(t, resp)
 	}

@@ -52,8 +52,7 @@ func (n *Node) recordBackup(w http.ResponseWriter, _ *http.Request) {
 }
 
 // serveBackup streams a backup of all queues and, unless the request has only=queues, all messages. It aborts the connection if the
-// backup fails midway. Deduplication IDs need sends=true, because clients of release 0.2.0 reject those records. Likewise,
-// backup format 3 needs extended=true. The body of a POST is the base for an incremental backup.
+// backup fails midway. The body of a POST is the base for an incremental backup.
 func serveBackup(n Node) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		out := newIdleTimeoutStream(w, r)
@@ -66,9 +65,7 @@ func serveBackup(n Node) http.HandlerFunc {
 		_, err = n.Backup(r.Context(), out, daemon.BackupRequest{
 			Base:       base,
 			QueuesOnly: r.FormValue("only") == "queues",
-			Scope: gather.Scope{
-				Partial: r.FormValue("partial") == "true", Sends: r.FormValue("sends") == "true", Extended: r.FormValue("extended") == "true",
-			},
+			Scope:      gather.Scope{Partial: r.FormValue("partial") == "true", Sends: true, Extended: true},
 		})
 		n.Audit.Operator(r, "Backup", err)
 
@@ -103,8 +100,6 @@ func (n *Node) readBase(r *http.Request, body *idleTimeoutStream) (*backup.Base,
 }
 
 // restore imports the backup in the request body, or the selected queues, topics or shards of it, and responds with a summary.
-// A dry run has its own route, because an older node would ignore a parameter. Likewise, /archive/restore is /archive under a name that
-// fails on the releases that always overwrite settings.
 func restore(n Node, dryRun bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		shards, err := n.selectedShards(r)
@@ -122,7 +117,7 @@ func restore(n Node, dryRun bool) http.HandlerFunc {
 			OverwriteSettings: asked.Get("overwriteSettings") == "true", RestartRetention: asked.Get("restartRetention") == "true",
 			SkipExpired: asked.Get("skipExpired") == "true",
 		}
-		if len(selection.Topics) > 0 { // an empty name keeps release 0.4.0, which ignores topic, from restoring everything
+		if len(selection.Topics) > 0 { // the CLI of release 0.8.0 adds an empty name
 			selection.Queues = slices.DeleteFunc(selection.Queues, func(name string) bool { return name == "" })
 		}
 

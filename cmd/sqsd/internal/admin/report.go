@@ -28,7 +28,7 @@ type Report struct {
 	daemon.Report `json:",inline"`
 	Version       string      `json:"version"` // of the binary
 	Format        node.Format `json:"format"`  // the newest format that the node supports
-	// BinaryFormat is newer than Format if --max-format holds the node back. Release 0.3.0 omits it.
+	// BinaryFormat is newer than Format if --max-format holds the node back.
 	BinaryFormat node.Format `json:"binaryFormat,omitzero"`
 	Started      time.Time   `json:"started"`
 	// ClockAhead is the offset of the node's clock from the cluster median, in seconds.
@@ -41,26 +41,26 @@ type Report struct {
 	// Connections is the limit on client connections, and Files is the process's open file limit.
 	Connections int    `json:"maxConnections"`
 	Files       uint64 `json:"maxFiles"`
-	// Namespace is the node's --account and --region, or zero if the node does not report them.
+	// Namespace is the node's --account and --region.
 	Namespace queue.Namespace `json:"namespace,omitzero"`
 	// EncryptionKeys names the active encryption key and all loaded keys. It is empty if encryption at rest is off.
 	EncryptionKeys string `json:"sealKeys,omitempty"`
-	// Access is the --access mode, or empty if the node does not report it. Signed is true if authentication is on.
+	// Access is the --access mode. Signed is true if authentication is on.
 	Access auth.Mode `json:"access,omitempty"`
 	Signed bool      `json:"signed,omitzero"`
-	// Mismatches describes the settings in which the node differs from the cluster. Release 0.4.0 omits it.
+	// Mismatches describes the settings in which the node differs from the cluster.
 	Mismatches []string `json:"settingMismatches,omitempty"`
-	// Profiles describes those of the node's credentials file. It is nil if the node does not report them, like release 0.4.0.
+	// Profiles describes those of the node's credentials file.
 	Profiles []string `json:"profiles,omitzero"`
 	// AwaitsTime is set while the node rejects clients because it has not confirmed the time.
 	AwaitsTime bool `json:"awaitsTime,omitzero"`
 	// AwaitsRevocations is set while the node rejects some requests, because it may have missed a change of --credentials or --access.
 	AwaitsRevocations bool `json:"awaitsRevocations,omitzero"`
-	// Replicas is the node's --replicas, or "all". Release 0.4.0 omits it.
+	// Replicas is the node's --replicas, or "all".
 	Replicas string `json:"replicasSetting,omitempty"`
-	// Machine is the node's --machine. It is empty on loopback addresses, and in release 0.4.0.
+	// Machine is the node's --machine. It is empty on loopback addresses.
 	Machine string `json:"machine,omitempty"`
-	// Zone is the node's --zone, which reaches the node registry a few seconds after its start. Release 0.7.0 omits it.
+	// Zone is the node's --zone, which reaches the node registry a few seconds after its start.
 	Zone string `json:"zone,omitempty"`
 	// PolicyFaults lists the elements of user policies that can never match.
 	PolicyFaults string `json:"policyFaults,omitempty"`
@@ -68,15 +68,15 @@ type Report struct {
 	IssuerFailures string `json:"issuerFailures,omitempty"`
 	// CertificateExpires is the earliest expiry of the node's certificates, or zero if it has none.
 	CertificateExpires time.Time `json:"certificateExpires,omitzero"`
-	// Overload is nil if the node has not been overloaded since it started, or does not report it.
+	// Overload is nil if the node has not been overloaded since it started.
 	Overload *Overload `json:"overload,omitzero"`
 	// DecryptFailure is nil if no receive has failed to decrypt a message with the node's current keys.
 	DecryptFailure *DecryptFailure `json:"decryptFailure,omitzero"`
-	// MissingKeys are not in the node's key file, but messages in its replicas need them. Release 0.4.0 omits it.
+	// MissingKeys are not in the node's key file, but messages in its replicas need them.
 	MissingKeys []encrypt.MissingKey `json:"missingKeys,omitempty"`
-	// DroppedLogs is nil if the node has dropped no log line, or does not report it.
+	// DroppedLogs is nil if the node has dropped no log line.
 	DroppedLogs *DroppedLogs `json:"droppedLogs,omitzero"`
-	// FailedReloads names the changed files that the node could not load. Release 0.4.0 omits it.
+	// FailedReloads names the changed files that the node could not load.
 	FailedReloads []string `json:"failedReloads,omitempty"`
 	// QueueFileFaults describes the entries of --queues that the node has skipped. Release 0.8.0 omits it.
 	QueueFileFaults []string `json:"queueFileFaults,omitempty"`

@@ -21,7 +21,7 @@ type Backlog struct {
 	Copies uint64       `json:"copies"`
 	// Stalled is the longest time for which a subscriber's shard has accepted none of them.
 	Stalled float64 `json:"stalledSeconds"`
-	// StalledBy lists the subscribers' shards that accept none. Release 0.3.0 omits it.
+	// StalledBy lists the subscribers' shards that accept none.
 	StalledBy []node.ShardID `json:"stalledBy,omitempty"`
 }
 

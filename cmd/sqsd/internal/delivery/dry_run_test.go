@@ -59,21 +59,18 @@ func TestDryRunFailsIfASubscriberStopsTheTopic(t *testing.T) {
 	}
 }
 
-func TestDryRunFetchesSizeLimitsOmittedByOldNodes(t *testing.T) {
-	status := queue.TopicStatus{Name: "news", Subscriptions: []queue.SubscriptionStatus{{Queue: "small"}}}
+func TestDryRunFailsIfTheMessageIsTooLargeForTheTopic(t *testing.T) {
+	status := queue.TopicStatus{Name: "news", MaximumSize: 1024, Subscriptions: []queue.SubscriptionStatus{{Queue: "jobs"}}}
 	topic := Rules{}.Describe(status, func(string) (*queue.Status, bool) { return &queue.Status{}, false })
-	read := func(wire.Resource) wire.Pairs { return wire.Pairs{{Name: wire.AttrMaximumMessageSize, Value: "1024"}} }
 	for _, c := range []struct {
-		size    int
-		subject string
-		want    Outcome // empty if the topic rejects the message
-	}{{1024, "", Delivered}, {1024, "counts", Dropped}, {1025, "", ""}} {
+		size int
+		want Outcome // empty if the topic rejects the message
+	}{{1024, Delivered}, {1025, ""}} {
 		req := &wire.PublishRequest{Entries: []wire.PublishEntry{{NewMessage: wire.NewMessage{MessageBody: strings.Repeat("x", c.size)}}}}
-		req.Entries[0].SetSubject(c.subject)
 		if err := wire.ValidateContent(req); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := topic.DryRun(t.Context(), req, read); (err != nil) != (c.want == "") || (err == nil && got[0].Outcome != c.want) {
+		if got, err := topic.DryRun(t.Context(), req, nil); (err != nil) != (c.want == "") || (err == nil && got[0].Outcome != c.want) {
 			t.Errorf("%+v: got %+v, %v", c, got, err)
 		}
 	}

@@ -31,8 +31,9 @@ func (v *Server) logChangedFilters(ctx context.Context) (done bool) {
 
 	for _, t := range topics {
 		for _, s := range t.Subscriptions {
-			if change := delivery.FilterChange(&t, &s); change != "" {
-				v.logger.Warn(delivery.ChangedFilter, "topic", t.Name, "queue", s.Queue, "change", change, "advice", delivery.ChangedFilterAdvice)
+			if s.FilterChange != "" {
+				v.logger.Warn(delivery.ChangedFilter, "topic", t.Name, "queue", s.Queue, "change", s.FilterChange,
+					"advice", delivery.ChangedFilterAdvice)
 			}
 		}
 	}

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,7 +9,6 @@ import (
 
 	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/cmd/sqsd/internal/queuefile"
-	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
@@ -97,12 +95,31 @@ func (f *queueFileLoader) Get(ctx context.Context, id queuefile.ID, withTags boo
 }
 
 // listSubscriptions fills in the subscriptionIDs of a topic, once.
-func (f *queueFileLoader) listSubscriptions(ctx context.Context, topic wire.TopicRef) (err error) {
-	if f.subscriptionIDs[topic.Name] == nil {
-		do := func(req wire.Request) (wire.Response, error) { return f.do(ctx, req) }
-		f.subscriptionIDs[topic.Name], err = delivery.SubscriptionIDs(topic, do)
+func (f *queueFileLoader) listSubscriptions(ctx context.Context, topic wire.TopicRef) error {
+	if f.subscriptionIDs[topic.Name] != nil {
+		return nil
 	}
-	return err
+
+	ids := map[string]string{}
+	for next := (wire.PageRequest{Size: wire.Int(wire.TopicPageSize)}); ; {
+		resp, err := f.do(ctx, &wire.ListSubscriptionsByTopicRequest{TopicRef: topic, PageRequest: next})
+		if err != nil {
+			return err
+		}
+
+		page := resp.(*wire.Page)
+		for _, key := range page.Keys {
+			_, id, endpoint := wire.ParseSubscriptionKey(key)
+			_, _, name, _ := wire.ParseARN(endpoint)
+			ids[name] = id
+		}
+
+		next.After = page.Next
+		if page.Next == "" {
+			f.subscriptionIDs[topic.Name] = ids
+			return nil
+		}
+	}
 }
 
 func (f *queueFileLoader) Create(ctx context.Context, d *queuefile.Definition) error {
@@ -115,7 +132,7 @@ func (f *queueFileLoader) Create(ctx context.Context, d *queuefile.Definition) e
 	var req wire.Request
 	switch {
 	case d.IsQueue():
-		req = f.creation(ctx, d)
+		req = &wire.CreateQueueRequest{QueueName: d.Queue, Attributes: d.Attributes, Tags: d.Tags, Spelling: d.Spelling}
 	case d.IsTopic():
 		req = &wire.CreateTopicRequest{Name: d.Topic, Attributes: d.Attributes, Tags: d.Tags}
 	default:
@@ -127,47 +144,6 @@ func (f *queueFileLoader) Create(ctx context.Context, d *queuefile.Definition) e
 		return nil
 	}
 	return err
-}
-
-// creation returns the request that creates a queue. The settings that the cluster's format lacks are left for setPostponedTags, so that
-// the queue and those after it in the file do not wait for the upgrade.
-func (f *queueFileLoader) creation(ctx context.Context, d *queuefile.Definition) *wire.CreateQueueRequest {
-	req := &wire.CreateQueueRequest{QueueName: d.Queue, Attributes: d.Attributes, Tags: d.Tags, Spelling: d.Spelling}
-	for queue.OlderMisapplies(&wire.TagQueueRequest{Tags: req.Tags}) {
-		tags, lacking := req.Tags, queue.MinFormat(&wire.TagQueueRequest{Tags: req.Tags})
-		if f.lacking == 0 || lacking < f.lacking { // each rejection takes a second
-			_, err := f.do(ctx, req, wire.ReasonNeedsUpgrade, wire.ReasonQueueQuota)
-			if rejected, _ := errors.AsType[*wire.Error](err); rejected.Reason() != wire.ReasonNeedsUpgrade {
-				break
-			}
-			f.lacking = lacking
-		}
-
-		req = &wire.CreateQueueRequest{QueueName: d.Queue, Attributes: d.Attributes, Spelling: d.Spelling}
-		for _, tag := range tags {
-			set := &wire.TagQueueRequest{QueueRef: wire.QueueRef{QueueURL: d.Queue, Name: d.Queue}, Tags: wire.Pairs{tag}, Spelling: d.Spelling}
-			if queue.MinFormat(set) < lacking {
-				req.Tags = append(req.Tags, tag)
-				continue
-			}
-			f.about(d.ID).Warn("a setting in the queue file has no effect until the data format is upgraded; "+
-				"if this node restarts before that, set it with sqsd queue apply", "tag", tag.Name, "format", lacking)
-			f.postponed = append(f.postponed, set)
-		}
-	}
-	return req
-}
-
-// setPostponedTags returns when the format has been upgraded and the tags are set, or ctx has ended.
-func (f *queueFileLoader) setPostponedTags(ctx context.Context) {
-	f.waiting = true // creation has logged the wait
-	// --max-format may allow only the older settings.
-	slices.SortStableFunc(f.postponed, func(a, b *wire.TagQueueRequest) int { return cmp.Compare(queue.MinFormat(a), queue.MinFormat(b)) })
-	for _, req := range f.postponed {
-		if _, err := f.do(ctx, req); err != nil && ctx.Err() == nil {
-			f.logger.Warn("cannot set a tag from the queue file", "queue", req.Name, "tag", req.Tags[0].Name, "error", err)
-		}
-	}
 }
 
 // Update sets attributes of a queue. Startup changes nothing else.

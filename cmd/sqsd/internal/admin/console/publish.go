@@ -77,7 +77,7 @@ func (v *visit) dryRun(f *publishPage, req *wire.PublishRequest) *wire.Error {
 
 	ctx, cancel := context.WithTimeout(v.Context(), previewTimeout)
 	defer cancel()
-	verdicts, err := f.DryRun(ctx, req, v.attributesOf)
+	verdicts, err := f.DryRun(ctx, req, func() wire.Pairs { return v.attributesOf(f.topicHead) })
 	if err != nil {
 		return asAPIError(err)
 	}
@@ -92,23 +92,16 @@ func (v *visit) dryRun(f *publishPage, req *wire.PublishRequest) *wire.Error {
 }
 
 // attributesOf implements [delivery.Attributes].
-func (v *visit) attributesOf(r wire.Resource) wire.Pairs {
-	if r.Kind == wire.TopicKind {
-		topic := wire.TopicRef{TopicARN: v.cfg.ARN(wire.Topic(r.Name)), Name: r.Name}
-		if resp, err := v.do(&wire.GetTopicAttributesRequest{TopicRef: topic}); err == nil {
-			return append(wire.Pairs{}, resp.(*wire.PairsResponse).Pairs...) // not nil, even if all are at their defaults
-		}
-	} else if resp, err := v.do(&wire.GetQueueAttributesRequest{QueueRef: ref(r.Name)}); err == nil {
-		return resp.(*wire.GetQueueAttributesResponse).Attributes
+func (v *visit) attributesOf(h *topicHead) wire.Pairs {
+	resp, err := v.do(&wire.GetTopicAttributesRequest{TopicRef: h.ref()})
+	if err != nil {
+		return nil
 	}
-	return nil
+	return append(wire.Pairs{}, resp.(*wire.PairsResponse).Pairs...) // not nil, even if all are at their defaults
 }
 
 // readFilters replaces the truncated filter policies of a topic's status by the whole ones.
 func (v *visit) readFilters(h *topicHead) *wire.Error {
-	if err := v.identifySubscriptions(h); err != nil {
-		return err
-	}
 	for i := range h.Subscriptions {
 		if s := &h.Subscriptions[i]; s.FilterPolicy != "" {
 			attributes, err := v.subscriptionAttributes(h, s)

@@ -119,8 +119,8 @@ func showSubscription(v *visit, h *topicHead) page {
 
 // readSubscription fills the form with the current attributes, if the caller may read them.
 func (v *visit) readSubscription(f *subscriptionPage) *wire.Error {
-	if err := v.identifySubscriptions(f.topicHead); err != nil || !f.May("GetSubscriptionAttributes") {
-		return err
+	if !f.May("GetSubscriptionAttributes") {
+		return nil
 	}
 	attributes, err := v.subscriptionAttributes(f.topicHead, f.Existing)
 	_, _, deadLetterQueue, _ := wire.ParseARN(wire.DeadLetterARN(attributes))
@@ -175,16 +175,4 @@ func (v *visit) subscriptionAttributes(h *topicHead, s *delivery.Subscription) (
 		return nil, err
 	}
 	return resp.(*wire.PairsResponse).Pairs, nil
-}
-
-// identifySubscriptions adds the IDs that a node of release 0.3.0 omits from a topic's status.
-func (v *visit) identifySubscriptions(h *topicHead) *wire.Error {
-	if len(h.Subscriptions) == 0 || h.Subscriptions[0].ID != "" {
-		return nil
-	}
-	ids, err := delivery.SubscriptionIDs(h.ref(), v.do)
-	for i := range h.Subscriptions {
-		h.Subscriptions[i].ID = ids[h.Subscriptions[i].Queue]
-	}
-	return err
 }

@@ -76,7 +76,7 @@ func showTopic(v *visit, h *topicHead) page {
 // urgency ranks subscriptions, so that those in trouble are on the first page.
 func urgency(s *delivery.Subscription) int {
 	switch {
-	case s.Fault != "" || s.DeadLetterFault != "" || s.StopsTopic():
+	case s.QueueRefuses() || s.DeadLetterQueueRefuses() || s.StopsTopic():
 		return 3
 	case len(s.Refusals) > 0:
 		return 2

@@ -99,7 +99,7 @@ func (v *visit) linkTopics(h *queueHead) {
 // maxDrops limits the subscriptions that the overview names.
 const maxDrops = 5
 
-// drop is a subscription that has dropped copies. Before format 5 it may be a whole topic, with the possible causes.
+// drop is a subscription that has dropped copies.
 type drop struct {
 	topicLink
 	queue.Copies
@@ -114,11 +114,9 @@ func (v *visit) drops(topics []queue.TopicStatus) (all []drop) {
 			continue
 		}
 
-		described := in.describe(t)
-		explained := len(all)
-		for _, s := range described.Subscriptions {
+		for _, s := range in.describe(t).Subscriptions {
 			d := drop{topicLink: topicLink{t.Name, s.Queue}, Copies: s.Copies}
-			if s.Fault != "" && (s.DeadLetterQueue == "" || s.DeadLetterFault != "") { // this needs no counts, which format 4 lacks
+			if s.QueueRefuses() && (s.DeadLetterQueue == "" || s.DeadLetterQueueRefuses()) {
 				d.Causes = slices.DeleteFunc(s.Problems, func(p delivery.Problem) bool { return p.When != delivery.Always })
 			} else if s.DroppedAt != 0 && -v.timeUntil(s.DroppedAt) < health.RecentDrop {
 				current := slices.DeleteFunc(slices.Clone(s.Problems), func(p delivery.Problem) bool {
@@ -129,15 +127,6 @@ func (v *visit) drops(topics []queue.TopicStatus) (all []drop) {
 			if len(d.Causes) > 0 {
 				all = append(all, d)
 			}
-		}
-
-		if described.OldFormat && len(all) == explained {
-			d := drop{topicLink: topicLink{Topic: t.Name}, Copies: queue.Copies{Dropped: t.Dropped}}
-			for _, s := range described.Subscriptions {
-				d.Causes = append(d.Causes, s.Problems...)
-			}
-			d.Causes = d.Causes[:min(len(d.Causes), maxDrops)]
-			all = append(all, d)
 		}
 	}
 

@@ -35,10 +35,11 @@ func well() *Facts {
 		TopicList: []delivery.Topic{{Name: "news", Subscriptions: make([]delivery.Subscription, 1)}},
 		Idle:      map[string]bool{},
 	}
+	f.Health = &health.Verdict{}
 	f.Backlogs = []admin.Backlog{{Shard: 1, Copies: 10, Stalled: 2}}
 	for id := range node.NodeID(3) {
 		f.Nodes = append(f.Nodes, admin.NodeStatus{ID: id + 1, Zone: fmt.Sprint("z", id), Votes: 8, Report: &admin.Report{
-			Version: "v1", Format: 1, EncryptionKeys: "k1 of [k1 k2]", Access: auth.Enforce, Signed: true,
+			Version: "v1", Format: 1, EncryptionKeys: "k1 of [k1 k2]", Access: auth.Enforce, Signed: true, Namespace: europe,
 			DiskFree: 100 << 30, DiskReserve: 2 << 30, SyncP99: 0.002, Connections: 10_000, Files: 1 << 20,
 		}})
 	}
@@ -46,6 +47,16 @@ func well() *Facts {
 		f.ShardList = append(f.ShardList, admin.ShardStatus{ID: id, State: admin.Healthy, Leader: 1, Voters: []node.NodeID{1, 2, 3}})
 	}
 	return f
+}
+
+// add adds a problem of some shards to the verdict.
+func (f *Facts) add(kind health.Kind, shards ...node.ShardID) {
+	f.Health.Problems = append(f.Health.Problems, health.Problem{Kind: kind, Shards: shards})
+}
+
+// addAtNode adds a problem of the first node to the verdict.
+func (f *Facts) addAtNode(kind health.Kind, detail string) {
+	f.Health.Problems = append(f.Health.Problems, health.Problem{Kind: kind, Nodes: []node.NodeID{1}, Detail: detail})
 }
 
 func TestEachCheckDetectsOnlyItsOwnProblem(t *testing.T) {
@@ -57,37 +68,39 @@ func TestEachCheckDetectsOnlyItsOwnProblem(t *testing.T) {
 		"this node has been removed from the cluster": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Removed = 8 },
 		"shards are unreachable, so their queues are not listed": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.Unknown = []node.ShardID{7}
+			f.add(health.NoReplica, 7)
 		},
 		"a certificate has expired, so peers and clients reject it": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			n := &f.Nodes[0]
 			n.UnreachableSince, n.CertificateExpired, n.Report = time.Now(), time.Now().Add(-time.Hour), nil
+			f.addAtNode(health.Unreachable, "")
 		},
 		"messages from topics are not reaching their queues": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Backlogs[0].Stalled = 60 },
 		"a topic's messages go to a dead-letter queue, because a subscriber is full": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.TopicList[0].Subscriptions[0].Problems = []delivery.Problem{{Cause: queue.Full, When: delivery.Always}}
 		},
 		"a queue refuses every message of a topic": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
-			f.TopicList[0].Subscriptions[0].DeadLetterFault = "does not exist"
+			f.TopicList[0].Subscriptions[0].Problems = []delivery.Problem{{Cause: queue.NoQueue, When: delivery.Always}}
 		},
 		"topics are unavailable because their shard has no leader": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.Leaderless, f.QueueList = []node.ShardID{node.ShardOf("~news", 8)}, nil
 		},
-		"nodes are unreachable": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Nodes[0].UnreachableSince = time.Now() },
-		"shards have no leader": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Leaderless = []node.ShardID{7} },
+		"shards have no leader": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.add(health.NoQuorum, 7) },
 		"sends are rejected because too many nodes are low on disk space": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
-			f.Nodes[1].Report.LowDisk, f.Nodes[2].Report.LowDisk, f.LowDisk = true, true, []node.ShardID{7}
+			f.LowDisk = []node.ShardID{7}
+			f.addAtNode(health.LowDisk, "")
 		},
-		"a node is low on disk space, so other nodes have taken over its work": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
-			r.LowDisk = true
+		"a node is low on disk space, so other nodes have taken over its work": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
+			f.addAtNode(health.LowDisk, "")
 		},
-		"shards are under-replicated": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.ShardList[3].State = admin.UnderReplicated },
+		"shards are under-replicated": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.add(health.UnderReplicated, 3) },
 		"the control group is under-replicated": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
-			f.ControlGroup.State = admin.UnderReplicated
+			f.add(health.UnderReplicated, node.ControlShard)
 		},
 		"the control group has no leader, so shards are not repaired and nodes cannot join or leave": func(
 			f *Facts, _ *admin.Report, _ *admin.Queue,
 		) {
-			f.ControlGroup.State = admin.Unavailable
+			f.add(health.NoQuorum, node.ControlShard)
 		},
 		"replicas share a machine, so losing it would cost their quorum": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.Nodes[0].Report.Machine, f.Nodes[1].Report.Machine = "a", "a"
@@ -125,26 +138,26 @@ func TestEachCheckDetectsOnlyItsOwnProblem(t *testing.T) {
 		"a two-node cluster loses quorum if either node fails": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.Nodes[2].Votes = 0
 		},
-		"a node keeps corrupt or diverged data for inspection": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
-			r.Kept = []string{"state.damaged"}
+		"a node keeps corrupt or diverged data for inspection": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
+			f.addAtNode(health.KeepsData, "state.damaged")
 		},
 		"a node has rejoined, and keeps its old data, which may hold messages that the cluster lacks": func(
-			_ *Facts, r *admin.Report, _ *admin.Queue,
+			f *Facts, _ *admin.Report, _ *admin.Queue,
 		) {
-			r.Kept = []string{"set-aside"}
+			f.addAtNode(health.KeepsData, "set-aside")
 		},
 		"shards were restarted empty and wait for an import, so their queues are unavailable": func(f *Facts, _ *admin.Report, q *admin.Queue) {
 			f.ShardList[3].AwaitsImport, q.DeadLetterQueue = true, "not-imported-yet"
+			f.add(health.AwaitsImport, 3)
 		},
 		"another cluster is running at an address of this one, so clients may see two sets of queues": func(
 			_ *Facts, r *admin.Report, _ *admin.Queue,
 		) {
 			r.OtherClusters = []peers.OtherCluster{{Address: "a:1"}}
 		},
-		"a node dropped corrupt messages at startup": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Dropped = 1 },
-		"a node's clock is skewed":                   func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.ClockAhead = 0.2 },
-		"a node will soon be low on disk space":      func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.DiskFree = 3 << 30 },
-		"a slow disk is delaying sends":              func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.SyncP99 = 0.2 },
+		"a node's clock is skewed":              func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.ClockAhead = 0.2 },
+		"a node will soon be low on disk space": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.DiskFree = 3 << 30 },
+		"a slow disk is delaying sends":         func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.SyncP99 = 0.2 },
 		"the open file limit is too low for --max-connections": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
 			r.Files = 4096
 		},
@@ -152,7 +165,6 @@ func TestEachCheckDetectsOnlyItsOwnProblem(t *testing.T) {
 			r.CertificateExpires = time.Now().Add(renewal - time.Hour)
 		},
 		"a node cannot confirm the time":              func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.AwaitsTime = true },
-		"a node is drained":                           func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Drained = true },
 		"nodes run different versions":                func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Version = "v2" },
 		"a node's settings differ from the cluster's": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.Mismatches = []string{"--access"} },
 		"nodes have different --replicas settings": func(f *Facts, r *admin.Report, _ *admin.Queue) {
@@ -219,7 +231,10 @@ func TestEachCheckDetectsOnlyItsOwnProblem(t *testing.T) {
 		},
 	}
 	for problem, kind := range map[string]health.Kind{
-		InMinority:                                                      health.Minority,
+		InMinority:       health.Minority,
+		NodesUnreachable: health.Unreachable,
+		"a node dropped corrupt messages at startup":                    health.DroppedMessages,
+		"a node is drained":                                             health.Drained,
 		"nodes cannot reach each other":                                 health.Disconnected,
 		"a recovery is not complete":                                    health.Recovering,
 		"shards are electing a leader":                                  health.Electing,
@@ -237,9 +252,7 @@ func TestEachCheckDetectsOnlyItsOwnProblem(t *testing.T) {
 		"the format upgrade is not complete, so newer features are off": health.Upgrading,
 		"the server reports other problems":                             "of-a-later-release",
 	} {
-		spoil[problem] = func(f *Facts, _ *admin.Report, _ *admin.Queue) {
-			f.Health = &health.Verdict{Problems: []health.Problem{{Kind: kind, Nodes: []node.NodeID{1}}}}
-		}
+		spoil[problem] = func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.addAtNode(kind, "") }
 	}
 	spoil["voters are catching up, and do not count toward a quorum yet"] = func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 		f.Health = &health.Verdict{Problems: []health.Problem{{Kind: health.Lagging, Shards: []node.ShardID{2}, Nodes: []node.NodeID{1}}}}
@@ -262,12 +275,8 @@ func TestEachCheckDetectsOnlyItsOwnProblem(t *testing.T) {
 		}
 	}
 	causes := map[string]string{ // of problems that never occur alone
-		"a shard split is waiting for nodes":                       "nodes are unreachable",
-		"queues are unavailable because their shard has no leader": "shards have no leader",
-		"topics are unavailable because their shard has no leader": "shards have no leader",
+		"expiry is on hold, and overdue messages are deleted when the hold ends": "messages are past half their retention period and may expire",
 	}
-	causes["expiry is on hold, and overdue messages are deleted when the hold ends"] =
-		"messages are past half their retention period and may expire"
 	for _, c := range checks {
 		f := well()
 		if spoil[c.problem] == nil {
@@ -292,15 +301,16 @@ func TestExpiryHoldWithoutOldMessagesIsNotReported(t *testing.T) {
 
 func TestRegionMismatchNamesTheFlagAndBothValues(t *testing.T) {
 	f := well()
-	f.Nodes[0].Report.Namespace, f.Nodes[1].Report.Namespace = europe, america // the third node runs an older version
+	f.Nodes = f.Nodes[:2]
+	f.Nodes[1].Report.Namespace = america
 	want := []string{"node 1: --account 000000000000 --region eu-west-1", "node 2: --account 000000000000 --region us-east-1"}
 	if got := namespaceMismatches(f); !slices.Equal(got, want) {
-		t.Errorf("before format 4: %q, want %q", got, want)
+		t.Errorf("before a shard has a namespace: %q, want %q", got, want)
 	}
 	f.Namespaces = []queue.Namespace{europe}
 	want = []string{"node 2: runs with --region us-east-1, but shards use --region eu-west-1"}
 	if got := namespaceMismatches(f); !slices.Equal(got, want) {
-		t.Errorf("in format 4: %q, want %q", got, want)
+		t.Errorf("once a shard has one: %q, want %q", got, want)
 	}
 }
 
@@ -345,20 +355,17 @@ func TestLeaderZonesAreKnownBeforeTheNodeRegistry(t *testing.T) {
 	}
 }
 
-func TestLeaderZonesAreDescribedWithWhatKeepsThemFromLeading(t *testing.T) {
+func TestLeaderZonesAreDescribedWithThoseThatNoNodeHas(t *testing.T) {
 	for _, c := range []struct {
 		zones []string
-		wait  bool
 		want  string
 	}{
-		{nil, false, ""},
-		{[]string{"z0", "z1"}, false, "z0, z1"},
-		{[]string{"z0", "z1"}, true, "z0, z1, waiting for data format 9"},
-		{[]string{"Z0", "z1"}, false, "Z0 (no node has this zone), z1"},
+		{nil, ""},
+		{[]string{"z0", "z1"}, "z0, z1"},
+		{[]string{"Z0", "z1"}, "Z0 (no node has this zone), z1"},
 	} {
 		f := well()
 		f.LeaderZones = c.zones
-		f.LeaderZonesWait = c.wait
 		if got := DescribeLeaderZones(&f.Status); got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
 		}
@@ -366,7 +373,7 @@ func TestLeaderZonesAreDescribedWithWhatKeepsThemFromLeading(t *testing.T) {
 }
 
 func TestRecentOverloadShowsItsCausesOnlyToAuthorizedReaders(t *testing.T) {
-	f := well() // the third node runs an older version
+	f := well()
 	f.Nodes[0].Report.Overload = &admin.Overload{Age: 90.2, Heaviest: []string{"queue jobs", "topic news"}, Rejections: 7}
 	f.Nodes[1].Report.Overload = &admin.Overload{Age: 601, Heaviest: []string{"queue jobs"}}
 	for hide, want := range map[bool]string{
@@ -386,7 +393,7 @@ func waitingFor(reason health.Wait) *health.Verdict {
 
 func TestRepairAdviceMatchesTheWaitReason(t *testing.T) {
 	remedies := map[health.Wait]string{
-		health.ForQuorum: "sqsd recover", health.ForRegistry: "--max-format", health.ForSpareNode: "--join",
+		health.ForQuorum: "sqsd recover", health.ForRegistry: "node registry", health.ForSpareNode: "--join",
 		health.ForGracePeriod: "members remove", health.ForTarget: "members remove", health.ForDiskSpace: "enlarge the disk",
 		health.ForProgress: "automatically", health.ForDetection: "network", "of-a-later-release": "server's version",
 	}
@@ -425,7 +432,8 @@ func TestOtherClusterWarningIncludesAddress(t *testing.T) {
 
 func TestReplicaReplacementDoesNotTriggerTwoNodeWarning(t *testing.T) {
 	f := well()
-	f.Nodes[2].Votes, f.ShardList[0].State = 0, admin.UnderReplicated
+	f.Nodes[2].Votes = 0
+	f.add(health.UnderReplicated, 0)
 	if found := Examine(f); len(found) != 1 || found[0].Problem != "shards are under-replicated" {
 		t.Errorf("found %v", found)
 	}

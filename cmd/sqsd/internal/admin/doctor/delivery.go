@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"cmp"
 	"time"
 
 	"github.com/dustin/go-humanize/english"
@@ -15,21 +14,10 @@ import (
 func inactiveTags() (all []check) {
 	for s := range wire.QueueSettings() {
 		all = append(all, check{"a queue's tag " + s.Name + " is not in effect",
-			"a tag that is invalid, or that an earlier release ignored, takes effect only when it is set again, after the format upgrade", false,
-			queues(func(_ *Facts, q *admin.Queue) string { return cmp.Or(q.TagFaults[s.Name], legacyFault(q, s.Name)) })})
+			"a tag that is invalid, or that an earlier release ignored, takes effect only when it is set again", false,
+			queues(func(_ *Facts, q *admin.Queue) string { return q.TagFaults[s.Name] })})
 	}
 	return all
-}
-
-// legacyFault reads the separate fields in which older releases report a tag.
-func legacyFault(q *admin.Queue, tag string) string {
-	switch tag {
-	case wire.RetryBackoffTag:
-		return q.BackoffFault
-	case wire.SizeLimitTag:
-		return q.LimitFault
-	}
-	return ""
 }
 
 func unknownTag(_ *Facts, q *admin.Queue) string {

@@ -15,8 +15,6 @@ func addDeliveryCases(spoil map[string]func(*Facts, *admin.Report, *admin.Queue)
 	for _, tag := range wire.SettingTags() {
 		add("a queue's tag "+tag+" is not in effect", func(q *admin.Queue) { q.TagFaults = map[string]string{tag: "x"} })
 	}
-	add("a queue's tag sqsd:retry-backoff is not in effect", func(q *admin.Queue) { q.BackoffFault = "x" })
-	add("a queue's tag sqsd:max-bytes is not in effect", func(q *admin.Queue) { q.LimitFault = "x" })
 	add("a queue has a tag that looks like a setting, but is not", func(q *admin.Queue) { q.UnknownTag = "sqsd:x" })
 	add("failing messages can expire during their retry backoff", func(q *admin.Queue) { q.RetryBackoff = "2h" })
 	add("messages will expire before the delivery rate lets them out", func(q *admin.Queue) { q.Rate = "3/h" })

@@ -26,7 +26,7 @@ func (f *Facts) Inspect(ctx context.Context, l Lister) {
 
 	queuesErr := f.watchQueues(ctx, l)
 	var topicsErr, quotasErr error
-	if f.Topics > 0 { // otherwise the server may predate the route
+	if f.Topics > 0 {
 		f.TopicList, topicsErr = l.Topics(ctx)
 	}
 	if f.Quotas > 0 {
@@ -35,10 +35,7 @@ func (f *Facts) Inspect(ctx context.Context, l Lister) {
 		f.QuotaList = now.All
 	}
 
-	// Release 0.2.0 lists no queues while shards are unreachable, which is a finding of its own.
-	if len(f.Unknown) == 0 {
-		f.Err = errors.Join(queuesErr, topicsErr, quotasErr)
-	}
+	f.Err = errors.Join(queuesErr, topicsErr, quotasErr)
 }
 
 // watchTime is how long doctor observes queues that have old messages or are at a limit.

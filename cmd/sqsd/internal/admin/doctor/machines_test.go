@@ -19,7 +19,7 @@ func TestColocatedVotersAreReportedOnlyIfQuorumDependsOnThem(t *testing.T) {
 		"two of five":       {[]string{"a", "a", "b", "c", "d"}, ids{1, 2, 3, 4, 5}, nil, ""},
 		"different shards":  {[]string{"a", "b", "c", "a"}, ids{1, 2, 3}, nil, ""},
 		"a single replica":  {[]string{"a", "a"}, ids{1}, nil, ""},
-		"older nodes":       {[]string{"a", "", ""}, ids{1, 2, 3}, nil, ""},
+		"unknown machines":  {[]string{"a", "", ""}, ids{1, 2, 3}, nil, ""},
 		"the control group": {[]string{"a", "b", "c", "a"}, ids{1, 2, 3}, ids{1, 2, 4}, "a (nodes 1, 4): the control group"},
 	} {
 		f := &Facts{Status: admin.Status{Shards: 1, ShardList: []admin.ShardStatus{{Voters: c.shard}}, ControlGroup: &admin.ControlStatus{}}}

@@ -43,8 +43,7 @@ const (
 	SplitBrainWarning = "Make sure that the lost nodes are really down, and not merely cut off from this node. If they still run, they may " +
 		"keep serving these shards, and whatever they acknowledge is lost. If a node can be started again, do that instead: it loses nothing."
 	LostDataWarning = "The disks of the lost nodes may hold messages that this recovery loses. Upgrade such a node to this version before " +
-		"you start it again: it then keeps its data in set-aside, which older releases may delete. If a survivor runs an older release and " +
-		"has a set-aside directory, upgrade it or copy that directory first."
+		"you start it again: it then keeps its data in set-aside, which older releases may delete."
 	QuarantineNote = "Surviving nodes have quarantined data, which may hold messages that the cluster lacks. A recovery keeps that data, " +
 		"but does not use it. To save it as a backup for sqsd import, run:"
 	ImportNote = "Until then, requests for their queues and topics fail with 503, and so does ListQueues."

@@ -11,7 +11,7 @@ import (
 )
 
 // unlessOutvoted hides from a comparison the nodes that report their own mismatch in one of the flags, which is already a finding. The
-// comparison still covers releases up to 0.4.0, and settings that have no majority.
+// comparison still covers settings that have no majority.
 func unlessOutvoted(compare func(*Facts) []string, flags ...string) func(*Facts) []string {
 	namesFlag := func(mismatch string) bool {
 		flag, _, _ := strings.Cut(mismatch, " ")
@@ -32,7 +32,7 @@ func partialProfiles(f *Facts) (found []string) {
 	holders := map[string][]string{}
 	reporting := 0
 	for _, n := range f.Nodes {
-		if n.Report != nil && n.Report.Profiles != nil {
+		if n.Report != nil {
 			reporting++
 			for _, p := range n.Report.Profiles {
 				holders[p] = append(holders[p], fmt.Sprintf("node %d", n.ID))
@@ -53,10 +53,10 @@ func ownAccess(r *admin.Report) string {
 	if r.Signed {
 		return "requests must be signed, --access is " + string(r.Access)
 	}
-	return when(r.Access != "", "--access is off, without --credentials")
+	return "--access is off, without --credentials"
 }
 
-// namespaceMismatches finds the nodes whose account or region differs from a shard's. Before format 4 it can only compare the nodes.
+// namespaceMismatches finds the nodes whose account or region differs from a shard's. Until a shard has them, it compares the nodes.
 func namespaceMismatches(f *Facts) (found []string) {
 	if len(f.Namespaces) == 0 {
 		return differences(func(r *admin.Report) string { return r.Namespace.Flags(queue.Namespace{}) })(f)
@@ -64,7 +64,7 @@ func namespaceMismatches(f *Facts) (found []string) {
 	for _, used := range f.Namespaces {
 		found = append(found, nodes(func(r *admin.Report) string {
 			own := r.Namespace
-			return when(!own.IsZero() && own != used, "runs with %s, but shards use %s", own.Flags(used), used.Flags(own))
+			return when(own != used, "runs with %s, but shards use %s", own.Flags(used), used.Flags(own))
 		})(f)...)
 	}
 	return found

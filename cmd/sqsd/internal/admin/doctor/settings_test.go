@@ -27,15 +27,16 @@ func TestMismatchIsReportedOncePerNode(t *testing.T) {
 		if found := Examine(f); len(found) != 1 || !strings.HasPrefix(found[0].Where[0], "node 3: "+flag) {
 			t.Errorf("%s: found %v", flag, found)
 		}
-		c.differ(f.Nodes[1].Report) // release 0.4.0 reports no mismatches
+		c.differ(f.Nodes[1].Report) // which has not noticed its mismatch
 		if found := Examine(f); len(found) != 2 || strings.Contains(strings.Join(found[1].Where, " "), "node 3") {
-			t.Errorf("%s, with an older node: found %v", flag, found)
+			t.Errorf("%s, with a second node: found %v", flag, found)
 		}
 	}
 }
 
 func TestCredentialsMismatchAcrossNodesYieldsNotice(t *testing.T) {
-	f := well() // the third node reports no profiles, like release 0.4.0
+	f := well()
+	f.Nodes[2].Report.Profiles = []string{"shop"}
 	f.Nodes[0].Report.Profiles, f.Nodes[1].Report.Profiles = []string{"mine", "shop"}, []string{"shop"}
 	if found := Examine(f); len(found) != 1 || !found[0].Notice || strings.Join(found[0].Where, ";") != "mine: only on node 1" {
 		t.Errorf("found %v", found)

@@ -7,6 +7,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/node"
+	"sqsd/node/health"
 )
 
 func wantFinding(t *testing.T, f *Facts, part string) {
@@ -20,6 +21,7 @@ func TestLowDiskAsksForEnoughSpaceToResume(t *testing.T) {
 	for reserve, want := range map[uint64]string{50 << 20: "66 MiB required", 1 << 30: "1.3 GiB required", 2 << 30: "2.6 GiB required"} {
 		f := well()
 		f.Nodes[0].Report.LowDisk, f.Nodes[0].Report.DiskReserve = true, reserve
+		f.addAtNode(health.LowDisk, "")
 		wantFinding(t, f, want)
 	}
 }
@@ -28,6 +30,9 @@ func TestShortageNamesTheLargestQueuesOfItsNode(t *testing.T) {
 	for _, isLow := range []bool{true, false} {
 		f := well()
 		f.Nodes[0].Report.LowDisk, f.Nodes[0].Report.DiskFree = isLow, 3<<30
+		if isLow {
+			f.addAtNode(health.LowDisk, "")
+		}
 		f.ShardList[7].Voters = []node.NodeID{2, 3}
 		f.QueueList = []admin.Queue{
 			{Name: "a", Bytes: 1}, {Name: "b", Bytes: 1536}, {Name: "c", Bytes: 5 << 30}, {Name: "d", Bytes: 2},

@@ -44,7 +44,7 @@ func (f *Facts) shardOfTopic(name string) node.ShardID {
 }
 
 // droppedCopies names the subscriptions with recent drops. It names only the shard and its topics if no subscription accounts for a drop,
-// as before format 5 or after an Unsubscribe.
+// as after an Unsubscribe.
 func droppedCopies(f *Facts) []string {
 	explained := map[node.ShardID]bool{}
 	found := subscriptions(f, func(t *delivery.Topic, s *delivery.Subscription) []string {
@@ -76,12 +76,6 @@ func refusals(condition delivery.When) func(*Facts) []string {
 			return nil
 		}
 		return subscriptions(f, func(t *delivery.Topic, s *delivery.Subscription) (found []string) {
-			if len(s.Problems) == 0 && condition == delivery.Always { // release 0.3.0 reports only faults
-				return []string{
-					when(s.Fault != "", "queue %s %s", s.Queue, s.Fault),
-					when(s.DeadLetterFault != "", "dead-letter queue %s %s", s.DeadLetterQueue, s.DeadLetterFault),
-				}
-			}
 			for _, p := range s.Problems {
 				found = append(found, when(p.When == condition && !isOverflow(t, p), "%v", p))
 			}

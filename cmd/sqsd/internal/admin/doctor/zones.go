@@ -10,17 +10,16 @@ import (
 
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/node"
-	"sqsd/node/codec"
 )
 
-// DescribeLeaderZones lists the leader zones, and says what keeps them from leading. It returns "" if there are none.
+// DescribeLeaderZones lists the leader zones, and marks those that no node has. It returns "" if there are none.
 func DescribeLeaderZones(s *admin.Status) string {
 	known := knownZones(s)
 	var all []string
 	for _, zone := range s.LeaderZones {
 		all = append(all, zone+when(!slices.Contains(known, zone), " (no node has this zone)"))
 	}
-	return strings.Join(all, ", ") + when(s.LeaderZonesWait, ", waiting for data format %d", codec.FormatLeaderZones)
+	return strings.Join(all, ", ")
 }
 
 // knownZones returns the zones of the nodes, sorted.

@@ -38,7 +38,7 @@ type snsEnvelope struct {
 
 // ParseNotification returns the content of an SNS envelope, or nil for any other body.
 //
-// It relies on the body alone, so it also recognizes envelopes that were resent, migrated from AWS or listed by an older server.
+// It relies on the body alone, so it also recognizes envelopes that were resent or migrated from AWS.
 func ParseNotification(body string) *Notification {
 	if !strings.Contains(body, `"UnsubscribeURL"`) { // spares other messages a parse
 		return nil

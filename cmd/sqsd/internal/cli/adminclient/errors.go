@@ -32,6 +32,9 @@ func (r Rejection) Unwrap() error { return r.Err }
 // ErrTestMode is the error of a request that a server in test mode does not support.
 var ErrTestMode = errors.New("the server runs in test mode (--test), which has only queues and topics: this command needs a regular server")
 
+// ErrUnsupported is the error of a request that the server does not know.
+var ErrUnsupported = errors.New("the server does not support this command: it is not the admin endpoint of sqsd, or runs an older release")
+
 var errSQSEndpoint = errors.New("is the SQS endpoint, not the admin endpoint")
 
 // ErrUnknownCA replaces an error for which [IsUnknownCA] is true.
@@ -45,6 +48,9 @@ func IsUnknownCA(err error) bool {
 
 // IsAPIResponse reports whether a response comes from the SQS or SNS API.
 func IsAPIResponse(resp *http.Response) bool { return resp.Header.Get("X-Amzn-Requestid") != "" }
+
+// unknownRoute is the response of net/http to a path without a handler.
+const unknownRoute = "404 page not found"
 
 // failure closes a response whose status is not 200, and returns its error.
 func (c *Client) failure(resp *http.Response) error {
@@ -62,8 +68,10 @@ func (c *Client) failure(resp *http.Response) error {
 	case strings.HasPrefix(reason, "Client sent an HTTP request to an HTTPS server"): // from net/http
 		return Rejection{fmt.Errorf("the endpoint requires TLS: use --admin %s, with --ca if the system does not trust its CA",
 			strings.Replace(ServerAt(c.URL), "http://", "https://", 1)), resp.StatusCode}
-	case strings.HasPrefix(reason, admin.NotInTestMode), c.isAtTestServer() && reason == "404 page not found":
+	case strings.HasPrefix(reason, admin.NotInTestMode), c.isAtTestServer() && reason == unknownRoute:
 		return ErrTestMode
+	case reason == unknownRoute:
+		return Rejection{ErrUnsupported, resp.StatusCode}
 	case resp.StatusCode >= http.StatusInternalServerError:
 		return UnknownOutcome{errors.New(reason)}
 	}

@@ -48,7 +48,8 @@ For periodic backups use --incremental, which writes only what a directory does 
   sqsd backup --incremental --keep 60 --keep-hourly 48 /mnt/backups`,
 		Args: cobra.MatchAll(notCommandOf(backups), cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			query := url.Values{"sends": {"true"}, "extended": {"true"}, "partial": {strconv.FormatBool(partial)}}
+			query := wholeBackup()
+			query.Set("partial", strconv.FormatBool(partial))
 			if queuesOnly {
 				query.Set("only", "queues")
 			}
@@ -86,6 +87,9 @@ For periodic backups use --incremental, which writes only what a directory does 
 	return interruptible(s.incremental(rotating(cmd)))
 }
 
+// wholeBackup returns the parameters without which a node of release 0.8.0 leaves records out of a backup.
+func wholeBackup() url.Values { return url.Values{"sends": {"true"}, "extended": {"true"}} }
+
 // notCommandOf rejects a destination that is the name of a command in a group, because the user has probably mistyped the group's name.
 func notCommandOf(group *cobra.Command) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
@@ -98,8 +102,8 @@ func notCommandOf(group *cobra.Command) cobra.PositionalArgs {
 	}
 }
 
-// confirmBackup tells the node that a complete backup is stored, which only the client knows. A failure does not affect the backup: older
-// releases lack the route, and otherwise the alert on the age of backups reports it.
+// confirmBackup tells the node that a complete backup is stored, which only the client knows. A failure does not affect the backup, and
+// the alert on the age of backups reports it.
 func (s *session) confirmBackup(cmd *cobra.Command) {
 	if resp, err := s.admin.Request(cmd.Context(), http.MethodPost, "/archive/stored", nil); err == nil {
 		resp.Body.Close()
@@ -337,7 +341,7 @@ stale or corrupt, the command writes the rest and exits with 1.
 		},
 	}
 
-	cmd.Flags().StringVar(&account, "account", wire.DefaultAccount, "account `ID` that the server was started with, for data before format 4")
-	cmd.Flags().StringVar(&region, "region", cmdkit.DefaultRegion, "`region` that the server was started with, for data before format 4")
+	cmd.Flags().StringVar(&account, "account", wire.DefaultAccount, "account `ID` that the server ran with, for data up to release 0.2.0")
+	cmd.Flags().StringVar(&region, "region", cmdkit.DefaultRegion, "`region` that the server ran with, for data up to release 0.2.0")
 	return interruptible(cmd)
 }

@@ -105,10 +105,8 @@ func (s *session) fetchIncrement(cmd *cobra.Command, base *backup.Base, shown io
 		return nil, err
 	}
 
-	resp, err := s.admin.Request(cmd.Context(), http.MethodPost, "/archive/increment?sends=true&extended=true", bytes.NewReader(body))
-	if r, ok := errors.AsType[adminclient.Rejection](err); ok && (r.Status == http.StatusNotFound || r.Status == http.StatusMethodNotAllowed) {
-		return nil, errors.New("the server is too old for --incremental: upgrade it, or back up to a file")
-	} else if unknown, ok := errors.AsType[adminclient.UnknownOutcome](err); ok { // this request changes nothing
+	resp, err := s.admin.Request(cmd.Context(), http.MethodPost, "/archive/increment?"+wholeBackup().Encode(), bytes.NewReader(body))
+	if unknown, ok := errors.AsType[adminclient.UnknownOutcome](err); ok { // this request changes nothing
 		return nil, unknown.Err
 	} else if err != nil {
 		return nil, err

@@ -22,7 +22,7 @@ func TestInterruptedRequestReportsInterruption(t *testing.T) {
 	defer server.Close()
 	c := adminclient.Client{URL: server.URL, Target: &adminclient.Target{}}
 	for _, want := range []string{"interrupted; the change may still take effect: retry", "interrupted"} { // the second is never sent
-		if _, err := c.Change(ctx, "/archive", nil, "retry"); err == nil || err.Error() != want {
+		if _, err := c.Change(ctx, restoreRoute, nil, "retry"); err == nil || err.Error() != want {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
@@ -42,7 +42,7 @@ func TestImportSuggestsAgainFlagOnlyIfUnsetAndNotResuming(t *testing.T) {
 
 func TestImportSuggestsQueueFlagOnlyIfUnset(t *testing.T) {
 	for _, queues := range [][]string{nil, {"jobs"}} {
-		i := importCommand{cmd: &cobra.Command{}, planned: true, choice: backup.Selection{Queues: queues}}
+		i := importCommand{cmd: &cobra.Command{}, choice: backup.Selection{Queues: queues}}
 		i.cmd.SetErr(io.Discard)
 		err := i.review(&backup.Restored{Problems: []string{"duplicates"}})
 		if err == nil || strings.Contains(err.Error(), "--queue") != (queues == nil) {

@@ -5,14 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/auth/users"
-	"sqsd/cmd/sqsd/internal/cli/adminclient"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/node/quota"
 )
@@ -74,9 +72,6 @@ func (s *session) listQuotas() *cobra.Command {
 func (s *session) showQuotas(cmd *cobra.Command, isShown func(*admin.Quota) bool) (incomplete, err error) {
 	var now admin.Quotas
 	if err := s.admin.GetJSON(cmd.Context(), "/quotas", &now); err != nil {
-		if rejection, ok := errors.AsType[adminclient.Rejection](err); ok && rejection.Status == http.StatusNotFound {
-			return nil, errors.New("the node runs a release without quotas: upgrade it")
-		}
 		return nil, err
 	}
 

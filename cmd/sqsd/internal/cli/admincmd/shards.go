@@ -105,8 +105,7 @@ func splitBytes(toMove, copied uint64) string {
 }
 
 func (s *session) shardsNow(cmd *cobra.Command) (shardsNow, error) {
-	var now admin.Status
-	err := s.admin.GetJSON(cmd.Context(), "/status", &now)
+	now, err := s.clusterStatus(cmd.Context())
 	return shardsNow{now.Shards, now.ToMove, now.TargetShards, now.SplitWaitsFor(), now.BytesToMove, now.BytesCopied, now.Splitting}, err
 }
 
@@ -136,15 +135,12 @@ func (s *session) awaitShards(cmd *cobra.Command, wanted int) error {
 
 // listShards prints all shards, or the shard of a queue.
 func (s *session) listShards(cmd *cobra.Command, queue string) error {
-	var now admin.Status
-	if err := s.admin.GetJSON(cmd.Context(), "/status", &now); err != nil {
+	now, err := s.clusterStatus(cmd.Context())
+	if err != nil {
 		return err
 	}
 
 	shards := now.ShardList
-	if len(shards) == 0 {
-		return errors.New("the server is too old to list its shards: upgrade it, or open the console's Cluster page")
-	}
 	if queue != "" {
 		shards = []admin.ShardStatus{now.ShardOf(queue)}
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"strings"
 	"time"
@@ -66,10 +65,6 @@ func (s *session) stopVerdict(ctx context.Context, query url.Values) (v health.S
 	defer cancel()
 
 	err = s.admin.GetJSON(ctx, "/safe-to-stop?"+query.Encode(), &v)
-	if r, ok := errors.AsType[adminclient.Rejection](err); ok && r.Status == http.StatusNotFound {
-		r.Err = errors.New("this server is too old for the check: ask an upgraded node with --admin, or use sqsd doctor")
-		return v, r
-	}
 	return v, err
 }
 

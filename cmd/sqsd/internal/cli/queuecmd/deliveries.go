@@ -83,7 +83,7 @@ func (s *session) subscriptionsOf(ctx context.Context, topic *string) ([]subscri
 	return s.readSubscriptions(ctx, slices.Collect(maps.Values(arns))...)
 }
 
-// reportedTopics returns the admin API's view of the topics that a parameter selects. Release 0.3.0 returns all.
+// reportedTopics returns the admin API's view of the topics that a parameter selects.
 func (s *session) reportedTopics(ctx context.Context, parameter, name string) (all []delivery.Topic, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, cmdkit.AdviceTimeout)
 	defer cancel()
@@ -105,11 +105,9 @@ func (s *session) deliveries(
 	}
 
 	topics, adminErr := s.reportedTopics(ctx, "name", lastPart(*topic))
-	isOld := false
 	for _, t := range topics {
 		var selected []delivery.Subscription
 		for _, reported := range t.Subscriptions {
-			isOld = isOld || reported.ID == "" // release 0.3.0
 			if own, found := byID[reported.ID]; found {
 				reported.FilterPolicy, reported.FiltersBody = own.FilterPolicy, own.FiltersBody // the admin API omits them
 				selected = append(selected, reported)
@@ -121,9 +119,7 @@ func (s *session) deliveries(
 		}
 	}
 
-	inferred := s.inferDeliveries(ctx, topic, slices.Collect(maps.Values(byID)))
-	inferred.OldFormat = isOld
-	return inferred, false, adminErr
+	return s.inferDeliveries(ctx, topic, slices.Collect(maps.Values(byID))), false, adminErr
 }
 
 // warnOfAdminFailure explains an incomplete result. The admin API is optional, so its failure matters only to a user who has named it.

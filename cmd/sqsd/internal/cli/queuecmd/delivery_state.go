@@ -61,9 +61,9 @@ func (s *session) blockerChecker(ctx context.Context) func(*messageCounts) {
 	})
 
 	return func(c *messageCounts) {
-		mayWaitInGroups := wire.IsFIFO(c.Name) && c.InFlight > 0 && !s.lacks(wire.AttrMessagesInBackoff)
-		tenantMayWait := !wire.IsFIFO(c.Name) && c.InFlight > c.InBackoff && !s.lacks(wire.FairShareTag)
-		mayWait := c.Rate != "" || mayWaitInGroups || tenantMayWait
+		mayWaitInGroups := wire.IsFIFO(c.Name) && c.InFlight > 0
+		tenantMayWait := !wire.IsFIFO(c.Name) && c.InFlight > c.InBackoff
+		mayWait := !s.lacksExtensions.Load() && (c.Rate != "" || mayWaitInGroups || tenantMayWait)
 		if c.Visible == 0 || c.BlockedBy != "" || !mayWait {
 			return
 		}
@@ -136,8 +136,8 @@ func (s *session) retryNow(cmd *cobra.Command, queue string) error {
 		return unreadable
 	}
 
-	unsupported := s.errUnsupported("retry messages in backoff", wire.AttrRetryNow)
-	if s.lacks(wire.AttrRetryNow) { // some emulators accept any attribute
+	unsupported := s.errUnsupported("retry messages in backoff")
+	if s.lacksExtensions.Load() { // some emulators accept any attribute
 		return unsupported
 	}
 

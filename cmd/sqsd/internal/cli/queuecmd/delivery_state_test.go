@@ -1,7 +1,6 @@
 package queuecmd
 
 import (
-	"os"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
@@ -107,17 +106,4 @@ func TestExportHasTheLimitsOnlyAsTags(t *testing.T) {
 		t.Errorf("exporting said %q, and applying %q and %q", warnings, got, more)
 	}
 	s.wantSaid(t, true, "queue export", "tags: sqsd:delivery-rate: 14/s sqsd:max-in-flight:")
-}
-
-func TestCommandsWorkWithAServerThatLacksOnlyTheLimits(t *testing.T) {
-	s := startFileServer(t)
-	s.rejectAttribute(t, wire.AttrMessagesInBackoff)
-	const list = "[{name: jobs, tags: {'sqsd:retry-backoff': 10s}}, {name: mail, tags: {'sqsd:delivery-rate': 1/s}}]"
-	succeeded(0, os.WriteFile(s.file, []byte(list), 0o600))
-	s.wantSaid(t, true, "queue apply FILE", "sqsd:delivery-rate, but it has no effect")
-	s.wantSaid(t, true, "queue apply FILE", "No changes")
-	s.wantSaid(t, true, "queue pause jobs", "jobs is paused")
-	s.wantSaid(t, true, "queue list", tenSeconds)
-	s.wantSaid(t, false, "queue retry jobs", "runs release 0.5.0 or earlier")
-	s.wantSaid(t, false, "queue set jobs --max-in-flight 5", "runs release 0.5.0 or earlier")
 }

@@ -24,8 +24,7 @@ type prediction struct {
 	Verdicts []delivery.Verdict `json:"subscriptions"`
 	Complete bool               `json:"complete"` // the admin API was available
 
-	topic      delivery.Topic // its subscriptions are in the order of the verdicts
-	hasSubject bool
+	topic delivery.Topic // its subscriptions are in the order of the verdicts
 }
 
 // predictPublish prints what each subscription would do with a message. It fails if the server would reject the message.
@@ -41,17 +40,12 @@ func (s *session) predictPublish(cmd *cobra.Command, in *sns.PublishInput, attri
 		return rejectedLocally(rejected)
 	}
 
-	read := func(r wire.Resource) wire.Pairs {
-		var attributes map[string]string
-		if r.Kind == wire.TopicKind {
-			attributes, _ = s.topicAttributes(ctx, in.TopicArn)
-		} else {
-			attributes, _ = s.attributes(ctx, r.Name)
-		}
+	read := func() wire.Pairs {
+		attributes, _ := s.topicAttributes(ctx, in.TopicArn)
 		return pairsOf(attributes)
 	}
 
-	p := prediction{hasSubject: aws.ToString(in.Subject) != ""}
+	var p prediction
 	var adminErr error
 	p.topic, p.Complete, adminErr = s.deliveries(ctx, in.TopicArn, subscriptions)
 	p.Verdicts, err = p.topic.DryRun(ctx, req, read)
@@ -103,11 +97,8 @@ func (p *prediction) write(w io.Writer) {
 	if wire.IsFIFO(p.topic.Name) {
 		fmt.Fprintln(w, "Not checked: whether the topic would discard it as a duplicate of a message from the last five minutes.")
 	}
-	if !p.Complete && !p.topic.OldFormat && p.hasSubject {
-		fmt.Fprintln(w, "Not checked: the subject, which counts towards a queue's MaximumMessageSize before data format 5.")
-	}
 	if !p.Complete {
-		fmt.Fprintln(w, "Not checked: full queues, and queues that you may not read. "+whyIncomplete(&p.topic))
+		fmt.Fprintln(w, "Not checked: full queues, and queues that you may not read. "+incompleteAdvice)
 	}
 }
 

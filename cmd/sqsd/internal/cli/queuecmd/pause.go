@@ -62,7 +62,7 @@ func (p pauseState) describe() string { return admin.Pause{Paused: p.Paused, Unt
 func (s *session) setPause(cmd *cobra.Command, queue, value string, length time.Duration) error {
 	err := s.setQueue(cmd.Context(), s.queueURL(queue), map[string]string{wire.AttrPaused: value}, nil)
 	if hasCode(err, wire.InvalidAttributeName.Query()) {
-		return s.errUnsupported("pause queues", wire.AttrPaused)
+		return s.errUnsupported("pause queues")
 	} else if err != nil {
 		return err
 	}
@@ -75,8 +75,8 @@ func (s *session) setPause(cmd *cobra.Command, queue, value string, length time.
 		if length > 0 {
 			state.Until = time.Now().Add(length).UTC().Round(time.Second)
 		}
-	case s.lacks(wire.AttrPaused): // some emulators accept any attribute
-		return s.errUnsupported("pause queues", wire.AttrPaused)
+	case s.lacksExtensions.Load(): // some emulators accept any attribute
+		return s.errUnsupported("pause queues")
 	case state.Paused:
 		s.warnOfExpiry(cmd, queue, attributes, length)
 	}

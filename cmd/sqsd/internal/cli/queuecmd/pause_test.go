@@ -148,6 +148,7 @@ func TestCommandsWorkWithAServerThatLacksTheExtensions(t *testing.T) {
 	s.wantSaid(t, true, "queue apply FILE", "!the file specifies")
 	s.wantSaid(t, true, "queue list", "jobs 0 0 0")
 	s.wantSaid(t, true, "queue show jobs", "VisibilityTimeout 30")
-	s.wantSaid(t, false, "queue pause jobs", "cannot pause queues: it is not sqsd, or runs release 0.4.0")
-	s.wantSaid(t, false, "queue set jobs --retry-backoff 5s", "cannot apply it: it is not sqsd, or runs release 0.4.0")
+	s.wantSaid(t, false, "queue pause jobs", "cannot pause queues: it is not sqsd")
+	s.wantSaid(t, false, "queue retry jobs", "cannot retry messages in backoff: it is not sqsd")
+	s.wantSaid(t, false, "queue set jobs --retry-backoff 5s", "cannot apply it: it is not sqsd")
 }

@@ -122,8 +122,7 @@ func (s *session) warnOfIgnoredTags(cmd *cobra.Command, file *queuefile.File) {
 	}
 }
 
-// exampleURL matches the example with which every version of sqsd rejects a malformed queue URL. Releases without STS reveal their account
-// in no other way.
+// exampleURL matches the example with which sqsd rejects a malformed queue URL.
 var exampleURL = regexp.MustCompile(`have this form: \S*/(\d{12})/`)
 
 // account returns the server's account and region without changing anything. fromQueue reports that both come from the ARN of an existing

@@ -92,7 +92,7 @@ func (a *apiServer) queueIDs(ctx context.Context, prefix string) (ids []queuefil
 }
 
 // topicIDs lists the topics whose names have a prefix, each with its subscriptions, and learns the account from them. It omits all topics
-// if the server does not list them: it may lack SNS or format 4, or the caller the permission.
+// if the server does not list them: it may lack SNS, or the caller the permission.
 func (a *apiServer) topicIDs(ctx context.Context, prefix string, omit, warn func(string)) (ids []queuefile.ID, _ error) {
 	arns, err := a.topicARNs(ctx, prefix)
 	if err != nil {

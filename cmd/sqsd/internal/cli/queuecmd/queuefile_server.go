@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	snstypes "github.com/aws/aws-sdk-go-v2/service/sns/types"
@@ -87,7 +86,9 @@ func (a *apiServer) getQueue(ctx context.Context, d *queuefile.Definition) error
 
 	d.Attributes, d.Tags, err = a.settings(ctx, url)
 	d.ResolveExtensions()
-	d.InactiveTags = slices.DeleteFunc(d.InactiveTags, a.lacks) // setting those again would change nothing
+	if a.lacksExtensions.Load() { // setting them again would change nothing
+		d.InactiveTags = nil
+	}
 	return err
 }
 

@@ -27,8 +27,8 @@ type session struct {
 	role       webIdentity
 	// inspectsAsAdmin is set if messages are inspected through the admin API, which shows them regardless of policies.
 	inspectsAsAdmin bool
-	// lackedExtensions counts the newest extensions whose attributes the server has rejected.
-	lackedExtensions atomic.Int32
+	// lacksExtensions is set once extendedAttributes has found that the server rejects them.
+	lacksExtensions atomic.Bool
 
 	isPartial     bool // the command has left a part of its job undone
 	references    cmdkit.References

@@ -26,7 +26,7 @@ type shownTopic struct {
 	Subscriptions map[string]subscription `json:"subscriptions"` // by queue
 	// Others are the subscriptions of another server that sqsd could not have, such as those of functions.
 	Others []string `json:"otherSubscriptions,omitempty"`
-	// Delivery has the problems of the subscriptions, and their counts if Complete is set and its format is not old.
+	// Delivery has the problems of the subscriptions, and their counts if Complete is set.
 	Delivery delivery.Topic `json:"delivery"`
 	Complete bool           `json:"complete"`
 
@@ -101,7 +101,7 @@ func (t *shownTopic) write(w io.Writer) {
 	if t.Complete {
 		printCopies(w, &t.Delivery)
 	} else {
-		fmt.Fprintln(w, "\nMessage counts need the admin endpoint of sqsd 0.4.0 or later. "+whyIncomplete(&t.Delivery))
+		fmt.Fprintln(w, "\nMessage counts need the admin endpoint. "+incompleteAdvice)
 	}
 
 	if fault := t.Delivery.PolicyFault; fault != "" {
@@ -118,17 +118,12 @@ func (t *shownTopic) write(w io.Writer) {
 
 func printCopies(w io.Writer, t *delivery.Topic) {
 	fmt.Fprintf(w, "\n%s published\n", english.Plural(int(t.Published), "message", ""))
-	if n := t.UnattributedDrops(); n > 0 && !t.OldFormat {
-		fmt.Fprintf(w, "%s dropped for former subscriptions, or before data format 5\n", english.Plural(int(n), "copy", ""))
+	if n := t.UnattributedDrops(); n > 0 {
+		fmt.Fprintf(w, "%s dropped for former subscriptions, or by release 0.3.0\n", english.Plural(int(n), "copy", ""))
 	}
 
 	if len(t.Subscriptions) == 0 {
 		fmt.Fprintln(w, noSubscribers(t.Name))
-		return
-	}
-	if t.OldFormat {
-		fmt.Fprintf(w, "Copies: %d delivered, %d filtered, %d dead-lettered, %d dropped. Counts per subscription need data format 5.\n",
-			t.Delivered, t.Filtered, t.DeadLettered, t.Dropped)
 		return
 	}
 
@@ -138,13 +133,8 @@ func printCopies(w io.Writer, t *delivery.Topic) {
 	}
 }
 
-// whyIncomplete says how to get the admin API's view of a topic.
-func whyIncomplete(t *delivery.Topic) string {
-	if t.OldFormat {
-		return "Upgrade all nodes for a complete result."
-	}
-	return "Pass --admin or --data-dir for a complete result."
-}
+// incompleteAdvice says how to get the admin API's view of a topic.
+const incompleteAdvice = "Pass --admin or --data-dir for a complete result."
 
 func noSubscribers(topic string) string {
 	return "The topic has no subscriptions, so its messages reach no queue: run sqsd topic subscribe " + topic + " QUEUE"
