@@ -41,7 +41,7 @@ type attempt struct {
 	// At its end:
 	expiresSoon               bool // see expiry.go
 	blocksOthers              bool // the messages keep others from their calls until they succeed or become dead letters
-	isOldServer               bool // the server cannot defer a message, so the rules that cost extra receives do not apply
+	cannotDefer               bool // the server counts every receive, like AWS, so the rules that cost extra receives do not apply
 	hasUnknownDeadLetterQueue bool // the dead-letter queue may keep messages longer, but no bypass can take them there
 }
 
@@ -117,7 +117,7 @@ func (b *breaker) begin(now time.Time) attempt {
 
 // record takes the result of a call.
 func (b *breaker) record(now time.Time, a attempt, r result) verdict {
-	countsRejections := a.isOldServer || a.hasUnknownDeadLetterQueue
+	countsRejections := a.cannotDefer || a.hasUnknownDeadLetterQueue
 	switch {
 	case r.outcome == succeeded:
 		b.strikes = nil
@@ -142,7 +142,7 @@ func (b *breaker) record(now time.Time, a attempt, r result) verdict {
 		b.open(now)
 	} else {
 		b.strike(now, h, r.outcome)
-		b.skipPause(now, isFirst && r.outcome != unavailable && !a.isOldServer)
+		b.skipPause(now, isFirst && r.outcome != unavailable && !a.cannotDefer)
 	}
 
 	// The verdict comes last, because it depends on whether this failure has opened the breaker.

@@ -17,7 +17,7 @@ import (
 )
 
 func TestOutageBeyondRetentionDeadLettersBacklog(t *testing.T) {
-	for _, server := range []oldServer{nil, asAWS, asFormat6} {
+	for _, server := range []otherServer{nil, asAWS} {
 		withQueue(t, "q", func(f *fixture) {
 			if server != nil {
 				f.useServer(server)

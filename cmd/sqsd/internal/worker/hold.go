@@ -8,20 +8,16 @@ import (
 	"sqsd/wire"
 )
 
-// This file protects the last receive of a message on a server that cannot defer it: AWS, and formats before 7.
+// This file protects the last receive of a message on a server that cannot defer it, such as AWS.
 
 // risksDeadLetter reports whether returning a job with a delay would dead-letter a message.
 func (w *worker) risksDeadLetter(j *job) bool {
 	limit := w.queue.attributes.Load().maxReceives
-	return !w.queue.canBackOff() && limit > 0 && slices.ContainsFunc(j.pending, func(m wire.Message) bool { return receiveCount(m) >= limit })
+	return !w.queue.readsModes() && limit > 0 && slices.ContainsFunc(j.pending, func(m wire.Message) bool { return receiveCount(m) >= limit })
 }
 
 // hold keeps a job in its slot until its next call is due. It reports false if the job must go back to the queue.
 func (w *worker) hold(ctx context.Context, j *job, r result) bool {
-	if w.queue.attributes.Load().readsModes {
-		return false // a release takes the receive back, and the breaker paces the retries
-	}
-
 	w.Logger.Info("holding a message on its last receive", "id", j.pending[0].MessageID, "reason", r.err())
 	j.lease.drop(j.handled...)
 	deleting, cancel := context.WithTimeout(context.Background(), settleTimeout)

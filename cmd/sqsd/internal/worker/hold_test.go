@@ -3,7 +3,6 @@ package worker
 import (
 	"crypto/x509"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -90,8 +89,8 @@ func TestLostMessageDoesNotDeadLetterTheRestOfItsBatch(t *testing.T) {
 	})
 }
 
-// oldServer changes a request, or responds to it, so that the server seems to lack format 7.
-type oldServer func(*http.Request) *http.Response
+// otherServer changes a request, or responds to it, so that the server seems to be another one.
+type otherServer func(*http.Request) *http.Response
 
 func asAWS(r *http.Request) *http.Response {
 	body, _ := io.ReadAll(r.Body)
@@ -100,84 +99,51 @@ func asAWS(r *http.Request) *http.Response {
 	return nil
 }
 
-func rejectingModes(status int, text string) oldServer {
-	return func(r *http.Request) *http.Response {
-		if !wire.VisibilityMode(r.Header.Get(wire.VisibilityModeHeader)).StartsBackoff() {
-			return nil
-		}
-		return &http.Response{StatusCode: status, Body: io.NopCloser(strings.NewReader(fmt.Sprintf(`{"message":%q}`, text)))}
-	}
-}
-
-var (
-	asFormat6  = rejectingModes(http.StatusServiceUnavailable, wire.ReasonNeedsUpgrade.Err().Text)
-	oldServers = map[string]oldServer{"AWS": asAWS, "0.5.0": rejectingModes(http.StatusBadRequest, "unknown mode"), "format 6": asFormat6}
-)
-
-func (f *fixture) useServer(old oldServer) (isUpgraded *atomic.Bool) {
-	isUpgraded, next := new(atomic.Bool), f.SQS.Options().HTTPClient
+func (f *fixture) useServer(other otherServer) {
+	next := f.SQS.Options().HTTPClient
 	f.SQS = sqs.NewFromConfig(f.server.Config(), func(o *sqs.Options) {
 		o.HTTPClient = smithyhttp.ClientDoFunc(func(r *http.Request) (*http.Response, error) {
-			if resp := old(r); resp != nil && !isUpgraded.Load() {
+			if resp := other(r); resp != nil {
 				return resp, nil
 			}
 			return next.Do(r)
 		})
 	})
-	return isUpgraded
 }
 
-func TestOutageOnOldServerDeadLettersAtMostOneBatch(t *testing.T) {
+func TestOutageOnAWSDeadLettersAtMostOneBatch(t *testing.T) {
 	skipIfShort(t)
-	for name, old := range oldServers {
-		withQueue(t, "q", func(f *fixture) {
-			f.Concurrency = 8
-			f.useServer(old)
-			f.deadLetterAfter(3)
-			f.fill(200, "good")
-			f.start(until(10*time.Minute, respond(404, "")))
-			f.advance(11 * time.Minute)
-			dead := len(f.server.Messages(f.deadLetterQueue()))
-			if f.wantStored(""); dead > f.BatchSize || (name != "AWS" && dead > 0) {
-				f.Errorf("%s: %d dead letters", name, dead)
-			}
-		})
-	}
+	withQueue(t, "q", func(f *fixture) {
+		f.Concurrency = 8
+		f.useServer(asAWS)
+		f.deadLetterAfter(3)
+		f.fill(200, "good")
+		f.start(until(10*time.Minute, respond(404, "")))
+		f.advance(11 * time.Minute)
+		dead := len(f.server.Messages(f.deadLetterQueue()))
+		if f.wantStored(""); dead > f.BatchSize {
+			f.Errorf("%d dead letters", dead)
+		}
+	})
 }
 
-func TestOldServerGetsRetryDelay(t *testing.T) {
-	for _, old := range oldServers {
+func TestRetryDelayAppliesWithoutModes(t *testing.T) {
+	rejectsModes := func(r *http.Request) *http.Response {
+		if !wire.VisibilityMode(r.Header.Get(wire.VisibilityModeHeader)).StartsBackoff() {
+			return nil
+		}
+		return &http.Response{StatusCode: http.StatusBadRequest, Body: http.NoBody}
+	}
+	for _, server := range []otherServer{asAWS, rejectsModes} {
 		withQueue(t, "q", func(f *fixture) {
 			f.RetryAfter = new(3 * time.Second)
-			f.useServer(old)
+			f.useServer(server)
 			f.send("a1")
 			f.start(respond(500, ""))
 			f.advance(6 * time.Second)
 			f.wantCalls(3)
 		})
 	}
-}
-
-func TestFormat6ReleasesLastReceive(t *testing.T) {
-	withQueue(t, "q", func(f *fixture) {
-		f.useServer(asFormat6)
-		f.deadLetterAfter(1)
-		f.send("a1")
-		f.start(respond(429, "", "Retry-After", "50"))
-		f.wantStored("a1:0")
-	})
-}
-
-func TestWorkerNoticesUpgrade(t *testing.T) {
-	withQueue(t, "q", func(f *fixture) {
-		isUpgraded := f.useServer(asFormat6)
-		f.send("a1")
-		f.start(respond(429, "", "Retry-After", "100"))
-		isUpgraded.Store(true)
-		f.advance(150 * time.Second)
-		f.wantCalls(2)
-		f.wantStored("a1:1")
-	})
 }
 
 func TestSlotsShareTheDeadLettersOfAnOutageOnAWS(t *testing.T) {
@@ -235,30 +201,26 @@ func TestHeldMessageReleasedByFunctionIsNotRetried(t *testing.T) {
 	})
 }
 
-func TestRejectionsDoNotOpenBreakerOnOldServer(t *testing.T) {
-	for _, old := range oldServers {
-		withQueue(t, "q", func(f *fixture) {
-			f.useURL()
-			f.useServer(old)
-			f.deadLetterAfter(1)
-			f.fill(maxRejections+5, "bad!")
-			f.start(respond(400, ""))
-			f.advance(31 * time.Second)
-			f.wantDrained(maxRejections + 5)
-		})
-	}
+func TestRejectionsDoNotOpenBreakerOnAWS(t *testing.T) {
+	withQueue(t, "q", func(f *fixture) {
+		f.useURL()
+		f.useServer(asAWS)
+		f.deadLetterAfter(1)
+		f.fill(maxRejections+5, "bad!")
+		f.start(respond(400, ""))
+		f.advance(31 * time.Second)
+		f.wantDrained(maxRejections + 5)
+	})
 }
 
-func TestProbesDoNotRushThroughBacklogOnOldServer(t *testing.T) {
-	for name, old := range oldServers {
-		withQueue(t, "q", func(f *fixture) {
-			f.useURL()
-			f.useServer(old)
-			f.fill(50, "good")
-			f.start(respond(500, ""))
-			if calls := f.calls.Load(); calls > 2*maxStrikes {
-				f.Errorf("%s: %d calls in a second", name, calls)
-			}
-		})
-	}
+func TestProbesDoNotRushThroughBacklogOnAWS(t *testing.T) {
+	withQueue(t, "q", func(f *fixture) {
+		f.useURL()
+		f.useServer(asAWS)
+		f.fill(50, "good")
+		f.start(respond(500, ""))
+		if calls := f.calls.Load(); calls > 2*maxStrikes {
+			f.Errorf("%d calls in a second", calls)
+		}
+	})
 }

@@ -2,7 +2,6 @@ package worker
 
 import (
 	"net/http"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -33,30 +32,5 @@ func TestLongCallStaysWithinTheLimitIfChangesAreRetries(t *testing.T) {
 		f.start(func(http.ResponseWriter, *http.Request) { time.Sleep(50 * time.Second) })
 		f.advance(45 * time.Second)
 		f.wantStored("a1:1 b1:0")
-	})
-}
-
-func TestServerWithoutModeFailStillTakesBackReceives(t *testing.T) {
-	withQueue(t, "q", func(f *fixture) {
-		f.useServer(func(r *http.Request) *http.Response {
-			if r.Header.Get(wire.VisibilityModeHeader) != wire.VisibilityFail.String() {
-				return nil
-			}
-			return asFormat6(r)
-		})
-		f.send("bad!")
-		var isDown atomic.Bool
-		f.start(func(w http.ResponseWriter, r *http.Request) {
-			if isDown.Load() {
-				w.WriteHeader(http.StatusServiceUnavailable)
-				return
-			}
-			function(func(string) bool { return false })(w, r)
-		})
-		isDown.Store(true)
-		f.send("a1")
-		f.advance(time.Second)
-		f.stop()
-		f.wantStored("ba:1 a1:0")
 	})
 }

@@ -52,10 +52,8 @@ type sqsOption = func(*sqs.Options)
 // queue is the worker's client of one queue.
 type queue struct {
 	*Config
-	outage      outage
-	attributes  atomic.Pointer[queueAttributes] // set by open
-	isOldFormat atomic.Bool                     // the server has rejected a mode of format 7 since the last refresh
-	lacksFail   atomic.Bool                     // the same for wire.VisibilityFail, of format 8
+	outage     outage
+	attributes atomic.Pointer[queueAttributes] // set by open
 
 	client      atomic.Pointer[sqsClient]
 	reconnects  singleflight.Group
@@ -119,12 +117,6 @@ func isFinal(err error) bool {
 	return isPermanent(err) && !isUntrusted(err) && !isKeyRejected && !isFailedExchange(err)
 }
 
-// NeedsUpgrade reports whether an error of the SDK says that the cluster's data format lacks a feature.
-func NeedsUpgrade(err error) bool {
-	apiErr, ok := errors.AsType[smithy.APIError](err)
-	return ok && (&wire.Error{Code: wire.ServiceUnavailable, Text: apiErr.ErrorMessage()}).Reason() == wire.ReasonNeedsUpgrade
-}
-
 // withCurrentKeys makes a request. If it is rejected, a key or a CA may have been rotated, or a role's session revoked, so it is
 // repeated once with a new client.
 func (q *queue) withCurrentKeys(ctx context.Context, request func(sqsClient) error) error {
@@ -181,7 +173,7 @@ func (q *queue) readAttributes(ctx context.Context) error {
 
 	out, err := get(wire.AttrRetryBackoff, wire.AttrPaused)
 	readsModes := err == nil
-	if isPermanent(err) { // AWS and older releases reject these names
+	if isPermanent(err) { // AWS rejects these names
 		out, err = get()
 	}
 	if err != nil {
@@ -225,7 +217,7 @@ func (q *queue) receive(ctx context.Context, batchSize int, length time.Duration
 	defer cancel()
 
 	names := []types.MessageSystemAttributeName{wire.AllNames}
-	if q.attributes.Load().readsModes { // AWS documents only its own names
+	if q.readsModes() { // AWS documents only its own names
 		names = append(names, wire.AttrRetentionStart)
 	}
 
@@ -287,33 +279,26 @@ func (q *queue) delete(ctx context.Context, messages []wire.Message) []error {
 	return q.retryBatch(ctx, messages, send, isFinal)
 }
 
-// withMode selects a variant of a visibility change. AWS and older releases ignore the header, and make an ordinary change.
+// withMode selects a variant of a visibility change. AWS ignores the header, and makes an ordinary change.
 func withMode(mode wire.VisibilityMode) sqsOption {
 	return sqs.WithAPIOptions(smithyhttp.SetHeaderValue(wire.VisibilityModeHeader, mode.String()))
 }
 
-func (q *queue) canBackOff() bool { return q.attributes.Load().readsModes && !q.isOldFormat.Load() }
+func (q *queue) readsModes() bool { return q.attributes.Load().readsModes }
 
-// backOff ends deliveries in a mode that starts a backoff. It reports false, and has had no effect, if the server lacks that mode.
-func (q *queue) backOff(ctx context.Context, messages []wire.Message, delay time.Duration, mode wire.VisibilityMode) (ok bool) {
-	isRejected := &q.isOldFormat
-	if mode == wire.VisibilityFail {
-		isRejected = &q.lacksFail
-	}
-
-	ok = q.canBackOff() && !isRejected.Load()
-	if !ok {
+// backOff ends deliveries in a mode that starts a backoff. It reports false, and has had no effect, if the server ignores modes or
+// rejects the request.
+func (q *queue) backOff(ctx context.Context, messages []wire.Message, delay time.Duration, mode wire.VisibilityMode) bool {
+	if !q.readsModes() {
 		return false
 	}
 
+	isRejected := false
 	q.hide(ctx, messages, delay, func(err error) bool {
-		ok = !isFinal(err) && !NeedsUpgrade(err)
-		return !ok
-	}, withMode(mode), func(o *sqs.Options) { o.Retryer = aws.NopRetryer{} }) // the server waits for an upgrade in each attempt
-	if !ok {
-		isRejected.Store(true)
-	}
-	return ok
+		isRejected = isFinal(err)
+		return isRejected
+	}, withMode(mode))
+	return !isRejected
 }
 
 func (q *queue) hide(

@@ -47,13 +47,10 @@ func (w *worker) deferral(j *job, r result, v verdict) (time.Duration, wire.Visi
 	hasExplicitDelay := r.retryAfter > 0 || w.RetryAfter != nil
 	// In a fair queue, a group's redeliveries go oldest first. Without a delay, one bad message would be every probe.
 	isInFairQueue := !j.fifo && attribute(&m, "MessageGroupId") != ""
-	switch {
-	case v != deferredAtOnce, hasExplicitDelay, isInFairQueue:
+	if v != deferredAtOnce || hasExplicitDelay || isInFairQueue {
 		return j.lease.limit(w.retryDelay(m, r, false)), wire.VisibilityDefer
-	case w.queue.attributes.Load().hasBackoff:
-		return 0, wire.VisibilityRelease
 	}
-	return 0, wire.VisibilityDefer // formats before 6 reject this, whereas they would silently count a release
+	return 0, wire.VisibilityRelease
 }
 
 // deferCall returns the messages of a failed call to the queue and takes back their receive. It reports false if the server cannot.

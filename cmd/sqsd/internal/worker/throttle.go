@@ -27,7 +27,7 @@ func (t *throttle) record(now time.Time, a attempt, retryAfter time.Duration, is
 	extend := func(until time.Time) time.Time { return now.Add(max(retryAfter, until.Sub(now))) }
 	t.askedUntil = extend(t.askedUntil)
 	switch {
-	case a.isOldServer, !isSingledOut && t.exemptions == 0:
+	case a.cannotDefer, !isSingledOut && t.exemptions == 0:
 		t.pausedUntil = extend(t.pausedUntil)
 	case !isSingledOut:
 		t.exemptions--

@@ -105,8 +105,6 @@ func (w *worker) refresh(ctx context.Context) {
 		return
 	}
 
-	w.queue.isOldFormat.Store(false) // the format may have been upgraded
-	w.queue.lacksFail.Store(false)
 	if a := w.queue.attributes.Load(); a.isEmpty || a.isPaused {
 		w.update(w.breaker.idle)
 	}
@@ -290,7 +288,7 @@ func (w *worker) call(j *job) (r result, v verdict) {
 	blocksGroup := j.fifo && attributes.maxReceives > 0
 	a.expiresSoon = w.queue.expiresSoon(req.messages...)
 	a.blocksOthers = blocksGroup || j.isHeld
-	a.isOldServer = !w.queue.canBackOff()
+	a.cannotDefer = !w.queue.readsModes()
 	a.hasUnknownDeadLetterQueue = attributes.hasUnknownDeadLetterQueue()
 
 	w.update(func() {
