@@ -61,9 +61,11 @@ func TestCommonFormatNeedsFreshAnnouncements(t *testing.T) {
 		want      Format
 	}{
 		{"no announcements", nil, 0},
-		{"missing announcement", map[NodeID]announcement{2: {format: NextFormat, at: fresh}}, 0},
-		{"older member", map[NodeID]announcement{2: {format: NextFormat, at: fresh}, 3: {format: codec.Format1, at: fresh}}, codec.Format1},
-		{"stale announcement", map[NodeID]announcement{2: {format: NextFormat, at: fresh}, 3: {format: NextFormat, at: old}}, 0},
+		{"missing announcement", map[NodeID]announcement{2: {format: NextFormat, at: fresh}}, codec.ServedFormat},
+		{"older voter", map[NodeID]announcement{2: {format: olderFormat, at: fresh}, 3: {format: NextFormat, at: fresh}}, 0},
+		{"older learner", map[NodeID]announcement{2: {format: NextFormat, at: fresh}, 3: {format: olderFormat, at: fresh}}, codec.ServedFormat},
+		{"stale voter", map[NodeID]announcement{2: {format: NextFormat, at: old}, 3: {format: NextFormat, at: fresh}}, 0},
+		{"stale learner", map[NodeID]announcement{2: {format: NextFormat, at: fresh}, 3: {format: NextFormat, at: old}}, codec.ServedFormat},
 		{"all upgraded", map[NodeID]announcement{2: {format: NextFormat, at: fresh}, 3: {format: NextFormat, at: fresh}}, NextFormat},
 	} {
 		members := Members{Voters: []NodeID{1, 2}, Learners: []NodeID{3}, Removed: []MemberID{4}}
@@ -79,7 +81,6 @@ func TestCommonFormatNeedsFreshAnnouncements(t *testing.T) {
 func TestAnnouncementsAreScopedToTerm(t *testing.T) {
 	now := time.Hour
 	r := &Replica{env: Env{Clock: manualEnv{elapsed: &now}}, lead: leaderView{term: 7, leading: true}, machine: &queue.Machine{}}
-	r.applied.Format = NewestFormat // in format 1, startLeadership would read the log
 	r.service.init(r)
 	r.time.SharedTime = &SharedTime{}
 	r.tickClusterTime()

@@ -146,23 +146,9 @@ func TestNamespaceChangeOnSingleNode(t *testing.T) {
 		"which all replicas now run with: update the policies that contain ARNs")
 }
 
-func TestNamespaceMismatchBlocksUpgrade(t *testing.T) {
-	w := newConfiguredWorld(t, 3, func(c *Config) {
-		if c.Node == 1 {
-			c.Region = other.Region
-		}
-	})
-	w.run(agreeTime)
-	w.wantNamespace(codec.Format3, queue.Namespace{})
-	w.wantWarnings("node 1: this node runs with --region eu-west-1, but node 2 with --region us-east-1: use the same settings on all nodes")
-	w.reconfigure(1, func(c *Config) { c.Region = usual.Region })
-	w.run(agreeTime)
-	w.wantNamespace(NewestFormat, usual)
-}
-
 func TestNamespaceIsInheritedFromParent(t *testing.T) {
 	parent, _ := withMisconfiguredNode(t)
-	child := newConfiguredWorld(t, 3, func(c *Config) {
+	child := openWorld(t, 3, func(c *Config) {
 		if c.Shard = 3; c.Node == 1 { // node 1 is the preferred leader
 			inOther(c)
 		}
@@ -177,6 +163,8 @@ func TestNamespaceIsInheritedFromParent(t *testing.T) {
 		}
 	}
 	child.lose = divert(frameCrossCall, nil)
+	child.run(3 * DefaultConfig().Tick)
+	child.campaign(child.replicas[0])
 	child.run(agreeTime)
 	child.wantNamespace(codec.Format1, queue.Namespace{}) // in format 1, no queue can move in
 

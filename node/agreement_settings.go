@@ -3,7 +3,6 @@ package node
 import (
 	"go.etcd.io/raft/v3/raftpb"
 
-	"sqsd/node/codec"
 	"sqsd/node/settings"
 )
 
@@ -62,5 +61,5 @@ func (r *Replica) awaitsSettings() bool {
 // needsSettingsFor reports whether a message must be dropped, because the node has never learned the cluster's settings, and would apply
 // entries of an old format in its own namespace.
 func (r *Replica) needsSettingsFor(m *raftpb.Message) bool {
-	return r.applied.Format < codec.FormatNamespace && len(m.GetEntries()) > 0 && r.settings != nil && !r.settings.Known
+	return len(m.GetEntries()) > 0 && r.settings != nil && !r.settings.Known && r.machine.Namespace().IsZero()
 }

@@ -5,25 +5,65 @@ import (
 	"testing"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
-func TestPreparedSendHasTheSameEncodingInEveryFormat(t *testing.T) {
+func TestPreparedSendIsEncodedOnce(t *testing.T) {
 	s := &newWorld(t, 1).replicas[0].service
-	s.upgradeTerm = 0
-	for s.applied.Format = codec.OldestFormat; s.applied.Format <= NewestFormat; s.applied.Format++ {
-		one := sendTo("q", "m")
-		one.Attempt = wire.Attempt{Call: 7, Number: 1}
-		batch := &wire.SendMessageBatchRequest{QueueRef: one.QueueRef}
-		batch.Entries = append(batch.Entries, wire.SendMessageBatchEntry{ID: "a", NewMessage: one.NewMessage})
-		for _, req := range []wire.Request{one, batch} {
-			c := &Call{Request: req}
-			c.Prepare()
-			early := c.prepared.raw
-			got, want := s.encode(c), s.encode(&Call{Request: req})
-			if reused := &got[0] == &early[0]; !bytes.Equal(got, want) || reused != (s.applied.Format >= codec.FormatSendAttempts) {
-				t.Errorf("format %d, %s: got %x, want %x; reused: %v", s.applied.Format, req.Action(), got, want, reused)
-			}
+	one := sendTo("q", "m")
+	one.Attempt = wire.Attempt{Call: 7, Number: 1}
+	batch := &wire.SendMessageBatchRequest{QueueRef: one.QueueRef}
+	batch.Entries = append(batch.Entries, wire.SendMessageBatchEntry{ID: "a", NewMessage: one.NewMessage})
+	for _, req := range []wire.Request{one, batch} {
+		c := &Call{Request: req}
+		c.Prepare()
+		early := c.prepared
+		got, want := s.encode(c), s.encode(&Call{Request: req})
+		if reused := &got[0] == &early[0]; !bytes.Equal(got, want) || !reused {
+			t.Errorf("%s: got %x, want %x; reused: %v", req.Action(), got, want, reused)
 		}
+	}
+}
+
+// openNonMember adds a node that has no replica of the shard, and that has already forwarded a request.
+func (w *world) openNonMember() *Replica {
+	c := w.replicas[0].cfg
+	c.Node, c.Join, c.Format = NodeID(len(w.replicas)+1), true, NewestFormat
+	outside := w.open(c)
+	submit(outside, &wire.CreateQueueRequest{QueueName: "q"})
+	w.run(agreeTime)
+	return outside
+}
+
+// needsNewestFormat returns a request that is forwarded, and that the previous release could not apply.
+func needsNewestFormat() wire.Request {
+	return &queue.IngestCommand{Last: true, Catalog: string([]byte{byte(NewestFormat)})}
+}
+
+func TestRequestOfNewerFormatIsNotForwarded(t *testing.T) {
+	w := newConfiguredWorld(t, 3, func(c *Config) { c.Format = codec.ServedFormat })
+	outside := w.openNonMember()
+	w.lose = func(p packet) bool {
+		if frameKind(p.frame[1]) == frameForward {
+			t.Errorf("node %d has forwarded the request", p.from)
+		}
+		return false
+	}
+	for _, r := range []*Replica{w.replicas[1], outside} {
+		call := submit(r, needsNewestFormat())
+		if w.run(r.cfg.CallTimeout / 2); call.res.Err.Reason() != wire.ReasonNeedsUpgrade {
+			t.Errorf("node %d: got %+v", r.cfg.Node, call.res)
+		}
+	}
+}
+
+func TestNonMemberLearnsOfUpgradeBeforeItRejectsRequest(t *testing.T) {
+	w := newWorld(t, 3)
+	outside := w.openNonMember()
+	outside.leaderFormat = codec.ServedFormat
+	call := submit(outside, &queue.RequireFormatCommand{Format: NewestFormat})
+	if w.run(outside.cfg.CallTimeout / 2); !call.ended || call.res.Err != nil {
+		t.Errorf("got %+v", call.res)
 	}
 }

@@ -90,7 +90,7 @@ func TestForwardCleanupOnLostResponse(t *testing.T) {
 	w := newWorld(t, 3)
 	leader, follower := w.replicas[0], w.replicas[2]
 	w.do(leader, &wire.CreateQueueRequest{QueueName: "q"})
-	w.lose = func(f packet) bool { return frameKind(f.frame[1]) == frameReply }
+	w.lose = func(f packet) bool { return frameKind(f.frame[1]) == frameReply || frameKind(f.frame[1]) == frameSyncNotice }
 	c := submit(follower, sendTo("q", "m"))
 	w.settle()
 	w.run(follower.cfg.CallTimeout)
@@ -113,7 +113,7 @@ func TestForwardReleasesLateMessages(t *testing.T) {
 		if isReply {
 			late = f.frame
 		}
-		return isReply
+		return isReply || frameKind(f.frame[1]) == frameSyncNotice
 	}
 	receive := &wire.ReceiveMessageRequest{QueueRef: refTo("q"), WaitTimeSeconds: wire.Int(0)}
 	first := submit(follower, receive)

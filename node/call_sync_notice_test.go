@@ -8,7 +8,6 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"sqsd/node/codec"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -61,10 +60,6 @@ func TestFollowerWaitsForTheLeader(t *testing.T) {
 			w := newWorld(t, 5)
 			w.run(time.Second)
 			w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
-			return w
-		},
-		"format 8": func(t *testing.T) *world {
-			w, _ := newQueueWorld(t, func(c *Config) { c.Format = codec.Format8 })
 			return w
 		},
 		"the leader has not synced": func(t *testing.T) *world {

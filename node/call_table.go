@@ -10,7 +10,7 @@ type callState struct {
 	emptyAt    Position      // where a leader last found the queue empty for this receive; zero if none has
 	redirected bool          // an earlier shard has routed the call, and so has checked the other queues that it names
 	barrier    uint64        // the highest barrier of the shards that have redirected the call
-	prepared   prepared      // from Prepare until the call is first sent to a leader
+	prepared   []byte        // the encoding of a send, from Prepare until the call is first sent to a leader
 	prev, next *Call         // links in callTable; non-nil exactly while the call is open
 }
 

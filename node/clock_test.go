@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/node/codec"
 	"sqsd/node/internal/clocks"
 	"sqsd/node/queue"
 	"sqsd/node/task"
@@ -180,35 +179,11 @@ func TestSingleNodeWarnsAndReportsSkewAfterBootWithClockAhead(t *testing.T) {
 	}
 }
 
-// bootedAhead returns a single node that stored a message in one format, and then started with another and a clock five days ahead.
-func bootedAhead(t *testing.T, from, to Format) *world {
-	w := newConfiguredWorld(t, 1, func(c *Config) { c.Format = from })
-	w.run(time.Second)
-	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"}, sendTo("q", "a"))
-	w.clockJump, w.replicas[0].cfg.Format = 5*24*time.Hour, to
-	w.restart()
-	return w
-}
-
-func TestExpiryHoldAppliesDuringFormatUpgradeAtStartup(t *testing.T) {
-	for from := codec.Format1; from < codec.FormatReprieve; from++ {
-		w := bootedAhead(t, from, NewestFormat)
-		if got := w.receiveNow(30); len(got) != 1 || len(w.warnings) != 1 {
-			t.Errorf("from format %d: received %q, with warnings %q", from, got, w.warnings)
-		}
-	}
-}
-
-func TestExpiryHoldDoesNotOverrideMaxFormat(t *testing.T) {
-	w := bootedAhead(t, codec.Format5, codec.Format5)
-	w.do(w.leader(), sendTo("q", "b"))
-	if got := w.leader().Status().Format; got != codec.Format5 {
-		t.Errorf("the shard is in format %d", got)
-	}
-}
-
 func TestExpiryHoldIsReportedUntilItEnds(t *testing.T) {
-	w := bootedAhead(t, NewestFormat, NewestFormat)
+	w := newWorld(t, 1)
+	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"}, sendTo("q", "a"))
+	w.clockJump = 5 * 24 * time.Hour
+	w.restart()
 	before := w.leader().Status().ExpiryHold
 	w.now += clocks.SyncGrace
 	w.run(time.Second)

@@ -42,20 +42,19 @@ const (
 	frameRemoved
 	// frameRolledBack tells a replica that its disk has lost writes that it acknowledged.
 	frameRolledBack
-	// frameChecksum carries a replica's checksum, and frameOtherChecksum is the response if the receiver's differs. Both need format 4.
+	// frameChecksum carries a replica's checksum, and frameOtherChecksum is the response if the receiver's differs.
 	frameChecksum
 	frameOtherChecksum
 	// frameCreditedReply is a frameReply that is charged to the leader's response window, and frameCredit returns or renews that credit.
-	// Both need format 5.
 	frameCreditedReply
 	frameCredit
-	// frameFitness follows a pong, and carries a fitness.Report. It needs format 5.
+	// frameFitness follows a pong, and carries a fitness.Report.
 	frameFitness
-	// frameStoppingPong is the framePong of a node that is shutting down. It needs format 6.
+	// frameStoppingPong is the framePong of a node that is shutting down.
 	frameStoppingPong
-	// frameConfirmedPong is the framePong of a node whose time a majority of the clocks has confirmed. It needs format 8.
+	// frameConfirmedPong is the framePong of a node whose time a majority of the clocks has confirmed.
 	frameConfirmedPong
-	// frameSyncNotice tells a follower that the leader has synced an entry with its calls. It needs format 9.
+	// frameSyncNotice tells a follower that the leader has synced an entry with its calls.
 	frameSyncNotice
 )
 

@@ -3,24 +3,19 @@ package node
 import (
 	"slices"
 	"testing"
-
-	"sqsd/node/codec"
 )
 
 func TestVotersInLeaderZonesCampaignFirst(t *testing.T) {
 	for _, c := range []struct {
-		name   string
-		format Format
-		zones  map[NodeID]string
-		want   []NodeID
+		name  string
+		zones map[NodeID]string
+		want  []NodeID
 	}{
-		{"two voters in the zones", codec.FormatLeaderZones, map[NodeID]string{1: "a", 4: "b"}, []NodeID{4, 1, 3, 5, 2}},
-		{"no voter in the zones", codec.FormatLeaderZones, map[NodeID]string{6: "a"}, []NodeID{2, 3, 4, 5, 1}},
-		{"a voter may not know the zones", codec.FormatLeaderZones - 1, map[NodeID]string{1: "a", 4: "b"}, []NodeID{2, 3, 4, 5, 1}},
+		{"two voters in the zones", map[NodeID]string{1: "a", 4: "b"}, []NodeID{4, 1, 3, 5, 2}},
+		{"no voter in the zones", map[NodeID]string{6: "a"}, []NodeID{2, 3, 4, 5, 1}},
 	} {
 		r := &Replica{cfg: Config{Shard: 1, LeaderZoneOf: func(id NodeID) string { return c.zones[id] }}}
 		r.members.Voters = []NodeID{1, 2, 3, 4, 5}
-		r.applied.Format = c.format
 
 		got := make([]NodeID, len(c.want))
 		for _, id := range r.members.Voters {

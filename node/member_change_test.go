@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/node/codec"
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/internal/leadership"
 	"sqsd/wire"
@@ -127,9 +126,6 @@ func TestJoiningNodeStartsEmpty(t *testing.T) {
 // Nodes 2 and 3 have the entry that removes node 4, but do not learn that it is committed. Until they do, node 4 must not report Removed.
 func TestRemovalWaitsForQuorum(t *testing.T) {
 	w := newWorld(t, 4)
-	for _, r := range w.replicas {
-		r.cfg.Format = codec.Format2 // in later formats a removed node deletes its replica, which clears Removed
-	}
 	leader, removed, before := w.replicas[0], w.replicas[3], w.replicas[0].log.Last()
 	responded := false
 	leader.ChangeMembers(MemberChange{Kind: RemoveMember, Member: 4}, func(error) { responded = true })
@@ -142,7 +138,7 @@ func TestRemovalWaitsForQuorum(t *testing.T) {
 		t.Errorf("node 4 applied the removal: %v, reports it: %v, change acknowledged: %v; want true, false, false",
 			removed.members.WasRemoved(4), removed.Status().Removed, responded)
 	}
-	w.lose = func(packet) bool { return false }
+	w.lose = func(f packet) bool { return f.to == 4 && raftMessage(f.frame) != nil } // deleting the replica would clear Removed
 	w.run(3 * leader.cfg.Tick)
 	if !removed.Status().Removed || !responded {
 		t.Errorf("after healing, node 4 reports the removal: %v, change acknowledged: %v; want both",

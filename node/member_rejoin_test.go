@@ -7,7 +7,6 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -77,25 +76,6 @@ func TestRejoinDuringCheckpoint(t *testing.T) {
 	rejoiner.trim(rejoiner.applied.Index-1, 0)
 	if rejoiner.failed != nil {
 		t.Error(rejoiner.failed)
-	}
-}
-
-func TestRemovedReplicaDeletedAfterUpgrade(t *testing.T) {
-	w := newWorld(t, 3)
-	for _, r := range w.replicas {
-		r.cfg.Format = codec.Format2
-	}
-	w.changeMembers(RemoveMember, 3)
-	removed := w.replicas[2]
-	if removed.Status().Applied == 0 {
-		t.Fatal("the replica was deleted before the upgrade")
-	}
-	for _, r := range w.replicas {
-		r.cfg.Format = codec.Format3
-	}
-	w.run(2 * removed.electionTimeout())
-	if got := removed.Status().Applied; got != 0 {
-		t.Errorf("the replica was not deleted: applied index %d", got)
 	}
 }
 

@@ -126,6 +126,8 @@ type Config struct {
 	Settled func() int
 	// ClusterFormat returns the newest format that all nodes of the cluster support, or 0 if that is not known yet. It may be nil.
 	ClusterFormat func() Format
+	// MajorityIsUpgraded reports whether a majority of all nodes is known to support codec.ServedFormat. It may be nil.
+	MajorityIsUpgraded func() bool
 	// Peers are the initial voters, including this node; they matter only when the shard is created. With Join, they are instead the nodes
 	// to ask for the leader.
 	Peers []NodeID
@@ -137,7 +139,7 @@ type Config struct {
 	// MayBeFenced reports whether a peer may be about to tell this node that it was declared lost. A sole voter, which needs no peer to lead,
 	// serves nothing meanwhile. It may be nil.
 	MayBeFenced func() bool
-	// Account and Region appear in queue ARNs. From format 4 a shard adopts them only if all its members are configured alike.
+	// Account and Region appear in queue ARNs. A shard changes to them only if all its members are configured alike.
 	Account, Region string
 	// Settings has the cluster-wide settings, which override the fields that [Config.Effective] sets. It may be nil.
 	Settings *settings.Agreement

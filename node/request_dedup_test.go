@@ -1,7 +1,6 @@
 package node
 
 import (
-	"bytes"
 	"fmt"
 	"reflect"
 	"slices"
@@ -9,9 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/node/codec"
-	"sqsd/node/queue"
-	"sqsd/node/store"
 	"sqsd/wire"
 )
 
@@ -21,13 +17,10 @@ func attempt(number uint8, req wire.Request) wire.Request {
 	return req
 }
 
-// newDedupWorld returns a world with one queue, in a format that supports the deduplication of retries.
+// newDedupWorld returns a world with one queue.
 func newDedupWorld(t *testing.T, queueName string) *world {
 	w := newWorld(t, 3)
 	w.run(10 * w.leader().cfg.Tick)
-	if f := w.leader().applied.Format; f < codec.Format2 {
-		t.Fatalf("the shard writes format %d", f)
-	}
 	attributes := wire.Pairs{{Name: wire.AttrMaximumMessageSize, Value: "1024"}}
 	w.do(w.leader(), &wire.CreateQueueRequest{QueueName: queueName, Attributes: attributes})
 	return w
@@ -176,25 +169,6 @@ func TestDedupWindowExpires(t *testing.T) {
 	}
 }
 
-// Release 0.1.0 cannot decode a command that carries an attempt.
-func TestFormat1OmitsAttempts(t *testing.T) {
-	u := newUpgradeHarness(t)
-	if err := u.open(codec.Format1); err != nil {
-		t.Fatal(err)
-	}
-	u.do(&wire.CreateQueueRequest{QueueName: "q"})
-	u.do(attempt(1, sendTo("q", "1")))
-	log := u.replica.log
-	entries, err := log.Entries(log.Last(), log.Last()+1, ^uint64(0))
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, commands, err := store.ReadEntry(entries[0].GetData(), codec.Format1)
-	if want := queue.AppendCommand(nil, sendTo("q", "1")); err != nil || len(commands) != 1 || !bytes.Equal(commands[0], want) {
-		t.Errorf("the log has %x, %v; want %x", commands, err, want)
-	}
-}
-
 func TestDedupThroughJoiningNode(t *testing.T) {
 	for name, isLearner := range map[string]bool{"a non-member": false, "a learner that waits for its snapshot": true} {
 		t.Run(name, func(t *testing.T) {
@@ -216,30 +190,6 @@ func TestDedupThroughJoiningNode(t *testing.T) {
 			w.run(4 * c.Tick)
 			if retry.res.Err != nil || !reflect.DeepEqual(retry.res.Response, first.res.Response) {
 				t.Errorf("the retry got %+v, the first attempt %+v", retry.res.Response, first.res.Response)
-			}
-		})
-	}
-}
-
-func TestDedupDuringUnappliedUpgrade(t *testing.T) {
-	for name, at := range map[string]int{"at the leader": 0, "at a follower": 1} {
-		t.Run(name, func(t *testing.T) {
-			w := newConfiguredWorld(t, 3, func(c *Config) { c.Format = codec.Format1 })
-			w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
-			if !w.leader().service.proposeEntry(codec.Format2, queue.Namespace{}, nil) {
-				t.Fatal("the upgrade was not proposed")
-			}
-			w.leader().Advance() // the leader logs the upgrade, and all nodes crash before it commits
-			w.inFlight = nil
-			for id := range NodeID(3) {
-				w.reconfigure(id+1, func(c *Config) { c.Format = codec.Format2 })
-			}
-			w.run(3 * DefaultConfig().Tick)
-			first := submit(w.replicas[at], attempt(1, sendTo("q", "1")))
-			w.elect(w.replicas[0])
-			w.do(w.leader(), attempt(2, sendTo("q", "1")))
-			if got := w.stored("q"); !first.ended || first.res.Err != nil || got != "1" {
-				t.Errorf("the queue has %s messages after a retry; the first attempt got %+v", got, first.res)
 			}
 		})
 	}

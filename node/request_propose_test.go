@@ -1,7 +1,6 @@
 package node
 
 import (
-	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -66,32 +65,11 @@ func TestPipelineDeduplicatesRetry(t *testing.T) {
 	}
 }
 
-func TestPipelineKeepsOrderAfterSkippedEntry(t *testing.T) {
-	w, r := newQueueWorld(t, func(c *Config) { c.Limits.DueBatch, c.Format = 1, codec.FormatDueSteps-1 })
-	w.do(r, &wire.CreateQueueRequest{QueueName: "timers", Attributes: wire.Pairs{{Name: wire.AttrDelaySeconds, Value: "1"}}})
-	for range 2 {
-		w.do(r, sendTo("timers", "m"))
-		w.now += time.Millisecond
-	}
-	w.now += time.Second // both delays are due, but an entry fires only one timer
-	before := r.log.Last()
-	pipeline(r, sendTo("q", "1"), sendTo("q", "2"), sendTo("q", "3"), sendTo("q", "4"))
-	w.settle()
-	if entries := r.log.Last() - before; entries != minPipelineDepth+1 {
-		t.Errorf("the sends took %d entries, want a skipped pipeline and one more", entries)
-	}
-	got := submit(r, receiveAll("q"))
-	w.settle()
-	if bodies := got.bodies(t); !slices.Equal(bodies, []string{"1", "2", "3", "4"}) {
-		t.Errorf("the queue holds %v, want [1 2 3 4]", bodies)
-	}
-}
-
 func TestLeaderIgnoresUpgradeThatARecoveryHasUndone(t *testing.T) {
-	w, r := newQueueWorld(t, func(c *Config) { c.Format = codec.FormatRecovery })
+	w, r := newQueueWorld(t, func(c *Config) { c.Format = codec.ServedFormat })
 	r.leaderFormat = NewestFormat
 	before := r.log.Last()
-	submit(r, &wire.TagQueueRequest{QueueRef: wire.QueueRef{Name: "q"}, Tags: wire.Pairs{{Name: wire.RetryBackoffTag, Value: "1s"}}})
+	submit(r, needsNewestFormat())
 	if w.settle(); r.log.Last() != before {
 		t.Errorf("an entry in format %d has a command of a newer format", r.applied.Format)
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 func TestShardRejectsNewerRecords(t *testing.T) {
-	for format := codec.FormatSplits; format <= NewestFormat; format++ {
+	for format := codec.ServedFormat; format <= NewestFormat; format++ {
 		w := newConfiguredWorld(t, 1, func(c *Config) { c.Format = format })
 		w.run(DefaultConfig().CallTimeout) // wait for the format upgrade
 		for _, of := range []Format{format, format + 1} {

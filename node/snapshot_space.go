@@ -9,10 +9,10 @@ import "sqsd/node/store"
 //   - what an earlier attempt had stored when the disk became full. A snapshot that has filled the disk therefore waits for more space
 //     than it had, whereas one that another program has interrupted starts again.
 
-// snapshotOffer is what a heartbeat or a chunk says about the snapshot that the leader is sending. Releases up to 0.4.0 say nothing.
+// snapshotOffer is what a heartbeat or a chunk says about the snapshot that the leader is sending.
 type snapshotOffer struct {
 	index, diskBytes uint64
-	canWait          bool // the shard has a quorum without the receiver; release 0.5.0 never says so
+	canWait          bool // the shard has a quorum without the receiver
 }
 
 // droppedSnapshot is a snapshot that was deleted because the disk became full.

@@ -57,6 +57,15 @@ func newWorld(t *testing.T, nodes int) *world {
 // newConfiguredWorld is like newWorld, but applies configure to each node's configuration.
 func newConfiguredWorld(t *testing.T, nodes int, configure func(*Config)) *world {
 	t.Helper()
+	w := openWorld(t, nodes, configure)
+	w.run(3 * DefaultConfig().Tick) // long enough to exchange pings, but shorter than an election timeout
+	w.elect(w.replicas[0])
+	return w
+}
+
+// openWorld returns a world that has not run yet.
+func openWorld(t *testing.T, nodes int, configure func(*Config)) *world {
+	t.Helper()
 	cryptotest.SetGlobalRandom(t, 1) // raft draws its election timeouts from crypto/rand
 	w := &world{t: t, lose: func(packet) bool { return false }}
 	c := DefaultConfig()
@@ -69,8 +78,6 @@ func newConfiguredWorld(t *testing.T, nodes int, configure func(*Config)) *world
 		configure(&own)
 		w.open(own)
 	}
-	w.run(3 * c.Tick) // long enough to exchange pings, but shorter than an election timeout
-	w.elect(w.replicas[0])
 	return w
 }
 
@@ -110,6 +117,16 @@ func (w *world) reconfigure(id NodeID, configure func(*Config)) *Replica {
 // elect makes a replica the leader. It must be able to reach a quorum.
 func (w *world) elect(next *Replica) {
 	w.t.Helper()
+	w.campaign(next)
+	w.run(2 * next.cfg.Tick)
+	if !next.Status().Leading {
+		w.t.Fatalf("node %d was not elected", next.cfg.Node)
+	}
+}
+
+// campaign runs an election without advancing time.
+func (w *world) campaign(next *Replica) {
+	w.t.Helper()
 	for _, r := range w.replicas {
 		if err := r.raft.ForgetLeader(); err != nil { // a follower with a live leader ignores vote requests
 			w.t.Fatal(err)
@@ -118,10 +135,7 @@ func (w *world) elect(next *Replica) {
 	if err := next.raft.Campaign(); err != nil {
 		w.t.Fatal(err)
 	}
-	w.run(2 * next.cfg.Tick)
-	if !next.Status().Leading {
-		w.t.Fatalf("node %d was not elected", next.cfg.Node)
-	}
+	w.settle()
 }
 
 // round advances every replica and then delivers the frames in flight. It reports whether there were any.

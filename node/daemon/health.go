@@ -83,7 +83,7 @@ func (d *Daemon) serve(groups []node.Status) (isLastResort bool, reason error) {
 	n := verdict.Node{
 		Groups: groups, WasReady: d.health.started.Load(), Stopping: d.health.stopping.Load(), Left: d.Members.HasLeft(all),
 		Joining: d.Members.IsJoining(all), Informed: informed, Partitioned: d.Members.IsPartitioned(),
-		Unconfirmed: cmp.Or(d.Settings.Ready(), d.checkTime()),
+		MayBeAhead: !d.Members.MajorityIsUpgraded(), Unconfirmed: cmp.Or(d.Settings.Ready(), d.checkTime()),
 	}
 	isLastResort, reason = verdict.Serve(v, n)
 	d.traceServe(v, n, reason)

@@ -7,8 +7,11 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/node/codec"
+	"sqsd/node/internal/survey"
 	"sqsd/node/internal/verdict"
 	"sqsd/node/task"
+	"sqsd/node/topology"
 )
 
 // The controller distributes the node registry, but its group may lack a quorum. A node that has just started, or cannot reach some peer,
@@ -25,6 +28,7 @@ const (
 // gossip is what the latest rounds have shown.
 type gossip struct {
 	informed atomic.Bool  // a peer has been asked since this node started
+	upgraded atomic.Bool  // see MajorityIsUpgraded
 	asking   atomic.Bool  // see RefreshRegistry
 	worse    atomic.Int64 // consecutive rounds in which a peer could serve more
 }
@@ -46,6 +50,8 @@ func (r *Reconciler) Gossip(ctx context.Context) {
 		case !r.IsInformed(), isComplete && !slices.Equal(reached, asked), !isComplete && r.rt.Elapsed() >= next:
 			r.gossipOnce(ctx)
 			asked, next = reached, r.rt.Elapsed()+gossipEvery
+		case !r.MajorityIsUpgraded(): // a peer may have restarted with a newer release
+			r.countUpgraded(r.survey(ctx))
 		case r.forwardsOnly(): // it must serve as soon as no peer does
 			r.survey(ctx)
 		case isComplete:
@@ -68,6 +74,7 @@ func (r *Reconciler) gossipOnce(ctx context.Context) {
 	}
 
 	v := r.survey(ctx)
+	r.countUpgraded(v)
 	if len(v.Reports) > 1 {
 		r.gossip.informed.Store(true)
 	}
@@ -76,6 +83,19 @@ func (r *Reconciler) gossipOnce(ctx context.Context) {
 	} else {
 		r.gossip.worse.Store(0)
 	}
+}
+
+// countUpgraded notes whether a majority of the nodes supports a format in which this release serves.
+func (r *Reconciler) countUpgraded(v *survey.View) {
+	isUpgraded := func(id node.NodeID) bool { return v.Responds(id) && v.Reports[id].Format >= codec.ServedFormat }
+	if topology.HasQuorum(v.Local.Expected(), isUpgraded) {
+		r.gossip.upgraded.Store(true)
+	}
+}
+
+// MajorityIsUpgraded reports whether a majority of the nodes has supported [codec.ServedFormat] at one time. It does not block.
+func (r *Reconciler) MajorityIsUpgraded() bool {
+	return r.gossip.upgraded.Load() || r.registry.Load().Format >= codec.ServedFormat
 }
 
 // RefreshRegistry asks the reachable peers for the node registry in the background, unless an earlier call has just done so. It is not

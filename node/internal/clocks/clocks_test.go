@@ -160,7 +160,9 @@ func TestLeapExpiresCredentialsAtOnceAndMessagesOnlyIfTrusted(t *testing.T) {
 	for trusted, want := range map[bool]time.Duration{false: 0, true: 7 * day} {
 		r := read(1, 7*day)
 		r.At, r.Policy.TrustOnlyClock = 2*time.Hour, trusted
-		if got := Decide(Decide(Time{}, read(1, 0)), r); got.Offset != want || got.Latest != 7*day {
+		before := read(1, 0)
+		before.At = r.At - time.Second
+		if got := Decide(Decide(Decide(Time{}, read(1, 0)), before), r); got.Offset != want || got.Latest != 7*day {
 			t.Errorf("trusted: %t: got %+v", trusted, got)
 		}
 	}

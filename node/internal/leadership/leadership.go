@@ -28,12 +28,13 @@ const (
 	Outside                            // it is not a member, or ignores the leader because its disk is full
 	Unmet                              // too few voters accept its vote requests, so it could depose the leader, but not win
 	LowDisk                            // its node is low on disk space
+	BlocksOlder                        // it leads a shard that it cannot upgrade, and that a voter of an older release could serve
 )
 
 // The rule. A consequence applies to a replica that has any of its conditions, and those are the reason.
 const (
 	StepsDown  = Diverged | NoTime | DiskStalled                       // sends no heartbeats, so the followers elect another leader
-	Leaves     = StepsDown | Stopping | Removing                       // transfers leadership at once, even to a worse rank
+	Leaves     = StepsDown | Stopping | Removing | BlocksOlder         // transfers leadership at once, even to a worse rank
 	Avoids     = Diverged | DiskStalled | Stopping | LowDisk | Drained // has the worst rank, and tells its peers
 	NoCampaign = Diverged | NoTime | Stopping | StaleClocks | Outside  // starts no election
 	Declines   = NoCampaign | Unmet                                    // rejects a leadership transfer

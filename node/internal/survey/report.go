@@ -85,8 +85,8 @@ type Condition struct {
 	QueueTimeAhead int64 `json:"queueTimeAheadSeconds,omitzero"`
 	// ExpiryHold is how many more seconds a shard holds expiry because the clock may be ahead.
 	ExpiryHold int64 `json:"expiryHoldSeconds,omitzero"`
-	// HoldAwaitsUpgrade lists the shards that it leads but does not serve; see node.Status.
-	HoldAwaitsUpgrade []node.ShardID `json:"holdAwaitsUpgrade,omitempty"`
+	// AwaitUpgrade lists the groups that it does not serve, because the upgrade of their format is overdue; see node.Status.
+	AwaitUpgrade []node.ShardID `json:"awaitUpgrade,omitempty"`
 	// MinorityTime is set while no majority of the clocks has confirmed the time by which the node serves.
 	MinorityTime bool `json:"minorityTime,omitzero"`
 	// Starting means that the node has not caught up since its start, and is not ready.

@@ -69,3 +69,20 @@ func TestNodeThatCanCompleteRequestsKeepsItsConnections(t *testing.T) {
 		}
 	}
 }
+
+func TestNodeBesideOlderReleaseIsNotReady(t *testing.T) {
+	w := newWorld()
+	member := node.Status{Member: 3, Leader: 1, Members: node.Members{Voters: ids{1, 2, 3}}, AwaitsUpgrade: true}
+	for name, c := range map[string]struct {
+		self Node
+		want error
+	}{
+		"with a replica":     {Node{Informed: true, Groups: []node.Status{member}}, errOldFormat},
+		"without a replica":  {Node{Informed: true, MayBeAhead: true, Groups: []node.Status{{}}}, errOldFormat},
+		"a shard of a split": {Node{Informed: true, WasReady: true, Groups: []node.Status{member}}, nil},
+	} {
+		if _, err := Serve(w.view(), c.self); err != c.want {
+			t.Errorf("%s: got %v, want %v", name, err, c.want)
+		}
+	}
+}

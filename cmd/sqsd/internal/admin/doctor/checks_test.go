@@ -125,8 +125,8 @@ func TestEachCheckDetectsOnlyItsOwnProblem(t *testing.T) {
 		},
 		"a node's clock is far from the others":       func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.ClockAhead = -11 },
 		"a node withholds access that may be revoked": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.AwaitsRevocations = true },
-		"shards wait for the format upgrade that --hold-expiry needs": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
-			r.HoldAwaitsUpgrade = append(r.HoldAwaitsUpgrade, 3)
+		"shards wait for the upgrade of their data format": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
+			r.AwaitUpgrade = append(r.AwaitUpgrade, 3)
 		},
 		"no majority of the clocks has confirmed a node's time": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.MinorityTime = true },
 		"a node stalls or is much slower than its peers, so it avoids leadership": func(f *Facts, _ *admin.Report, _ *admin.Queue) {

@@ -3,7 +3,6 @@ package node
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -122,20 +121,21 @@ func TestUpgradeIsPermanent(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	must(u.open(codec.Format1))
+	must(u.open(codec.ServedFormat))
 	u.do(&wire.CreateQueueRequest{QueueName: "q"})
 	u.tick()
-	u.want(codec.Format1, 1)
+	const served = codec.ServedFormat
+	u.want(served, served, served)
 
 	must(u.open(NextFormat))
 	u.send("in the new format")
 	u.tick()
-	u.want(NextFormat, 1, NextFormat, NextFormat)
+	u.want(NextFormat, served, served, NextFormat, NextFormat)
 
 	before, err := u.replica.StateHash()
 	must(err)
 	for range 2 {
-		err := u.open(codec.Format1)
+		err := u.open(codec.ServedFormat)
 		if !errors.Is(err, ErrNewerFormat) || errors.Is(err, disk.ErrCorrupt) {
 			t.Errorf("Open with an old binary returned %v, want ErrNewerFormat", err)
 		}
@@ -144,7 +144,7 @@ func TestUpgradeIsPermanent(t *testing.T) {
 	if after, err := u.replica.StateHash(); err != nil || after != before {
 		t.Errorf("state hash = %x, %v; want %x", after, err, before)
 	}
-	u.want(NextFormat, 1, NextFormat, NextFormat)
+	u.want(NextFormat, served, served, NextFormat, NextFormat)
 	if *u.world.failed != nil {
 		t.Error(*u.world.failed)
 	}
@@ -159,30 +159,13 @@ func TestUpgradeInLogRejectsOldBinary(t *testing.T) {
 	u.tick()
 	u.want(NextFormat, NextFormat)
 	u.state = openTestStore(t, pebbledisk.State)
-	if err := u.open(codec.Format1); !errors.Is(err, ErrNewerFormat) || errors.Is(err, disk.ErrCorrupt) {
+	if err := u.open(codec.ServedFormat); !errors.Is(err, ErrNewerFormat) || errors.Is(err, disk.ErrCorrupt) {
 		t.Errorf("Open with an old binary returned %v, want ErrNewerFormat", err)
 	}
 	if err := u.open(NextFormat); err != nil {
 		t.Fatal(err)
 	}
 	u.want(NextFormat, NextFormat)
-}
-
-// A replica with an older binary would fail on a command that it cannot decode.
-func TestUpgradeGatesNewActions(t *testing.T) {
-	u := newUpgradeHarness(t)
-	if err := u.open(codec.Format1); err != nil {
-		t.Fatal(err)
-	}
-	u.replica.applied.Format = codec.Format1 - 1 // older than every command
-	var got Result
-	u.replica.Submit(&Call{Request: &wire.CreateQueueRequest{QueueName: "q"}, Done: func(res Result) { got = res }})
-	u.replica.Advance()
-	if got.Err == nil || got.Err.Code != wire.ServiceUnavailable || !strings.Contains(got.Err.Text, "all nodes are upgraded") {
-		t.Errorf("got %v, want ServiceUnavailable until the upgrade", got)
-	}
-	u.tick() // upgrades the format
-	u.do(&wire.CreateQueueRequest{QueueName: "q"})
 }
 
 // apply applies a synthetic entry at the replica's next index.
@@ -206,12 +189,12 @@ func TestNewerEntryStopsReplica(t *testing.T) {
 		commands  []wire.Request
 		newer     bool
 	}{
-		{"upgrade to an unsupported format", codec.Format1, nil, true},
-		{"commands in an unsupported format", codec.Format1, []wire.Request{&queue.TickCommand{}}, true},
+		{"upgrade to an unsupported format", codec.ServedFormat, nil, true},
+		{"commands in an unsupported format", codec.ServedFormat, []wire.Request{&queue.TickCommand{}}, true},
 		{"commands before the upgrade", NextFormat, []wire.Request{&queue.TickCommand{}}, false},
 	} {
 		u := newUpgradeHarness(t)
-		if err := u.open(codec.Format1); err != nil {
+		if err := u.open(codec.ServedFormat); err != nil {
 			t.Fatal(err)
 		}
 		u.replica.cfg.Format = test.supported // only now, or the leader would have upgraded the shard
@@ -248,7 +231,7 @@ func TestControlGroupUpgradesWithQuorum(t *testing.T) {
 func TestUpgradeProceedsUnderSustainedLoad(t *testing.T) {
 	w := newConfiguredWorld(t, 3, func(c *Config) {
 		if c.Node == 3 {
-			c.Format = codec.Format3
+			c.Format = codec.ServedFormat
 		}
 	})
 	leader := w.leader()
