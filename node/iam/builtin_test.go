@@ -34,7 +34,7 @@ func TestBuiltInPolicyAllowsOnlyItsOwnService(t *testing.T) {
 	}
 }
 
-func TestNewerBuiltInPolicyHasAnEquivalentText(t *testing.T) {
+func TestStoredTextOfABuiltInPolicyIsEquivalent(t *testing.T) {
 	released := []string{"readonly", "producer", "consumer", "operator"}
 	for name, actions := range builtInPolicies {
 		if slices.Contains(released, name) {

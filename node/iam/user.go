@@ -54,8 +54,7 @@ func BuiltIn(name string) (actions []string, known bool) {
 	return actions, known || name == admin
 }
 
-// BuiltInText returns the document to store with a built-in policy that release 0.4.0 does not know, and "" for any other name. Without it,
-// a node of that release would deny the user everything.
+// BuiltInText returns the document that releases up to 0.8.0 stored with a built-in policy of SNS, and "" for any other name.
 func BuiltInText(name string) string {
 	actions, known := builtInPolicies[name]
 	if !known || !strings.HasPrefix(name, sns) {
