@@ -90,7 +90,9 @@ func TestForwardCleanupOnLostResponse(t *testing.T) {
 	w := newWorld(t, 3)
 	leader, follower := w.replicas[0], w.replicas[2]
 	w.do(leader, &wire.CreateQueueRequest{QueueName: "q"})
-	w.lose = func(f packet) bool { return frameKind(f.frame[1]) == frameReply || frameKind(f.frame[1]) == frameSyncNotice }
+	w.lose = func(f packet) bool {
+		return frameKind(f.frame[1]) == frameReply || frameKind(f.frame[1]) == frameSyncNotice
+	}
 	c := submit(follower, sendTo("q", "m"))
 	w.settle()
 	w.run(follower.cfg.CallTimeout)

@@ -201,11 +201,6 @@ func (r *Replica) applyEntry(e *decodedEntry) error {
 		r.env.Observer.Applied(at, header.Format, &queue.TickCommand{}, queue.Result{Response: wire.Empty{}})
 	}
 
-	if !ran {
-		r.probe(ProbeEntrySkipped)
-		r.service.proposeAgain(own)
-		return nil
-	}
 	if slices.ContainsFunc(own, pending.isTick) {
 		r.service.runTimed()
 	}

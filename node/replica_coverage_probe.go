@@ -37,14 +37,11 @@ const (
 	ProbeCreditExpired   Probe = "credit reclaimed after its lease"
 
 	// Proposals.
-	ProbePendingBytesLimit     Probe = "too many pending bytes"
-	ProbeEntryPipelined        Probe = "entry pipelined"
-	ProbeProposalDropped       Probe = "proposal dropped by raft"
-	ProbeProposalLost          Probe = "proposal lost to another leader"
-	ProbeEntrySkipped          Probe = "entry skipped because too many timers were due"
-	ProbePipelinedEntrySkipped Probe = "entry skipped behind a skipped entry"
-	ProbeFullPipelineSkipped   Probe = "full pipeline behind a skipped entry"
-	ProbeOutcomeInSnapshot     Probe = "outcome of commands hidden in a snapshot"
+	ProbePendingBytesLimit Probe = "too many pending bytes"
+	ProbeEntryPipelined    Probe = "entry pipelined"
+	ProbeProposalDropped   Probe = "proposal dropped by raft"
+	ProbeProposalLost      Probe = "proposal lost to another leader"
+	ProbeOutcomeInSnapshot Probe = "outcome of commands hidden in a snapshot"
 
 	// Work across shards.
 	ProbeTransfersSent      Probe = "transfers sent to another shard"
@@ -115,8 +112,7 @@ var Probes = [...]Probe{
 	ProbePolledQueueReplaced, ProbeReceiveOvertaken, ProbeResponseHeld,
 	ProbeFollowerResponded, ProbeNoticeIgnoredMemory, ProbeNoticeIgnoredDiverged, ProbeReadAwaitsAnnounced, ProbeNoticeWithheld,
 	ProbeRoomAwaited, ProbeResponseReduced, ProbeCreditWithheld, ProbeCreditExpired,
-	ProbePendingBytesLimit, ProbeEntryPipelined, ProbeProposalDropped, ProbeProposalLost, ProbeEntrySkipped, ProbePipelinedEntrySkipped,
-	ProbeFullPipelineSkipped, ProbeOutcomeInSnapshot,
+	ProbePendingBytesLimit, ProbeEntryPipelined, ProbeProposalDropped, ProbeProposalLost, ProbeOutcomeInSnapshot,
 	ProbeTransfersSent, ProbeTransfersRetried, ProbeSplitChunkSent, ProbeSplitSendThrottled, ProbeCutoverSubmitted, ProbeCutoverWait,
 	ProbeLeaderDeposed, ProbeLeaderSteppedDown, ProbeSilentLeaderForgotten, ProbeExitedLeaderForgotten, ProbeFastElection,
 	ProbeLeadershipToPreferred, ProbeLeadershipBeforeShutdown, ProbeLeadershipDeclinedClock, ProbeLeadershipDeclinedShutdown, ProbeQuiesced,

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/node/hook"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -116,27 +115,6 @@ func TestNewLongPollDoesNotOvertakeWaitingPoll(t *testing.T) {
 	w.settle()
 	if got := first.bodies(t); !slices.Equal(got, []string{"m"}) {
 		t.Errorf("the first poll received %q, want [m]", got)
-	}
-}
-
-func TestLongPollKeepsItsTurnAfterSkippedEntry(t *testing.T) {
-	w := newWorld(t, 3)
-	r := w.leader()
-	w.do(r, &wire.CreateQueueRequest{QueueName: "q"})
-	first := submit(r, longPoll("q"))
-	submit(r, longPoll("q"))
-	w.settle()
-	skipped := false
-	r.env.Hooks = func(p hook.Point) bool {
-		fires := p == hook.SkipEntry && !skipped
-		skipped = skipped || fires
-		return fires
-	}
-	w.run(time.Second)
-	w.do(r, &wire.SendMessageRequest{QueueRef: refTo("q"), NewMessage: messageFor("q", "only")})
-	w.settle()
-	if got := first.bodies(t); !slices.Equal(got, []string{"only"}) {
-		t.Errorf("the first poll received %q, want [only]", got)
 	}
 }
 

@@ -43,9 +43,8 @@ const (
 	costsTicks
 )
 
-// pipelineHooks are usually enabled together, because a full pipeline behind a skipped entry needs several of them.
+// pipelineHooks are usually enabled together, because a full pipeline needs several of them.
 var pipelineHooks = []hookKind{
-	{point: hook.SkipEntry, most: 1, cost: costsRoundTrip},
 	{point: hook.ShortEntry, most: 3, cost: costsRoundTrip},
 	{point: hook.FillPipeline, most: 100},
 	{point: hook.ExtraTick, most: 1, cost: costsRoundTrip},
@@ -95,7 +94,7 @@ func hookProbes() rarities {
 	return probes
 }
 
-// enabledHook is an element of a plan's setting, such as skip-entry:20.
+// enabledHook is an element of a plan's setting, such as short-entry:20.
 type enabledHook struct {
 	*hookKind
 	percent int
@@ -236,17 +235,12 @@ func (h *hooks) rate(s *hookState, r event.Replica) int {
 	recent := s.recent[r.Shard]
 	last := h.latest[r]
 	roundTrip := 2*w.plan.link.Latency + w.plan.disk.latency
-	fills := s.point == hook.ShortEntry || s.point == hook.FillPipeline || s.point == hook.ExtraTick
 
 	switch {
 	case s.point == hook.FullWindow && h.firedWithin(0, s.point, r.Shard): // nothing overtakes those that wait for a window
 		return 100
-	case fills && h.firedWithin(roundTrip, hook.SkipEntry, r.Shard): // these entries are skipped anyway
-		return 100
 	case len(recent) == s.most && w.Now() < recent[0]+w.plan.hookPeriod(s.cost):
 		return 0
-	case s.point == hook.SkipEntry && h.enabled[hook.ShortEntry] != nil && !h.firedWithin(0, hook.ShortEntry, r.Shard):
-		return 1 + s.percent/10 // its rate limit is better spent on an entry that others follow
 	case last.point != s.point && w.Now() <= last.at+roundTrip:
 		return max(s.percent, chainPercent)
 	}

@@ -19,7 +19,7 @@ func TestHooksCombineAndReplay(t *testing.T) {
 	}
 	events := map[EventKind]int{}
 	run := func() *Report { return Run(plan, Options{Watch: func(e Event) { events[e.Kind]++ }}) }
-	probes, report := []node.Probe{node.ProbeFullPipelineSkipped, "hook: hold-users", "hook: hold-request"}, run()
+	probes, report := []node.Probe{node.ProbeEntryPipelined, "hook: hold-users", "hook: hold-request"}, run()
 	isMissed := func(p node.Probe) bool { return report.Probes[string(p)] == 0 }
 	for plan.Seed < 20 && report.Violation == nil && slices.ContainsFunc(probes, isMissed) { // a short run holds few tasks
 		plan.Seed++
@@ -43,7 +43,7 @@ func TestHooksCombineAndReplay(t *testing.T) {
 }
 
 func TestShrinkingRemovesIrrelevantHooks(t *testing.T) {
-	hooks, err := parseList("skip-entry:5,early-save:25,hold-users:75", parseHook)
+	hooks, err := parseList("short-entry:5,early-save:25,hold-users:75", parseHook)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,7 +60,7 @@ func TestShrinkingRemovesIrrelevantHooks(t *testing.T) {
 }
 
 func TestInvalidHooksAreRejected(t *testing.T) {
-	for _, text := range []string{"skip-entry", "skip-entry:0", "skip-entry:101", "skip:5"} {
+	for _, text := range []string{"short-entry", "short-entry:0", "short-entry:101", "short:5"} {
 		if _, err := parseHook(text); err == nil {
 			t.Errorf("%s is accepted", text)
 		}

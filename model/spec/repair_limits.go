@@ -14,7 +14,6 @@ import (
 //	a queue that                                            may set aside   may restore
 //	moves can connect to a reported queue or unnamed loss   any message     any message
 //	subscribes to a topic in the shard of a reported topic  none            any message
-//	is in one of shardsWithAbandonedEntry, even unreported  none            any message
 //	is reported as ambiguous                                none            any message
 //	is reported otherwise                                   none            see mayBeLeftOver
 type repairLimits struct {
@@ -27,12 +26,6 @@ func (g *cluster) repairLimits(r *model.Repair, log []model.Commit) repairLimits
 	for _, q := range r.Affected {
 		diverged[q.Name] = true
 		l.mayRestore[q.Name] = l.mayRestore[q.Name] || q.Ambiguous
-	}
-	for _, shard := range shardsWithAbandonedEntry(log) {
-		for _, q := range g.Spec(shard).withLeaving() {
-			diverged[q.name] = true
-			l.mayRestore[q.name] = true
-		}
 	}
 
 	// The log identifies moves only by number, so a difference at one end of a link can reach the other.
@@ -117,19 +110,6 @@ func (s *Spec) hasLostRecipient(r *model.Repair, m *message) bool {
 		c := s.deliveries[e.To].copies[e.Number]
 		return c.MessageID == m.id && (c.queue == m.queue.name || c.deadLetterQueue == m.queue.name)
 	})
-}
-
-// shardsWithAbandonedEntry returns the shards in which a leader's last entry was skipped because too many timers were due. Only the
-// retry in the next entry marks an entry as skipped, so a repair executes this one.
-func shardsWithAbandonedEntry(log []model.Commit) (shards []uint32) {
-	next := map[uint32]uint64{} // by shard: the index of the command that follows
-	for _, c := range slices.Backward(log) {
-		if c.At.Proposer == 0 && next[c.At.Shard] != c.At.Index+1 && !slices.Contains(shards, c.At.Shard) {
-			shards = append(shards, c.At.Shard)
-		}
-		next[c.At.Shard] = c.At.Index
-	}
-	return shards
 }
 
 // moveLinks returns the pairs of queues that a redrive policy or a move task in the log connects.

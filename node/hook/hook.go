@@ -9,7 +9,6 @@ type Point string
 
 // The points.
 const (
-	SkipEntry     Point = "skip-entry"     // all replicas skip an entry, and its commands are proposed again
 	ShortEntry    Point = "short-entry"    // an entry takes only the first of the waiting commands
 	FillPipeline  Point = "fill-pipeline"  // an entry is pipelined although batching would be faster
 	DropProposal  Point = "drop-proposal"  // raft drops a pipelined entry

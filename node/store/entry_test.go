@@ -1,0 +1,23 @@
+package store
+
+import (
+	"testing"
+
+	"sqsd/node/codec"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// Logs from before format 7 have skipped entries, whose commands their leader proposed again.
+func TestEntryBehindSkippedEntryIsSkipped(t *testing.T) {
+	m, err := queue.Open(NewState(emptyStore{}, 0, 1), queue.Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	h := EntryHeader{Format: codec.Format6, After: 1000, Stamp: queue.Stamp{Time: 1001, Limits: queue.DefaultLimits()}}
+	ran, err := h.RunDecoded(m, []wire.Request{&queue.TickCommand{}}, func(int, wire.Request) { t.Error("the command ran") })
+	if ran || err != nil || m.Now() >= h.After {
+		t.Errorf("ran: %t, error %v, and the clock is at %d", ran, err, m.Now())
+	}
+}
