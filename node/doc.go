@@ -95,7 +95,7 @@
 //	call.go                     the stages of a call, from arrival to response
 //	call_deadline.go            how long a call may wait
 //	call_table.go               the open calls
-//	call_format.go              the encoding of requests, which the shard's format limits
+//	call_format.go              the encoding of requests, and the format that they need
 //	call_forward.go             finding the leader; calls that were forwarded to it
 //	call_sync_notice.go         responding as a follower, without waiting for the leader's response
 //	call_release.go             releasing messages that no client has received
@@ -170,7 +170,8 @@
 //
 // What the replicas must agree on:
 //
-//	agreement_format.go         format upgrades
+//	agreement_format.go         the formats that the members announce
+//	agreement_upgrade.go        format upgrades
 //	agreement_namespace.go      agreeing on the account and region
 //	agreement_settings.go       following the cluster's settings
 //	agreement_checksum.go       detecting a diverged replica

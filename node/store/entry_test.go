@@ -3,14 +3,22 @@ package store
 import (
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"sqsd/node/codec"
+	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
 // Logs from before format 7 have skipped entries, whose commands their leader proposed again.
 func TestEntryBehindSkippedEntryIsSkipped(t *testing.T) {
-	m, err := queue.Open(NewState(emptyStore{}, 0, 1), queue.Config{})
+	db, err := pebbledisk.Open(pebbledisk.Options{Dir: "s", FS: vfs.NewMem(), MemTableBytes: 1 << 20}, pebbledisk.State)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	m, err := queue.Open(NewState(testStore{db}, 0, 1), queue.Config{})
 	if err != nil {
 		t.Fatal(err)
 	}
