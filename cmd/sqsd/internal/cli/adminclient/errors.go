@@ -49,6 +49,9 @@ func IsUnknownCA(err error) bool {
 // IsAPIResponse reports whether a response comes from the SQS or SNS API.
 func IsAPIResponse(resp *http.Response) bool { return resp.Header.Get("X-Amzn-Requestid") != "" }
 
+// unknownRoute is the response of net/http to a path without a handler.
+const unknownRoute = "404 page not found"
+
 // failure closes a response whose status is not 200, and returns its error.
 func (c *Client) failure(resp *http.Response) error {
 	defer resp.Body.Close()
@@ -65,9 +68,9 @@ func (c *Client) failure(resp *http.Response) error {
 	case strings.HasPrefix(reason, "Client sent an HTTP request to an HTTPS server"): // from net/http
 		return Rejection{fmt.Errorf("the endpoint requires TLS: use --admin %s, with --ca if the system does not trust its CA",
 			strings.Replace(ServerAt(c.URL), "http://", "https://", 1)), resp.StatusCode}
-	case strings.HasPrefix(reason, admin.NotInTestMode):
+	case strings.HasPrefix(reason, admin.NotInTestMode), c.isAtTestServer() && reason == unknownRoute:
 		return ErrTestMode
-	case reason == "404 page not found": // from net/http
+	case reason == unknownRoute:
 		return Rejection{ErrUnsupported, resp.StatusCode}
 	case resp.StatusCode >= http.StatusInternalServerError:
 		return UnknownOutcome{errors.New(reason)}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/cli/adminclient"
+	"sqsd/cmd/sqsd/internal/testserver"
 )
 
 // sessionWithOldServer returns a session whose server has no route but a status without a verdict.
@@ -36,6 +37,14 @@ func TestImportUploadsNothingToAServerWithoutItsRoute(t *testing.T) {
 	i := importCommand{session: s, cmd: cmd}
 	err := i.run(func(func(io.Reader) error) error { return errors.New("the file was read") })
 	if !errors.Is(err, adminclient.ErrUnsupported) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestUnknownRouteOfATestServerIsExplainedByTestMode(t *testing.T) {
+	s, cmd := sessionWithOldServer(t)
+	s.admin.URL += testserver.ControlPath
+	if err := s.clusterFacts(cmd).Err; !errors.Is(err, adminclient.ErrTestMode) {
 		t.Errorf("got %v", err)
 	}
 }
