@@ -60,6 +60,11 @@ func (p pauseState) describe() string { return admin.Pause{Paused: p.Paused, Unt
 
 // setPause sets [wire.AttrPaused] and prints the result. length is 0 unless the pause is timed.
 func (s *session) setPause(cmd *cobra.Command, queue, value string, length time.Duration) error {
+	// Some emulators accept any attribute, so the change itself would not reveal that the server lacks it.
+	if _, err := s.extendedAttributes(cmd.Context(), queue); err == nil && s.lacksExtensions.Load() {
+		return s.errUnsupported("pause queues")
+	}
+
 	err := s.setQueue(cmd.Context(), s.queueURL(queue), map[string]string{wire.AttrPaused: value}, nil)
 	if hasCode(err, wire.InvalidAttributeName.Query()) {
 		return s.errUnsupported("pause queues")
@@ -75,8 +80,6 @@ func (s *session) setPause(cmd *cobra.Command, queue, value string, length time.
 		if length > 0 {
 			state.Until = time.Now().Add(length).UTC().Round(time.Second)
 		}
-	case s.lacksExtensions.Load(): // some emulators accept any attribute
-		return s.errUnsupported("pause queues")
 	case state.Paused:
 		s.warnOfExpiry(cmd, queue, attributes, length)
 	}

@@ -152,3 +152,12 @@ func TestCommandsWorkWithAServerThatLacksTheExtensions(t *testing.T) {
 	s.wantSaid(t, false, "queue retry jobs", "cannot retry messages in backoff: it is not sqsd")
 	s.wantSaid(t, false, "queue set jobs --retry-backoff 5s", "cannot apply it: it is not sqsd")
 }
+
+func TestUnsupportedPauseChangesNothing(t *testing.T) {
+	s := startFileServer(t)
+	s.wantSaid(t, true, "queue create jobs", "jobs")
+	direct := s.Endpoint
+	s.rejectAttribute(t, wire.FairShareTag)
+	s.wantSaid(t, false, "queue pause jobs", "cannot pause queues")
+	s.wantSaid(t, true, "queue list --endpoint "+direct, "!paused")
+}
