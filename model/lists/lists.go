@@ -1,4 +1,4 @@
-// Package lists (unstable) has the operations on slices that the checkers and the simulator share, and that package slices lacks.
+// Package lists has the operations on slices that the checkers and the simulator share, and that package slices lacks.
 //
 // Functions visit the elements once and in order, so a callback may draw random numbers. A new slice without elements is nil.
 package lists

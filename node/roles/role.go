@@ -1,4 +1,4 @@
-// Package roles (unstable) issues temporary credentials, and recognizes them, without storing any.
+// Package roles issues temporary credentials, and recognizes them, without storing any.
 //
 // Each [Role] has one hidden key in the user database. A session's access key is that key's ID followed by a nonce, its token describes
 // the session, and its secret is an HMAC of both. Any node can therefore verify a session's signature. From then on the request carries

@@ -1,4 +1,4 @@
-// Package settings (unstable) lets the nodes of a cluster agree on the settings that affect all of them, so that one node's flags and files
+// Package settings lets the nodes of a cluster agree on the settings that affect all of them, so that one node's flags and files
 // never decide for the cluster (G15).
 //
 // A node's own values are only its vote. It collects its peers' votes when it starts, when its files change and when its connections

@@ -1,4 +1,4 @@
-// Package calls (unstable) records which functions of the product a run calls, and how they end. The product has no code for this:
+// Package calls records which functions of the product a run calls, and how they end. The product has no code for this:
 // package instrument adds it to a copy of the source, from which sqssim builds a second binary when it explains a failure.
 //
 // Formatting every call would take minutes. So a first run only sorts the calls into outcomes, and a second one captures the latest

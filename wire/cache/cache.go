@@ -1,4 +1,4 @@
-// Package cache (unstable) is a map of bounded size, for values that can be computed or read again.
+// Package cache is a map of bounded size, for values that can be computed or read again.
 //
 // A full cache picks two entries at random, and evicts the one that was used less recently. Entries in frequent use therefore stay, as with
 // LRU. Unlike with LRU, a cycle over slightly more keys than fit still mostly hits, so there is no size at which the cost jumps.

@@ -1,4 +1,4 @@
-// Package diff (unstable) names the field in which two values differ, for the reports of state checks.
+// Package diff names the field in which two values differ, for the reports of state checks.
 package diff
 
 import (

@@ -1,4 +1,4 @@
-// Package manual (unstable) splits a page of the manual into its sections and code blocks, for the tests that run them.
+// Package manual splits a page of the manual into its sections and code blocks, for the tests that run them.
 package manual
 
 import (

@@ -1,4 +1,4 @@
-// Package repository (unstable) stores incremental backups, and turns each of them into an ordinary backup file again.
+// Package repository stores incremental backups, and turns each of them into an ordinary backup file again.
 //
 //	00000042-20260301T090000Z.point   a restore point: one backup
 //	9f…-3.pack                        chunks that one backup has added

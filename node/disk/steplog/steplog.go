@@ -1,4 +1,4 @@
-// Package steplog (unstable) gives the simulator the production segment log, in a mode without goroutines.
+// Package steplog gives the simulator the production segment log, in a mode without goroutines.
 package steplog
 
 import (

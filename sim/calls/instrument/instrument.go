@@ -1,4 +1,4 @@
-// Package instrument (unstable) makes the functions of the product report to package calls. It changes no file and no line number.
+// Package instrument makes the functions of the product report to package calls. It changes no file and no line number.
 package instrument
 
 import (
