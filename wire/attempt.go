@@ -11,7 +11,8 @@ type Attempt struct {
 	Via uint32
 }
 
-// legacyRetry is added to Number by a 0.2.0 node that retries a request after a leader loss. Such a node leaves Via 0 without a proxy.
+// legacyRetry occurs only in stored log entries: release 0.2.0 added it to Number when it retried a request after a leader loss, and left
+// Via 0 without a proxy.
 const legacyRetry = 1 << 7
 
 // Replays reports whether a and b are the same HTTP request, submitted again by a proxy or by the server.

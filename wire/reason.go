@@ -16,14 +16,12 @@ const (
 
 type reasonInfo struct {
 	outcome outcome
-	texts   []string // formats whose only verbs are %d, %s and %v
+	text    string // a format whose only verbs are %d, %s and %v
 }
-
-func describe(o outcome, texts ...string) reasonInfo { return reasonInfo{o, texts} }
 
 // Err returns a ServiceUnavailable error with the reason's text, which the arguments complete. The reason must not be UnknownReason.
 func (r Reason) Err(args ...any) *Error {
-	return Errorf(ServiceUnavailable, reasons[r].texts[0], args...)
+	return Errorf(ServiceUnavailable, reasons[r].text, args...)
 }
 
 // HadNoEffect reports whether the attempt was certainly not executed. An earlier attempt may have been.
@@ -33,17 +31,15 @@ func (r Reason) HadNoEffect() bool { return reasons[r].outcome == rejected || r.
 func (r Reason) IsOverload() bool { return reasons[r].outcome == shed }
 
 // Reason returns the cause of a ServiceUnavailable error, and UnknownReason for nil and other errors. It is derived from the code and the
-// text, so an error has the same reason before and after it crosses the network, whichever release has sent it.
+// text, so an error has the same reason before and after it crosses the network.
 func (e *Error) Reason() Reason {
 	if e == nil || e.Code != ServiceUnavailable {
 		return UnknownReason
 	}
 
-	for r := range reasons {
-		for _, format := range reasons[r].texts {
-			if matchesFormat(e.Text, format) {
-				return Reason(r)
-			}
+	for r := UnknownReason + 1; int(r) < len(reasons); r++ {
+		if matchesFormat(e.Text, reasons[r].text) {
+			return r
 		}
 	}
 	return UnknownReason

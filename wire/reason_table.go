@@ -1,7 +1,7 @@
 package wire
 
 // These are the reasons for ServiceUnavailable. Their comments are the causes in docs/errors.md: after a change, run
-// go test ./wire -run Reason -rewrite. Their values are released, so a new one goes last.
+// go test ./wire -run Reason -rewrite.
 const (
 	// UnknownReason stands for any other error. The request may have been executed.
 	UnknownReason Reason = iota
@@ -18,6 +18,10 @@ const (
 	ReasonOtherOverload  // Any other overload, such as one that a newer node reports.
 
 	ReasonQueueSizeLimit    // The queue has reached its size limit.
+	ReasonDeadLetterLimit   // The queue's dead-letter queue has reached its size limit.
+	ReasonSubscriberLimit   // A queue that would store a copy of the message has reached twice its size limit.
+	ReasonByteQuota         // The queues with the name's prefix hold as many bytes as their quota allows.
+	ReasonQueueQuota        // The name's prefix has as many queues and topics as its quota allows.
 	ReasonLowDiskSpace      // Too few of the shard's nodes have free disk space.
 	ReasonPendingDeliveries // A subscriber's shard is down, low on disk space or far behind.
 	ReasonSplitThrottle     // A split throttles the queue so that its copy can finish.
@@ -52,130 +56,80 @@ const (
 	ReasonConsoleTimeout     // Console: the shard did not respond in time.
 	ReasonTestDisconnected   // Test mode: the client closed its connection during the request.
 	ReasonTestServerStopped  // Test mode: the server was stopped or reset during the request.
-
-	ReasonDeadLetterLimit // The queue's dead-letter queue has reached its size limit.
-	ReasonByteQuota       // The queues with the name's prefix hold as many bytes as their quota allows.
-	ReasonQueueQuota      // The name's prefix has as many queues and topics as its quota allows.
-	ReasonSubscriberLimit // A queue that would store a copy of the message has reached twice its size limit.
 )
 
-// reasons has each reason's outcome and text, followed by other texts that mean the same, mostly from earlier releases. The first match
-// applies.
+// reasons has each reason's outcome and text. The first match applies.
 //
 // The texts are a protocol and never change, because frames carry only an error's code and text.
 var reasons = [...]reasonInfo{
-	ReasonLogBacklog: describe(shed,
-		overloaded("too many requests are waiting to be written to the log"),
-		notAvailable("too many requests are waiting to be written to the log"),
-		notAvailable("too many requests wait for the log")),
-	ReasonSendWindow: describe(shed,
-		overloaded("sends arrive faster than the leader of %s stores them, or the shard has no leader")),
-	ReasonPublishWindow: describe(shed,
-		overloaded("messages are published faster than the leader of %s delivers their copies, or the shard has no leader")),
-	ReasonDeliveryWindow: describe(shed, overloaded("messages are published faster than their copies can be delivered")),
-	ReasonResponseWindow: describe(shed, overloaded("consumers ask for messages faster than the responses can be delivered")),
-	ReasonRequestMemory: describe(shed,
-		overloaded("too many large requests are in progress"),
-		"Too many large requests are in progress. Retry later.",
-		"Too many large requests come at a time. Try again."),
-	ReasonFilterMemory:  describe(shed, overloaded("messages are published faster than their filters can be evaluated")),
-	ReasonSearchLimit:   describe(shed, overloaded("too many searches or listings are in progress on this node")),
-	ReasonWaitAbandoned: describe(shed, overloaded("the client disconnected while it waited")),
-	ReasonOtherOverload: describe(shed,
-		overloaded("%s"),
-		"The service is overloaded: %s"),
+	ReasonLogBacklog: {shed, overloaded("too many requests are waiting to be written to the log")},
+	ReasonSendWindow: {shed, overloaded("sends arrive faster than the leader of %s stores them, or the shard has no leader")},
+	ReasonPublishWindow: {shed,
+		overloaded("messages are published faster than the leader of %s delivers their copies, or the shard has no leader")},
+	ReasonDeliveryWindow: {shed, overloaded("messages are published faster than their copies can be delivered")},
+	ReasonResponseWindow: {shed, overloaded("consumers ask for messages faster than the responses can be delivered")},
+	ReasonRequestMemory:  {shed, overloaded("too many large requests are in progress")},
+	ReasonFilterMemory:   {shed, overloaded("messages are published faster than their filters can be evaluated")},
+	ReasonSearchLimit:    {shed, overloaded("too many searches or listings are in progress on this node")},
+	ReasonWaitAbandoned:  {shed, overloaded("the client disconnected while it waited")},
+	ReasonOtherOverload:  {shed, "The service is overloaded: %s"},
 
-	ReasonQueueSizeLimit: describe(rejected,
-		notAvailable("queue %s holds about %d bytes and has reached its limit of %d, so sends are rejected until messages are deleted; "+
-			"the tag "+SizeLimitTag+" changes the limit")),
-	ReasonDeadLetterLimit: describe(rejected,
-		notAvailable("dead-letter queue %s holds about %d bytes and its limit is %d, so sends to queue %s are rejected until dead letters "+
-			"are redriven or deleted")),
-	ReasonSubscriberLimit: describe(rejected,
-		notAvailable("queue %s has reached twice its limit of %d bytes, so topic %s rejects messages until that queue shrinks; consume "+
-			"its messages, raise its tag "+SizeLimitTag+", or give the subscription a dead-letter queue that has room")),
-	ReasonByteQuota: describe(rejected,
-		notAvailable("the quota for %s allows %d bytes and its queues hold about %d, so sends are rejected until messages are deleted; "+
-			"an administrator can raise it with sqsd quota set")),
-	ReasonQueueQuota: describe(rejected,
-		notAvailable("the quota for %s allows %d queues and topics, so none can be created until some are deleted; "+
-			"an administrator can raise it with sqsd quota set")),
-	ReasonLowDiskSpace: describe(rejected,
-		notAvailable("node %d is low on disk space, so sends are rejected until messages are deleted; receives and deletes still work"),
-		notAvailable("the disk of node %d is nearly full, so no messages are taken until some are deleted; receiving and deleting work")),
-	ReasonPendingDeliveries: describe(rejected,
-		notAvailable("%d deliveries are waiting for shard %d, so topic %s rejects messages until it catches up; run sqsd status")),
-	ReasonSplitThrottle: describe(rejected,
-		notAvailable("the queue is moving to a new shard, and sends outpace its copy: slow down, or raise --move-rate")),
-	ReasonClientShare: describe(rejected,
-		"Client %s exceeds its share of concurrent requests. Reduce its concurrency and retry.",
-		"%s has as many requests under way as there are connections left for all others."),
-	ReasonConnectionLimit: describe(rejected,
-		"The connection was closed because the server reached its connection limit. Retry.",
-		"The connection was closed to make room for others."),
-	ReasonStarting:     describe(rejected, "this node has not finished starting; the request was not executed"),
-	ReasonShuttingDown: describe(rejected, "The node is shutting down. The request was not executed; retry."),
-	ReasonNodeSettings: describe(rejected, notAvailable("%v. The request was not executed")),
-	ReasonUsersTimeout: describe(rejected,
-		notAvailable("timed out reading the user database"),
-		notAvailable("nobody has said in time who the users are")),
-	ReasonUnknownShard: describe(rejected,
-		notAvailable("this node does not know the queue's shard yet"),
-		notAvailable("this node has not heard yet of the shard that has the queue")),
-	ReasonNoReplica: describe(rejected,
-		notAvailable("this node has not opened its replica of %s"),
-		notAvailable("this node has not joined the cluster yet"),
-		notAvailable("this node was removed from the cluster")),
-	ReasonNeedsUpgrade: describe(rejected,
-		notAvailable("this action is available once all nodes are upgraded"),
-		notAvailable("this action works when all nodes have the new version")),
-	ReasonAwaitsImport: describe(rejected,
-		notAvailable("shard %d has lost all its replicas and waits for the import of a backup. Run sqsd import --shard %d FILE, or give its "+
-			"data up with sqsd recover --no-backup"),
-		notAvailable("shard %d has lost all its replicas and waits for the import of a backup. Run sqsd recover")),
-	ReasonFiltersChanging:   describe(rejected, "The topic's filter policies keep changing. The message was not published; retry."),
-	ReasonUnsupportedFilter: describe(rejected, "This node cannot evaluate a filter policy of the topic: %v. Upgrade it."),
-	ReasonFilteringCanceled: describe(rejected, "The request was canceled. The message was not published."),
-	ReasonUnknownFormat:     describe(rejected, "The request had no effect: %v."),
-	ReasonImportGap:         describe(rejected, notAvailable("the shard lacks an earlier part of this import: run the import again")),
-	ReasonPreviewTimeout: describe(rejected,
-		"The queue has too many messages to filter here. Use the sqsd queue commands.",
-		"Nothing was moved: the queue has too many messages to search them all."),
-	ReasonInjectedFault: describe(rejected,
-		"The request failed. Retry it.",
-		"The request has failed, and may be repeated."),
+	ReasonQueueSizeLimit: {rejected,
+		notAvailable("queue %s holds about %d bytes and has reached its limit of %d, so sends are rejected until messages are deleted; " +
+			"the tag " + SizeLimitTag + " changes the limit")},
+	ReasonDeadLetterLimit: {rejected,
+		notAvailable("dead-letter queue %s holds about %d bytes and its limit is %d, so sends to queue %s are rejected until dead letters " +
+			"are redriven or deleted")},
+	ReasonSubscriberLimit: {rejected,
+		notAvailable("queue %s has reached twice its limit of %d bytes, so topic %s rejects messages until that queue shrinks; consume " +
+			"its messages, raise its tag " + SizeLimitTag + ", or give the subscription a dead-letter queue that has room")},
+	ReasonByteQuota: {rejected,
+		notAvailable("the quota for %s allows %d bytes and its queues hold about %d, so sends are rejected until messages are deleted; " +
+			"an administrator can raise it with sqsd quota set")},
+	ReasonQueueQuota: {rejected,
+		notAvailable("the quota for %s allows %d queues and topics, so none can be created until some are deleted; " +
+			"an administrator can raise it with sqsd quota set")},
+	ReasonLowDiskSpace: {rejected,
+		notAvailable("node %d is low on disk space, so sends are rejected until messages are deleted; receives and deletes still work")},
+	ReasonPendingDeliveries: {rejected,
+		notAvailable("%d deliveries are waiting for shard %d, so topic %s rejects messages until it catches up; run sqsd status")},
+	ReasonSplitThrottle: {rejected,
+		notAvailable("the queue is moving to a new shard, and sends outpace its copy: slow down, or raise --move-rate")},
+	ReasonClientShare:     {rejected, "Client %s exceeds its share of concurrent requests. Reduce its concurrency and retry."},
+	ReasonConnectionLimit: {rejected, "The connection was closed because the server reached its connection limit. Retry."},
+	ReasonStarting:        {rejected, "this node has not finished starting; the request was not executed"},
+	ReasonShuttingDown:    {rejected, "The node is shutting down. The request was not executed; retry."},
+	ReasonNodeSettings:    {rejected, notAvailable("%v. The request was not executed")},
+	ReasonUsersTimeout:    {rejected, notAvailable("timed out reading the user database")},
+	ReasonUnknownShard:    {rejected, notAvailable("this node does not know the queue's shard yet")},
+	ReasonNoReplica:       {rejected, notAvailable("this node has not opened its replica of %s")},
+	ReasonNeedsUpgrade:    {rejected, notAvailable("this action is available once all nodes are upgraded")},
+	ReasonAwaitsImport: {rejected,
+		notAvailable("shard %d has lost all its replicas and waits for the import of a backup. Run sqsd import --shard %d FILE, or give its " +
+			"data up with sqsd recover --no-backup")},
+	ReasonFiltersChanging:   {rejected, "The topic's filter policies keep changing. The message was not published; retry."},
+	ReasonUnsupportedFilter: {rejected, "This node cannot evaluate a filter policy of the topic: %v. Upgrade it."},
+	ReasonFilteringCanceled: {rejected, "The request was canceled. The message was not published."},
+	ReasonUnknownFormat:     {rejected, "The request had no effect: %v."},
+	ReasonImportGap:         {rejected, notAvailable("the shard lacks an earlier part of this import: run the import again")},
+	ReasonPreviewTimeout:    {rejected, "The queue has too many messages to filter here. Use the sqsd queue commands."},
+	ReasonInjectedFault:     {rejected, "The request failed. Retry it."},
 
-	ReasonLeaderTimeout: describe(uncertain,
-		notAvailable("timed out waiting for the leader of shard %d; the request may have been executed. If this persists, run sqsd status"),
-		notAvailable("no answer from the shard's leader in time; the request may have been executed")),
-	ReasonRequestTimeout: describe(uncertain,
-		notAvailable("the request timed out and may have been executed"),
-		notAvailable("no answer in time; the request may have been executed")),
-	ReasonDisconnected: describe(uncertain,
-		notAvailable("the client disconnected"),
-		notAvailable("the client has gone")),
-	ReasonNodeStopped: describe(uncertain, notAvailable("this node has stopped")),
-	ReasonSnapshotInstalled: describe(uncertain,
-		notAvailable("the outcome is unknown because the replica was restored from a snapshot"),
-		notAvailable("the outcome is hidden in a snapshot")),
-	ReasonReplicaRemoved: describe(uncertain, notAvailable("the outcome is unknown because the replica was removed from its shard")),
-	ReasonMissingKey: describe(uncertain,
-		notAvailable("this node lacks the cluster's encryption key %s: give it the --encryption-keys file of its peers")),
-	ReasonUndecryptable: describe(uncertain,
-		"Message %s cannot be decrypted: %v.",
-		"The message %s cannot be opened: %v."),
-	ReasonSurveyFailed:       describe(uncertain, "The leader of shard %d did not respond. Run sqsd status."),
-	ReasonUnknownSubscribers: describe(uncertain, "No shard can resume until all subscriptions are known: %v. Run sqsd status."),
-	ReasonConsoleTimeout: describe(uncertain,
-		"The shard currently has no leader, or is overloaded.",
-		"This queue's shard currently has no leader.",
-		"The shard of this queue has no leader just now."),
-	ReasonTestDisconnected: describe(uncertain,
-		"The client disconnected.",
-		"The client has gone."),
-	ReasonTestServerStopped: describe(uncertain,
-		"The server has stopped or was reset.",
-		"The server has ended."),
+	ReasonLeaderTimeout: {uncertain,
+		notAvailable("timed out waiting for the leader of shard %d; the request may have been executed. If this persists, run sqsd status")},
+	ReasonRequestTimeout:    {uncertain, notAvailable("the request timed out and may have been executed")},
+	ReasonDisconnected:      {uncertain, notAvailable("the client disconnected")},
+	ReasonNodeStopped:       {uncertain, notAvailable("this node has stopped")},
+	ReasonSnapshotInstalled: {uncertain, notAvailable("the outcome is unknown because the replica was restored from a snapshot")},
+	ReasonReplicaRemoved:    {uncertain, notAvailable("the outcome is unknown because the replica was removed from its shard")},
+	ReasonMissingKey: {uncertain,
+		notAvailable("this node lacks the cluster's encryption key %s: give it the --encryption-keys file of its peers")},
+	ReasonUndecryptable:      {uncertain, "Message %s cannot be decrypted: %v."},
+	ReasonSurveyFailed:       {uncertain, "The leader of shard %d did not respond. Run sqsd status."},
+	ReasonUnknownSubscribers: {uncertain, "No shard can resume until all subscriptions are known: %v. Run sqsd status."},
+	ReasonConsoleTimeout:     {uncertain, "The shard currently has no leader, or is overloaded."},
+	ReasonTestDisconnected:   {uncertain, "The client disconnected."},
+	ReasonTestServerStopped:  {uncertain, "The server has stopped or was reset."},
 }
 
 func notAvailable(why string) string { return "The service is not available: " + why + "." }

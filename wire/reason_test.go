@@ -46,20 +46,18 @@ func goldenReasons(t testing.TB) []string {
 func TestReasonTextsAreFrozen(t *testing.T) {
 	names, _ := declaredReasons(t)
 	golden := goldenReasons(t)
-	for r, info := range reasons {
-		for _, text := range info.texts {
-			if line := fmt.Sprintf("%s %s %s", names[r], info.outcome, text); len(golden) == 0 || golden[0] != line {
-				t.Fatalf("testdata/reasons.txt lacks this line, or has it elsewhere. Add it only if the reason is new:\n%s", line)
-			}
-			golden = golden[1:]
+	for r := UnknownReason + 1; int(r) < len(reasons); r++ {
+		if line := fmt.Sprintf("%s %s %s", names[r], reasons[r].outcome, reasons[r].text); len(golden) == 0 || golden[0] != line {
+			t.Fatalf("testdata/reasons.txt lacks this line, or has it elsewhere. Add it only if the reason is new:\n%s", line)
 		}
+		golden = golden[1:]
 	}
 	if len(golden) > 0 {
 		t.Errorf("the table has lost %q", golden)
 	}
 }
 
-func TestReasonIsRecognizedInTextsOfAllReleases(t *testing.T) {
+func TestReasonIsRecognizedInItsText(t *testing.T) {
 	names, _ := declaredReasons(t)
 	for _, line := range goldenReasons(t) {
 		want := strings.SplitN(line, " ", 3)
@@ -73,7 +71,7 @@ func TestReasonIsRecognizedInTextsOfAllReleases(t *testing.T) {
 	}
 }
 
-func TestReasonErrUsesCurrentText(t *testing.T) {
+func TestReasonErrCompletesItsText(t *testing.T) {
 	want := Error{Code: ServiceUnavailable, Text: "Message m1 cannot be decrypted: no key."}
 	if got := ReasonUndecryptable.Err("m1", "no key"); *got != want {
 		t.Errorf("got %v, want %v", got, &want)
@@ -105,7 +103,7 @@ func TestReasonsAreDocumented(t *testing.T) {
 	_, causes := declaredReasons(t)
 	table := header
 	for r := UnknownReason + 1; int(r) < len(reasons); r++ {
-		text, _, _ := strings.Cut(formatVerb.ReplaceAllString(reasons[r].texts[0], "…"), " The request was not executed and nothing")
+		text, _, _ := strings.Cut(formatVerb.ReplaceAllString(reasons[r].text, "…"), " The request was not executed and nothing")
 		retry := "may have taken effect"
 		if r.HadNoEffect() {
 			retry = "yes"

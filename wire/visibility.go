@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// VisibilityModeHeader is the HTTP request header that sets the [VisibilityMode] of a ChangeMessageVisibilityBatch. SQS and clusters below
-// format 6 ignore it and make an ordinary change, so each entry needs a valid timeout in every mode.
+// VisibilityModeHeader is the HTTP request header that sets the [VisibilityMode] of a ChangeMessageVisibilityBatch. SQS ignores it and
+// makes an ordinary change, so each entry needs a valid timeout in every mode.
 const VisibilityModeHeader = "X-Sqsd-Visibility"
 
 // VisibilityMode selects a variant of a visibility change. The zero value is the ordinary change of SQS.
