@@ -82,7 +82,6 @@ type CreateQueueRequest struct {
 	QueueName  string
 	Attributes Pairs `json:",omitempty"`
 	Tags       Pairs `json:"tags,omitempty"`
-	Spelling   Pairs `json:"-"` // see [SpellingHeader]
 }
 
 // DeleteQueueRequest deletes a queue and its messages.
@@ -227,8 +226,7 @@ type ListDeadLetterSourceQueuesRequest struct {
 // TagQueueRequest adds tags to a queue and overwrites those with the same key.
 type TagQueueRequest struct {
 	QueueRef
-	Tags     Pairs
-	Spelling Pairs `json:"-"` // see [SpellingHeader]
+	Tags Pairs
 }
 
 // UntagQueueRequest removes tags by key; keys that the queue does not have are ignored.

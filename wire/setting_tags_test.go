@@ -95,7 +95,25 @@ func TestBackupsMayHaveTagsThatRequestsMayNot(t *testing.T) {
 	}
 }
 
-// FuzzSetting checks that respelling a value never changes its meaning.
+func TestOnlySettingsAreComparedByValue(t *testing.T) {
+	for _, c := range []struct {
+		name, a, b string
+		want       bool
+	}{
+		{SizeLimitTag, "500MB", "500000000", true},
+		{SizeLimitTag, "500MB", "500MiB", false},
+		{SizeLimitTag, "lots", "", false},
+		{SizeLimitTag, "lots", "lots", true},
+		{RetryBackoffTag, "5min", "300s", true},
+		{"size", "500MB", "500000000", false},
+	} {
+		if got := SameTagValue(c.name, c.a, c.b); got != c.want {
+			t.Errorf("%s: %q equals %q: %t, want %t", c.name, c.a, c.b, got, c.want)
+		}
+	}
+}
+
+// FuzzSetting checks that neither the canonical form nor a newer format changes the meaning of a value.
 func FuzzSetting(f *testing.F) {
 	for s := range QueueSettings() {
 		f.Add(s.Example)
@@ -115,7 +133,7 @@ func FuzzSetting(f *testing.F) {
 			if s.original == nil {
 				continue
 			}
-			if got, _ := s.original(PortableTag(s.Name, text)); got != want {
+			if got, err := s.original(text); err == nil && got != want {
 				t.Errorf("%s=%s is %q, but older formats read %q", s.Name, text, want, got)
 			}
 		}
@@ -123,7 +141,7 @@ func FuzzSetting(f *testing.F) {
 }
 
 func TestManualListsEverySetting(t *testing.T) {
-	const path, header = "../docs/queue-settings.md", "| Setting | Tag and flag | Value | Queues | Format |\n|---|---|---|---|---|\n"
+	const path, header = "../docs/queue-settings.md", "| Setting | Tag and flag | Value | Queues |\n|---|---|---|---|\n"
 	page := readText(t, path)
 	before, rest, _ := strings.Cut(page, header)
 	for strings.HasPrefix(rest, "|") {
@@ -131,14 +149,11 @@ func TestManualListsEverySetting(t *testing.T) {
 	}
 	table := header
 	for s := range QueueSettings() {
-		queues, format := "all", fmt.Sprint(s.Since)
+		queues := "all"
 		if s.StandardOnly {
 			queues = "standard"
 		}
-		if s.Lenient {
-			format = "[see below](#after-an-upgrade)"
-		}
-		table += fmt.Sprintf("| [%s](%s) | `%s`, `--%s` | %s | %s | %s |\n", s.Label, s.Page, s.Name, s.Flag(), s.Description(), queues, format)
+		table += fmt.Sprintf("| [%s](%s) | `%s`, `--%s` | %s | %s |\n", s.Label, s.Page, s.Name, s.Flag(), s.Description(), queues)
 	}
 	if want := before + table + rest; *rewrite {
 		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {

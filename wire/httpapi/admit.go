@@ -36,10 +36,6 @@ func (h *Handler) admit(r *http.Request, req wire.Request) *wire.Error {
 		if req.QueueOwnerAWSAccountID != "" && req.QueueOwnerAWSAccountID != h.config.Account {
 			return wire.NoSuchQueue()
 		}
-	case *wire.CreateQueueRequest:
-		req.Spelling = wire.ParseSpelling(Field(r.Header, wire.SpellingHeader))
-	case *wire.TagQueueRequest:
-		req.Spelling = wire.ParseSpelling(Field(r.Header, wire.SpellingHeader))
 	case *wire.ChangeMessageVisibilityBatchRequest:
 		req.Mode = wire.VisibilityMode(Field(r.Header, wire.VisibilityModeHeader))
 	case *wire.SendMessageRequest:

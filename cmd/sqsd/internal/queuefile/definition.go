@@ -67,8 +67,6 @@ func checkTag(tag wire.Pair) *wire.Error {
 type Definition struct {
 	ID
 	Attributes, Tags wire.Pairs
-	// Spelling has the file's own text of the Tags that were made portable; see [wire.SpellingHeader].
-	Spelling wire.Pairs
 	// External is set for a queue or topic of another stack, which a template only refers to.
 	External bool
 	// InactiveTags lists the [wire.SettingTags] of a queue on a server that are not in effect until they are set again.

@@ -158,8 +158,7 @@ func (r *reader) add(q *queue) error {
 	q.attributes = nil
 	q.tags = nil
 	q.origins = nil
-	q.definition = &Definition{ID: q.id(), Attributes: request.Attributes, at: q.Pos}
-	q.definition.Tags, q.definition.Spelling = wire.PortableTags(request.Tags)
+	q.definition = &Definition{ID: q.id(), Attributes: request.Attributes, Tags: request.Tags, at: q.Pos}
 	r.byName[q.name] = q
 	r.defined[q.definition.ID] = q.definition
 	r.queues = append(r.queues, q)

@@ -132,7 +132,7 @@ func (f *queueFileLoader) Create(ctx context.Context, d *queuefile.Definition) e
 	var req wire.Request
 	switch {
 	case d.IsQueue():
-		req = &wire.CreateQueueRequest{QueueName: d.Queue, Attributes: d.Attributes, Tags: d.Tags, Spelling: d.Spelling}
+		req = &wire.CreateQueueRequest{QueueName: d.Queue, Attributes: d.Attributes, Tags: d.Tags}
 	case d.IsTopic():
 		req = &wire.CreateTopicRequest{Name: d.Topic, Attributes: d.Attributes, Tags: d.Tags}
 	default:

@@ -274,7 +274,6 @@ func (v *visit) changeTags(set *wire.TagQueueRequest, gone *wire.UntagQueueReque
 	if err := wire.CheckNewTags(set, nil); err != nil {
 		return err
 	}
-	set.Tags, set.Spelling = wire.PortableTags(set.Tags)
 	if err := wire.ValidateContent(set); err != nil {
 		return err
 	}

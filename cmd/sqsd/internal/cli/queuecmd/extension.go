@@ -8,9 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
-	smithyhttp "github.com/aws/smithy-go/transport/http"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -49,25 +47,14 @@ func (s *session) errUnsupported(what string) error {
 	return fmt.Errorf("%s cannot %s: it is not sqsd, or runs an older release", s.server(s.Endpoint), what)
 }
 
-// addSettingFlags adds the flags that set the [wire.SettingTags] in tags. They store the portable spelling there, and the user's in
-// typed.
-func addSettingFlags(flags *pflag.FlagSet, tags, typed pairs) {
+// addSettingFlags adds the flags that set the [wire.SettingTags] in tags.
+func addSettingFlags(flags *pflag.FlagSet, tags pairs) {
 	for s := range wire.QueueSettings() {
 		flags.Func(s.Flag(), s.Help, func(text string) error {
-			tags[s.Name] = wire.PortableTag(s.Name, text)
-			typed[s.Name] = text
+			tags[s.Name] = text
 			return s.Check("", text)
 		})
 	}
-}
-
-// withSpelling is an SDK option that sends the user's spelling of a request's tags. AWS and older releases ignore it.
-func withSpelling(typed wire.Pairs) func(*sqs.Options) {
-	_, spelling := wire.PortableTags(typed)
-	if len(spelling) == 0 {
-		return sqs.WithAPIOptions()
-	}
-	return sqs.WithAPIOptions(smithyhttp.SetHeaderValue(wire.SpellingHeader, wire.FormatSpelling(spelling)))
 }
 
 // checkTags reports those of a queue's new tags that look like settings, but have no effect. Other servers store them like any tag, which

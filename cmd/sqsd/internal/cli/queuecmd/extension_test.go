@@ -29,7 +29,7 @@ func TestQueueFileStoresTheUsersSpelling(t *testing.T) {
 	}
 }
 
-func TestQueueFileLeavesThePortableSpelling(t *testing.T) {
+func TestQueueFileComparesSettingsByValue(t *testing.T) {
 	s := startFileServer(t)
 	s.apply(t, "[{name: a, tags: {'sqsd:max-bytes': '500000000'}}]")
 	s.apply(t, "[{name: a, tags: {'sqsd:max-bytes': 500MB}}]")

@@ -156,7 +156,7 @@ func (a *apiServer) Create(ctx context.Context, d *queuefile.Definition) (err er
 			return err
 		}
 		var url string
-		if url, err = a.createQueue(ctx, d.Queue, attributes, mapOf(d.Tags), d.Spelling...); err == nil {
+		if url, err = a.createQueue(ctx, d.Queue, attributes, mapOf(d.Tags)); err == nil {
 			a.handles[d.ID] = &url
 		}
 	case d.IsTopic():
@@ -219,7 +219,7 @@ func (a *apiServer) updateQueue(ctx context.Context, change *queuefile.Definitio
 	if err := a.confirmDeadLetterARN(ctx, attributes); err != nil {
 		return err
 	}
-	return a.setQueue(ctx, a.handles[change.ID], attributes, mapOf(change.Tags), change.Spelling...)
+	return a.setQueue(ctx, a.handles[change.ID], attributes, mapOf(change.Tags))
 }
 
 func (a *apiServer) allSubscriptions(ctx context.Context) (all []queuefile.ID, _ error) {

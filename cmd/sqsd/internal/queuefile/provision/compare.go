@@ -45,7 +45,7 @@ var snsDefaults = map[string]string{
 // Compare returns the differences between what a server has and a validated definition, and the change that removes them. It ignores
 // attributes and tags that the definition omits, unless they conflict with it.
 func Compare(current, wanted *queuefile.Definition) (all []Difference, change *queuefile.Definition) {
-	change = &queuefile.Definition{ID: wanted.ID, Spelling: wanted.Spelling}
+	change = &queuefile.Definition{ID: wanted.ID}
 	for _, p := range withDependents(current, wanted) {
 		is := cmp.Or(current.Get(p.Name), snsDefaults[p.Name])
 		p.Value = cmp.Or(p.Value, snsDefaults[p.Name])
@@ -65,9 +65,8 @@ func Compare(current, wanted *queuefile.Definition) (all []Difference, change *q
 			is += " (not in effect)"
 		}
 
-		if !found || wire.PortableTag(p.Name, is) != wire.PortableTag(p.Name, p.Value) {
-			typed, _ := wanted.Spelling.Get(p.Name)
-			all = append(all, Difference{wanted.ID, p.Name, true, is, cmp.Or(typed, p.Value), ""})
+		if !found || !wire.SameTagValue(p.Name, is, p.Value) {
+			all = append(all, Difference{wanted.ID, p.Name, true, is, p.Value, ""})
 			change.Tags = append(change.Tags, p)
 		}
 	}
