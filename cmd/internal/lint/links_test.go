@@ -12,7 +12,6 @@ import (
 var (
 	link    = regexp.MustCompile(`\]\(([^)\s#]*)(?:#([^)\s]*))?\)`)
 	heading = regexp.MustCompile(`(?m)^#+ +(.*)$`)
-	anchor  = regexp.MustCompile(`<a id="([^"]+)">`)
 	// Code can contain text that only looks like a link or a heading.
 	block = regexp.MustCompile("(?s)\n```.*?\n```")
 	code  = regexp.MustCompile("`[^`\n]*`")
@@ -84,15 +83,12 @@ func manual(t *testing.T) []string {
 	return slices.DeleteFunc(files(t, ".md"), func(path string) bool { return !strings.HasPrefix(filepath.ToSlash(path), root+"/docs/") })
 }
 
-// anchors returns the explicit anchors of a page, and those that GitHub generates for its headings.
+// anchors returns the anchors that GitHub generates for the headings of a page.
 func anchors(t *testing.T, page string) map[string]bool {
 	t.Helper()
 	all := map[string]bool{}
 	for _, h := range heading.FindAllStringSubmatch(prose(t, page), -1) {
 		all[strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(h[1]), ""), " ", "-")] = true
-	}
-	for _, a := range anchor.FindAllStringSubmatch(prose(t, page), -1) {
-		all[a[1]] = true
 	}
 	return all
 }
