@@ -33,7 +33,7 @@ func TestServerReplacesItsBackupAfterGrowingIntoACluster(t *testing.T) {
 
 func TestUserExportReplacesOnlyAnExportOfTheSameUsers(t *testing.T) {
 	file := filepath.Join(shortDir(t), "users.json")
-	first, second := startAtNewestFormat(t, 1), startAtNewestFormat(t, 1)
+	first, second := startReady(t, 1), startReady(t, 1)
 	for _, p := range []*process{first, second} {
 		p.users(t, "user add shop")
 		p.users(t, "key create shop")
@@ -48,7 +48,7 @@ func TestUserImportMovesPoliciesToTheNewAccount(t *testing.T) {
 	file, policy := filepath.Join(shortDir(t), "users.json"), filepath.Join(shortDir(t), "no-payroll.json")
 	deny := `{"Version":"2012-10-17","Statement":[{"Effect":"Deny","Action":"sqs:*","Resource":"arn:aws:sqs:us-east-1:123456789012:payroll"}]}`
 	must(t, os.WriteFile(policy, []byte(deny), 0o600))
-	first, second := startAtNewestFormat(t, 1, "--account", "123456789012"), startAtNewestFormat(t, 1)
+	first, second := startReady(t, 1, "--account", "123456789012"), startReady(t, 1)
 	first.users(t, "user add shop")
 	first.users(t, "user policy shop consumer "+policy)
 	first.users(t, "user export "+file)

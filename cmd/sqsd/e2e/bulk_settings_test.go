@@ -8,7 +8,7 @@ import (
 )
 
 func TestUserImportSaysWhatItChanges(t *testing.T) {
-	p, file := startAtNewestFormat(t, 1, "--access", "enforce"), filepath.Join(t.TempDir(), "users.json")
+	p, file := startReady(t, 1, "--access", "enforce"), filepath.Join(t.TempDir(), "users.json")
 	p.addUser(t, "gone", "producer")
 	p.addUser(t, "same", "producer")
 	revoked := p.addUser(t, "shop", "producer").AccessKeyId

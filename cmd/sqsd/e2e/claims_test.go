@@ -14,7 +14,7 @@ import (
 const mistypedDeny = `{"Statement":{"Effect":"Deny","Action":"sqs:*","Principal":{"AWS":"arn:aws:iam::000000000000:users/shop"}}}`
 
 func TestUnencryptedServerRejectsARequestForEncryption(t *testing.T) {
-	p := startAtNewestFormat(t, 1, "--access", "enforce")
+	p := startReady(t, 1, "--access", "enforce")
 	p.wantOutput(t, "queue create plain", exitOK)
 	p.wantOutput(t, "topic create plain", exitOK)
 	for _, command := range []string{
@@ -29,7 +29,7 @@ func TestStoredEncryptionAttributesMayBeRepeatedButAreReportedOnlyIfTrue(t *test
 	skipIfShort(t)
 	file := privateFile(t, "- name: managed\n- name: keyed\n  attributes: {KmsMasterKeyId: alias/payroll}\n")
 	for flags, wantClaims := range map[string]bool{"--access enforce": false, "--access enforce --encrypted-disks": true, "": true} {
-		p := startAtNewestFormat(t, 1, append(strings.Fields(flags), "--queues", file)...)
+		p := startReady(t, 1, append(strings.Fields(flags), "--queues", file)...)
 		for _, command := range []string{
 			"queue create managed", "queue set managed SqsManagedSseEnabled=true", "queue create keyed --set KmsMasterKeyId=alias/payroll",
 		} {
@@ -47,7 +47,7 @@ func TestStoredEncryptionAttributesMayBeRepeatedButAreReportedOnlyIfTrue(t *test
 func TestExportAndApplySeeHiddenEncryptionAttributes(t *testing.T) {
 	file := privateFile(t, "- {name: keyed, attributes: {KmsMasterKeyId: alias/payroll}}\n"+
 		"- {name: managed, attributes: {SqsManagedSseEnabled: true}}\n- {topic: news, attributes: {KmsMasterKeyId: alias/news}}\n")
-	p := startAtNewestFormat(t, 1, "--access", "enforce", "--queues", file)
+	p := startReady(t, 1, "--access", "enforce", "--queues", file)
 	p.wantOutput(t, "queue export", exitOK, "alias/payroll", "alias/news")
 	if said := p.wantOutput(t, "queue apply "+file, exitOK); strings.Contains(said, "the file specifies") {
 		t.Errorf("apply found a difference: %s", said)
@@ -72,7 +72,7 @@ func TestEarlierQueueAcceptsARequestForEncryptionOnceTheServerEncrypts(t *testin
 
 func TestQueueFileSkipsAQueueWhoseDenyCannotMatch(t *testing.T) {
 	file := privateFile(t, "- name: payroll\n  attributes: {Policy: '"+mistypedDeny+"'}\n- name: jobs\n")
-	p := startAtNewestFormat(t, 1, "--access", "enforce", "--queues", file)
+	p := startReady(t, 1, "--access", "enforce", "--queues", file)
 	p.waitLog(t, "would not restrict access as written")
 	p.wantOutput(t, "doctor", exitFailed, "payroll", "users/shop")
 	wantQueues(t, p.by(p.addUser(t, "shop", "operator")), "jobs")
@@ -80,7 +80,7 @@ func TestQueueFileSkipsAQueueWhoseDenyCannotMatch(t *testing.T) {
 
 func TestSkippedQueueIsNotCreatedAutomatically(t *testing.T) {
 	file := privateFile(t, "- name: payroll\n  attributes: {Policy: '"+mistypedDeny+"'}\n- {name: mail, delay: 1}\n")
-	p := startAtNewestFormat(t, 1, "--access", "enforce", "--auto-create-queues", "--queues", file)
+	p := startReady(t, 1, "--access", "enforce", "--auto-create-queues", "--queues", file)
 	c := p.by(p.addUser(t, "shop", "operator"))
 	for _, name := range []string{"payroll", "mail"} {
 		_, err := c.GetQueueUrl(t.Context(), &sqs.GetQueueUrlInput{QueueName: &name})
@@ -91,7 +91,7 @@ func TestSkippedQueueIsNotCreatedAutomatically(t *testing.T) {
 }
 
 func TestUserPolicyWhoseDenyCannotMatchIsRejected(t *testing.T) {
-	p := startAtNewestFormat(t, 1, "--access", "enforce")
+	p := startReady(t, 1, "--access", "enforce")
 	file := filepath.Join(t.TempDir(), "shop.json")
 	must(t, os.WriteFile(file, []byte(`{"Statement":{"Effect":"Deny","Action":"sqs:*","Resource":"arn:aws:sqs:*:123456789012:pay"}}`), 0o600))
 	p.addUser(t, "shop", "operator")

@@ -182,7 +182,6 @@ func TestLargestTopicShowsItsFailingSubscriptionFirst(t *testing.T) {
 
 func TestConsoleKeepsQueueGrantsInSyncWithSubscriptions(t *testing.T) {
 	p, _ := startTeam(t)
-	createTopic(t, p.topics("admin"), "first") // succeeds once the shards have a format with topics
 	g := p.logIn(t, "admin")
 	g.submits("create-topic", "name=news", "The topic was created.")
 	for _, name := range []string{"r", "dead"} {

@@ -146,10 +146,9 @@ func stoppedNode(t *testing.T, program string) string {
 func fillNode(t *testing.T, program string, laterSends int) (dir string) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "data")
-	args := []string{"--data-dir", dir, "--shards", "1", "--log-level", "debug"}
+	args := []string{"--data-dir", dir, "--shards", "1"}
 	c := startProgram(t, program, args...)
 	if program == os.Args[0] {
-		c.waitLog(t, `msg="format upgraded"`) // with queues, the upgrade would add a checkpoint at an arbitrary point
 		waitSegments(t, dir)
 	}
 	client := c.client()
@@ -340,8 +339,10 @@ func drainAll(t *testing.T, c *child, name string) (n int) {
 		for _, m := range got.Messages {
 			batch.Entries = append(batch.Entries, types.DeleteMessageBatchRequestEntry{Id: m.MessageId, ReceiptHandle: m.ReceiptHandle})
 		}
-		_, err = client.DeleteMessageBatch(t.Context(), batch)
-		must(t, err)
+		eventually(t, func() bool {
+			_, err := client.DeleteMessageBatch(t.Context(), batch)
+			return err == nil
+		})
 	}
 }
 

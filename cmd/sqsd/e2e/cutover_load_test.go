@@ -28,7 +28,7 @@ type side struct {
 }
 
 func startSide(t *testing.T) *side {
-	s := &side{process: startAtNewestFormat(t, 2, "--access", "enforce")}
+	s := &side{process: startReady(t, 2, "--access", "enforce")}
 	s.key = s.addUser(t, "shop", "operator sns:operator")
 	s.sqs = s.by(s.key)
 	s.sns = sns.New(sns.Options{BaseEndpoint: &s.endpoint, Region: "us-east-1", Credentials: s.sqs.Options().Credentials})

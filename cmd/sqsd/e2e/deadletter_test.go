@@ -50,7 +50,7 @@ func TestDeadLetterArrivesBeforeTheReceiveReturns(t *testing.T) {
 // A dead-letter queue may later deny a source that it allowed when they were linked. The source then keeps delivering the message, even to
 // short polls, until the move is allowed again.
 func TestMessageStaysInSourceQueueWhileDeadLetterMoveIsDenied(t *testing.T) {
-	p := startAtNewestFormat(t, 4)
+	p := startReady(t, 4)
 	for range 4 { // most pairs span two shards
 		dead, q := newPreparation(t, p), newPreparation(t, p)
 		q.set(wire.AttrRedrivePolicy, policyTo(dead.name))
@@ -78,7 +78,7 @@ func TestMessageStaysInSourceQueueWhileDeadLetterMoveIsDenied(t *testing.T) {
 
 // No client uses the queues meanwhile, so the leader must advance the task by itself.
 func TestMoveTaskRedrivesMessagesThatWereInFlight(t *testing.T) {
-	p := startAtNewestFormat(t, 4)
+	p := startReady(t, 4)
 	q := newPreparation(t, p)
 	q.source()
 	target := newPreparation(t, p)

@@ -27,7 +27,7 @@ var protocols = []string{"JSON", "Query"}
 
 // TestErrors provokes the errors that depend on queue state, on a running server. Cases are named by protocol, action and query code.
 func TestErrors(t *testing.T) {
-	p := startAtNewestFormat(t, 4)
+	p := startReady(t, 4)
 	for _, c := range stateErrors {
 		for _, protocol := range protocols {
 			t.Run(protocol+"/"+c.action+"/"+c.want.Query()+"/"+c.name, func(t *testing.T) {

@@ -84,7 +84,7 @@ func (p *process) sendWithHeaders(t *testing.T, queue string, headers ...string)
 func TestPolicyTestsTheAddressOfAProxyOnlyIfToldSo(t *testing.T) {
 	skipIfShort(t)
 	for flags, want := range map[string]int{"": http.StatusForbidden, "--trust-forwarded=false": http.StatusOK} {
-		p := startAtNewestFormat(t, 1, strings.Fields("--access enforce "+flags)...)
+		p := startReady(t, 1, strings.Fields("--access enforce "+flags)...)
 		createOpenQueue(t, p.by(p.addUser(t, "shop", "operator")), "internal", `"IpAddress": {"aws:SourceIp": "127.0.0.0/8"}`)
 		if status := p.sendWithHeaders(t, "internal", "X-Forwarded-For", "203.0.113.9"); status != want {
 			t.Errorf("with %q: status %d, want %d", flags, status, want)

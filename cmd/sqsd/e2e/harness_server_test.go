@@ -192,11 +192,10 @@ func (p *process) atSocket() *process {
 	}}}
 }
 
-// startAtNewestFormat starts a new server and waits until its shards write the newest format, on which some responses depend.
-func startAtNewestFormat(t *testing.T, shards int, flags ...string) *process {
+// startReady starts a new single-node server, and waits until it is ready.
+func startReady(t *testing.T, shards int, flags ...string) *process {
 	t.Helper()
-	p := start(t, append(flags, "--data-dir", t.TempDir(), "--shards", strconv.Itoa(shards), "--log-level", "debug")...)
+	p := start(t, append(flags, "--data-dir", t.TempDir(), "--shards", strconv.Itoa(shards))...)
 	p.waitReady(t)
-	p.waitLogs(t, `msg="format upgraded"`, shards)
 	return p
 }

@@ -35,7 +35,7 @@ func TestHoldExpiryRunbookKeepsAnOverdueMessage(t *testing.T) {
 	book.waitFor(t, book.quote(t, heading, "sqsd doctor")+" | grep 'the hold ends within 1h5'")
 
 	book.want(t, "sqsd backup held.jsonl", exitOK)
-	other := startAtNewestFormat(t, 1)
+	other := startReady(t, 1)
 	book.on(other.dir).want(t, "sqsd import held.jsonl "+book.quote(t, heading, "--restart-retention"), exitOK)
 	wantMessage(other, "after the import")
 

@@ -27,9 +27,9 @@ func startLockedDown(t *testing.T) *process {
 	authority := newCA(t)
 	node := filepath.Join(authority, "node")
 	p := start(t, "--data-dir", shortDir(t), "--shards", "1", "--access", "enforce", "--region", "eu-west-1",
-		"--tls-cert", filepath.Join(node, "tls.crt"), "--tls-key", filepath.Join(node, "tls.key"), "--log-level", "debug")
+		"--tls-cert", filepath.Join(node, "tls.crt"), "--tls-key", filepath.Join(node, "tls.key"))
 	p.trust(t, authority)
-	p.waitLog(t, `msg="format upgraded"`)
+	p.waitReady(t)
 	withoutAWSSettings(t)
 	t.Setenv("SQSD_DATA_DIR", p.dir)
 	return p

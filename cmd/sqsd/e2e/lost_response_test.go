@@ -34,20 +34,12 @@ func (p *process) lossy(lost func() (next *process)) *sqs.Client {
 	})
 }
 
-// startDeduplicating starts a cluster and waits until it deduplicates retried sends, which its initial format 1 (release 0.1.0) does not.
-// It returns the leader and another node.
-func startDeduplicating(t *testing.T, more ...string) (leader, other *child) {
+// startWithLeader starts a cluster of one shard, and returns the leader and another node.
+func startWithLeader(t *testing.T, more ...string) (leader, other *child) {
 	t.Helper()
 	nodes := newMembership(t, 3).start(t, 1, more...)
 	leader, other = nodes[0], nodes[1]
 	leader.waitHealth(t, "/health/leader", func(_ int, body string) bool { return strings.Contains(body, `"led":1`) }) // the preferred one
-	tries := 0
-	eventually(t, func() bool {
-		tries++
-		url := createQueue(t, leader.client(), fmt.Sprint("try", tries))
-		send(t, leader.lossy(func() *process { return &leader.process }), url, "hello")
-		return leader.stored(t, url) == "1"
-	})
 	return leader, other
 }
 
@@ -55,7 +47,7 @@ func TestSendRetriedAfterLeaderLossIsStoredOnce(t *testing.T) {
 	skipIfShort(t)
 	keys := filepath.Join(t.TempDir(), "keys")
 	must(t, os.WriteFile(keys, []byte(newEncryptionKey()), 0o600)) // each attempt encrypts the message again
-	leader, other := startDeduplicating(t, "--encryption-keys", keys)
+	leader, other := startWithLeader(t, "--encryption-keys", keys)
 	url := createQueue(t, leader.client(), "q")
 	send(t, leader.lossy(func() *process {
 		leader.end(t, syscall.SIGKILL)
@@ -70,7 +62,7 @@ func TestSendRetriedAfterLeaderLossIsStoredOnce(t *testing.T) {
 func TestForwardedSendsSurviveLeaderLoss(t *testing.T) {
 	skipIfShort(t)
 	const senders, after = 100, 2000
-	leader, other := startDeduplicating(t)
+	leader, other := startWithLeader(t)
 	client := other.client()
 	url := createQueue(t, client, "q")
 	var sent atomic.Int64

@@ -124,7 +124,7 @@ type importTargets map[string]*process
 func (all importTargets) of(t *testing.T, command []string) *process {
 	file := regexp.MustCompile(`\S+\.(jsonl|point)`).FindString(strings.Join(command, " "))
 	if all[file] == nil {
-		all[file] = startAtNewestFormat(t, 1)
+		all[file] = startReady(t, 1)
 	}
 	return all[file]
 }

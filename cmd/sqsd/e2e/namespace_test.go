@@ -12,8 +12,7 @@ import (
 func TestRegionMismatchIsReportedAndBackupUsesClusterRegion(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 3)
-	nodes := m.start(t, 1, "--region", "eu-west-1", "--log-level", "debug")
-	nodes[2].waitLog(t, `msg="format upgraded"`)
+	nodes := m.start(t, 1, "--region", "eu-west-1")
 	nodes[2].wantStop(t)
 	odd := startChild(t, m.BootstrapArgs(3, 3, "--region", "us-east-1")...)
 	odd.waitLog(t, "--region is us-east-1, but the cluster uses eu-west-1")

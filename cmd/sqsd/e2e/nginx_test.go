@@ -41,7 +41,7 @@ func startNginx(t *testing.T, p *process) *process {
 
 func TestNginxConfigurationServesClients(t *testing.T) {
 	skipIfShort(t)
-	p := startAtNewestFormat(t, 1, "--access", "enforce", "--trust-forwarded")
+	p := startReady(t, 1, "--access", "enforce", "--trust-forwarded")
 	key := p.addUser(t, "shop", "operator")
 	proxy := startNginx(t, p)
 	client := proxy.by(key)

@@ -22,10 +22,6 @@ func startDeadLetters(t *testing.T, bodies ...string) *process {
 	t.Helper()
 	p := start(t, "--data-dir", t.TempDir(), "--shards", "1")
 	p.wantQueueOutput(t, nil, "create", "jobs", "--dead-letter-queue", "failed")
-	eventually(t, func() bool { // a new shard upgrades its format at its first tick, and has a namespace from then on
-		_, status := p.admin(t).get(t, "/status")
-		return strings.Contains(status, `"namespaces"`)
-	})
 	for _, body := range bodies {
 		send(t, p.client(), new("failed"), body)
 	}

@@ -64,7 +64,7 @@ func (p *process) trySend(t *testing.T, k pair) string {
 const succeeded = "<nil>"
 
 func startWithRole(t *testing.T, flags ...string) (*process, *oidctest.Issuer) {
-	p := startAtNewestFormat(t, 1, append([]string{"--access", "enforce"}, flags...)...)
+	p := startReady(t, 1, append([]string{"--access", "enforce"}, flags...)...)
 	p.users(t, "queue create jobs")
 	return p, p.addRole(t, "producer")
 }
@@ -186,7 +186,7 @@ func TestDryRunOfAnImportWarnsOfStoredGrants(t *testing.T) {
 	first, _ := startWithRole(t)
 	file := filepath.Join(t.TempDir(), "users.json")
 	first.users(t, "user export "+file)
-	second := startAtNewestFormat(t, 1)
+	second := startReady(t, 1)
 	grant := `{"Effect": "Allow", "Principal": {"AWS": "` + shopRole + `"}, "Action": "sqs:ReceiveMessage"}`
 	must(t, setPolicy(t, second.client(), createQueue(t, second.client(), "jobs"), grant))
 	for _, command := range []string{"user import --dry-run ", "user import "} {
@@ -208,7 +208,7 @@ func TestSessionsAndRolesMoveWithTheUsers(t *testing.T) {
 	session, file := first.assumeRole(t, issuer), filepath.Join(t.TempDir(), "users.json")
 	first.users(t, "user export "+file)
 	issuer.Down.Store(true)
-	second := startAtNewestFormat(t, 1, "--access", "enforce")
+	second := startReady(t, 1, "--access", "enforce")
 	second.users(t, "queue create jobs")
 	second.wantOutput(t, "user import "+file, exitOK, "issuer idp: new", "role shop: new")
 	for _, k := range []pair{session, second.assumeRole(t, issuer)} {
@@ -249,7 +249,7 @@ func TestSubjectOfAnyOwnerGetsAWarning(t *testing.T) {
 }
 
 func TestRoleWorksWithoutPolicies(t *testing.T) {
-	p := startAtNewestFormat(t, 1, "--credentials", teamFile(t), "--access", "off")
+	p := startReady(t, 1, "--credentials", teamFile(t), "--access", "off")
 	p.users(t, "queue create jobs")
 	wantParts(t, p.trySend(t, p.assumeRole(t, p.addRole(t, "readonly"))), succeeded)
 	if resp := p.postForm(t, "/", "Action=ListQueues&QueueNamePrefix=AssumeRoleWithWebIdentity", ""); resp.StatusCode != http.StatusForbidden {

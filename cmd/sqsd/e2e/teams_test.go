@@ -265,7 +265,7 @@ func TestTeamMayDeclareItsExistingDeadLetterQueueAcrossAQuota(t *testing.T) {
 }
 
 func TestImportExceedsAQuota(t *testing.T) {
-	first, second, file := startAtNewestFormat(t, 1), startAtNewestFormat(t, 1), filepath.Join(t.TempDir(), "backup")
+	first, second, file := startReady(t, 1), startReady(t, 1), filepath.Join(t.TempDir(), "backup")
 	for _, name := range []string{"shop-a", "shop-b"} {
 		send(t, first.client(), createQueue(t, first.client(), name), "message")
 	}
@@ -279,7 +279,7 @@ func TestImportExceedsAQuota(t *testing.T) {
 }
 
 func TestQuotasMoveWithTheUsers(t *testing.T) {
-	first, second, file := startAtNewestFormat(t, 1), startAtNewestFormat(t, 1), filepath.Join(t.TempDir(), "users.json")
+	first, second, file := startReady(t, 1), startReady(t, 1), filepath.Join(t.TempDir(), "users.json")
 	first.users(t, "quota set shop-* --max-bytes 1GB")
 	first.users(t, "quota set mail- --max-queues 1")
 	first.users(t, "user export "+file)

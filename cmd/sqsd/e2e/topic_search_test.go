@@ -34,7 +34,6 @@ func startWithRestoredCopies(t *testing.T) *process {
 		t.Fatal(said)
 	}
 	target.waitReady(t)
-	createTopic(t, target.topics("any"), "news") // succeeds once the shard has format 4
 	target.wantImport(t, file, 2, 3, 0)
 	return target
 }

@@ -102,8 +102,6 @@ func TestEncryptedTopicsSurviveABackup(t *testing.T) {
 
 	target := start(t, append(args, t.TempDir())...)
 	target.waitReady(t)
-	_, err = target.topics("any").ListTopics(t.Context(), nil) // succeeds once all shards have format 4
-	must(t, err)
 	target.wantImport(t, file, 1, 1, 0)
 	publish(t, target.topics("any"), topic, "rejected by the filter")
 	_, err = target.topics("any").Publish(t.Context(), input)

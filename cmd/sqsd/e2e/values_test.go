@@ -64,7 +64,7 @@ func TestNumbersAndTraceHeadersRoundTripAsInAWS(t *testing.T) {
 }
 
 func TestHandleOfADeletedQueueGivesQueueDoesNotExist(t *testing.T) {
-	p := startAtNewestFormat(t, 1, "--deleted-queue-window", "0s")
+	p := startReady(t, 1, "--deleted-queue-window", "0s")
 	q := newPreparation(t, p)
 	q.send("old")
 	handle := q.receive()
