@@ -11,11 +11,8 @@ type Backup struct {
 	Topics  []BackupTopic
 	// Messages are in file order: each queue's stored messages in send order, then the messages in transfer.
 	Messages []BackupMessage
-	// Sends are the deduplication IDs. The backup includes them only if HasSends is set.
-	Sends    []BackupSend
-	HasSends bool
-	// HasTopicSends is HasSends for FIFO topics. Each topic has an extra send without a deduplication ID, for its latest sequence number.
-	HasTopicSends bool
+	// Sends are the deduplication IDs. Each FIFO topic has an extra send without one, for its latest sequence number.
+	Sends []BackupSend
 	// Missing are the shards that a partial backup omits.
 	Missing []uint32
 	// IsOnline means that a running cluster wrote the backup, so its queues' policies decide where pending copies go.

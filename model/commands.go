@@ -33,8 +33,7 @@ type Accept struct {
 	Transfers []Transfer `json:"Moves"`
 	// Deliveries means that the transfers are copies of published messages, which are numbered separately.
 	Deliveries bool `json:",omitzero"`
-	// Sent is the source's time when it sent the copies, and Offset its measurement of how far the target's time is ahead. Both are zero
-	// before format 6.
+	// Sent is the source's time when it sent the copies, and Offset its measurement of how far the target's time is ahead.
 	Sent, Offset wire.Time `json:",omitzero"`
 }
 
@@ -75,7 +74,7 @@ const (
 	DeniedByPolicy    Cause = "policy"
 	MessageTooLarge   Cause = "message-size"
 	QueueFull         Cause = "size-limit"
-	UnknownCause      Cause = "unknown" // before format 5
+	UnknownCause      Cause = "unknown" // of a rejected transfer that is no copy
 )
 
 // Settle is the internal command that completes transfers on their source shard. A rejected message returns to its queue. Settle is

@@ -71,32 +71,8 @@ func (c *causes) mayTakeOver(p *process, shard int) bool {
 		return false
 	}
 
-	// A probation can postpone these moves. Leader zones need the newest format.
-	return isTooFar(w, previous) || slices.Contains(dueLeaders(w, shard), p) || (p == voterInTurn(w, shard) && c.mayHaveOldFormat())
-}
-
-// mayHaveOldFormat reports whether an old binary or a fault can have kept the shards from upgrading their format.
-func (c *causes) mayHaveOldFormat() bool {
-	return c.follows(recoveryTime) || slices.ContainsFunc(c.world.cluster(), (*process).isOld) || c.awaitsUnusedID()
-}
-
-// joinGrace is how long the leader of shard 0 keeps the ID of an abandoned join.
-const joinGrace = 30 * time.Second
-
-// awaitsUnusedID reports whether a learner of shard 0 that no machine runs may still delay the format upgrade.
-func (c *causes) awaitsUnusedID() bool {
-	w := c.world
-	return c.follows(joinGrace+recoveryTime) && (c.hasUnusedID(w.seen.Members.Of[0]) || w.Now() < c.unusedIDUntil)
-}
-
-func (c *causes) hasUnusedID(m node.Members) bool {
-	return slices.ContainsFunc(m.Learners, func(id node.NodeID) bool { return !c.world.isCurrent(id) })
-}
-
-func (c *causes) noteUnusedID(e event.Members) {
-	if e.Shard == 0 && c.hasUnusedID(e.Before) {
-		c.unusedIDUntil = c.world.Now() + recoveryTime
-	}
+	// A probation can postpone these moves.
+	return isTooFar(w, previous) || slices.Contains(dueLeaders(w, shard), p)
 }
 
 // noteCampaign records the terms with a second candidate. A campaign alone excuses nothing, or a late election would be its own excuse.

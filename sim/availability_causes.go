@@ -135,7 +135,6 @@ type causes struct {
 	served      map[route][]*operation // the writes, in the order of their responses
 	disturbedAt time.Duration          // see follows
 
-	unusedIDUntil time.Duration // see awaitsUnusedID
 }
 
 func newCauses(w *World) *causes {
@@ -167,7 +166,6 @@ func newCauses(w *World) *causes {
 		}
 	})
 
-	w.on.MembersChanged.Subscribe(c.noteUnusedID)
 	w.on.RaftSent.Subscribe(c.noteCampaign)
 	w.on.RaftSent.Subscribe(c.noteOffer)
 	return c

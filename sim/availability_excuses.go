@@ -25,7 +25,6 @@ const (
 	ExcuseLoad         Excuse = "load"
 	ExcuseSizeLimit    Excuse = "size limit"
 	ExcuseTopicLimit   Excuse = "topic limit"
-	ExcuseOldFormat    Excuse = "old format"
 	ExcuseRemovedNode  Excuse = "removed entry node"
 	ExcuseSlowStart    Excuse = "slow start"
 	ExcuseShortLog     Excuse = "short log"
@@ -38,8 +37,6 @@ const (
 	ExcuseUntimed    Excuse = "held or slow response"
 	ExcuseLoadDelay  Excuse = "delay by load"
 	ExcuseFaultDelay Excuse = "delay by a fault"
-	// ExcuseEarlyLoad exempts a request only from the checks of memory and of the light queue.
-	ExcuseEarlyLoad Excuse = "load before an upgrade"
 	// ExcuseClient covers requests that count neither as judged nor as excused.
 	ExcuseClient Excuse = "client's own fault"
 	// ExcuseCommand counts failed admin commands instead of requests.
@@ -48,7 +45,6 @@ const (
 	// These count the events that their checks would otherwise have reported.
 	ExcuseLostRelease    Excuse = "missing release"
 	ExcuseAmbiguousRetry Excuse = "ambiguous retry"
-	ExcuseUnlabelledSend Excuse = "retry in format 1"
 	ExcuseForgottenSend  Excuse = "retry after a crash"
 	ExcuseSendInSnapshot Excuse = "retry after a snapshot"
 	ExcuseLateTransfers  Excuse = "late transfers"
@@ -61,11 +57,6 @@ const (
 	ExcuseRepairLoss     Excuse = "loss in a repair"
 	ExcuseDivergence     Excuse = "inherited divergence"
 )
-
-// ExcuseTimerDelay is never counted.
-//
-// Deprecated: runs with few timers per entry are not timed.
-const ExcuseTimerDelay Excuse = "delay by timers"
 
 // ExcuseRule defines an excuse.
 type ExcuseRule struct {
@@ -90,7 +81,6 @@ type (
 	briefDelay   func(*availability, *operation, inquiry) bool // it must still succeed within the failover time
 	pollDelay    func(*availability, *operation, inquiry) bool // a delivery need not be prompt
 	faultDelay   func(*availability, *operation, inquiry) bool // nor need a request for the light queue of a burst
-	earlyRequest func(*availability, *operation, inquiry) bool // flow control need not cover it
 	commandFault func(*availability, commandOutcome) bool      // the admin command may fail
 )
 
@@ -119,7 +109,6 @@ func init() {
 		{ExcuseLongCopy, requestFault((*availability).meetsLongCopy), Band{0, 0.6}, Band{0, 0.15}, "a prompt request for each part"},
 		{ExcuseSlowStart, nodeState((*availability).meetsSlowStart), rare, rare, "the fault or 5 s, a failover and two health checks"},
 		{ExcuseShortLog, nodeState((*availability).meetsShortLog), rare, rare, "the requests in a leader's log when it stepped down"},
-		{ExcuseOldFormat, nodeState((*availability).lacksFormat), Band{0.05, 2.5}, Band{0, 0.6}, "an old binary, or 15 s after a fault"},
 		{ExcuseLoad, reachedLimit((*availability).isExplainedByLoad), Band{0.01, 1.5}, Band{0, 1.5},
 			"the offered load and a call timeout, or the deadline of the pending copies"},
 		{ExcuseSizeLimit, reachedLimit((*availability).isAtLimit), Band{0.1, 6}, Band{0, 6},
@@ -132,13 +121,11 @@ func init() {
 		{ExcuseUntimed, pollDelay((*availability).isUntimed), Band{0, 0.5}, Band{0, 0.3}, "one response"},
 		{ExcuseLoadDelay, pollDelay((*availability).meetsLoad), Band{0.2, 5}, Band{0, 3}, "the offered load and a call timeout"},
 		{ExcuseFaultDelay, faultDelay((*availability).mayBeDelayed), Band{7, 26}, Band{0, 1.5}, "that of the fault, cutover or leader change"},
-		{ExcuseEarlyLoad, earlyRequest((*availability).precedesUpgrade), Band{0, 1.2}, Band{0, 1.2}, "15 s after a fault"},
 		{ExcuseCommand, commandFault((*availability).commandMayFail), Band{0.05, 1.5}, Band{0, 1.5},
 			"5 s after a start, a fault in any group, or for an import a long cutover"},
 
 		{ExcuseLostRelease, missingRelease.wasPrevented, rare, rare, "a fault, exit or snapshot within a call timeout of the receive"},
 		{ExcuseAmbiguousRetry, missedRetry.isAmbiguous, rare, rare, "one call, whose attempts were reordered or already stored twice"},
-		{ExcuseUnlabelledSend, missedRetry.precedesLabels, rare, rare, "a call timeout after the upgrade"},
 		{ExcuseForgottenSend, missedRetry.followsCrash, rare, rare, "one duplicate of each earlier send"},
 		{ExcuseSendInSnapshot, missedRetry.followsSnapshot, rare, rare, "the same, within a minute of a fault or admin command"},
 		{ExcuseLateTransfers, lateTransfers.wereHindered, rare, rare, "a fault of their shards, and two call timeouts"},

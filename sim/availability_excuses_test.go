@@ -10,7 +10,6 @@ import (
 	"sqsd/node/daemon"
 	"sqsd/node/hook"
 	"sqsd/node/queue"
-	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 	"sqsd/wire"
 )
@@ -126,17 +125,6 @@ func TestExcusedDelayIsCountedOncePerRequest(t *testing.T) {
 	}
 	if got := r.Excuses[ExcuseFaultDelay].Covered; got != 1 {
 		t.Errorf("the delay is counted %d times, want 1", got)
-	}
-}
-
-func TestOldFormatExcusesLoadOnlySoonAfterAFault(t *testing.T) {
-	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
-	op := s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
-	s.seen.Formats.Format5At[0] = engine.Forever
-	for after, want := range map[time.Duration]bool{recoveryTime: true, recoveryTime + 1: false} {
-		if op.Call = int64(s.causes.disturbedAt + after); s.oracle.isEarly(op) != want {
-			t.Errorf("%v after a fault, the request is excused: %t, want %t", after, !want, want)
-		}
 	}
 }
 

@@ -11,9 +11,6 @@ import (
 
 // Clients set and remove retry backoffs, pause and resume queues, and use visibility modes. In half of those runs they also limit
 // deliveries, and start and end backoffs themselves. The specification checks the effects.
-//
-// Blind spot: a simulated old binary rejects a setting's tag, whereas a release stores it without effect. The tests of package queue and
-// the upgrade tests cover such tags.
 
 var backoffWorkload = workload{stream: "backoff", draw: func(p *Plan, r engine.Random) {
 	p.work.backoff = p.Profile != Lite && p.solo.until == 0 && !p.hasLoad() && r.Chance(p.byDensity(30, 60))
@@ -44,13 +41,10 @@ func (c *client) drawSetting(queue string) string {
 
 // backoffRequest sometimes draws a change of a queue's backoff, limits or pause, and otherwise returns nil.
 func (c *client) backoffRequest() wire.Request {
-	const requestPercent, skipBeforeUpgradePercent = 6, 80
+	const requestPercent = 6
 	w := c.world
 	if !w.plan.work.backoff || c.readsCounters || !c.random.Chance(requestPercent) {
 		return nil
-	}
-	if slices.Max(w.seen.Formats.UpgradedAt[:w.plan.cluster.first()]) > w.Now() && c.random.Chance(skipBeforeUpgradePercent) {
-		return nil // it would be rejected
 	}
 
 	name := c.queueName()

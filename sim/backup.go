@@ -145,8 +145,7 @@ func (b *backups) run(p *process, kind backupKind, then func(error)) {
 // committedState is what a shard has committed when a backup begins.
 type committedState struct {
 	end       model.Position
-	upgraded  bool // the shard has the newest format
-	rollbacks int  // the total over all shards
+	rollbacks int // the total over all shards
 }
 
 func (b *backups) committed() []committedState {
@@ -156,22 +155,17 @@ func (b *backups) committed() []committedState {
 	for shard := range all {
 		all[shard] = committedState{
 			end:       log.Position(node.Position{Shard: node.ShardID(shard), Index: uint64(max(1, len(log.Terms[shard])) - 1)}),
-			upgraded:  slices.ContainsFunc(w.processes, func(p *process) bool { return p.status(shard).Format >= node.NewestFormat }),
 			rollbacks: log.Rollbacks,
 		}
 	}
 	return all
 }
 
-// checkIncluded checks that a backup is not older than its start. The other checks take its position and its format from the product.
+// checkIncluded checks that a backup is not older than its start. The other checks take its position from the product.
 func (c committedState) checkIncluded(a *model.Backup, at model.Position, rollbacks int) {
-	switch {
-	case rollbacks > c.rollbacks:
-	case at.Index < c.end.Index:
+	if rollbacks == c.rollbacks && at.Index < c.end.Index {
 		engine.Violate(model.Durable, "", "%s has %v at index %d, but index %d was committed before it began",
 			a.Name, model.Shard(at.Shard), at.Index, c.end.Index)
-	case c.upgraded && !a.HasTopicSends:
-		engine.Violate(model.AtMostOnce, "", "%s of an upgraded cluster lacks the deduplication IDs of topics", a.Name)
 	}
 }
 
@@ -256,11 +250,6 @@ func (p *Plan) withAllShards(barrier []model.Position) []model.Position {
 // readBackup reads a backup file.
 func readBackup(file []byte) (a model.Backup, err error) {
 	_, err = backup.Read(bytes.NewReader(file), backup.Visitor{
-		Header: func(h backup.Header) error {
-			const sendsFormat, topicSendsFormat = 2, 3 // backup file formats
-			a.HasSends, a.HasTopicSends = h.Format >= sendsFormat, h.Format >= topicSendsFormat
-			return nil
-		},
 		Missing: func(m backup.MissingShard) { a.Missing = append(a.Missing, uint32(m.Shard)) },
 		Send: func(s *queue.BackupSend) error {
 			a.Sends = append(a.Sends, inspect.ModelSend(s))

@@ -237,12 +237,9 @@ func (all *imports) checkBackup(a *model.Backup) {
 		i.checkTopics(a)
 
 		for _, s := range i.content.Sends {
-			if !a.HasSends || (s.Sequence != "" && !a.HasTopicSends) { // the backup's format lacks such IDs
-				continue
-			}
 			has := func(got model.BackupSend) bool { got.Sent = s.Sent; return got == s } // a shard with an earlier time moves it
 			isLive := s.DeduplicationID == "" || s.Sent+wire.Time((dedup-all.world.faults.tolerance()).Milliseconds()) > now
-			if isLive && !i.forgot && !slices.ContainsFunc(a.Sends, has) {
+			if isLive && !slices.ContainsFunc(a.Sends, has) {
 				engine.Violate(model.AtMostOnce, s.Queue, "imported deduplication ID %q is missing from %s", s.DeduplicationID, a.Name)
 			}
 		}

@@ -81,7 +81,7 @@ func newImportTrial(w *World) *importTrial {
 		if i == trialMessages-1 { // from a shard whose time was ahead
 			m.Sent = Epoch + wire.Time((5 * day).Milliseconds())
 			m.Due = m.Sent + wire.Time(time.Minute.Milliseconds())
-			if w.hasNewestFormat() && w.stream("imported long delay").Chance(50) { // or sent before the retention period, and still waiting
+			if w.stream("imported long delay").Chance(50) { // or sent before the retention period, and still waiting
 				m.Sent, m.Due = Epoch-wire.Time((5*day).Milliseconds()), Epoch+wire.Time((5*day).Milliseconds())
 			}
 		}

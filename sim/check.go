@@ -18,7 +18,7 @@ import (
 func (p *Plan) checkConfig() check.Config {
 	c := &p.cluster
 	return check.Config{
-		Config: p.modelConfig(), Epoch: Epoch, Machines: c.nodes + c.spares, OldFormat: p.oldFormat(),
+		Config: p.modelConfig(), Epoch: Epoch, Machines: c.nodes + c.spares,
 		CallTimeout: c.callTimeout, Failover: p.failover(), MaxEntryBytes: c.maxEntry,
 		SmallQueueBytes: c.smallQueue, MaxDeliveries: c.maxDeliveries, MaxSubscribers: mostSubscribers,
 	}

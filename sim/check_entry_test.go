@@ -25,17 +25,15 @@ func TestWorkPerEntryIsBounded(t *testing.T) {
 	for _, c := range []struct {
 		name          string
 		command       wire.Request
-		format        node.Format
 		reads, writes int
 		fine          bool
 	}{
-		{"little", plain, node.NewestFormat, 10, 10, true},
-		{"a scan that writes", plain, node.NewestFormat, 10, 500, false},
-		{"a scan that reads", plain, node.NewestFormat, 500, 10, false},
-		{"a scan in an entry of the oldest format", plain, oldest, 500, 500, true},
-		{"an import looks up its deduplication IDs", remember, node.NewestFormat, 100, 1, true},
-		{"an import scans", remember, node.NewestFormat, 500, 1, false},
-		{"a move task looks for messages", &wire.StartMessageMoveTaskRequest{}, node.NewestFormat, 500, 10, true},
+		{"little", plain, 10, 10, true},
+		{"a scan that writes", plain, 10, 500, false},
+		{"a scan that reads", plain, 500, 10, false},
+		{"an import looks up its deduplication IDs", remember, 100, 1, true},
+		{"an import scans", remember, 500, 1, false},
+		{"a move task looks for messages", &wire.StartMessageMoveTaskRequest{}, 500, 10, true},
 	} {
 		plan := quietPlan(1, 1)
 		plan.cluster.limits.DueBatch = due
@@ -54,7 +52,7 @@ func TestWorkPerEntryIsBounded(t *testing.T) {
 			for i := range c.reads {
 				_, _ = s.Get(append(shardstore.GenerationPrefix(0, 0), key(i)...))
 			}
-			o.Applied(node.Position{Index: 5, Time: Epoch}, c.format, c.command, queue.Result{Response: wire.Empty{}})
+			o.Applied(node.Position{Index: 5, Time: Epoch}, node.NewestFormat, c.command, queue.Result{Response: wire.Empty{}})
 			write(1, 500) // a snapshot chunk does not count toward an entry's work
 			write(0, c.writes)
 		})
@@ -69,10 +67,6 @@ func TestChangedDelayTakesEffectInSteps(t *testing.T) {
 	const name = "a.fifo"
 	s := newScenario(t, 1, 1, 1<<20, 4, name)
 	ref := wire.QueueRef{QueueURL: name, Name: name}
-	newest := func() bool { return s.processes[0].members[0].replica.Status().Format == node.NewestFormat }
-	if !s.Until(s.Now()+recoveryTime, newest) {
-		t.Fatal("the shard keeps its old format")
-	}
 	s.call(t, &wire.CreateQueueRequest{QueueName: name, Attributes: wire.Pairs{{Name: wire.AttrFIFOQueue, Value: "true"}}})
 	for i := range 30 {
 		send := &wire.SendMessageBatchRequest{QueueRef: ref}

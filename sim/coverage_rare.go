@@ -92,7 +92,6 @@ var rareProbes = rarities{
 	check.ProbeLargeCopy:                 {Default: 80, Moves: 80},
 	check.ProbeRefusedTwice:              {Default: 50, Moves: 50},
 	check.ProbeRefusedForwarded:          {Default: 250, Moves: 250},
-	check.ProbeRefusedInFormat4:          {Default: 500, Moves: 500},
 	check.ProbeJudgedAgain:               {Default: 1000, Moves: 1000},
 	queue.ProbeTransferHeld:              {Default: 100, Moves: 100},
 	queue.ProbeDeliveryForwarded:         {Default: 60, Moves: 60},

@@ -88,9 +88,7 @@ func (d *disaster) restore(ctx context.Context, at *process) error {
 
 // checkProblems checks that an import has a reason to reject the latest backup: its age, a policy, or messages from another file.
 func (d *disaster) checkProblems(problems []string) {
-	file, _ := readBackup(d.backup)
-	namesCluster := file.HasTopicSends // both came with the same file format
-	if w := d.world; namesCluster && !w.plan.cluster.enforces && len(w.imports.jobs) == 0 && d.strikes == 1 {
+	if w := d.world; !w.plan.cluster.enforces && len(w.imports.jobs) == 0 && d.strikes == 1 {
 		engine.Violate(model.Durable, "", "an import of shards %v rejects a complete backup of the cluster: %s", d.importing, problems[0])
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"sqsd/model/lists"
 	"sqsd/node"
+	"sqsd/node/codec"
 )
 
 // Fault model of partitions: links drop frames in one or both directions. A partition may have two sides, which may share a node;
@@ -124,7 +125,7 @@ var faultBadFrame = &faultKind{
 
 		n := f.random.IntN(40)
 		if n%2 == 1 {
-			e.Frame = []byte{byte(oldest), strangeKind}
+			e.Frame = []byte{byte(codec.OldestFormat), strangeKind}
 		}
 		for range n {
 			e.Frame = append(e.Frame, byte(f.random.IntN(256)))
@@ -133,11 +134,11 @@ var faultBadFrame = &faultKind{
 		e.Shard = node.ShardID(f.random.IntN(f.world.plan.cluster.shards))
 	},
 	check: func(e *FaultEvent, _ *Plan) error {
-		if bytes.HasPrefix(e.Frame, []byte{strangeVersion}) || bytes.HasPrefix(e.Frame, []byte{byte(oldest), strangeKind}) {
+		if bytes.HasPrefix(e.Frame, []byte{strangeVersion}) || bytes.HasPrefix(e.Frame, []byte{byte(codec.OldestFormat), strangeKind}) {
 			return nil
 		}
 		return fmt.Errorf("want a frame that begins with %02x (an unknown version) or %02x%02x (an unknown kind)", strangeVersion,
-			oldest, strangeKind)
+			codec.OldestFormat, strangeKind)
 	},
 	inject: func(f *faults, e FaultEvent) {
 		boot := f.world.machine(e.Peer).boot

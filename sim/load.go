@@ -125,7 +125,7 @@ func (p *Plan) nameLoad(r engine.Random) {
 	}
 
 	const topicPercent, secondChancePercent = 30, 40 // only fault-free runs bound the pending copies
-	if len(c.old) == 0 && (r.Chance(topicPercent) || (p.faultFree && r.Chance(secondChancePercent))) {
+	if r.Chance(topicPercent) || (p.faultFree && r.Chance(secondChancePercent)) {
 		l.topic = "t-heavy" + kind
 		l.subscribers = oneOf(r, 3, 5, 0)
 	}
@@ -151,9 +151,6 @@ func (p *Plan) scaleDown(budget, width int) {
 
 	narrowest := int(largestResponse * time.Second / (c.callTimeout / 5))
 	p.link.Bandwidth, p.link.Narrow = 0, narrowest*width
-	if len(c.old) > 0 { // older formats have no credit between nodes, so responses would flood the links
-		p.link.Narrow = 0
-	}
 	if p.link.Narrow > 0 { // a lane is one connection. Reordering would be a fault, whose retransmissions take the bandwidth
 		p.link.Ordered = true
 	}

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"slices"
 	"time"
 
 	"sqsd/node"
@@ -39,10 +38,6 @@ func (p *Plan) drawLongDelay(r engine.Random) {
 	}
 }
 
-func (w *World) hasNewestFormat() bool {
-	return slices.Max(w.seen.Formats.UpgradedAt[:w.plan.cluster.first()]) <= w.Now()
-}
-
 // longDelayRequest sometimes draws a change of a queue's longest delay or a send that needs one, and otherwise returns nil.
 func (c *client) longDelayRequest() wire.Request {
 	const requestPercent = 12
@@ -53,7 +48,7 @@ func (c *client) longDelayRequest() wire.Request {
 
 	ref := refTo(c.queueName())
 	switch n := c.random.IntN(100); {
-	case wire.IsFIFO(ref.Name), !w.hasNewestFormat() && n < 80:
+	case wire.IsFIFO(ref.Name):
 		return nil
 	case n < 30:
 		value := oneOf(c.random, "30d", "30 days", "1y", "365d", "901", "off")

@@ -22,7 +22,7 @@ var respelled = strings.NewReplacer(
 	"fault doze ", "fault short-pause ", "fault echo ", "fault redeliver ", "fault flicker ", "fault crash-loop ",
 	"fault return ", "admin rejoin ", "fault split ", "fault partition ", "fault device ", "fault disk-error ",
 	"fault lost ", "fault disk-loss ",
-	"sqssim plan 1", "sqssim plan 2", "\nold n1,n2,n3\nclients", "\nold n1,n2,n3\nold-format 9\nclients",
+	"sqssim plan 1", "sqssim plan 2",
 	"fault drain ", "admin drain ", "fault join ", "admin join ", "fault remove n1\n", "admin remove n1\n",
 )
 

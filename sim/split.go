@@ -442,7 +442,7 @@ func (c *routeCheck) follow(e event.Command) {
 	if e.Shard == node.ControlShard || next == len(w.splits.settled) {
 		return
 	}
-	if max(w.splits.settled[next], w.seen.Formats.UpgradedAt[e.Shard]) < since && w.wasAllConnected(since) && w.wasConnected(e.Shard, since) {
+	if max(w.splits.settled[next], w.seen.Formats.ServedAt[e.Shard]) < since && w.wasAllConnected(since) && w.wasConnected(e.Shard, since) {
 		engine.Violate(model.Live, "", "transfers from %v to %v still depend on its old shard, although the split was complete at %v",
 			model.Shard(e.Shard), model.Shard(next), model.TrueTime(w.splits.settled[next]))
 	}

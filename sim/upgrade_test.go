@@ -15,7 +15,7 @@ func upgrades(t *testing.T, old []node.NodeID, faults ...string) Plan {
 	t.Helper()
 	p := quietPlan(4, 3)
 	p.faultFree, p.cluster.old, p.Chaos, p.quiet, p.idle = false, old, 12*time.Second, 0, idlePlan{}
-	p.Script, p.cluster.oldFormat = &Script{}, oldest
+	p.Script = &Script{}
 	for _, line := range faults {
 		if _, err := p.Script.parseLine(line); err != nil {
 			t.Fatal(err)
@@ -99,14 +99,9 @@ func TestOldNodesKeepTheirBinariesWhenClusterShrinks(t *testing.T) {
 }
 
 func TestPlanWithInvalidOldNodesIsRejected(t *testing.T) {
-	for _, spoil := range []func(*Plan){
-		func(p *Plan) { p.cluster.old = []node.NodeID{4} },
-		func(p *Plan) { p.cluster.oldFormat = node.NewestFormat },
-	} {
-		p := upgrades(t, []node.NodeID{1})
-		spoil(&p)
-		if _, err := ParsePlan(p.Text("")); err == nil {
-			t.Errorf("a plan with old %v of %d nodes in format %d is accepted", p.cluster.old, p.cluster.nodes, p.cluster.oldFormat)
-		}
+	p := upgrades(t, []node.NodeID{1})
+	p.cluster.old = []node.NodeID{4}
+	if _, err := ParsePlan(p.Text("")); err == nil {
+		t.Errorf("a plan with old %v of %d nodes is accepted", p.cluster.old, p.cluster.nodes)
 	}
 }

@@ -43,11 +43,9 @@ func (b *subscriber) accepts(p *published, by int64) (some, all bool) {
 	all = true
 	for _, policy := range b.values(wire.AttrFilterPolicy, by) {
 		for _, scope := range b.values(wire.AttrFilterPolicyScope, by) {
-			// A history does not show the format, which selects the rules. The specification checks that choice.
-			f := wire.Filter{Policy: policy, OnBody: scope != ""}
-			matches, matched := p.matches(f), p.matches(spec.LegacyFilter(f))
-			some = some || matches || matched
-			all = all && matches && matched
+			matches := p.matches(wire.Filter{Policy: policy, OnBody: scope != ""})
+			some = some || matches
+			all = all && matches
 		}
 	}
 	return some, all

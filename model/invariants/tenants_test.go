@@ -17,19 +17,17 @@ func TestTenantsShareConsumers(t *testing.T) {
 	equal := share("deliveries")
 	for _, c := range []struct {
 		name     string
-		format   byte
 		then     []Exchange // tenant S holds three messages, and tenant Q none
 		violates model.Guarantee
 	}{
-		{"quiet tenant goes first", 8, []Exchange{one("q1#1"), one("q2#1")}, ""},
-		{"slow tenant goes first", 8, []Exchange{one("s4#1")}, model.Linearizable},
-		{"slow tenant goes first in an older format", 7, []Exchange{one("s4#1")}, ""},
-		{"delete ends the wait", 8, []Exchange{done("s1#1"), one("s4#1")}, ""},
-		{"wait outlasts the delete", 8, []Exchange{done("s1#1"), one("q1#1"), one("q2#1")}, model.Linearizable},
-		{"shared deliveries alternate", 9, []Exchange{equal, one("q1#1"), one("s4#1"), one("q2#1")}, ""},
-		{"shared deliveries excuse a missing wait", 9, []Exchange{equal, one("s4#1")}, ""},
-		{"wait outlasts the setting", 9, []Exchange{equal, one("q1#1"), one("q2#1")}, model.Linearizable},
-		{"consumers are shared again", 9, []Exchange{equal, share("consumers"), one("q1#1"), one("q2#1")}, ""},
+		{"quiet tenant goes first", []Exchange{one("q1#1"), one("q2#1")}, ""},
+		{"slow tenant goes first", []Exchange{one("s4#1")}, model.Linearizable},
+		{"delete ends the wait", []Exchange{done("s1#1"), one("s4#1")}, ""},
+		{"wait outlasts the delete", []Exchange{done("s1#1"), one("q1#1"), one("q2#1")}, model.Linearizable},
+		{"shared deliveries alternate", []Exchange{equal, one("q1#1"), one("s4#1"), one("q2#1")}, ""},
+		{"shared deliveries excuse a missing wait", []Exchange{equal, one("s4#1")}, ""},
+		{"wait outlasts the setting", []Exchange{equal, one("q1#1"), one("q2#1")}, model.Linearizable},
+		{"consumers are shared again", []Exchange{equal, share("consumers"), one("q1#1"), one("q2#1")}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			all := []Exchange{Created("q")}
@@ -41,13 +39,7 @@ func TestTenantsShareConsumers(t *testing.T) {
 			for i, e := range append(all, c.then...) {
 				story.Calls = append(story.Calls, briefly(float64(i), e))
 			}
-			h := story.History()
-			for i := range h.Operations {
-				o := &h.Operations[i]
-				o.At = &model.Position{Index: uint64(i + 1)}
-				h.Commits = append(h.Commits, model.Commit{At: *o.At, Format: c.format, Request: o.Request, Response: o.Response})
-			}
-			WantViolation(t, invariants.Check(h), c.violates)
+			WantViolation(t, invariants.Check(story.History()), c.violates)
 		})
 	}
 }

@@ -16,7 +16,7 @@ import (
 // nameState is the porcupine state of a queue name: a register that is empty or holds a queue's attributes.
 type nameState struct {
 	exists     bool
-	attributes string // settable attributes, encoded by joinPairs; extensions depend on time and format, so only spec checks them
+	attributes string // settable attributes, encoded by joinPairs; extensions depend on time, so only spec checks them
 	tags       string // encoded by joinPairs
 	wasDeleted bool
 	// deletedFrom and deletedBy bound the time of the latest deletion.
@@ -140,8 +140,8 @@ func (s *nameState) rejects(in *nameInput) bool {
 	return true
 }
 
-// differences compares a request with the queue by the rules of format 1 and of later formats, because clients cannot tell which apply.
-// The state has no extensions, so those of an import's request may or may not match.
+// differences compares a request with the queue in each way that may apply. The state has no extensions, so it does not show which settings
+// are in effect, and those of an import's request may or may not match.
 func (s *nameState) differences(r *wire.CreateQueueRequest) []string {
 	attributes := splitPairs(s.attributes)
 	tags := splitPairs(s.tags)
@@ -153,7 +153,7 @@ func (s *nameState) differences(r *wire.CreateQueueRequest) []string {
 		}
 	}
 
-	return []string{plain.Difference(attributes, tags, true), plain.Difference(attributes, tags, false),
+	return []string{plain.Difference(attributes, tags, false),
 		plain.Difference(attributes, spelledAs(tags, r.Tags), false), r.Difference(attributes, splitPairs(s.tags), false)}
 }
 

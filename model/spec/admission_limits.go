@@ -10,10 +10,10 @@ import (
 
 // level is the state by which a leader admits sends, publishes and receives. It is zero for a missing queue or topic.
 type level struct {
-	mayBeFull, isFull bool // these can differ because a queue's size may be an estimate
-	isCopied          bool // a split is copying the queue
-	isEmpty           bool // it is a queue without messages
-	mayMove           bool // a move task of its shard can add messages in any entry
+	isFull   bool
+	isCopied bool // a split is copying the queue
+	isEmpty  bool // it is a queue without messages
+	mayMove  bool // a move task of its shard can add messages in any entry
 }
 
 func (a *admission) recordLevels(s *Spec, at int) {
@@ -31,16 +31,14 @@ func (a *admission) recordLevels(s *Spec, at int) {
 
 	for _, q := range s.queues {
 		limit := s.sizeLimit(q)
-		size := q.bytes()
 		set(q.name, level{
-			mayBeFull: limit > 0 && size.most >= limit, isFull: limit > 0 && size.least >= limit,
+			isFull:   limit > 0 && q.bytes >= limit,
 			isCopied: s.split.copying && s.split.latest == q.name, isEmpty: len(q.messages) == 0, mayMove: mayMove,
 		})
 	}
 
 	for _, t := range s.topics { // order: topics are independent
-		isFull := s.hasFullOutbox(t)
-		set(t.key(), level{mayBeFull: isFull, isFull: isFull})
+		set(t.key(), level{isFull: s.hasFullOutbox(t)})
 	}
 
 	if len(levels) == len(s.queues)+len(s.topics) {
@@ -128,7 +126,7 @@ func (a *admission) checkRejected(r *model.Rejection) *model.Violation {
 
 func (a *admission) mayApply(r *model.Rejection, w window) bool {
 	key := r.Request.Resource().Key()
-	applies := func(l level) bool { return l.mayBeFull }
+	applies := func(l level) bool { return l.isFull }
 	sized := ""
 	switch r.Limit {
 	case model.SizeLimit:

@@ -16,7 +16,6 @@ import (
 type definition struct {
 	exists           bool
 	allowPolicy      string
-	maxDelay         wire.Time
 	deadLetterQueues []string // targets of the queue's redrive policy, or of the topic's subscriptions
 	subscriptions    []string // subscription keys, as in a listing
 	filters          []wire.Filter
@@ -31,7 +30,7 @@ func (a *admission) recordDefinition(s *Spec, c *model.Commit, at int) {
 	case *wire.CreateQueueRequest, *wire.SetQueueAttributesRequest, *wire.DeleteQueueRequest, *wire.TagQueueRequest, *wire.UntagQueueRequest:
 		if q := s.queue(c.Request.Resource().Name); q != nil {
 			policy, _ := q.redrivePolicy()
-			d = definition{exists: true, allowPolicy: q.attribute(wire.AttrRedriveAllowPolicy), maxDelay: q.maxDelay()}
+			d = definition{exists: true, allowPolicy: q.attribute(wire.AttrRedriveAllowPolicy)}
 			d.deadLetterQueues = []string{QueueOf(policy.TargetARN)}
 		}
 	case *wire.CreateTopicRequest, *wire.DeleteTopicRequest, *wire.SubscribeRequest, *wire.UnsubscribeRequest,
@@ -121,17 +120,6 @@ func (a *admission) checkValid(req wire.Request, w window) *model.Violation {
 	return nil
 }
 
-// rejectsLongDelay reports whether a send failed for a delay that its queue did not allow at some instant. Before the format with long
-// delays, a node rejects it without a log entry.
-func (a *admission) rejectsLongDelay(o *model.Operation, w window) bool {
-	send, isSend := o.Request.(*wire.SendMessageRequest)
-	if !isSend || o.Err == nil || o.Err.Code != wire.InvalidParameterValue {
-		return false
-	}
-	delay := wire.Time(send.DelaySeconds.Or(0)) * 1000
-	return a.definitions[send.Name].holds(w, func(d definition) bool { return delay > max(d.maxDelay, longestShortDelay) }).ever
-}
-
 // checkGathered checks a response that no position in a single log explains. Only the first unmet requirement justifies an error.
 func (a *admission) checkGathered(o *model.Operation) *model.Violation {
 	_, listsSources := o.Request.(*wire.ListDeadLetterSourceQueuesRequest)
@@ -141,7 +129,7 @@ func (a *admission) checkGathered(o *model.Operation) *model.Violation {
 
 	var v *model.Violation
 	switch w := a.windowOf(o); {
-	case w.to >= a.rolledBack, a.rejectsLongDelay(o, w):
+	case w.to >= a.rolledBack:
 	case o.Err != nil:
 		for _, r := range a.requirements(o.Request, w) {
 			if !r.always && r.code == o.Err.Code {

@@ -9,19 +9,16 @@ import (
 )
 
 func TestRetryBackoff(t *testing.T) {
-	tagged := func(format byte) []Exchange {
-		return since(format, at(0, Created("q", wire.AttrVisibilityTimeout, "1"), Tagged(wire.RetryBackoffTag, "2s jitter=0").OK(),
-			Send("q", "a").Sent("m1"), Receive("q").Got("m1#1"))...)
-	}
-	second := story(tagged(6), at(3000, Receive("q").Got("m1#2")))
+	tagged := at(0, Created("q", wire.AttrVisibilityTimeout, "1"), Tagged(wire.RetryBackoffTag, "2s jitter=0").OK(),
+		Send("q", "a").Sent("m1"), Receive("q").Got("m1#1"))
+	second := story(tagged, at(3000, Receive("q").Got("m1#2")))
 	runScenarios(t, []scenario{
-		{"retry is early", story(tagged(6), at(2999, Receive("q").Got("m1#2"))), model.ExclusiveDelivery},
-		{"retry is late", story(tagged(6), at(3000, Receive("q").Got())), model.PromptDelivery},
+		{"retry is early", story(tagged, at(2999, Receive("q").Got("m1#2"))), model.ExclusiveDelivery},
+		{"retry is late", story(tagged, at(3000, Receive("q").Got())), model.PromptDelivery},
 		{"delay does not grow", story(second, at(7999, Receive("q").Got("m1#3"))), model.ExclusiveDelivery},
 		{"visibility change skips the backoff",
-			story(tagged(6), at(1, ChangeVisibility("q", "m1#1", 0).OK(), Receive("q").Got("m1#2"))), model.ExclusiveDelivery},
+			story(tagged, at(1, ChangeVisibility("q", "m1#1", 0).OK(), Receive("q").Got("m1#2"))), model.ExclusiveDelivery},
 		{"delay doubles", story(second, at(7999, Receive("q").Got()), at(8000, Receive("q").Got("m1#3"))), ""},
-		{"tag from format 5 has no effect", story(tagged(5), since(6, at(1000, Receive("q").Got("m1#2"))...)), ""},
 	})
 }
 

@@ -56,15 +56,13 @@ func TestCreateQueueComparesTagsAndPolicySemantics(t *testing.T) {
 	}
 	first := tagged(Created("q", policy("a", "sqs:SendMessage")...), "a")
 	runScenarios(t, []scenario{
-		{"different tags are accepted", at(0, since(formatCreateQueueComparison, first, tagged(Created("q"), "b"))...), model.Linearizable},
-		{"different statement ID is rejected", at(0, since(formatCreateQueueComparison, first,
-			Create("q", policy("b", "sqs:SendMessage")...).Rejected(wire.QueueNameExists))...), model.Linearizable},
+		{"different tags are accepted", at(0, first, tagged(Created("q"), "b")), model.Linearizable},
+		{"different statement ID is rejected", at(0, first,
+			Create("q", policy("b", "sqs:SendMessage")...).Rejected(wire.QueueNameExists)), model.Linearizable},
 
-		{"only a semantic difference is rejected", at(0, since(formatCreateQueueComparison, first, Created("q"), tagged(Created("q"), "a"),
+		{"only a semantic difference is rejected", at(0, first, Created("q"), tagged(Created("q"), "a"),
 			tagged(Create("q"), "b").Rejected(wire.QueueNameExists), Created("q", policy("b", "SQS:sendmessage")...),
-			Create("q", policy("a", "sqs:PurgeQueue")...).Rejected(wire.QueueNameExists))...), ""},
-		{"format 1 ignores tags and compares policies as JSON", at(0, first, tagged(Created("q"), "b"),
-			Create("q", policy("b", "sqs:SendMessage")...).Rejected(wire.QueueNameExists)), ""},
+			Create("q", policy("a", "sqs:PurgeQueue")...).Rejected(wire.QueueNameExists)), ""},
 	})
 }
 

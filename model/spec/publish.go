@@ -127,7 +127,7 @@ func (s *Spec) fanOut(t *topicState, p *publication, envelopeOnly bool) {
 		}
 
 		switch {
-		case !s.matches(b.filter(), p.content):
+		case !Matches(b.filter(), p.content):
 			s.fanOutCounts.Filtered++
 			s.countsOf(c).Filtered++
 		case isRaw && envelopeOnly && s.format < formatRawAttributes:

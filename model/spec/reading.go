@@ -57,10 +57,6 @@ func (s *Spec) checkReading(r *model.Reading) *model.Violation {
 		sum.InBackoff += want.InBackoff
 		sum.Add(&want.Statistics)
 		tasks = append(tasks, lists.Map(q.tasks, (*moveTask).result)...)
-		want.Bytes = r.Queues[i].Bytes
-		if !q.mayHold(want.Bytes) {
-			return wrong(q.name, "the size", want.Bytes, fmt.Sprintf("%d to %d bytes", q.bytes().least, q.bytes().most))
-		}
 		if m := firstOther(r.Queues[i], want); m != nil {
 			return wrong(q.name, m.Path, m.Got, m.Want)
 		}
@@ -84,19 +80,11 @@ func (s *Spec) checkReading(r *model.Reading) *model.Violation {
 	return nil
 }
 
-// mayHold reports whether an estimate of the queue's size is plausible. Each message counts as the average size of some messages that the
-// queue has stored. A queue that was never sent to has no average for the messages whose size it does not track.
-func (q *queueState) mayHold(bytes uint64) bool {
-	n := uint64(len(q.messages))
-	size := q.bytes()
-	return size.least <= bytes && bytes <= size.most && (bytes >= n || q.happened.Sent == 0)
-}
-
 // reading returns the expected statistics of a queue.
 func (s *Spec) reading(q *queueState) model.QueueReading {
 	c := s.count(q)
 	r := model.QueueReading{
-		Name: q.name, Next: q.positions + 1, Retention: q.seconds(wire.AttrMessageRetentionPeriod),
+		Name: q.name, Bytes: q.bytes, Next: q.positions + 1, Retention: q.seconds(wire.AttrMessageRetentionPeriod),
 		Status: model.Status{Visible: c.Visible, InFlight: c.InFlight, Delayed: c.Delayed, Statistics: q.happened},
 		Rate:   q.rate(), MaxInFlight: q.maxInFlight(), Throttled: q.pauseEnd() == 0 && q.rateAllows(s.now) == 0,
 	}

@@ -70,10 +70,9 @@ func TestDeadLetterMoves(t *testing.T) {
 			story(poisoned(), at(1, DeleteQueue("d").OK(), Receive("q").Got("m1#2", "m2#1"))), ""},
 		{"queue that names itself has no dead-letter queue", at(0, Created("q", Redrive("q", "1")...), Send("q", "a").Sent("m1"),
 			receiveFor("q", 0).Got("m1#1"), Receive("q").Got("m1#2")), ""},
-		{"two queues that name each other deliver nothing", at(0, Created("d", Redrive("q", "1")...), Created("q", Redrive("d", "1")...),
-			Send("q", "a").Sent("m1"), receiveFor("q", 0).Got("m1#1"), Receive("q").Got(), Receive("d").Got(),
-			allAttributes("q", "ApproximateNumberOfMessages", "1", Redrive("d", "1")[0], Redrive("d", "1")[1]), Receive("q").Got(),
-			Receive("d").Got()), ""},
+		{"two queues that name each other deliver in turn", at(0, Created("d", Redrive("q", "1")...), Created("q", Redrive("d", "1")...),
+			Send("q", "a").Sent("m1"), receiveFor("q", 0).Got("m1#1"), Receive("q").Got(), receiveFor("d", 0).From("q", "m1#2"),
+			Receive("d").Got(), Receive("q").From("d", "m1#3")), ""},
 		{"policy that was removed moves nothing", story(poisoned(), at(1, SetAttributes("q", "RedrivePolicy", "").OK(),
 			Receive("q").Got("m1#2", "m2#1"))), ""},
 		{"purge removes moved messages", story(moved, at(2, Purge("d").OK(), Receive("d").Got())), ""},
@@ -90,8 +89,9 @@ func TestReceiveDeadLettersAtMostTenMessages(t *testing.T) {
 	}
 	limits := DefaultConfig
 	limits.MaxInFlight = 0
-	story = append(story, at(0, receiveFor("q", 0).Got("a#1", "b#1", "c#1", "d#1", "e#1", "f#1", "g#1", "h#1", "i#1", "j#1"),
-		receiveFor("q", 30).Got(), Receive("q").Got("k#1", "l#1"))...)
+	story = append(story, at(0, receiveFor("q", 1).Got("a#1", "b#1", "c#1", "d#1", "e#1", "f#1", "g#1", "h#1", "i#1", "j#1"),
+		receiveFor("q", 1).Got("k#1", "l#1"))...)
+	story = append(story, at(1000, Receive("q").Got())...)
 	s, b := New(limits), NewLedger()
 	for i, st := range story {
 		if err := runStep(&st, s, b); err != nil {
@@ -105,30 +105,30 @@ func TestReceiveDeadLettersAtMostTenMessages(t *testing.T) {
 
 func TestFIFODeadLetterMoves(t *testing.T) {
 	const d = "d.fifo"
-	poisoned := at(0, Created(d), Created(FIFOQueue, Redrive(d, "1")...), SendTo("a", "a1").Sent("a1"), SendTo("a", "a2").Sent("a2"),
+	poisoned := at(500, Created(d), Created(FIFOQueue, Redrive(d, "1")...), SendTo("a", "a1").Sent("a1"), SendTo("a", "a2").Sent("a2"),
 		ReceiveMax(FIFOQueue, 1).Got("a1#1"), ChangeVisibility(FIFOQueue, "a1#1", 0).OK())
 	moved := story(poisoned, at(1000, Receive(FIFOQueue).Got("a2#1")))
 	arrived := func(m *wire.Message) {
-		m.Attributes = m.Attributes.With("MessageDeduplicationId", "a1").With("SentTimestamp", "1000").
+		m.Attributes = m.Attributes.With("MessageDeduplicationId", "a1").With("SentTimestamp", "500").With("sqsd:retention-start", "1000").
 			With("SequenceNumber", "20000000000000000000").With("DeadLetterQueueSourceArn", "arn:aws:sqs:here:1:"+FIFOQueue)
 	}
 	runScenarios(t, []scenario{
-		{"group stays blocked", story(poisoned, at(1, Receive(FIFOQueue).Got())), model.PromptDelivery},
+		{"group stays blocked", story(poisoned, at(501, Receive(FIFOQueue).Got())), model.PromptDelivery},
 		{"in-flight successor is delivered again after the move", story(moved, at(1001, Receive(FIFOQueue).Got("a2#2"))),
 			model.ExclusiveDelivery},
-		{"send time is kept", story(moved, at(1001, Receive(d).GotWith("a1#2", func(m *wire.Message) {
+		{"send time is lost", story(moved, at(1001, Receive(d).GotWith("a1#2", func(m *wire.Message) {
 			arrived(m)
-			m.Attributes = m.Attributes.With("SentTimestamp", "0")
+			m.Attributes = m.Attributes.With("SentTimestamp", "1000")
 		}))), model.Linearizable},
 		{"move frees the group, and counts as a send", story(moved, at(1001, Receive(d).GotWith("a1#2", arrived))), ""},
-		{"original send time survives two moves in one millisecond", since(formatOriginalSentTime, story(
+		{"original send time survives two moves in one millisecond", story(
 			at(500, Created(d, Redrive(FIFOQueue, "1")...), Created(FIFOQueue, Redrive(d, "1")...), SendTo("a", "a1").Sent("a1"),
 				receiveFor(FIFOQueue, 0).Got("a1#1")),
-			at(1000, Receive(FIFOQueue).Got(), Receive(d).Got(), SetAttributes(FIFOQueue, "RedrivePolicy", "").OK(),
-				Receive(FIFOQueue).GotWith("a1#2", func(m *wire.Message) {
+			at(1000, Receive(FIFOQueue).Got(), receiveFor(d, 0).GotWith("a1#2", arrived), Receive(d).Got(),
+				Receive(FIFOQueue).GotWith("a1#3", func(m *wire.Message) {
 					arrived(m)
-					m.Attributes = m.Attributes.With("SentTimestamp", "500").With("DeadLetterQueueSourceArn", "arn:aws:sqs:here:1:"+d)
-				})))...), ""},
+					m.Attributes = m.Attributes.With("DeadLetterQueueSourceArn", "arn:aws:sqs:here:1:"+d)
+				}))), ""},
 	})
 }
 

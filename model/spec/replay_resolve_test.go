@@ -63,7 +63,7 @@ func TestReleaseUndoesOnlyItsCurrentDeliveries(t *testing.T) {
 		}
 		return model.Commit{Response: resp}
 	}
-	undo := model.Commit{Format: formatUncountedRelease, Request: &model.Release{Handles: []string{"a1", "b1"}}}
+	undo := model.Commit{Request: &model.Release{Handles: []string{"a1", "b1"}}}
 	log := []model.Commit{receive("a1", "b1", "c1"), receive("b2"), undo, receive("a2"), undo}
 	for i := range log {
 		log[i].At.Index = uint64(i)

@@ -27,7 +27,7 @@ func (q *queueState) maxDelay() wire.Time {
 func (s *Spec) schedule(m *message) {
 	q := m.queue
 	s.ids[m.id] = m
-	s.grow(m)
+	q.grow(m)
 	q.scheduled++
 	m.position = scheduledAfter + q.scheduled
 	m.firstSent = cmp.Or(m.firstSent, m.sentAt)
@@ -39,7 +39,7 @@ func (s *Spec) schedule(m *message) {
 // join ends a long delay, and returns how many due messages that counts as.
 func (s *Spec) join(m *message) (cost int) {
 	m.queue.messages = slices.DeleteFunc(m.queue.messages, func(other *message) bool { return other == m })
-	m.queue.total -= uint64(wire.MessageSize(m.content))
+	m.queue.bytes -= uint64(wire.MessageSize(m.content))
 	m.sentAt = s.now
 	s.append(m)
 	return 4 + wire.MessageSize(m.content)/4096

@@ -25,14 +25,6 @@ func at(t wire.Time, steps ...Exchange) []Exchange {
 	return steps
 }
 
-// since sets the data format of steps.
-func since(format byte, steps ...Exchange) []Exchange {
-	for i := range steps {
-		steps[i].Format = format
-	}
-	return steps
-}
-
 func story(parts ...[]Exchange) (all []Exchange) {
 	for _, p := range parts {
 		all = append(all, p...)
@@ -66,7 +58,6 @@ func runShardScenarios(t *testing.T, config model.Config, scenarios []scenario) 
 
 func runStep(st *Exchange, s *Spec, b *Ledger) error {
 	resp, err := st.Respond(b, st.At)
-	s.format = st.Format
 	return s.Step(st.At, st.Req, resp, err)
 }
 

@@ -1,6 +1,7 @@
 package spec
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -158,7 +159,7 @@ func (s *server) create(r *wire.CreateQueueRequest) (wire.Response, *wire.Error)
 	q := s.spec.queue(r.QueueName)
 	gone, was := s.spec.deleted[r.QueueName]
 	switch {
-	case q != nil && r.Difference(q.attributes, q.tags, s.spec.format < formatCreateQueueComparison) != "":
+	case q != nil && r.Difference(q.attributes, q.tags, false) != "":
 		return nil, wire.Errorf(wire.QueueNameExists, "different")
 	case q == nil && was && s.spec.now < gone+wire.Time(s.spec.config.DeletedQueueWindow):
 		return nil, wire.Errorf(wire.QueueDeletedRecently, "wait")
@@ -242,7 +243,10 @@ func (s *server) delivered(m *message, handle string, receives int) wire.Message
 		MD5OfBody: wire.BodyMD5(m.content.MessageBody),
 		Attributes: Pairs("ApproximateReceiveCount", strconv.Itoa(receives),
 			"ApproximateFirstReceiveTimestamp", strconv.FormatInt(int64(first), 10),
-			"SenderId", m.sender, "SentTimestamp", strconv.FormatInt(int64(m.sentAt), 10))}
+			"SenderId", m.sender, "SentTimestamp", strconv.FormatInt(int64(cmp.Or(m.firstSent, m.sentAt)), 10))}
+	if m.firstSent != 0 {
+		got.Attributes = got.Attributes.With("sqsd:retention-start", strconv.FormatInt(int64(m.sentAt), 10))
+	}
 	if m.source != "" {
 		got.Attributes = got.Attributes.With("DeadLetterQueueSourceArn", m.source)
 	}

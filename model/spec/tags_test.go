@@ -19,8 +19,8 @@ func TestTags(t *testing.T) {
 		{"tags survive queue deletion", story(base, at(1, DeleteQueue("q").OK()), at(60_001, Created("q"), Tags("a", "1"))), model.Linearizable},
 		{"tags are merged, overwritten and removed", story(base, at(1, Tagged("a", "2", "b", "").OK(), Tags("a", "2", "b", ""),
 			untag.OK(), Tags("b", ""))), ""},
-		{"tags of a second create are ignored", story(base,
-			at(1, Exchange{Req: &wire.CreateQueueRequest{QueueName: "q", Tags: Pairs("z", "9")}}.Result(&wire.CreateQueueResponse{QueueURL: "q"}),
+		{"second create with other tags is rejected", story(base,
+			at(1, Exchange{Req: &wire.CreateQueueRequest{QueueName: "q", Tags: Pairs("z", "9")}}.Rejected(wire.QueueNameExists),
 				Tags("a", "1"))), ""},
 	})
 }

@@ -82,9 +82,9 @@ func TestMoveTasks(t *testing.T) {
 				listedTask(wire.MoveTaskCompleted, 3, 3, to))), ""},
 		{"moved messages may move again", story(back, at(1010, receiveFor("q", 0).Redriven("a", "n1#1", 1010), Receive("q").Got()),
 			at(3010, listedTask(wire.MoveTaskCompleted, 3, 3, rate), ReceiveMax("d", 1).From("q", "n1#2"))), ""},
-		{"in-flight and later messages are not moved",
+		{"task waits for an in-flight message, and leaves later ones",
 			story(dead(), at(1, ReceiveMax("d", 1).From("q", "m1#2")), at(10, StartTask("", 0).Task("1"), Send("d", "z").Sent("m9")),
-				at(110, listedTask(wire.MoveTaskCompleted, 2, 2, nil), Receive("d").Got("m9#1"))), ""},
+				at(110, listedTask(wire.MoveTaskRunning, 2, 3, nil), Receive("d").Got("m9#1"))), ""},
 		{"cancelled task stops", story(back, at(1010, cancelledTask("1", 1)), at(9000, listedTask(wire.MoveTaskCancelled, 1, 3, rate),
 			cancelTask("1").Rejected(wire.UnsupportedOperation), StartTask("", 0).Task("2"))), ""},
 		{"task fails if a message's source is unknown", story(at(0, Created("d"), Send("d", "z").Sent("m9")),
@@ -171,11 +171,10 @@ func TestMoveTaskTransfersFIFOGroup(t *testing.T) {
 		{"retried command adds transfers", story(all, in1(move(0, to, "a1").Result(outcomes(0, false)), Created(to),
 			move(0, to, "a1", "a2").Result(outcomes(0, false, true)))), model.AtomicMoves},
 	} {
-		since(formatTaskGroupTransfers, sc.steps...)
 		runShardScenarios(t, shardsConfig, []scenario{sc})
 	}
 	shards, b := newCluster(shardsConfig), NewLedger()
-	for _, st := range since(formatTaskGroupTransfers, refused...) {
+	for _, st := range refused {
 		if err := runStep(&st, shards.Spec(st.Shard), b); err != nil {
 			t.Fatal(err)
 		}
@@ -187,7 +186,7 @@ func TestMoveTaskTransfersFIFOGroup(t *testing.T) {
 
 func TestTaskStepSkipsBoundedNumberOfMessages(t *testing.T) {
 	for _, c := range []struct{ hidden, steps int }{{maxStepScan, 1}, {maxStepScan + 1, 2}, {2*maxStepScan + 1, 3}} {
-		s, q := &Spec{format: formatTaskCursor}, &queueState{}
+		s, q := &Spec{}, &queueState{}
 		for i := range c.hidden + 1 {
 			q.messages = append(q.messages, &message{queue: q, position: uint64(i), visibleAt: never, content: &wire.NewMessage{}})
 		}

@@ -15,7 +15,6 @@ func TestFairQueueServesTenantsRoundRobin(t *testing.T) {
 	plain := at(1, Send("q", "h").Sent("p1"), Send("q", "i").Sent("p2"))
 	later := Exchange{Req: &wire.SendMessageRequest{QueueRef: Ref("q"), NewMessage: wire.NewMessage{MessageBody: "later",
 		MessageGroupID: "A", DelaySeconds: wire.Int(40)}}}.Sent("a2")
-	timeout0 := &wire.ReceiveMessageRequest{QueueRef: Ref("q"), VisibilityTimeout: wire.Int(0)}
 	one := func(handle string) Exchange { return ReceiveMax("q", 1).Got(handle) }
 	failed := at(0, Created("q"), Send("q", "a").Sent("bad"), Send("q", "b").Sent("good"), receiveFor("q", 0).Got("bad#1", "good#1"),
 		Send("q", "c").Sent("new"))
@@ -25,12 +24,12 @@ func TestFairQueueServesTenantsRoundRobin(t *testing.T) {
 			model.Linearizable},
 		{"redelivered messages take turns with the others",
 			story(failed, at(1, ReceiveMax("q", 1).Got("bad#2"), ChangeVisibility("q", "bad#2", 0).OK(),
-				one("good#2"), one("new#1"), one("bad#3"))), ""},
+				one("new#1"), one("good#2"), one("bad#3"))), ""},
 		{"tenant's backlog goes first", story(noisy, quiet, at(1, one("n1#1"), one("n2#1"))), model.Linearizable},
 		{"backlog of redeliveries goes first", story(noisy, at(0, receiveFor("q", 0).Got("n1#1", "n2#1", "n3#1", "n4#1", "n5#1")),
 			quiet, at(1, one("n1#2"), one("n2#2"))), model.Linearizable},
-		{"tenant gets extra turns after being idle", story(noisy, at(0, one("n1#1"), one("n2#1"), one("n3#1")), quiet,
-			at(1, one("n4#1"), one("q1#1"), one("q2#1"))), model.Linearizable},
+		{"tenant gets extra turns after being idle", story(noisy, at(0, one("n1#1"), one("n2#1"), DeleteMessage("q", "n1#1").OK()), quiet,
+			at(1, one("n3#1"), one("q1#1"), one("q2#1"))), model.Linearizable},
 		{"each ungrouped message is treated as a tenant", story(noisy, plain, at(1, one("n1#1"), one("p1#1"), one("p2#1"))),
 			model.Linearizable},
 		{"tenant's messages are not in send order", story(noisy, quiet, at(1, one("n2#1"))), model.Linearizable},
@@ -42,10 +41,11 @@ func TestFairQueueServesTenantsRoundRobin(t *testing.T) {
 		{"redelivery waits for its tenant's turn", story(noisy, at(0, receiveFor("q", 1).Got("n1#1", "n2#1", "n3#1", "n4#1", "n5#1")),
 			quiet, at(1000, one("n1#2"), one("q1#1"), one("n2#2"), one("q2#1"), one("n3#2"))), ""},
 		{"tenant loses its position when its last message expires", story(
-			at(0, Created("q", "MessageRetentionPeriod", "60"), SendFor("A", "q", "a").Sent("a1")),
+			at(0, Created("q", "MessageRetentionPeriod", "60"), SendFor("A", "q", "a").Sent("a0"), SendFor("A", "q", "e").Sent("a1")),
 			at(30_000, SendFor("B", "q", "b").Sent("b1"), SendFor("B", "q", "c").Sent("b2"), SendFor("C", "q", "d").Sent("c1"),
-				later, Exchange{Req: timeout0}.Got("a1#1"), one("b1#1"), one("c1#1")),
-			at(70_000, Receive("q").Got("b1#2", "c1#2", "a2#1", "b2#1"))), ""},
+				later, one("a0#1"), one("b1#1"), one("c1#1"),
+				DeleteMessage("q", "b1#1").OK(), DeleteMessage("q", "c1#1").OK()),
+			at(70_000, Receive("q").Got("b2#1", "a2#1"))), ""},
 	})
 }
 

@@ -101,7 +101,7 @@ func newPair(t *rapid.T, queues ...string) *pair {
 		MaxInFlight:        rapid.SampledFrom([]int{1, 2, 3, 5, 8, 1000}).Draw(t, "in flight"),
 		DueBatch:           rapid.SampledFrom([]int{1, 3, 1000}).Draw(t, "due"),
 	}
-	p.format = rapid.OneOf(rapid.Just(newestFormat), rapid.ByteRange(1, newestFormat)).Draw(t, "format")
+	p.format = rapid.ByteRange(byte(codec.ServedFormat), newestFormat).Draw(t, "format")
 	p.resetSpec()
 	for i := range p.both {
 		p.stores[i] = newMemoryStore()

@@ -48,7 +48,6 @@ var DefaultConfig = model.Config{Account: "1", Region: "here", DeletedQueueWindo
 // Exchange is a request and the response that was observed.
 type Exchange struct {
 	Shard   uint32
-	Format  byte // format of the log entry
 	At      wire.Time
 	Req     wire.Request
 	Respond func(b *Ledger, at wire.Time) (wire.Response, *wire.Error)

@@ -23,16 +23,15 @@ const Groups = int(node.ControlShard) + 1
 // Probes lists the coverage probes of this package.
 var Probes = []node.Probe{
 	ProbeRefusedCopy, ProbeLostWrites, ProbeLostArrival, ProbeLostMigration, ProbeRecoveredEmpty, ProbeRecoveredParent, ProbeRecoveredGroup,
-	ProbeQuarantineDeleted, ProbeLateCopy, ProbeAllowedCopy, ProbeDeniedCopy, ProbeLargeCopy, ProbeRefusedForwarded, ProbeRefusedInFormat4,
+	ProbeQuarantineDeleted, ProbeLateCopy, ProbeAllowedCopy, ProbeDeniedCopy, ProbeLargeCopy, ProbeRefusedForwarded,
 	ProbeRefusedTwice, ProbeStoredOverflow, ProbeJudgedAgain, ProbeRecoveredTarget,
 }
 
 // Config has the settings of a run that the checks depend on.
 type Config struct {
 	model.Config
-	Epoch     wire.Time   // the wall time at the start of the run
-	Machines  int         // including spares
-	OldFormat node.Format // the newest format that an old binary supports
+	Epoch    wire.Time // the wall time at the start of the run
+	Machines int       // including spares
 
 	CallTimeout     time.Duration
 	Failover        time.Duration // how long a shard may be unavailable after a fault
@@ -93,7 +92,7 @@ func Start(config Config, cluster Cluster, on *event.Bus, findings *Findings) *R
 	checkGates(env)
 	checkTiming(env, r.Log)
 	checkHardState(env)
-	checkEntryWork(env, r.Log)
+	checkEntryWork(env)
 	checkRollbacks(env)
 	checkQuarantine(env)
 	checkPromotions(env)

@@ -36,7 +36,7 @@ func (*testRun) Probe(node.Probe)                     {}
 
 var testConfig = Config{
 	Config: model.Config{DueBatch: 4, MaxInFlight: 100, Sharding: model.Sharding{Initial: 1}},
-	Epoch:  epoch, Machines: 3, OldFormat: 1, CallTimeout: 5 * time.Second,
+	Epoch:  epoch, Machines: 3, CallTimeout: 5 * time.Second,
 }
 
 func newTestRun() *testRun {

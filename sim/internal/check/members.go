@@ -51,7 +51,7 @@ func (m *Members) follow(e event.Progress) {
 	m.Applied[e.Shard] = s.Applied
 	m.Of[e.Shard] = s.Members
 	if !slices.Equal(before.Voters, s.Members.Voters) || !slices.Equal(before.Learners, s.Members.Learners) {
-		m.env.on.MembersChanged.Publish(event.Members{Shard: e.Shard, Format: s.Format, Before: before, After: s.Members})
+		m.env.on.MembersChanged.Publish(event.Members{Shard: e.Shard, Before: before, After: s.Members})
 	}
 	m.env.on.GroupAdvanced.Publish(e)
 }

@@ -20,7 +20,6 @@ const (
 	ProbeDeniedCopy       node.Probe = "publish: copy refused by its queue's policy"
 	ProbeLargeCopy        node.Probe = "publish: copy refused by its queue's MaximumMessageSize"
 	ProbeRefusedForwarded node.Probe = "publish: leader refuses a copy that was forwarded after a split"
-	ProbeRefusedInFormat4 node.Probe = "publish: leader refuses a copy in format 4"
 	ProbeRefusedTwice     node.Probe = "publish: dead-letter queue refuses a copy"
 	ProbeJudgedAgain      node.Probe = "publish: leader judges a resent copy differently"
 )
@@ -94,7 +93,6 @@ func (r *refusals) check(t *queue.Transfer, why queue.Cause, at model.Position) 
 	r.probeIf(isAccepted && wasFull && at.Time-t.Sent() < lateMillis && t.Drops(), ProbeStoredOverflow)
 	r.probeIf(isAccepted && r.env.EnforcesPolicies, ProbeAllowedCopy)
 	r.probeIf(!isAccepted && isDeadLetter, ProbeRefusedTwice)
-	r.probeIf(t.IsRefused() && why == queue.UnknownCause, ProbeRefusedInFormat4)
 	r.probeIf(t.IsRefused() && at.Shard != r.env.Sharding.First(t.Target), ProbeRefusedForwarded)
 }
 

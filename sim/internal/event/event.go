@@ -152,7 +152,6 @@ type View struct {
 // Members is a change of a group's voters or learners.
 type Members struct {
 	Shard         node.ShardID
-	Format        node.Format
 	Before, After node.Members
 }
 

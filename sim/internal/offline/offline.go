@@ -16,7 +16,6 @@ const Repairs = 3
 type Run struct {
 	Sharding    model.Sharding
 	RemoteQueue string // an unused name in another shard, if there is one
-	ExactSizes  bool   // no older format has stored messages, for which sizes are only estimates
 	IsImported  func(topic string) bool
 	Findings    *check.Findings
 }

@@ -13,10 +13,6 @@ import (
 
 // checkSizeBounds checks the sizes from which a leader reserves memory for a receive.
 func checkSizeBounds(run Run, m *queue.Machine, c shardContent) {
-	if !run.ExactSizes {
-		return
-	}
-
 	for _, q := range c.queues {
 		id, _ := m.Lookup(q.Name)
 		_, _, bound := m.MessageSizes(id)
