@@ -103,7 +103,6 @@ var rareProbes = rarities{
 
 // Rarity returns n if at least one in n runs of the profile is expected to reach the probe, and 0 if none is, as with Lite.
 func Rarity(probe string, profile Profile) int {
-	profile = profile.standard()
 	if profile == Deep {
 		profile = Default
 	}

@@ -42,8 +42,6 @@ const (
 type faultKind struct {
 	name  string
 	about string // its effect, for the page of a failed run
-	// formerly is the older name, if any. Plan files may still use it.
-	formerly string
 
 	// fields lists the settings that follow the victim in a script: see FaultEvent.settings.
 	fields []string

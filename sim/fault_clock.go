@@ -62,7 +62,7 @@ var faultDrift = &faultKind{
 }
 
 var faultBadClock = &faultKind{
-	name: "bad clock", formerly: "astray", about: "the wall clock is wrong",
+	name: "bad clock", about: "the wall clock is wrong",
 	fields: []string{"skew", "for", "then"}, betweenNodes: true,
 	draw: func(f *faults, e *FaultEvent) {
 		r := f.random

@@ -100,7 +100,7 @@ func drawCorruption(r engine.Random, e *FaultEvent) {
 }
 
 var faultDiskLoss = &faultKind{
-	name: "disk loss", formerly: "lost", about: "the disk is replaced with an empty one",
+	name: "disk loss", about: "the disk is replaced with an empty one",
 	fields: []string{"for"}, betweenNodes: true, disconnects: true, rare: true,
 	check: checkLoss,
 	inject: func(f *faults, e FaultEvent) {

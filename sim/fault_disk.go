@@ -25,7 +25,7 @@ var faultStall = &faultKind{
 }
 
 var faultDiskError = &faultKind{
-	name: "disk error", formerly: "device", about: "the disk returns errors",
+	name: "disk error", about: "the disk returns errors",
 	fields: []string{"full", "for"}, disconnects: true,
 	draw: func(f *faults, e *FaultEvent) { e.Full = f.random.Chance(50) },
 	inject: func(f *faults, e FaultEvent) {
@@ -43,7 +43,7 @@ var faultDiskError = &faultKind{
 }
 
 var faultLowSpace = &faultKind{
-	name: "low space", formerly: "short",
+	name:   "low space",
 	about:  "the node is low on disk space: it gives up leadership, and stops taking part if the disk is full",
 	fields: []string{"full", "for"}, disconnects: true,
 	draw: func(f *faults, e *FaultEvent) {

@@ -15,7 +15,7 @@ import (
 // See package simnet for the behaviour of healthy links.
 
 var faultPartition = &faultKind{
-	name: "partition", formerly: "split", about: "the network is partitioned into two sides",
+	name: "partition", about: "the network is partitioned into two sides",
 	fields: []string{"with", "for"}, lite: true, betweenNodes: true, disconnects: true,
 	draw:   drawSide,
 	inject: dropping(func(from, to bool) bool { return from != to }),
@@ -117,7 +117,7 @@ const (
 )
 
 var faultBadFrame = &faultKind{
-	name: "bad frame", formerly: "stranger", about: "the node receives a frame of an unknown version or kind",
+	name: "bad frame", about: "the node receives a frame of an unknown version or kind",
 	fields: []string{"from", "shard", "frame"},
 	draw: func(f *faults, e *FaultEvent) {
 		drawPeer(f, e)

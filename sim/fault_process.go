@@ -101,7 +101,7 @@ var faultPowerLoss = &faultKind{
 }
 
 var faultCrashLoop = &faultKind{
-	name: "crash loop", formerly: "flicker", about: "the node crashes repeatedly during recovery",
+	name: "crash loop", about: "the node crashes repeatedly during recovery",
 	fields: []string{"times"}, lite: true, disconnects: true,
 	draw: func(f *faults, e *FaultEvent) {
 		r := f.random

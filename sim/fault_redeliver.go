@@ -17,7 +17,7 @@ import (
 // so after this fault a call also meets the rejection that an earlier boot has received for the same number.
 
 var faultRedeliver = &faultKind{
-	name: "redeliver", formerly: "echo", about: "the node crashes, and receives old frames again after its restart",
+	name: "redeliver", about: "the node crashes, and receives old frames again after its restart",
 	fields: []string{"late", "for"}, betweenNodes: true, disconnects: true, ownDraw: true,
 	draw: func(f *faults, e *FaultEvent) {
 		// Keep the delays short, because the senders give up after an election.

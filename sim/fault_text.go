@@ -52,7 +52,7 @@ func (e *FaultEvent) setting(name string) setting {
 	case "last":
 		return number(name, &e.Last, 0, 1000)
 	case "full":
-		return omitEmpty(boolean(name, &e.Full)) // plans of 0.1.0 lack it
+		return omitEmpty(boolean(name, &e.Full))
 	case "skew":
 		return duration(name, &e.Skew, -maxWrongClock, maxWrongClock)
 	case "then":
@@ -105,7 +105,7 @@ func parseFault(words []string) (e FaultEvent, err error) {
 		return e, unknownWord("fault", "", faultKinds, (*faultKind).word)
 	}
 
-	k := slices.IndexFunc(faultKinds, func(k *faultKind) bool { return k.word() == words[0] || k.formerly == words[0] })
+	k := slices.IndexFunc(faultKinds, func(k *faultKind) bool { return k.word() == words[0] })
 	if k < 0 {
 		return e, unknownWord("fault", words[0], faultKinds, (*faultKind).word)
 	}

@@ -198,7 +198,7 @@ func (f *faults) seeMarkerWrite(p *process) {
 const mostDozeTicks = 20
 
 var faultShortPause = &faultKind{
-	name: "short pause", formerly: "doze", about: "the node pauses so briefly that its peers keep tracking its clock",
+	name: "short pause", about: "the node pauses so briefly that its peers keep tracking its clock",
 	fields: []string{"for"}, secondary: true, betweenNodes: true,
 	check: func(e *FaultEvent, p *Plan) error {
 		if most := mostDozeTicks * p.cluster.tick; e.Duration > most {

@@ -15,7 +15,7 @@ import (
 
 // NewPlan draws the plan of a seed.
 func NewPlan(seed uint64, profile Profile) Plan {
-	p := drawWithoutLoad(seed, profile, drawDense(engine.NewRandom(seed, "dense"), profile.standard()))
+	p := drawWithoutLoad(seed, profile, drawDense(engine.NewRandom(seed, "dense"), profile))
 	for _, l := range workloads {
 		if l.draw != nil {
 			l.draw(&p, engine.NewRandom(seed, l.stream))
@@ -32,7 +32,6 @@ func NewPlan(seed uint64, profile Profile) Plan {
 // The name of a random stream never changes, or its seeds would produce other runs. Some names therefore differ from their features'.
 func drawWithoutLoad(seed uint64, profile Profile, dense bool) Plan {
 	const faultFreePercent = 20
-	profile = profile.standard()
 	r := engine.NewRandom(seed, "plan")
 	p := Plan{Seed: seed, Profile: profile, dense: dense}
 

@@ -128,7 +128,7 @@ func parseStep(line string) (s Step, err error) {
 	}
 
 	for _, o := range s.options() {
-		if keyword(action) != o.name {
+		if action != o.name {
 			continue
 		}
 		if err := o.parse(word()); err != nil {
@@ -159,12 +159,12 @@ func parseLosses(text string) (ways Loss, err error) {
 names:
 	for name := range strings.SplitSeq(text, ",") {
 		for _, l := range losses {
-			if l.name == keyword(name) {
+			if l.name == name {
 				ways |= l.way
 				continue names
 			}
 		}
-		return 0, fmt.Errorf("unknown loss %q: want request, response or hang-up", name)
+		return 0, cmp.Or(Renamed(name), fmt.Errorf("unknown loss %q: want request, response or hang-up", name))
 	}
 	return ways, nil
 }

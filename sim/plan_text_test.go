@@ -7,24 +7,12 @@ import (
 	"testing"
 )
 
-// golden lists plans with every kind of line, as releases wrote them. They must always parse, and round-trip unchanged except for renamed
-// keywords.
+// golden lists plans with every kind of line. They must round-trip unchanged.
 var golden = []string{
-	"testdata/all.plan", "testdata/astray.plan", "testdata/upgrade.plan", "testdata/members.plan", "testdata/clocks.plan",
+	"testdata/all.plan", "testdata/bad-clock.plan", "testdata/upgrade.plan", "testdata/members.plan", "testdata/clocks.plan",
 	"testdata/admin.plan", "testdata/recovery.plan", "testdata/topics.plan", "testdata/stutter.plan",
 	"testdata/machines.plan",
 }
-
-var respelled = strings.NewReplacer(
-	"\ncalm ", "\nfault-free ", "\nlink-repeat ", "\nlink-duplicate ", " patience ", " timeout ", "loses answer", "loses response",
-	",answer", ",response",
-	"fault astray ", "fault bad-clock ", "fault stranger ", "fault bad-frame ", "fault short ", "fault low-space ",
-	"fault doze ", "fault short-pause ", "fault echo ", "fault redeliver ", "fault flicker ", "fault crash-loop ",
-	"fault return ", "admin rejoin ", "fault split ", "fault partition ", "fault device ", "fault disk-error ",
-	"fault lost ", "fault disk-loss ",
-	"sqssim plan 1", "sqssim plan 2",
-	"fault drain ", "admin drain ", "fault join ", "admin join ", "fault remove n1\n", "admin remove n1\n",
-)
 
 func readGolden(t testing.TB, file string) string {
 	text, err := os.ReadFile(file)
@@ -43,12 +31,8 @@ func TestPlanFormatIsStable(t *testing.T) {
 			t.Errorf("%s: %v", file, err)
 			continue
 		}
-		want := respelled.Replace(text)
-		if got := plan.Text(""); got != want {
+		if got := plan.Text(""); got != text {
 			t.Errorf("%s is written as\n%s", file, got)
-		}
-		if again, err := ParsePlan(want); err != nil || !reflect.DeepEqual(again, plan) {
-			t.Errorf("%s is a different plan in the current spelling: %v", file, err)
 		}
 		for _, e := range plan.Script.Faults {
 			seen[e.Kind] = true
@@ -87,19 +71,6 @@ func TestShortPlanDefaultsAreStable(t *testing.T) {
 	}
 }
 
-func TestVersion1SettingsBecomeAdminSteps(t *testing.T) {
-	text := strings.Replace(readGolden(t, "testdata/members.plan"), "shards 2\n", "shards 4\nlater-shards 2\nbackups 5s\n", 1)
-	plan, err := ParsePlan(text)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{" admin add-shards ", " count 4\n", " admin backup "} {
-		if got := plan.Text(""); !strings.Contains(got, want) {
-			t.Errorf("the plan has no %q:\n%s", want, got)
-		}
-	}
-}
-
 func TestGoldenPlansPass(t *testing.T) {
 	skipIfShort(t)
 	for _, file := range golden {
@@ -113,29 +84,6 @@ func TestGoldenPlansPass(t *testing.T) {
 		}
 		if len(plan.Script.Faults) > 0 && len(report.Plan.Script.Faults) == 0 {
 			t.Errorf("%s injects none of its faults: %v", file, report.Skipped)
-		}
-	}
-}
-
-func TestLegacyProfileAliasesSelectSameRuns(t *testing.T) {
-	for name, profile := range map[string]Profile{"ruin": Corruption, "places": Placement} {
-		older, err := ParseProfile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		want := NewPlan(7, profile)
-		if got := NewPlan(7, older); !reflect.DeepEqual(got, want) {
-			t.Errorf("%s draws %v, want %v", name, &got, &want)
-		}
-		for _, probe := range Probes {
-			if got, want := Rarity(probe, older), Rarity(probe, profile); got != want {
-				t.Errorf("%s expects %q in one of %d runs, want %d", name, probe, got, want)
-			}
-		}
-		want.Script = &Script{}
-		text := strings.Replace(want.Text(""), "profile "+string(profile), "profile "+name, 1)
-		if got, err := ParsePlan(text); err != nil || got.Profile != profile {
-			t.Errorf("profile %s in a plan file is read as %s: %v", name, got.Profile, err)
 		}
 	}
 }
@@ -164,8 +112,8 @@ func TestTextRoundTripsPlan(t *testing.T) {
 func TestParsePlanExplainsErrors(t *testing.T) {
 	text := readGolden(t, golden[0])
 	for _, c := range []struct{ old, new, want string }{
-		{"sqssim plan 1", "sqssim plan 4", `line 1 is "sqssim plan 4", want "sqssim plan 2"`},
-		{"sqssim plan 1", "sqssim plan 2\nbackups 1s", `line 2: unknown setting "backups"`},
+		{"sqssim plan 2", "sqssim plan 4", `line 1 is "sqssim plan 4", want "sqssim plan 2"`},
+		{"sqssim plan 2", "sqssim plan 2\nbackups 1s", `line 2: unknown setting "backups"`},
 		{"fault jump n1 skew -12.5ms", "admin add-shards n1 count 3", "admin add-shards at"},
 		{"fault jump n1 skew -12.5ms", "admin add-shards n1 count 3", "shards (the final number, now 2) and later-shards"},
 		{"nodes 3\n", "", "missing settings: nodes"},
@@ -178,14 +126,14 @@ func TestParsePlanExplainsErrors(t *testing.T) {
 		{"tick 50ms", "tick 1us", "want 1ms to 10s"},
 		{"profile default", "profile odd", "unknown profile"},
 		{"clock-skew 200ms", "clock-skew 1s", "is more than clock-max-skew"},
-		{"calm false", "calm true", "in a fault-free run"},
+		{"fault-free false", "fault-free true", "in a fault-free run"},
 		{"nodes 3\n", "nodes 3\nreplicas 5\n", "replicas is 5, but the cluster has 3 nodes"},
 		{"-> n3 loses", "-> n4 loses", "step #2: there is no node n4"},
 		{"#2 client 0", "#2 client 2", "step #2: there is no client 2"},
 		{"#2 client 0", "#2 client x", `client "x"`},
 		{"#2 client 0", "#1 client 0", "two steps #1"},
 		{"loses request", "loses heart", `unknown loss "heart"`},
-		{"patience 1.2s", "patience 0s", `timeout "0s": want 1ns to 24h`},
+		{"timeout 1.2s", "timeout 0s", `timeout "0s": want 1ns to 24h`},
 		{"attempt 2 of #1", "attempt 5 of #1", "want a number up to 4"},
 		{"attempt 2 of #1", "attempt 2 in #1", "a step such as 2 of #12"},
 		{`"#3/1"`, `"#12/1"`, "#12/1 refers to no earlier step"},
@@ -210,6 +158,11 @@ func TestParsePlanExplainsErrors(t *testing.T) {
 		{"link-latency", "link-farther 2m\nlink-latency", `link-farther "2m": want 0s to 1m0s`},
 		{"link-latency", "core n1,n2\nlink-latency", "not allowed in a plan with a core"},
 		{"shards 2\n", "shards 2\nspares 5\n", `spares "5": want 0 to 4`},
+		{"profile default", "profile ruin", `"ruin" was removed: use "corruption"`},
+		{"fault-free false", "calm false", `"calm" was removed: use "fault-free"`},
+		{"timeout 1.2s", "patience 1.2s", `"patience" was removed: use "timeout"`},
+		{"loses request", "loses answer", `"answer" was removed: use "response"`},
+		{"fault crash", "fault doze", `"doze" was removed: use "short-pause"`},
 		{"10ms #0", "10 #0", `time "10"`},
 		{"10ms #0", "10ms 0", "want fault, admin, or a step number"},
 	} {

@@ -80,27 +80,9 @@ func TestMutantsCommandRejectsIncompatibleFlags(t *testing.T) {
 	}
 }
 
-// CI scripts written for 0.1.0 and 0.2.0 pass the older names and read the summary.
-func TestSweepAcceptsAndReportsLegacyAliases(t *testing.T) {
-	var hashes []string
-	for _, names := range [][2]string{{"--require-marks", "ruin"}, {"--require-probes", "corruption"}} {
-		dir := t.TempDir()
-		summary, hash := filepath.Join(dir, "summary"), filepath.Join(dir, "hashes")
-		ok, err := sweep.Run([]string{names[0], "--profiles", names[1], "--count", "1", "--rerun-every", "0", "--summary", summary, "--hashes",
-			hash})
-		if !ok || err != nil {
-			t.Fatalf("%v: %v, %v", names, ok, err)
-		}
-		holds(t, summary, `"`+names[1]+`"`, `"marks"`)
-		text, err := os.ReadFile(hash)
-		if err != nil {
-			t.Fatal(err)
-		}
-		hashes = append(hashes, string(text))
-	}
-	if hashes[0] != hashes[1] {
-		t.Errorf("the trace hashes differ: %q", hashes)
-	}
+func TestRemovedNamesPointToTheirSuccessors(t *testing.T) {
+	wantOutput(t, "sweep --require-marks", `use "--require-probes"`)
+	wantOutput(t, "sweep --profiles default,places", `use "placement"`)
 }
 
 func TestSweepOfZeroSeedsIsRejected(t *testing.T) {

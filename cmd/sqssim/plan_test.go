@@ -53,7 +53,7 @@ func TestMultiRunCommandRejectsArguments(t *testing.T) {
 }
 
 func TestPlanParsingIgnoresBOMAndLineEndings(t *testing.T) {
-	saved, err := os.ReadFile("../../sim/testdata/astray.plan")
+	saved, err := os.ReadFile("../../sim/testdata/bad-clock.plan")
 	if err != nil {
 		t.Fatal(err)
 	}

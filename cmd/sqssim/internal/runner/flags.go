@@ -9,7 +9,7 @@ import (
 	"sqsd/sim"
 )
 
-// ParseFlags parses the arguments of a command that takes only flags. A flag without a description is an older name, and is hidden
+// ParseFlags parses the arguments of a command that takes only flags. A flag without a description was removed, and is hidden
 // from the help.
 func ParseFlags(flags *flag.FlagSet, args []string) error {
 	flags.Usage = func() {

@@ -58,7 +58,7 @@ type Result struct {
 	Commands     int
 	// Hits counts, by mutant, the executions of the code that it changes.
 	Hits map[string]int
-	// Also has the violations after the headline. It is nil only if the worker is too old to report them.
+	// Also has the violations after the headline.
 	Also []*model.Violation
 }
 

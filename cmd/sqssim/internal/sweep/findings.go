@@ -85,9 +85,6 @@ func addFindings(list *findings.List, file string) error {
 			if g.Violation != nil {
 				cause = causeOf(g.Violation) // Kind also has a guarantee, which can vary between the seeds
 			}
-			if r.Commands == nil { // a summary of 0.5.0
-				r.Commands = []string{runner.CommandLine("replay", runner.Job{Seed: r.Seed, Profile: r.Profile})}
-			}
 
 			f := findings.Finding{Cause: r.StrictCause, Commit: sum.Commit, Seed: r.Seed, Commands: r.Commands}
 			if r.StrictCause != "" { // it need not be the headline

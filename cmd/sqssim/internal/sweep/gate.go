@@ -117,12 +117,7 @@ func (f *failure) explains(after *failure, sameTrace bool) bool {
 		return f.cause == after.cause
 	}
 
-	wanted := after.violations()
-	if sameTrace && f.also == nil {
-		wanted = wanted[:1] // this base reports only headlines
-	}
-
-	for i, v := range wanted {
+	for i, v := range after.violations() {
 		matches := func(old *model.Violation) bool {
 			return signature(old, sameTrace) == signature(v, sameTrace) && after.mayRestate(v, old)
 		}

@@ -68,8 +68,6 @@ func TestGateClassifiesFailures(t *testing.T) {
 		v.Panic = line
 		return v
 	}
-	headlineOnly := once(1, late)
-	headlineOnly[0].Result.Also = nil
 	const inherited, other, strict = "inherited: ", "new: ", "new, strict: "
 	for name, c := range map[string]struct {
 		change, base runs
@@ -95,8 +93,6 @@ func TestGateClassifiesFailures(t *testing.T) {
 		"loss behind new outage":  {once(1, late, lost), once(2), strict},
 		"loss behind old outage":  {once(1, late, lost), once(1, late), strict},
 		"old loss behind outage":  {once(1, late, lost), once(2, late, lost), inherited},
-		"old worker, same trace":  {once(1, late, lost), headlineOnly, inherited},
-		"old worker, other trace": {once(2, late, lost), headlineOnly, strict},
 		"moved panic":             {once(1, panicked("a.go:1", "index 3")), once(2, panicked("a.go:9", "index 4")), inherited},
 		"other panic":             {once(1, panicked("a.go:1", "index 3")), once(1, panicked("a.go:1", "nil map")), strict},
 		"new hang":                {ended(runner.ErrHung), once(1, late), strict},
