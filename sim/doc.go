@@ -121,7 +121,7 @@
 //	availability  phase_liveness.go, phase_failover.go, phase_links.go, phase_degraded.go, phase_cold.go
 //	catching up   phase_absence_*.go, phase_snapshots.go, phase_rejoin.go, phase_fork.go
 //	time          phase_clock_*.go, phase_sole_voter.go, phase_timed.go
-//	upgrades      phase_rollout_*.go
+//	upgrades      phase_rollout_*.go, phase_upgrade.go
 //
 // The faults by concern:
 //

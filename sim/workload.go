@@ -47,7 +47,8 @@ var workloads = []workload{
 
 	// These need a cluster that the others have finished with.
 	outageWorkload, {end: importTrialPhase}, roleWorkload, failoverWorkload, omittedFlagsWorkload, settingsWorkload, clockWorkload,
-	{end: slowSnapshotsPhase}, targetsWorkload, timedWorkload, coldWorkload, accessWorkload, tenantWorkload, teamsWorkload,
+	{end: firstUpgradePhase}, {end: slowSnapshotsPhase},
+	targetsWorkload, timedWorkload, coldWorkload, accessWorkload, tenantWorkload, teamsWorkload,
 }
 
 // runStage runs one stage of all workloads.

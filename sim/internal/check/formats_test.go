@@ -27,7 +27,7 @@ func TestRollbackResetsAFormatOnlyIfItUndoesTheUpgrade(t *testing.T) {
 }
 
 func TestFormats(t *testing.T) {
-	const old = servedFormat
+	const old = ServedFormat
 	at := func(machine node.NodeID, format node.Format, applied uint64) event.Progress {
 		status := node.Status{Format: format, Applied: applied, Members: node.Members{Voters: voters}}
 		return event.Progress{Replica: replica(machine), Status: &status}

@@ -1,0 +1,72 @@
+package sim
+
+import (
+	"bytes"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node"
+	"sqsd/sim/internal/check"
+	"sqsd/sim/internal/engine"
+	"sqsd/wire"
+)
+
+// These trials check whom the first upgrade of a shard waits for. A new shard is in format 1, and so takes the path of older data. They
+// use the timeline of phase_sole_voter.go.
+//
+// Blind spots: the shard is empty, and a peer of an older release only announces its format: it does not lead or serve like one.
+
+func firstUpgradePhase(w *World) {
+	const trialPercent = 15
+	if r := w.stream("first upgrade"); w.plan.trials && r.Chance(trialPercent) {
+		oneOf(r, upgradeWithoutMember, startBesideOlderRelease)(r)
+	}
+}
+
+// upgradeWithoutMember: a quorum suffices for the format that serves, but the newest one waits for all nodes.
+func upgradeWithoutMember(r engine.Random) {
+	t := openClockTrial(r, 3, 3, node.NewestFormat)
+	t.story = "a shard started without one of its voters"
+	late := t.nodes[r.Between(1, 2)]
+	late.muted = true
+	t.expectFormat(check.ServedFormat)
+	t.call(&wire.CreateQueueRequest{QueueName: "q"})
+
+	t.story += ", which then arrived"
+	late.muted = false
+	t.expectFormat(node.NewestFormat)
+}
+
+// startBesideOlderRelease: to each node the others seem to run an older release, so it must leave the shard as that release can open it.
+func startBesideOlderRelease(r engine.Random) {
+	t := openClockTrial(r, 3, oneOf(r, 1, 3), node.NewestFormat)
+	t.story = "most nodes ran an older release"
+	t.isBesideOlder = true
+	t.expectFormat(1)
+
+	t.story += ", and were then upgraded"
+	t.isBesideOlder = false
+	t.expectFormat(node.NewestFormat)
+	t.call(&wire.CreateQueueRequest{QueueName: "q"})
+}
+
+// expectFormat leaves time for an election and an upgrade, and then checks the format at the first voter.
+func (t *clockTrial) expectFormat(want node.Format) {
+	t.run(8 * time.Second)
+	if got := t.nodes[0].replica.Status().Format; got != want {
+		engine.Violate(model.Live, "", "the shard has format %d, want %d: %s", got, want, t.story)
+	}
+}
+
+// clusterFormat is what the node registry would say about the nodes outside the shard.
+func (t *clockTrial) clusterFormat() node.Format {
+	if t.isBesideOlder {
+		return check.ServedFormat - 1
+	}
+	return node.NewestFormat
+}
+
+// announceOlder replaces the format in a heartbeat response, which is protobuf field 1000, with the last one that does not serve.
+func announceOlder(frame []byte) []byte {
+	return bytes.Replace(frame, []byte{0xc0, 0x3e, byte(node.NewestFormat)}, []byte{0xc0, 0x3e, byte(check.ServedFormat - 1)}, 1)
+}
