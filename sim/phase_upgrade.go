@@ -19,7 +19,7 @@ import (
 func firstUpgradePhase(w *World) {
 	const trialPercent = 15
 	if r := w.stream("first upgrade"); w.plan.trials && r.Chance(trialPercent) {
-		oneOf(r, upgradeWithoutMember, startBesideOlderRelease)(r)
+		oneOf(r, upgradeWithoutMember, startBesideOlderRelease, holdAfterLateUpgrade)(r)
 	}
 }
 
@@ -48,6 +48,27 @@ func startBesideOlderRelease(r engine.Random) {
 	t.isBesideOlder = false
 	t.expectFormat(node.NewestFormat)
 	t.call(&wire.CreateQueueRequest{QueueName: "q"})
+}
+
+// holdAfterLateUpgrade: the hold of --hold-expiry begins with the upgrade, however long the shard has waited for that.
+func holdAfterLateUpgrade(r engine.Random) {
+	const hold = time.Hour
+	t := openClockTrial(r, 3, 1, node.NewestFormat)
+	t.story = "the first upgrade had waited for longer than the hold"
+	t.isBesideOlder = true
+	t.nodes[0].config.HoldExpiry = hold
+	t.nodes[0].start()
+	t.expectFormat(1)
+	t.now += 2 * hold
+	t.expectFormat(1)
+
+	t.isBesideOlder = false
+	t.call(&wire.CreateQueueRequest{QueueName: "q", Attributes: wire.Pairs{{Name: wire.AttrMessageRetentionPeriod, Value: "60"}}})
+	t.send()
+	t.now += hold / 2
+	if t.count() == 0 {
+		engine.Violate(model.Durable, "", "a message expired during the hold: %s", t.story)
+	}
 }
 
 // expectFormat leaves time for an election and an upgrade, and then checks the format at the first voter.
