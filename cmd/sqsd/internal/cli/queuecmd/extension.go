@@ -57,7 +57,19 @@ func addSettingFlags(flags *pflag.FlagSet, tags pairs) {
 	}
 }
 
-// checkTags reports those of a queue's new tags that look like settings, but have no effect. Other servers store them like any tag, which
+// checkNewTags is checkTags for the tags of a request. It skips the valid value of a lenient setting: the queue may have that value in
+// another spelling, which needs no attribute.
+func (s *session) checkNewTags(cmd *cobra.Command, queue string, tags map[string]string) error {
+	tags = maps.Clone(tags)
+	for setting := range wire.QueueSettings() {
+		if setting.Lenient && setting.Check(queue, tags[setting.Name]) == nil {
+			delete(tags, setting.Name)
+		}
+	}
+	return s.checkTags(cmd, queue, tags)
+}
+
+// checkTags reports those of a queue's tags that look like settings, but have no effect. Other servers store them like any tag, which
 // is an error only for a setting's own flag.
 func (s *session) checkTags(cmd *cobra.Command, queue string, tags map[string]string) (failed error) {
 	read := sync.OnceValues(func() (map[string]string, error) { return s.extendedAttributes(cmd.Context(), queue) })

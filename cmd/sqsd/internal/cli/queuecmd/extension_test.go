@@ -21,6 +21,12 @@ func TestFlagsStoreTheUsersSpelling(t *testing.T) {
 	s.wantSaid(t, true, "queue show jobs", "tag sqsd:retry-backoff 5min")
 }
 
+func TestCreateAcceptsAnotherSpellingOfAnExistingSetting(t *testing.T) {
+	s := startFileServer(t)
+	s.wantSaid(t, true, "queue create a --max-bytes 500000000", "")
+	s.wantSaid(t, true, "queue create a --max-bytes 500MB", "!no effect")
+}
+
 func TestQueueFileStoresTheUsersSpelling(t *testing.T) {
 	s := startFileServer(t)
 	for _, size := range []string{"500MB", "1Gi"} { // a creation, and an update

@@ -110,15 +110,13 @@ func (s *session) warnOfIgnoredTags(cmd *cobra.Command, file *queuefile.File) {
 	for _, q := range file.Queues {
 		tags := map[string]string{}
 		for _, tag := range q.Tags {
-			setting, found := wire.LookupSetting(tag.Name)
 			canonical, _ := wire.CanonicalSetting(tag.Name, tag.Value)
-			needsAttribute := canonical != setting.InEffect("", tag.Value)
-			if found && needsAttribute && !checked[tag.Name] {
+			if canonical != "" && !checked[tag.Name] {
 				checked[tag.Name] = true
 				tags[tag.Name] = tag.Value
 			}
 		}
-		_ = s.checkTags(cmd, q.Queue, tags) // it only warns
+		_ = s.checkNewTags(cmd, q.Queue, tags) // it only warns
 	}
 }
 
