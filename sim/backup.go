@@ -18,7 +18,6 @@ import (
 	"sqsd/node/cluster"
 	"sqsd/node/daemon"
 	"sqsd/node/disk/memdisk"
-	"sqsd/node/gather"
 	"sqsd/node/queue"
 	shardstore "sqsd/node/store"
 	"sqsd/sim/internal/engine"
@@ -287,7 +286,7 @@ func readBackup(file []byte) (a model.Backup, err error) {
 func readMachines(all []*queue.Machine) (model.Backup, error) {
 	var file bytes.Buffer
 	parts := []backup.Part{backup.Local(all, nil)}
-	if _, err := backup.Write(&file, backup.Header{}, parts, backup.Options{Sends: true, Extended: true}); err != nil {
+	if _, err := backup.Write(&file, backup.Header{}, parts, backup.Options{}); err != nil {
 		return model.Backup{}, err
 	}
 	return readBackup(file.Bytes())
@@ -312,7 +311,7 @@ func newRepositories() repositories {
 // write makes a full or an incremental backup.
 func (b *backups) write(ctx context.Context, at *process, file *bytes.Buffer, kind backupKind) (barrier uint64, err error) {
 	const plainEvery = 4
-	req := daemon.BackupRequest{Scope: gather.Scope{Partial: kind == partialBackup, Sends: true, Extended: true}}
+	req := daemon.BackupRequest{Partial: kind == partialBackup}
 	r := &b.repositories
 	id := at.daemon.Peers.Cluster()
 	r.turn++
@@ -370,7 +369,7 @@ func (r *repositories) used(queues []string) repository.Memory {
 	dir := repository.Memory{}
 	h := backup.Header{ID: strings.Repeat("0", 32)}
 	write := func(base *backup.Base) (file bytes.Buffer) {
-		o := backup.Options{Base: base, Extended: true, Origin: backup.Origin{Cluster: formerServer}}
+		o := backup.Options{Base: base, Origin: backup.Origin{Cluster: formerServer}}
 		_, err := backup.Write(&file, h, []backup.Part{backup.Local([]*queue.Machine{m}, nil)}, o)
 		checkRepository(err)
 		return file

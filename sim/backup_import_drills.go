@@ -12,7 +12,6 @@ import (
 	"sqsd/node"
 	"sqsd/node/backup"
 	"sqsd/node/daemon"
-	"sqsd/node/gather"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/inspect"
@@ -153,7 +152,7 @@ func (r *restores) tryWrongFiles(ctx context.Context, at *process, right []byte)
 // checkPartialBackup checks that a partial backup lists a waiting shard as missing. It may fail, but not because a shard waits.
 func (r *restores) checkPartialBackup(ctx context.Context, at *process, shard node.ShardID) {
 	var file bytes.Buffer
-	_, err := at.daemon.Backup(ctx, &file, daemon.BackupRequest{Scope: gather.Scope{Partial: true}})
+	_, err := at.daemon.Backup(ctx, &file, daemon.BackupRequest{Partial: true})
 	content, _ := readBackup(file.Bytes())
 	isWrong := (err == nil && !slices.Contains(content.Missing, uint32(shard))) ||
 		(err != nil && strings.Contains(err.Error(), "empty and waits for an import"))

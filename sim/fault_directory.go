@@ -83,7 +83,7 @@ func (p *process) drawMarkerDamage(r engine.Random) *markerDamage {
 	return &markerDamage{file: file}
 }
 
-// Inspect implements daemon.Inspector.
+// Inspect implements daemon.Directory.
 func (d directory) Inspect(visit func(daemon.MarkerEvidence) error) error {
 	if d.marker.Node == 0 {
 		return nil
@@ -165,7 +165,7 @@ var faultVanish = &faultKind{
 
 func (p *process) hasVanished() bool { return p.files.vanished == p.boot }
 
-// CheckFiles implements daemon.Inspector.
+// CheckFiles implements daemon.Directory.
 func (d directory) CheckFiles() error {
 	if d.hasVanished() {
 		return errors.New("the directory no longer exists")

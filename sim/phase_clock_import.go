@@ -148,7 +148,7 @@ func (n *trialNode) importFrom(source *trialNode) error {
 	var file bytes.Buffer
 	header := backup.Header{ID: "trial", Account: account, Region: region}
 	parts := []backup.Part{backup.Local([]*queue.Machine{m}, nil)}
-	if _, err := backup.Write(&file, header, parts, backup.Options{Sends: true, Extended: true, Leads: true}); err != nil {
+	if _, err := backup.Write(&file, header, parts, backup.Options{Leads: true}); err != nil {
 		return err
 	}
 	_, err = backup.Restore(context.Background(), n.importTarget(), backup.Selection{}, &file)

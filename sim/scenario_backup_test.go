@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"sqsd/node/daemon"
-	"sqsd/node/gather"
 )
 
 // The node that makes the backup has no replica, and its first query of the shard times out.
@@ -30,7 +29,7 @@ func TestBackupSurvivesAFailedQuery(t *testing.T) {
 	var file bytes.Buffer
 	ended := false
 	s.operator.runAt(outsider, "backup", time.Minute, func(ctx context.Context, at *process) error {
-		_, err := at.daemon.Backup(ctx, &file, daemon.BackupRequest{Scope: gather.Scope{Sends: true, Extended: true}})
+		_, err := at.daemon.Backup(ctx, &file, daemon.BackupRequest{})
 		return err
 	}, func(err error) {
 		if ended = true; err != nil {

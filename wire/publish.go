@@ -48,7 +48,7 @@ type PublishResponse struct{ Messages []SendMessageResponse }
 type FiltersResponse struct {
 	Digest  uint64 // hash of Filters; 0 if and only if there are none
 	Filters []Filter
-	// SelectRules is set if there are filters, and they follow [filter.SelectedRules]. Otherwise the shard's format determines the rules.
+	// SelectRules is set if there are filters, from format 6 on. Without it, release 0.8.0 would choose their rules by the shard's format.
 	SelectRules bool `json:",omitzero"`
 }
 

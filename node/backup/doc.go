@@ -2,7 +2,7 @@
 //
 // A backup is a sequence of JSON lines. Each line is an object whose single key gives the record type:
 //
-//	{"archive": {"format": 2, "id": "9f…", "made": "2026-…", "account": "000000000000", "region": "us-east-1"}}
+//	{"archive": {"format": 3, "id": "9f…", "made": "2026-…", "account": "000000000000", "region": "us-east-1"}}
 //	{"queue":   {"name": "jobs", "attributes": {…}, "tags": {…}}}                   all queues come first
 //	{"topic":   {"name": "orders", "attributes": {…}, "tags": {…}}}                 among the queues
 //	{"subscription": {"topic": "orders", "id": "…", "endpoint": "arn:…", …}}        after its topic
@@ -12,9 +12,8 @@
 //	{"lost":    {"queue": "jobs", "messages": 3}}                                   messages that could not be read
 //	{"end":     {"queues": 1, "messages": 1, "sha256": "…"}}                        the checksum covers all earlier lines
 //
-// Format 1 has no topic, subscription, send and missing records. It is written whenever it suffices, because release 0.2.0 reads no other.
-// Format 3 adds the header's origin, the source of a message in transfer, and the sequence numbers and deduplication IDs of FIFO topics. It
-// is written from data format 5 on, when the cluster can no longer return to a release that cannot read it.
+// Only format 3 is written, but all are read. Format 2 lacks the header's origin, the source of a message in transfer, and the sequence
+// numbers and deduplication IDs of FIFO topics. Format 1 also has no topic, subscription, send and missing records.
 //
 // A backup without its end record is incomplete and is rejected. Package queue defines the fields of queues and messages.
 //
@@ -31,5 +30,4 @@
 //   - restore_message.go sends messages, and restore_stream.go numbers them, so that each arrives once. restore_age.go has their retention.
 //   - restore_delay.go keeps their delays, and restore_duplicates.go finds those that a queue still has.
 //   - restore_namespace.go moves policies to the cluster's account and region.
-//   - compat.go adapts the Go API of release 0.3.0.
 package backup

@@ -10,10 +10,9 @@ import (
 	"sqsd/node/task"
 )
 
-// These are the versions of the backup file format.
+// These are the versions of the backup file format that readers tell apart.
 const (
 	firstFormat    = 1
-	topicsFormat   = 2
 	extendedFormat = 3
 	newestFormat   = extendedFormat
 )
@@ -50,7 +49,7 @@ func NewHeader(rt task.Runtime, account, region string) Header {
 	var id [16]byte
 	_, _ = rt.Read(id[:]) // cannot fail
 	return Header{
-		Format: firstFormat, ID: hex.EncodeToString(id[:]), Made: rt.Now().UTC().Truncate(time.Second), Account: account, Region: region,
+		Format: newestFormat, ID: hex.EncodeToString(id[:]), Made: rt.Now().UTC().Truncate(time.Second), Account: account, Region: region,
 	}
 }
 

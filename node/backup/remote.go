@@ -21,9 +21,9 @@ import (
 type section struct {
 	Arrivals []queue.ShardSummary `json:"arrivals,omitempty"` // set only in the first section
 	Lines    int                  `json:"lines"`              // number of queues or messages in the section
-	// Increments is the format of increments that the node can write. Release 0.4.0 has none, and always sends its whole part.
+	// Increments is the format of increments that the node can write.
 	Increments int `json:"increments,omitzero"`
-	// Sources, in the second section, describes the start of the third. Release 0.4.0 omits it.
+	// Sources, in the second section, describes the start of the third.
 	Sources []queue.TransferSource `json:"sources,omitempty"`
 }
 
@@ -119,9 +119,9 @@ func noEOF(err error) error {
 }
 
 // SendPart streams the content of the given shards to the node that writes the backup. in carries that node's reply, which is empty for
-// a backup without messages. Of the options, only Sends, Extended, Leads and AuthorizeDelivery apply.
+// a backup without messages. Of the options, only Leads and AuthorizeDelivery apply.
 func SendPart(out io.Writer, in io.Reader, all []*queue.Machine, o Options) error {
-	w := &writer{sends: o.Sends, extended: o.Extended, leads: o.Leads, authorize: o.AuthorizeDelivery}
+	w := &writer{leads: o.Leads, authorize: o.AuthorizeDelivery}
 	p := &local{all: all}
 	w.out.Reset(out)
 	end := func(s section) {

@@ -106,10 +106,10 @@ func FuzzStream(f *testing.F) {
 	f.Fuzz(func(t *testing.T, stream []byte) {
 		var file strings.Builder
 		parts := []Part{Remote(bytes.NewReader(stream), &replyBuffer{}), Local(streamedShards(t).machines[:1], func(error) {})}
-		if _, err := Write(io.Discard, Header{}, parts, whole); err != nil { // the local shard interprets the stream's summaries
+		if _, err := Write(io.Discard, Header{}, parts, Options{}); err != nil { // the local shard interprets the stream's summaries
 			return
 		}
-		if _, err := Write(&file, Header{}, []Part{Remote(bytes.NewReader(stream), &replyBuffer{})}, whole); err != nil {
+		if _, err := Write(&file, Header{}, []Part{Remote(bytes.NewReader(stream), &replyBuffer{})}, Options{}); err != nil {
 			t.Fatal(err)
 		}
 		lines := strings.Split(strings.TrimSuffix(file.String(), "\n"), "\n")
@@ -127,7 +127,7 @@ func FuzzStreamReply(f *testing.F) {
 	f.Add(golden(f, "unchanged.reply"))
 	f.Fuzz(func(t *testing.T, reply []byte) {
 		var stream bytes.Buffer
-		if SendPart(&stream, bytes.NewReader(reply), streamedShards(t).machines[:1], whole) != nil {
+		if SendPart(&stream, bytes.NewReader(reply), streamedShards(t).machines[:1], Options{}) != nil {
 			return
 		}
 		o := Options{QueuesOnly: len(bytes.TrimSpace(reply)) == 0}

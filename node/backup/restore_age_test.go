@@ -27,7 +27,7 @@ func agedBackup(t *testing.T, age time.Duration, retention string) (file []byte,
 	c.fill(jobs, 1, attributes...)
 	c.fill("orders.fifo", 0, attributes...)
 	c.sendOrder()
-	return c.backup(whole, 0, 1), c.now.UnixMilli()
+	return c.backup(Options{}, 0, 1), c.now.UnixMilli()
 }
 
 func TestLongerRetentionOfExistingQueueAdmitsOldMessages(t *testing.T) {
@@ -100,7 +100,7 @@ func TestRestoreKeepsARetentionPeriodThatAClockStepHasRestarted(t *testing.T) {
 	c.machines[0].Flush()
 
 	restored := newTestCluster(t, 2)
-	got := restored.restore(c.backup(whole, 0, 1), Selection{})
+	got := restored.restore(c.backup(Options{}, 0, 1), Selection{})
 	if got.Counts != (Counts{Messages: 1, Stored: 1}) || !strings.Contains(restored.content(0), fmt.Sprint(`"firstSent":`, sent)) {
 		t.Errorf("got %+v and %s", got.Counts, restored.content(0))
 	}

@@ -9,7 +9,7 @@ import (
 func TestImportRejectsAlteredBackup(t *testing.T) {
 	for want, verifies := range map[string]bool{"is corrupt": false, "has changed since it was verified": true} {
 		c := linkedShards(t)
-		file, selection := c.backup(whole, 0, 1), Selection{Shards: second}
+		file, selection := c.backup(Options{}, 0, 1), Selection{Shards: second}
 		if c.lose(1); verifies {
 			selection.Verified = c.restore(file, Selection{Shards: second, DryRun: true}).Checksum
 		}

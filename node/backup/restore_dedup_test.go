@@ -40,7 +40,7 @@ func TestClockStepBeforeABackupDoesNotRenewDeduplicationIDs(t *testing.T) {
 	}
 
 	restored := newTestCluster(t, 2)
-	restored.restore(c.backup(whole, 0, 1), Selection{})
+	restored.restore(c.backup(Options{}, 0, 1), Selection{})
 	restored.wantNewOrderStored()
 }
 
@@ -55,6 +55,6 @@ func TestLeadOfTheSourceDoesNotRenewDeduplicationIDs(t *testing.T) {
 	c.fill("orders.fifo", 0) // any entry advances the time
 
 	restored := newTestCluster(t, 2)
-	restored.restore(c.backup(whole, 0, 1), Selection{})
+	restored.restore(c.backup(Options{}, 0, 1), Selection{})
 	restored.wantNewOrderStored()
 }

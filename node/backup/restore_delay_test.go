@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -16,7 +15,7 @@ func scheduledBackup(t *testing.T, sent time.Time) []byte {
 	c.do(&wire.CreateQueueRequest{QueueName: jobs, Tags: pairs(wire.MaxDelayTag, "7d")})
 	c.do(&wire.SendMessageRequest{QueueRef: ref, NewMessage: wire.NewMessage{MessageBody: "m", DelaySeconds: wire.Int(7 * 24 * 60 * 60)}})
 	c.do(&wire.UntagQueueRequest{QueueRef: ref, TagKeys: wire.Names{wire.MaxDelayTag}})
-	return c.backup(whole, 0, 1)
+	return c.backup(Options{}, 0, 1)
 }
 
 func TestImportedLongDelayEndsOnTimeAndStartsRetention(t *testing.T) {
@@ -48,19 +47,6 @@ func TestImportedLongDelayEndsOnTimeAndStartsRetention(t *testing.T) {
 	}
 }
 
-func TestOlderFormatRejectsTheImportOfLongDelays(t *testing.T) {
-	c := newTestCluster(t, 2)
-	file := scheduledBackup(t, c.now)
-	c.format = codec.FormatLongDelays - 1
-	if _, err := c.tryRestore(file, Selection{}); err == nil || !strings.Contains(err.Error(), "finish the upgrade") {
-		t.Fatalf("got %v", err)
-	}
-	c.format++
-	if got := c.restore(file, Selection{}); got.Messages != 1 {
-		t.Errorf("after the upgrade: %+v", got)
-	}
-}
-
 func TestBackupOfLongDelaysHasAFieldThatEarlierReleasesReject(t *testing.T) {
 	if file := scheduledBackup(t, newTestCluster(t, 2).now); !strings.Contains(string(file), `"longDelays":true`) {
 		t.Errorf("got %s", file)
@@ -70,7 +56,7 @@ func TestBackupOfLongDelaysHasAFieldThatEarlierReleasesReject(t *testing.T) {
 func TestImportFindsAScheduledMessageBehindNewerOnes(t *testing.T) {
 	c := newTestCluster(t, 2)
 	c.restore(scheduledBackup(t, c.now), Selection{})
-	file := c.backup(whole, 0, 1)
+	file := c.backup(Options{}, 0, 1)
 	c.fill(jobs, wire.MaxPeekResults+1)
 	wantNote(t, c.restore(file, Selection{DryRun: true}).Problems, "would deliver them twice")
 }

@@ -37,7 +37,7 @@ func TestTopicIsRestoredWithoutQueuesOrMessages(t *testing.T) {
 	source.do(&wire.CreateTopicRequest{Name: "other"})
 	original := source.publish("a") // its copy is pending
 	c.fill(failed, 0)
-	got := c.restore(source.backup(whole, 0, 1), onlyNews)
+	got := c.restore(source.backup(Options{}, 0, 1), onlyNews)
 	if want := (Restored{Topics: 1, Complete: true, Checksum: got.Checksum}); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
@@ -53,7 +53,7 @@ func TestTopicIsRestoredWithoutQueuesOrMessages(t *testing.T) {
 func TestTopicRestoreAddsMissingSubscriptionAndKeepsNewerState(t *testing.T) {
 	c, ref := linkedShards(t), wire.TopicRef{Name: news}
 	c.publish("a")
-	file := c.backup(whole, 0, 1)
+	file := c.backup(Options{}, 0, 1)
 	topics, _ := c.topics(t.Context())
 	lost := topics[0].Subscriptions[0].ID
 	c.do(&wire.UnsubscribeRequest{SubscriptionRef: wire.SubscriptionRef{TopicRef: ref, ID: lost}})
@@ -72,7 +72,7 @@ func TestTopicRestoreAddsMissingSubscriptionAndKeepsNewerState(t *testing.T) {
 func TestTopicRestoreAddsOnlyItsOwnQueuePolicyGrant(t *testing.T) {
 	c := linkedShards(t)
 	c.grant(failed, news, "revoked")
-	file := c.backup(whole, 0, 1)
+	file := c.backup(Options{}, 0, 1)
 	c.deleteNews()
 	c.grant(failed, "newer")
 	before := c.policy(failed)
@@ -96,7 +96,7 @@ func TestTopicRestoreAddsOnlyItsOwnQueuePolicyGrant(t *testing.T) {
 func TestTopicRestoreDoesNotAddGrantMissingFromBackup(t *testing.T) {
 	c := linkedShards(t)
 	c.grant(failed, "other")
-	file, before := c.backup(whole, 0, 1), c.policy(failed)
+	file, before := c.backup(Options{}, 0, 1), c.policy(failed)
 	c.deleteNews()
 	wantNote(t, c.restore(file, onlyNews).Warnings, "does not allow topic "+news)
 	if got := c.policy(failed); got != before {
@@ -105,7 +105,7 @@ func TestTopicRestoreDoesNotAddGrantMissingFromBackup(t *testing.T) {
 }
 
 func TestRestoredTopicReportsMissingQueue(t *testing.T) {
-	file, c := linkedShards(t).backup(whole, 0, 1), newTestCluster(t, 2)
+	file, c := linkedShards(t).backup(Options{}, 0, 1), newTestCluster(t, 2)
 	wantNote(t, c.restore(file, onlyNews).Warnings, "queue "+failed+", which does not exist: create it or restore it with --queue")
 	got := c.restore(file, Selection{Topics: []string{news}, Queues: []string{failed}})
 	if got.Queues != 1 || got.Topics != 1 || got.Messages != 3 || got.Warnings != nil {
@@ -115,7 +115,7 @@ func TestRestoredTopicReportsMissingQueue(t *testing.T) {
 
 func TestRestoredTopicDoesNotResumeItsShard(t *testing.T) {
 	c := linkedShards(t)
-	file := c.backup(whole, 0, 1)
+	file := c.backup(Options{}, 0, 1)
 	c.lose(0)
 	if got := c.restore(file, onlyNews); got.Resumed != nil || !slices.Equal(got.Waiting, first) {
 		t.Errorf("got %+v, want shard 0 to wait", got)
@@ -125,7 +125,7 @@ func TestRestoredTopicDoesNotResumeItsShard(t *testing.T) {
 func TestWholeImportWarnsOfRevokedGrantOfDeletedTopic(t *testing.T) {
 	c := linkedShards(t)
 	c.grant(failed, news)
-	file := c.backup(whole, 0, 1)
+	file := c.backup(Options{}, 0, 1)
 	c.deleteNews()
 	c.grant(failed)
 	if wantNote(t, c.restore(file, Selection{}).Warnings, "does not allow topic "+news); c.policy(failed) != "" {
@@ -136,7 +136,7 @@ func TestWholeImportWarnsOfRevokedGrantOfDeletedTopic(t *testing.T) {
 func TestNamedTopicRestoresGrantAfterWholeImport(t *testing.T) {
 	c := linkedShards(t)
 	c.grant(failed, news)
-	file, want := c.backup(whole, 0, 1), c.policy(failed)
+	file, want := c.backup(Options{}, 0, 1), c.policy(failed)
 	c.deleteNews()
 	c.grant(failed)
 	c.restore(file, Selection{})
@@ -155,7 +155,7 @@ func (c *testCluster) addStatements(name string, n int) {
 func TestTopicRestoreAddsGrantToLargePolicy(t *testing.T) {
 	c := linkedShards(t)
 	c.grant(failed, news)
-	file := c.backup(whole, 0, 1)
+	file := c.backup(Options{}, 0, 1)
 	c.deleteNews()
 	c.grant(failed, "newer")
 	c.addStatements(failed, 10)
@@ -169,7 +169,7 @@ func TestLargeRestoredPolicyKeepsNewerGrants(t *testing.T) {
 	c := linkedShards(t)
 	c.grant(failed, news)
 	c.addStatements(failed, 10)
-	file := c.backup(whole, 0, 1)
+	file := c.backup(Options{}, 0, 1)
 	c.grant(failed, news, "newer")
 
 	c.restore(file, Selection{OverwriteSettings: true})

@@ -2,12 +2,10 @@ package backup
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -21,7 +19,7 @@ func pausedBackup(t *testing.T) (file []byte, content string) {
 	source.fill("q", 1)
 	source.do(&wire.TagQueueRequest{QueueRef: ref, Tags: allSettings()})
 	source.do(&wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: wire.Pairs{{Name: wire.AttrPaused, Value: "true"}}})
-	return source.backup(whole, 0, 1), source.content(0, 1)
+	return source.backup(Options{}, 0, 1), source.content(0, 1)
 }
 
 func TestImportReportsTheQueuesThatItPauses(t *testing.T) {
@@ -39,7 +37,7 @@ func TestImportedPauseEndsOnTimeIfQueueTimeIsAhead(t *testing.T) {
 		source.lead, target.lead = lead.source, lead.target
 		source.fill("q", 0)
 		source.do(&wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: pairs(wire.AttrPaused, "1h")})
-		target.restore(source.backup(whole, 0, 1), Selection{})
+		target.restore(source.backup(Options{}, 0, 1), Selection{})
 		for _, after := range []time.Duration{59 * time.Minute, time.Hour} {
 			target.now = source.now.Add(after)
 			attributes := target.do(&wire.GetQueueAttributesRequest{QueueRef: ref}).(*wire.GetQueueAttributesResponse).Attributes
@@ -50,40 +48,12 @@ func TestImportedPauseEndsOnTimeIfQueueTimeIsAhead(t *testing.T) {
 	}
 }
 
-func TestOlderFormatImportsAQueueWithoutItsPauseAndBackoff(t *testing.T) {
-	file, _ := pausedBackup(t)
-	c := newTestCluster(t, 2)
-	c.format = codec.Format5
-	got := c.restore(file, Selection{})
-	if got.Messages != 1 || !strings.Contains(fmt.Sprint(got.Problems), "a pause needs format 6") ||
-		!strings.Contains(fmt.Sprint(got.Warnings), "loses its setting sqsd:retry-backoff, which needs format 6") {
-		t.Errorf("reported %+v", got)
-	}
-}
-
-func TestImportLosesOnlyTheSettingsThatTheFormatLacks(t *testing.T) {
-	file, _ := pausedBackup(t)
-	for format, lost := range map[codec.Format][]string{codec.Format6: {wire.AttrDeliveryRate, wire.AttrMaxInFlight}, codec.Format7: nil} {
-		c := newTestCluster(t, 2)
-		c.format = format
-		got := c.restore(file, Selection{})
-		attributes := c.do(&wire.GetQueueAttributesRequest{QueueRef: wire.QueueRef{Name: "q"}}).(*wire.GetQueueAttributesResponse).Attributes
-		for _, name := range []string{wire.AttrDeliveryRate, wire.AttrMaxInFlight, wire.AttrRetryBackoff, wire.AttrPaused} {
-			_, isSet := attributes.Get(name)
-			isReported := strings.Contains(fmt.Sprint(got.Warnings), name+", which needs format 7")
-			if isLost := slices.Contains(lost, name); isSet == isLost || isReported != isLost || len(got.Problems) > 0 {
-				t.Errorf("format %d, %s: restored %v, and reported %+v", format, name, attributes, got)
-			}
-		}
-	}
-}
-
 func TestMessagesInBackoffAreNotASetting(t *testing.T) {
 	c, ref := newTestCluster(t, 2), wire.QueueRef{Name: "q"}
 	c.fill("q", 1)
 	c.do(&wire.TagQueueRequest{QueueRef: ref, Tags: allSettings()})
 	c.do(&wire.ReceiveMessageRequest{QueueRef: ref, VisibilityTimeout: wire.Int(0)})
-	file := c.backup(whole, 0, 1)
+	file := c.backup(Options{}, 0, 1)
 	if got := c.restore(file, Selection{}); len(got.Differences) > 0 || strings.Contains(string(file), wire.AttrMessagesInBackoff) {
 		t.Errorf("reported %+v for the backup %s", got, file)
 	}
@@ -93,7 +63,7 @@ func TestOverwriteTurnsOffASetting(t *testing.T) {
 	c, ref := newTestCluster(t, 2), wire.QueueRef{Name: "q"}
 	c.fill("q", 0)
 	c.do(&wire.TagQueueRequest{QueueRef: ref, Tags: pairs(wire.DeliveryRateTag, "off")})
-	file := c.backup(whole, 0, 1)
+	file := c.backup(Options{}, 0, 1)
 	c.do(&wire.TagQueueRequest{QueueRef: ref, Tags: pairs(wire.DeliveryRateTag, "1/h")})
 	c.restore(file, Selection{OverwriteSettings: true})
 	attributes := c.do(&wire.GetQueueAttributesRequest{QueueRef: ref}).(*wire.GetQueueAttributesResponse).Attributes

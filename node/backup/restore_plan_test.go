@@ -17,7 +17,7 @@ var second = []node.ShardID{1}
 
 func TestImportCreatesSubscribersThatTheBackupLacks(t *testing.T) {
 	c, late := linkedShards(t), nameIn(1, "late%d.fifo")
-	file, arn := c.backup(whole, 0, 1), wire.QueueARN("r", wire.DefaultAccount, late)
+	file, arn := c.backup(Options{}, 0, 1), wire.QueueARN("r", wire.DefaultAccount, late)
 	c.do(&wire.SubscribeRequest{TopicRef: wire.TopicRef{Name: news}, Protocol: "sqs", Endpoint: arn})
 	c.lose(1)
 	for _, dryRun := range []bool{true, false} {
@@ -33,7 +33,7 @@ func TestImportCreatesSubscribersThatTheBackupLacks(t *testing.T) {
 
 func TestImportDoesNotResumeShardIfTopicListingFails(t *testing.T) {
 	c := linkedShards(t)
-	file := c.backup(whole, 0, 1)
+	file := c.backup(Options{}, 0, 1)
 	c.lose(1)
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
@@ -46,7 +46,7 @@ func TestImportDoesNotResumeShardIfTopicListingFails(t *testing.T) {
 
 func TestDryRunReportsPolicyThatDeniesPendingDeliveries(t *testing.T) {
 	c := linkedShards(t)
-	file := c.backup(whole, 0, 1)
+	file := c.backup(Options{}, 0, 1)
 	c.lose(1)
 	c.authorize = func(topic, _, policy string) bool { return strings.Contains(policy, topic) }
 	wantNote(t, c.restore(file, Selection{Shards: second, DryRun: true}).Problems, "does not allow topic "+news)
@@ -61,7 +61,7 @@ func TestImportKeepsOrReportsTheGrantsOfNewerSubscriptions(t *testing.T) {
 		c := linkedShards(t)
 		c.authorize = func(topic, _, policy string) bool { return strings.Contains(policy, topic) }
 		c.do(&wire.CreateQueueRequest{QueueName: name, Attributes: impliedAttributes(name).With(wire.AttrPolicy, older)})
-		file := c.backup(whole, 0, 1)
+		file := c.backup(Options{}, 0, 1)
 		c.do(&wire.SubscribeRequest{TopicRef: wire.TopicRef{Name: news}, Protocol: "sqs", Endpoint: arn})
 		c.do(&wire.SetQueueAttributesRequest{
 			QueueRef: wire.QueueRef{QueueURL: name, Name: name}, Attributes: wire.Pairs{{Name: wire.AttrPolicy, Value: policy}},
@@ -76,7 +76,7 @@ func TestImportKeepsOrReportsTheGrantsOfNewerSubscriptions(t *testing.T) {
 }
 
 func TestRecentlyDeletedQueueStopsTheImportBeforeAnyChange(t *testing.T) {
-	file, c := linkedShards(t).backup(whole, 0, 1), newTestCluster(t, 2)
+	file, c := linkedShards(t).backup(Options{}, 0, 1), newTestCluster(t, 2)
 	c.fill(jobs, 0)
 	c.do(&wire.DeleteQueueRequest{QueueRef: wire.QueueRef{Name: jobs}})
 	for _, dryRun := range []bool{true, false} {
@@ -90,9 +90,9 @@ func TestRecentlyDeletedQueueStopsTheImportBeforeAnyChange(t *testing.T) {
 
 func TestReplaceDiscardsEarlierImports(t *testing.T) {
 	source, extra := linkedShards(t), nameIn(0, "extra%d")
-	right, want := source.backup(whole, 0, 1), source.content(0)
+	right, want := source.backup(Options{}, 0, 1), source.content(0)
 	source.fill(extra, 2)
-	wrong, replace := source.backup(whole, 0, 1), Selection{Shards: first, Replace: true}
+	wrong, replace := source.backup(Options{}, 0, 1), Selection{Shards: first, Replace: true}
 	for failing, err := 1, errIncomplete; err != nil; failing++ {
 		c := newTestCluster(t, 2, allLost...)
 		c.restore(right, Selection{Queues: []string{jobs}})
@@ -111,7 +111,7 @@ func TestReplaceDiscardsEarlierImports(t *testing.T) {
 }
 
 func TestReplacedImportDoesNotResumeItsShard(t *testing.T) {
-	file, c := linkedShards(t).backup(whole, 0, 1), newTestCluster(t, 2, 0)
+	file, c := linkedShards(t).backup(Options{}, 0, 1), newTestCluster(t, 2, 0)
 	target := c.cluster()
 	target.Topics = func(context.Context) ([]queue.TopicStatus, error) {
 		c.apply(0, &queue.ResetImportCommand{})
@@ -136,7 +136,7 @@ func TestReplaceKeepsQueuesThatSurvivedASplit(t *testing.T) {
 		c.do(&wire.SendMessageRequest{
 			QueueRef: wire.QueueRef{Caller: queue.Importer, Name: survivor}, NewMessage: wire.NewMessage{MessageBody: "last copy"},
 		})
-		_, err := c.tryRestore(before.backup(whole, 0, 1), Selection{Shards: []node.ShardID{lost}, Replace: true})
+		_, err := c.tryRestore(before.backup(Options{}, 0, 1), Selection{Shards: []node.ShardID{lost}, Replace: true})
 		if isNewShard := lost == 2; (err != nil) != isNewShard || !strings.Contains(c.content(0, 2), "last copy") {
 			t.Errorf("shard %d lost: got %v, and the shards have %.900s", lost, err, c.content(0, 2))
 		}

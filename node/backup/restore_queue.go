@@ -240,14 +240,11 @@ func (r *restorer) remember(s *queue.BackupSend) error {
 func (r *restorer) flushSends() error {
 	cmd := r.sends
 	r.sends = nil
-	switch {
-	case cmd == nil:
-	case !r.supports(cmd):
-		r.report.Forgotten += cmd.Len()
-	case !r.selection.DryRun:
-		if _, err := r.call(cmd); !hasCode(err, wire.QueueDoesNotExist) { // the messages of a deleted queue count as orphaned
-			return err
-		}
+	if cmd == nil || r.selection.DryRun {
+		return nil
+	}
+	if _, err := r.call(cmd); !hasCode(err, wire.QueueDoesNotExist) { // the messages of a deleted queue count as orphaned
+		return err
 	}
 	return nil
 }

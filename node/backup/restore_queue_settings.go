@@ -54,7 +54,7 @@ func (r *restorer) restorableAttributes(q *target) wire.Pairs {
 		return impliedAttributes(q.Name)
 	}
 
-	attributes := slices.DeleteFunc(slices.Clone(q.Attributes), func(a wire.Pair) bool { return r.lackingFormat(q, a.Name) != 0 })
+	attributes := slices.Clone(q.Attributes)
 	if q.unlinked != nil {
 		attributes = attributes.Without(wire.AttrRedrivePolicy)
 	}
@@ -139,15 +139,6 @@ func (r *restorer) reconcileTags(q *target) error {
 		return nil
 	}
 	return r.change(&wire.TagQueueRequest{QueueRef: q.ref(), Tags: set})
-}
-
-// lackingFormat returns the format that an attribute needs if the queue's shard is below it, and otherwise 0.
-func (r *restorer) lackingFormat(q *target, attribute string) byte {
-	req := &wire.CreateQueueRequest{QueueName: q.Name, Attributes: wire.Pairs{{Name: attribute}}}
-	if !wire.SetsExtension(req) || r.supports(req) {
-		return 0
-	}
-	return queue.MinFormat(req)
 }
 
 // checkRedrive validates a queue's redrive policy. The shards cannot, because the dead-letter queue may be restored later.

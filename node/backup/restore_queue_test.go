@@ -25,7 +25,7 @@ func TestEveryReachableCombinationOfAttributesImports(t *testing.T) {
 		}
 	}
 	for _, s := range []Selection{{}, {Again: "x", OverwriteSettings: true}} {
-		if c.restore(source.backup(whole, 0, 1), s); c.content(0, 1) != source.content(0, 1) {
+		if c.restore(source.backup(Options{}, 0, 1), s); c.content(0, 1) != source.content(0, 1) {
 			t.Errorf("%+v: the imported queues differ from the originals", s)
 		}
 	}

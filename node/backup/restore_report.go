@@ -20,8 +20,6 @@ type Restored struct {
 	ByQueue []QueueCounts `json:"byQueue,omitempty"`
 	// Differences lists every setting in which an existing queue or topic differs from the backup.
 	Differences []Difference `json:"differences,omitempty"`
-	// Forgotten counts deduplication IDs that the cluster's format cannot restore.
-	Forgotten int `json:"forgottenSends,omitzero"`
 	// Unlinked lists the redrive policies that were not restored, with the reasons.
 	Unlinked []string `json:"unlinked,omitempty"`
 	// Subscribers are the queues that the backup lacks, and that were created for the copies of surviving topics.
@@ -101,7 +99,7 @@ func (r *restorer) tally() {
 
 		r.reviewQueue(q)
 		if q.located && q.takesSettings() {
-			r.reviewExtensions(q)
+			r.reviewPause(q)
 			r.reviewRetention(q)
 			r.reviewRestrictions(wire.Queue(q.Name), q.unguarded)
 		}
@@ -129,10 +127,10 @@ func (r *restorer) leavesOutData() bool {
 	if !s.isByName() && slices.ContainsFunc(s.Shards, stillWaits) {
 		return true
 	}
-	return report.Orphaned+report.Forgotten+len(report.Unlinked) > 0
+	return report.Orphaned+len(report.Unlinked) > 0
 }
 
-// keptWarning counts the backup's settings that were not applied. It is all that an older CLI prints of the differences.
+// keptWarning counts the backup's settings that were not applied.
 func (r *restorer) keptWarning() []string {
 	kept := 0
 	for _, d := range r.report.Differences {
@@ -175,23 +173,15 @@ func (r *restorer) reviewRetention(q *target) {
 	}
 }
 
-// reviewExtensions reports a pause that a restored queue gets or loses, and the other settings that it loses.
-func (r *restorer) reviewExtensions(q *target) {
+// reviewPause reports a pause that a restored queue gets.
+func (r *restorer) reviewPause(q *target) {
 	text, _ := q.Attributes.Get(wire.AttrPaused)
 	switch end, _ := wire.PauseEnd(text, wire.Time(r.Runtime.Now().UnixMilli())); {
 	case end == 0:
-	case r.lackingFormat(q, wire.AttrPaused) != 0:
-		r.problem("queue %s is paused in the backup, but consumers would receive from it: a pause needs format 6", q.Name)
 	case end == wire.Forever:
 		r.warn("queue %s is paused, as in the backup: run sqsd queue resume %[1]s", q.Name)
 	default:
 		r.warn("queue %s is paused until %s, as in the backup: to end that early, run sqsd queue resume %[1]s", q.Name, text)
-	}
-
-	for _, a := range q.Attributes {
-		if format := r.lackingFormat(q, a.Name); format != 0 && wire.IsSettingTag(a.Name) {
-			r.omit("queue %s loses its setting %s, which needs format %d: after the upgrade, set that tag again", q.Name, a.Name, format)
-		}
 	}
 }
 

@@ -80,7 +80,7 @@ func wantDifference(t *testing.T, got Restored, setting string, applied bool) {
 
 func TestImportListsChangedSettingsAndOverwritesThemOnlyOnRequest(t *testing.T) {
 	source := configured(t)
-	file := source.backup(whole, 0, 1)
+	file := source.backup(Options{}, 0, 1)
 	for setting, change := range laterChanges {
 		restored := newTestCluster(t, 2)
 		restored.restore(file, Selection{})
@@ -106,7 +106,7 @@ func TestOverwriteKeepsAndListsSettingsThatTheBackupLacks(t *testing.T) {
 	source, c := newTestCluster(t, 2), configured(t)
 	source.fill(jobs, 0)
 	source.do(&wire.CreateTopicRequest{Name: news})
-	before, got := c.content(0, 1), c.restore(source.backup(whole, 0, 1), Selection{OverwriteSettings: true})
+	before, got := c.content(0, 1), c.restore(source.backup(Options{}, 0, 1), Selection{OverwriteSettings: true})
 	for _, setting := range []string{jobs + " Policy", jobs + " tag team", news + " Policy", "subscription " + failed} {
 		wantDifference(t, got, setting, false)
 	}
@@ -118,7 +118,7 @@ func TestOverwriteKeepsAndListsSettingsThatTheBackupLacks(t *testing.T) {
 func TestLiveMessagesSurviveShorterRetentionInBackup(t *testing.T) {
 	c := newTestCluster(t, 2)
 	c.fill(jobs, 0, pairs(wire.AttrMessageRetentionPeriod, "60")...)
-	file := c.backup(whole, 0, 1)
+	file := c.backup(Options{}, 0, 1)
 	c.do(setJobs(wire.AttrMessageRetentionPeriod, "7200"))
 	c.fill(jobs, 3)
 	c.now = c.now.Add(time.Hour)
@@ -128,7 +128,7 @@ func TestLiveMessagesSurviveShorterRetentionInBackup(t *testing.T) {
 
 func TestInterruptedImportEndsWithCompleteSettings(t *testing.T) {
 	source := configured(t)
-	file := source.backup(whole, 0, 1)
+	file := source.backup(Options{}, 0, 1)
 	for _, wasDeleted := range []bool{false, true} {
 		for failing, err := 1, errIncomplete; err != nil; failing++ {
 			c := newTestCluster(t, 2)
@@ -150,11 +150,11 @@ func TestInterruptedImportEndsWithCompleteSettings(t *testing.T) {
 
 func TestWaitingShardGetsTheSettingsOfTheLastBackup(t *testing.T) {
 	source, c := configured(t), newTestCluster(t, 2, allLost...)
-	file, want := source.backup(whole, 0, 1), source.content(0, 1)
+	file, want := source.backup(Options{}, 0, 1), source.content(0, 1)
 	for _, change := range laterChanges {
 		source.execute(t.Context(), change) // the subscription may be gone before its filter changes
 	}
-	c.restore(source.backup(Options{Extended: true, QueuesOnly: true}, 0, 1), Selection{})
+	c.restore(source.backup(Options{QueuesOnly: true}, 0, 1), Selection{})
 	if c.restore(file, Selection{}); c.content(0, 1) != want {
 		t.Errorf("the shards have %s", c.content(0, 1))
 	}
@@ -162,7 +162,7 @@ func TestWaitingShardGetsTheSettingsOfTheLastBackup(t *testing.T) {
 
 func TestQueueOrTopicCreatedDuringImportKeepsItsSettings(t *testing.T) {
 	c := newTestCluster(t, 2)
-	target, file := c.cluster(), configured(t).backup(whole, 0, 1)
+	target, file := c.cluster(), configured(t).backup(Options{}, 0, 1)
 	target.Execute = func(ctx context.Context, req wire.Request) node.Result {
 		switch req := req.(type) {
 		case *wire.CreateQueueRequest:
@@ -183,11 +183,11 @@ func TestQueueOrTopicCreatedDuringImportKeepsItsSettings(t *testing.T) {
 func TestRestoredRedrivePolicyRespectsExistingDeadLetterQueue(t *testing.T) {
 	c := newTestCluster(t, 2)
 	c.fill(failed, 0, pairs(wire.AttrRedriveAllowPolicy, `{"redrivePermission":"denyAll"}`)...)
-	wantNote(t, c.restore(configured(t).backup(whole, 0, 1), Selection{}).Unlinked, jobs)
+	wantNote(t, c.restore(configured(t).backup(Options{}, 0, 1), Selection{}).Unlinked, jobs)
 }
 
 func TestDeletedSubscriberIsAProblemUnlessRequestedOrLost(t *testing.T) {
-	file, c := configured(t).backup(whole, 0, 1), newTestCluster(t, 2)
+	file, c := configured(t).backup(Options{}, 0, 1), newTestCluster(t, 2)
 	c.now = c.now.Add(-time.Hour)
 	c.restore(file, Selection{})
 	c.do(&wire.DeleteQueueRequest{QueueRef: wire.QueueRef{Name: failed}})

@@ -35,7 +35,7 @@ func TestImportSkipsQueuesThatSurvivedASplit(t *testing.T) {
 	for lost, want := range map[node.ShardID]int{0: 7, 2: 5} {
 		before, c := splitShards(t)
 		c.loseDuringSplit(lost)
-		file, s := before.backup(whole, 0, 1), Selection{Shards: []node.ShardID{lost}}
+		file, s := before.backup(Options{}, 0, 1), Selection{Shards: []node.ShardID{lost}}
 		got, again := c.restore(file, s), c.restore(file, Selection{})
 		if got.Messages != want || got.Stored != 12 || len(got.Waiting) > 0 || again.Messages > 0 {
 			t.Errorf("shard %d lost: got %+v and then %+v, want %d new messages", lost, got, again, want)
@@ -46,7 +46,7 @@ func TestImportSkipsQueuesThatSurvivedASplit(t *testing.T) {
 func TestExportSkipsTheStaleCopyOfAMovedQueue(t *testing.T) {
 	before, c := splitShards(t)
 	c.machines[0] = before.machines[0]
-	if got, err := Read(bytes.NewReader(c.backup(whole, 0, 1, 2)), Visitor{}); err != nil || got.Messages != 12 {
+	if got, err := Read(bytes.NewReader(c.backup(Options{}, 0, 1, 2)), Visitor{}); err != nil || got.Messages != 12 {
 		t.Errorf("got %+v, %v, want 12 messages", got, err)
 	}
 }
@@ -61,7 +61,7 @@ func TestPendingCopyReachesAMovedQueueBeforeItsTopicResumes(t *testing.T) {
 		var e wire.PublishEntry
 		e.MessageBody = "pending"
 		before.do(&wire.PublishRequest{TopicRef: topic, Entries: []wire.PublishEntry{e}})
-		file, s := before.backup(whole, 0, 1), Selection{Shards: []node.ShardID{lost}}
+		file, s := before.backup(Options{}, 0, 1), Selection{Shards: []node.ShardID{lost}}
 		for failing, err := 1, errIncomplete; err != nil; failing++ {
 			_, c := splitShards(t)
 			c.loseDuringSplit(lost)
@@ -81,8 +81,8 @@ func TestPartlyRestoredQueueIsNotMistakenForSplitSurvivor(t *testing.T) {
 	for lost, name := range map[node.ShardID]string{0: staying, 2: moved} {
 		before, c := splitShards(t)
 		c.loseDuringSplit(lost)
-		c.restore(before.backup(whole, 0, 1), Selection{Queues: []string{name}})
-		plan := c.restore(before.backup(whole, 0, 1), Selection{Shards: []node.ShardID{lost}, DryRun: true})
+		c.restore(before.backup(Options{}, 0, 1), Selection{Queues: []string{name}})
+		plan := c.restore(before.backup(Options{}, 0, 1), Selection{Shards: []node.ShardID{lost}, DryRun: true})
 		wantNote(t, plan.Problems, name+" waits with")
 	}
 }
@@ -90,7 +90,7 @@ func TestPartlyRestoredQueueIsNotMistakenForSplitSurvivor(t *testing.T) {
 func TestPartialBackupDoesNotResumeNewShardOfMissingQueue(t *testing.T) {
 	_, c := splitShards(t)
 	missing := []MissingShard{{Shard: 0, Queues: []string{staying}}}
-	file := c.backup(Options{Extended: true, Origin: Origin{Shards: 3}, Missing: missing}, 1, 2)
+	file := c.backup(Options{Origin: Origin{Shards: 3}, Missing: missing}, 1, 2)
 	c.apply(0, &wire.DeleteQueueRequest{QueueRef: wire.QueueRef{Name: staying}})
 	c.loseDuringSplit(2)
 	got := c.restore(file, Selection{Shards: []node.ShardID{2}})
@@ -112,7 +112,7 @@ func TestImportSkipsDeduplicationIDsOfQueueThatSurvivedSplit(t *testing.T) {
 	c.fill(name, 0, fifo)
 	send(c, "other", "survives")
 	c.loseDuringSplit(0)
-	c.restore(before.backup(whole, 0, 1), Selection{Shards: first})
+	c.restore(before.backup(Options{}, 0, 1), Selection{Shards: first})
 	if send(c, "same", "later"); !strings.Contains(c.content(2), "later") {
 		t.Error("a new send was taken for a duplicate of one in the backup")
 	}
@@ -125,7 +125,7 @@ func TestImportSkipsTheOldShardOfASettledSplit(t *testing.T) {
 	before.do(&wire.CreateTopicRequest{Name: topic.Name})
 	before.do(&wire.SubscribeRequest{TopicRef: topic, Protocol: "sqs", Endpoint: wire.QueueARN("r", wire.DefaultAccount, moved)})
 	before.do(&wire.PublishRequest{TopicRef: topic, Entries: []wire.PublishEntry{{NewMessage: wire.NewMessage{MessageBody: "pending"}}}})
-	file, s := before.backup(whole, 0, 1), Selection{Queues: []string{moved}}
+	file, s := before.backup(Options{}, 0, 1), Selection{Queues: []string{moved}}
 	for failing, forwarded := 1, 0; forwarded == 0; failing++ {
 		c := newTestCluster(t, 3)
 		c.apply(0, &queue.SplitCommand{Shards: 3, Migrate: true})
@@ -149,7 +149,7 @@ func TestRetriedImportDoesNotModifyQueueThatSurvivedSplit(t *testing.T) {
 		q := wire.QueueRef{Name: name}
 		before.do(&wire.TagQueueRequest{QueueRef: q, Tags: wire.Pairs{{Name: "outdated"}}})
 		c.loseDuringSplit(lost)
-		file, s := before.backup(whole, 0, 1), Selection{Shards: []node.ShardID{lost}}
+		file, s := before.backup(Options{}, 0, 1), Selection{Shards: []node.ShardID{lost}}
 		c.restore(file, s)
 		for _, s := range []Selection{s, {}, {Again: "again"}} {
 			s.OverwriteSettings = true

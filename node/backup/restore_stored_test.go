@@ -28,7 +28,7 @@ func padded(format string, length int) string {
 func importElsewhere(t *testing.T, source *testCluster) *testCluster {
 	t.Helper()
 	for range 2 { // what an import has stored must be importable too
-		file := source.backup(whole, 0, 1)
+		file := source.backup(Options{}, 0, 1)
 		source = newTestCluster(t, 2)
 		target := source.cluster()
 		target.Region = "ap-southeast-2"

@@ -21,7 +21,7 @@ func TestImportOmitsAndReportsTagsOverTheLimit(t *testing.T) {
 	for i := range wire.MaxTags - 1 {
 		existing = existing.With(fmt.Sprint("k", i), "new")
 	}
-	file := tagged(1, wire.Pairs{{Name: "a"}, {Name: "k0", Value: "old"}, {Name: wire.SizeLimitTag, Value: "1000000"}}).backup(whole, 0, 1)
+	file := tagged(1, wire.Pairs{{Name: "a"}, {Name: "k0", Value: "old"}, {Name: wire.SizeLimitTag, Value: "1000000"}}).backup(Options{}, 0, 1)
 	c := tagged(0, existing)
 	for _, dryRun := range []bool{true, false} {
 		got := c.restore(file, Selection{DryRun: dryRun, OverwriteSettings: true})
@@ -42,7 +42,7 @@ func TestImportOmitsAndReportsTagsOverTheLimit(t *testing.T) {
 func TestDryRunAcceptsTagsOfMissingTopic(t *testing.T) {
 	source := newTestCluster(t, 2)
 	source.do(&wire.CreateTopicRequest{Name: "news", Tags: wire.Pairs{{Name: "a"}}})
-	if got := newTestCluster(t, 2).restore(source.backup(whole, 0, 1), Selection{DryRun: true}); got.Topics != 1 {
+	if got := newTestCluster(t, 2).restore(source.backup(Options{}, 0, 1), Selection{DryRun: true}); got.Topics != 1 {
 		t.Errorf("reported %+v", got)
 	}
 }

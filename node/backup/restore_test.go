@@ -1,24 +1,27 @@
 package backup
 
 import (
+	"bytes"
+	"crypto/sha256"
 	"errors"
 	"fmt"
+	"hash/fnv"
 	"reflect"
+	"regexp"
 	"slices"
+	"sqsd/node/queue"
 	"strings"
 	"testing"
 	"time"
 
 	"sqsd/node"
 	"sqsd/node/cluster"
-	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
 var (
 	jobs, failed, news = nameIn(0, "jobs%d"), nameIn(1, "failed%d"), nameIn(0, "~news%d.fifo")
 
-	whole          = Options{Sends: true, Extended: true}
 	first, allLost = []node.ShardID{0}, []node.ShardID{0, 1}
 )
 
@@ -47,7 +50,7 @@ func wantNote(t *testing.T, notes []string, text string) {
 
 func TestShardResumesOnlyWithAllItsData(t *testing.T) {
 	source := linkedShards(t)
-	file, want := source.backup(whole, 0, 1), []string{source.content(0), source.content(1)}
+	file, want := source.backup(Options{}, 0, 1), []string{source.content(0), source.content(1)}
 	for _, s := range []Selection{{}, {Shards: first}, {Queues: []string{jobs}}, {Shards: allLost, Again: "x"}} {
 		for failing, err := 1, errIncomplete; err != nil; failing++ {
 			c := newTestCluster(t, 2, allLost...)
@@ -69,20 +72,52 @@ func TestShardResumesOnlyWithAllItsData(t *testing.T) {
 	}
 }
 
-func TestImportResumesWithLargerBatchesAfterAnUpgrade(t *testing.T) {
+// An earlier release may have begun the import, with its smaller batches.
+func TestImportResumesWithLargerBatches(t *testing.T) {
 	source := linkedShards(t)
-	file := source.backup(whole, 0, 1)
+	file := source.backup(Options{}, 0, 1)
 	for failing, struck := 1, true; struck; failing++ {
 		c := newTestCluster(t, 2)
-		c.format, c.fails = codec.FormatLargeImports-1, func(call int) bool { return call == failing }
-		_, err := c.tryRestore(file, Selection{})
+		c.fails = func(call int) bool { return call == failing }
+		narrow := c.cluster()
+		narrow.WindowBytes = 16 << 10
+		_, err := Restore(t.Context(), narrow, Selection{}, bytes.NewReader(file))
 		if struck = c.calls >= failing; !struck && err != nil {
-			t.Fatalf("before the upgrade: %v", err)
+			t.Fatalf("with small batches: %v", err)
 		}
-		c.format, c.fails = codec.FormatLargeImports, nil
+		c.fails = nil
 		if c.restore(file, Selection{}); c.content(0, 1) != source.content(0, 1) {
 			t.Fatalf("failing at call %d left %.900s", failing, c.content(0, 1))
 		}
+	}
+}
+
+// asFormat2 relabels a backup, as if release 0.3.0 had written it.
+func asFormat2(file []byte) []byte {
+	file = bytes.Replace(file, []byte(`"format":3`), []byte(`"format":2`), 1)
+	file = bytes.Replace(file, []byte(`,"queuesOnly":true`), nil, 1)
+	sum := sha256.Sum256(file[:bytes.LastIndex(file, []byte(`{"end"`))])
+	return regexp.MustCompile(`"sha256":"\w+"`).ReplaceAll(file, fmt.Appendf(nil, `"sha256":"%x"`, sum))
+}
+
+func TestImportResumesTheSessionOfRelease030(t *testing.T) {
+	source, c := newTestCluster(t, 2), newTestCluster(t, 2)
+	source.fill(jobs, 5)
+	file := asFormat2(source.backup(Options{}, 0, 1))
+	header, err := ReadHeader(bytes.NewReader(file))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	session := fnv.New32a()
+	session.Write([]byte(header.ID + "  []"))
+	const imported = 2
+	c.apply(0, &queue.AcceptCommand{
+		From: uint32(queue.ImportRoute(session.Sum32())), Transfers: slices.Repeat([]queue.Transfer{filler}, probed+imported),
+	})
+
+	if got := c.restore(file, Selection{}); got.Skipped != imported || got.Messages != 5-imported {
+		t.Errorf("got %+v, want %d of 5 messages skipped", got.Counts, imported)
 	}
 }
 
@@ -97,14 +132,14 @@ func TestImportCountsAttributesTowardTheSizeOfABatch(t *testing.T) {
 		})
 	}
 	maxBytes := batchBytes(defaultWindowBytes)
-	if got := c.restore(source.backup(whole, 0, 1), Selection{}); got.Messages != 20 || c.largest > maxBytes {
+	if got := c.restore(source.backup(Options{}, 0, 1), Selection{}); got.Messages != 20 || c.largest > maxBytes {
 		t.Errorf("imported %d of 20 messages in commands of up to %d bytes, want at most %d", got.Messages, c.largest, maxBytes)
 	}
 }
 
 func TestImportFailsOnConcurrentShardRecovery(t *testing.T) {
 	source := linkedShards(t)
-	file := source.backup(whole, 0, 1)
+	file := source.backup(Options{}, 0, 1)
 	for at, struck := 1, true; struck; at++ {
 		c := newTestCluster(t, 2, allLost...)
 		c.fails = func(call int) bool {
@@ -127,10 +162,10 @@ func TestImportFailsOnConcurrentShardRecovery(t *testing.T) {
 func TestIncompleteOrForeignBackupDoesNotResumeShard(t *testing.T) {
 	source := linkedShards(t)
 	for reason, file := range map[string][]byte{
-		"partial":                source.backup(Options{Extended: true, Missing: []MissingShard{{Shard: 0}}}, 1),
-		"only queue definitions": source.backup(Options{Extended: true, QueuesOnly: true}, 0, 1),
-		"no messages":            source.backup(Options{QueuesOnly: true}, 0, 1),
-		"another cluster":        source.backup(Options{Extended: true, Origin: Origin{Cluster: cluster.ID{1}}}, 0, 1),
+		"partial":                source.backup(Options{Missing: []MissingShard{{Shard: 0}}}, 1),
+		"only queue definitions": source.backup(Options{QueuesOnly: true}, 0, 1),
+		"no messages":            asFormat2(source.backup(Options{QueuesOnly: true}, 0, 1)),
+		"another cluster":        source.backup(Options{Origin: Origin{Cluster: cluster.ID{1}}}, 0, 1),
 	} {
 		c := newTestCluster(t, 2, 0)
 		wantNote(t, c.restore(file, Selection{Shards: first}).Problems, reason)
@@ -142,13 +177,13 @@ func TestIncompleteOrForeignBackupDoesNotResumeShard(t *testing.T) {
 
 func TestDryRunReportsQueuePartlyRestoredFromAnotherBackup(t *testing.T) {
 	source, c := linkedShards(t), newTestCluster(t, 2, 0)
-	c.restore(source.backup(whole, 0, 1), Selection{Queues: []string{jobs}})
-	wantNote(t, c.restore(source.backup(whole, 0, 1), Selection{DryRun: true}).Problems, "not from this backup")
+	c.restore(source.backup(Options{}, 0, 1), Selection{Queues: []string{jobs}})
+	wantNote(t, c.restore(source.backup(Options{}, 0, 1), Selection{DryRun: true}).Problems, "not from this backup")
 }
 
 func TestDryRunPredictsTheImport(t *testing.T) {
 	source, c := linkedShards(t), newTestCluster(t, 2, 0)
-	file := source.backup(whole, 0, 1)
+	file := source.backup(Options{}, 0, 1)
 	c.restore(file, Selection{Queues: []string{failed}})
 	before, plan := c.content(0, 1), c.restore(file, Selection{DryRun: true})
 	if c.content(0, 1) != before || !c.machines[0].AwaitsImport() {
@@ -165,7 +200,7 @@ func TestDryRunDoesNotOpenSessionPerQueue(t *testing.T) {
 	for i := range 20 {
 		source.fill(fmt.Sprint("queue", i), 1)
 	}
-	if c.restore(source.backup(whole, 0, 1), Selection{DryRun: true}); c.accepts > initialShards {
+	if c.restore(source.backup(Options{}, 0, 1), Selection{DryRun: true}); c.accepts > initialShards {
 		t.Errorf("it logged %d commands", c.accepts)
 	}
 }
@@ -174,7 +209,7 @@ func TestRestoreCountsExpiredMessagesSeparately(t *testing.T) {
 	source := newTestCluster(t, 2)
 	source.now = source.now.Add(-time.Hour)
 	source.fill(jobs, 5, wire.Pair{Name: wire.AttrMessageRetentionPeriod, Value: "60"})
-	if got := newTestCluster(t, 2).restore(source.backup(whole, 0, 1), Selection{}); got.Counts != (Counts{Expired: 5}) {
+	if got := newTestCluster(t, 2).restore(source.backup(Options{}, 0, 1), Selection{}); got.Counts != (Counts{Expired: 5}) {
 		t.Errorf("got %+v", got)
 	}
 }
@@ -188,7 +223,7 @@ func TestDryRunReportsMissingEncryptionKey(t *testing.T) {
 	c.fill(jobs, 0)
 	c.do(&wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: jobs}, NewMessage: wire.NewMessage{MessageBody: body}})
 	c.keys = otherKeys{}
-	wantNote(t, c.restore(c.backup(whole, 0, 1), Selection{DryRun: true}).Problems, "unknown key")
+	wantNote(t, c.restore(c.backup(Options{}, 0, 1), Selection{DryRun: true}).Problems, "unknown key")
 }
 
 func TestPartialBackupKeepsPendingCopies(t *testing.T) {
@@ -204,7 +239,7 @@ func TestRestoreOrdersPendingDeliveriesAfterOlderMessages(t *testing.T) {
 	for _, lost := range [][]node.ShardID{first, allLost} {
 		c := linkedShards(t)
 		c.publish("pending")
-		file, older := c.backup(whole, 0, 1), c.content(1)
+		file, older := c.backup(Options{}, 0, 1), c.content(1)
 		for _, shard := range lost {
 			c.lose(shard)
 		}
@@ -220,7 +255,7 @@ func TestRestoreOrdersPendingDeliveriesAfterOlderMessages(t *testing.T) {
 func TestFIFOTopicContinuesAfterARestore(t *testing.T) {
 	source, c := linkedShards(t), newTestCluster(t, 2)
 	original := source.publish("a")
-	c.restore(source.backup(whole, 0, 1), Selection{})
+	c.restore(source.backup(Options{}, 0, 1), Selection{})
 	if next, duplicate := c.publish("b"), c.publish("a"); duplicate != original || next.SequenceNumber <= original.SequenceNumber {
 		t.Errorf("after %+v: the next message is %+v, and a duplicate %+v", original, next, duplicate)
 	}

@@ -12,11 +12,7 @@ import (
 // collectTopic notes a topic if it is selected.
 func (r *restorer) collectTopic(t *queue.BackupTopic) error {
 	r.topicCount++
-	switch {
-	case !r.selects(wire.Topic(t.Name).Key()):
-	case !r.supports(&wire.CreateTopicRequest{Name: t.Name}):
-		return fmt.Errorf("topic %s needs format 4: finish the upgrade of all nodes, or select queues with --queue", t.Name)
-	default:
+	if r.selects(wire.Topic(t.Name).Key()) {
 		r.topics = append(r.topics, &restoredTopic{BackupTopic: t, index: r.topicCount})
 	}
 	return nil
@@ -89,9 +85,6 @@ func (r *restorer) defineTopics() error {
 		for _, s := range slices.Concat(t.pending, t.matching) {
 			r.warnOfChangedFilter(s)
 		}
-		if cmd := t.Sequence(); cmd != nil && !r.supports(cmd) {
-			r.omit("topic %s restarts its sequence numbers: keeping them needs format 5", t.Name)
-		}
 	}
 
 	if err := forEach(r.Runtime, all, r.subscribe); err != nil {
@@ -119,7 +112,7 @@ func (r *restorer) defineTopic(t *restoredTopic) (err error) {
 		err = r.createTopic(t)
 	}
 
-	if cmd := t.Sequence(); err == nil && cmd != nil && r.supports(cmd) && !r.selection.DryRun {
+	if cmd := t.Sequence(); err == nil && cmd != nil && !r.selection.DryRun {
 		_, err = r.call(cmd)
 	}
 	return err

@@ -19,14 +19,12 @@ import (
 
 // writer writes the records of a backup. It stops at the first error.
 type writer struct {
-	out      bufio.Writer
-	sum      hash.Hash
-	end      Summary
-	sends    bool  // see Options.Sends
-	extended bool  // see Options.Extended
-	leads    bool  // see Options.Leads
-	base     *Base // see Options.Base
-	err      error
+	out   bufio.Writer
+	sum   hash.Hash
+	end   Summary
+	leads bool  // see Options.Leads
+	base  *Base // see Options.Base
+	err   error
 
 	authorize func(topic, queue, policy string) bool // see Options.AuthorizeDelivery
 
@@ -36,11 +34,7 @@ type writer struct {
 // Options controls the content of a backup.
 type Options struct {
 	QueuesOnly bool
-	// Sends includes the deduplication IDs of FIFO queues.
-	Sends bool
-	// Extended writes format 3, with Origin in its header.
-	Extended bool
-	Origin   Origin
+	Origin     Origin
 	// Leads includes [queue.BackupQueue.Lead].
 	Leads bool
 	// Missing lists the shards that no part covers.
@@ -57,17 +51,10 @@ type Options struct {
 
 // Write writes a backup from parts that together cover all shards at one barrier, except the missing ones.
 func Write(out io.Writer, h Header, parts []Part, o Options) (Summary, error) {
-	w := &writer{
-		sum: sha256.New(), sends: o.Sends && !o.QueuesOnly, extended: o.Extended, leads: o.Leads, base: o.Base, authorize: o.AuthorizeDelivery,
-	}
-	if o.Sends || len(o.Missing) > 0 { // a cluster that has topics also saves deduplication IDs
-		h.Format = topicsFormat
-	}
-	if o.Extended {
-		h.Format = extendedFormat
-		h.Origin = o.Origin
-		h.QueuesOnly = o.QueuesOnly
-	}
+	w := &writer{sum: sha256.New(), leads: o.Leads, base: o.Base, authorize: o.AuthorizeDelivery}
+	h.Format = newestFormat
+	h.Origin = o.Origin
+	h.QueuesOnly = o.QueuesOnly
 
 	w.out.Reset(io.MultiWriter(out, w.sum))
 	w.line(line{Archive: &h})
@@ -102,9 +89,6 @@ func Write(out io.Writer, h Header, parts []Part, o Options) (Summary, error) {
 
 	for _, m := range o.Missing {
 		w.end.Missing++
-		if !w.extended {
-			m.Topics = nil
-		}
 		w.line(line{Missing: &m})
 	}
 	for _, l := range o.Lost {
@@ -167,9 +151,6 @@ func (w *writer) line(l line) {
 
 func (w *writer) message(a *queue.BackupMessage) (more bool) {
 	w.end.Messages++
-	if !w.extended {
-		a.From = ""
-	}
 	w.line(line{Message: a})
 	return w.err == nil
 }
@@ -230,9 +211,6 @@ func (p *local) queues(w *writer) []queue.ShardSummary {
 		})
 
 		m.BackupTopics(func(t *queue.BackupTopic) {
-			if !w.extended {
-				t.Published = 0
-			}
 			w.line(line{Topic: t})
 			for i := range t.Subscriptions {
 				w.line(line{Subscription: &t.Subscriptions[i]})
@@ -265,14 +243,10 @@ func (p *local) messages(w *writer, otherShards []queue.ShardSummary) []queue.Tr
 		if w.base != nil {
 			w.delta(delta.Line{Time: new(m.Now())})
 		}
-		if w.sends && w.extended {
-			p.archive.TopicSendBlocks(m, w.sendBlock)
-		}
+		p.archive.TopicSendBlocks(m, w.sendBlock)
 
 		for _, name := range p.summaries[i].Queues {
-			if w.sends {
-				p.archive.SendBlocks(m, name, w.sendBlock)
-			}
+			p.archive.SendBlocks(m, name, w.sendBlock)
 			if w.base == nil {
 				p.archive.Queue(m, name, w.message)
 				continue

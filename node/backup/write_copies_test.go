@@ -70,7 +70,7 @@ func TestBackupKeepsCopyThatItCannotJudge(t *testing.T) {
 	wantCopies(t, c.backup(o, 0), failed)
 
 	var stream, file bytes.Buffer // from a node that reports no policies
-	if err := SendPart(&stream, strings.NewReader("[]"), c.machines[1:], whole); err != nil {
+	if err := SendPart(&stream, strings.NewReader("[]"), c.machines[1:], Options{}); err != nil {
 		t.Fatal(err)
 	}
 	o.Missing = nil
@@ -94,7 +94,7 @@ func TestPendingCopyIsRestoredWithANewRetentionPeriod(t *testing.T) {
 	c.now = time.Now()
 	c.do(&wire.GetTopicAttributesRequest{TopicRef: wire.TopicRef{Name: news}}) // any entry advances the time
 
-	got := newTestCluster(t, 2).restore(c.backup(whole, 0, 1), Selection{})
+	got := newTestCluster(t, 2).restore(c.backup(Options{}, 0, 1), Selection{})
 	if got.Counts != (Counts{Messages: 1, Stored: 1}) {
 		t.Errorf("got %+v", got.Counts)
 	}
@@ -103,7 +103,7 @@ func TestPendingCopyIsRestoredWithANewRetentionPeriod(t *testing.T) {
 func TestImportReportsCopiesThatTheirQueueDenies(t *testing.T) {
 	c, partial, dryRun := pendingCopy(t), whole, Selection{DryRun: true}
 	partial.Missing = []MissingShard{{Shard: 1}}
-	files := [][]byte{c.backup(whole, 0, 1), c.backup(partial, 0)}
+	files := [][]byte{c.backup(Options{}, 0, 1), c.backup(partial, 0)}
 	for _, file := range files {
 		wantNote(t, c.restore(file, dryRun).Problems, "queue "+failed+" does not allow topic "+news)
 	}
@@ -118,7 +118,7 @@ func TestImportReportsCopiesThatTheirQueueDenies(t *testing.T) {
 
 func TestImportRestoresCopyWhoseGrantWasRevokedLater(t *testing.T) {
 	c := pendingCopy(t, failed)
-	file := c.backup(whole, 0, 1)
+	file := c.backup(Options{}, 0, 1)
 	c.grant(failed)
 	if got := c.restore(file, Selection{}); got.Problems != nil || got.Messages != 1 {
 		t.Errorf("got %+v", got)

@@ -67,7 +67,7 @@ func TestMessageInTransferIsRestoredWithItsNewRetentionPeriod(t *testing.T) {
 			c, source, target := oldMessage(t, move.suffix)
 			move.start(c, source, target)
 
-			got := newTestCluster(t, 2).restore(c.backup(whole, 0, 1), Selection{Queues: []string{target}})
+			got := newTestCluster(t, 2).restore(c.backup(Options{}, 0, 1), Selection{Queues: []string{target}})
 			if got.Counts != (Counts{Messages: 1, Stored: 1}) {
 				t.Errorf("got %+v", got.Counts)
 			}
@@ -82,7 +82,7 @@ func TestRestoredMessageInTransferMakesNoSendADuplicate(t *testing.T) {
 			renewingMoves[name].start(c, source, target)
 
 			restored := newTestCluster(t, 2)
-			restored.restore(c.backup(whole, 0, 1), Selection{})
+			restored.restore(c.backup(Options{}, 0, 1), Selection{})
 			restored.sendTo(target, "new")
 			if got := restored.content(1); strings.Count(got, `"body"`) != 2 {
 				t.Errorf("want both messages, got %s", got)

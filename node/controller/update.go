@@ -27,7 +27,6 @@ var (
 //
 // known is the latest version that this node has seen. If the home stores an older one, because the group is new or was rolled back, Update
 // starts from known and always writes. The compare-and-swap therefore uses the stored record's version, which may be below the document's.
-// The two are equal in a shard 0 that was never rolled back, as release 0.2.0 requires.
 func Update(execute Execute, known *Registry, change func(*Registry) bool) (*Registry, error) {
 	got, err := execute(known.Home(), &queue.GetNodesCommand{})
 	if err != nil {
@@ -77,7 +76,7 @@ func DecodeRegistry(has *queue.Nodes) (*Registry, error) {
 	return r, json.Unmarshal([]byte(has.Document), r)
 }
 
-// Supersedes reports whether r is newer than other. The home counts first, because a node of release 0.2.0 drops it from its copy.
+// Supersedes reports whether r is newer than other. The home counts first, because the move to the control group is irreversible.
 func (r *Registry) Supersedes(other *Registry) bool {
 	return cmp.Or(cmp.Compare(r.Home(), other.Home()), cmp.Compare(r.Version, other.Version)) > 0
 }

@@ -18,12 +18,11 @@ type ShardView struct {
 	Moves    []node.ReplicaMove `json:"moves,omitempty"`
 	Size     uint64             `json:"size,omitzero"` // approximate, in bytes
 	Diverged bool               `json:"diverged,omitzero"`
-	// Forked is set if the replica has diverged in a way that keeps it out of all quorums. Release 0.7.0 omits it.
+	// Forked is set if the replica has diverged in a way that keeps it out of all quorums.
 	Forked bool `json:"forked,omitzero"`
 	// TakingOver is set by a new leader until it has applied all that its predecessors committed.
 	TakingOver bool `json:"takingOver,omitzero"`
 
-	// Release 0.5.0 omits the next four fields.
 	Format       node.Format `json:"format,omitzero"`
 	SplitDone    int         `json:"splitDone,omitzero"` // see node.Replica.SplitDone
 	Barrier      uint64      `json:"barrier,omitzero"`   // the latest backup barrier
@@ -67,7 +66,7 @@ type ClusterView struct {
 	Shards  []ShardView                 // the most reliable view of each shard; zero if no node reported it
 	Control *ShardView                  // the same for the control group; nil if the cluster has none
 	Nodes   map[node.NodeID]*Self       // the nodes that responded
-	Formats map[node.NodeID]node.Format // the newest that each of them supports; 0 if it did not say
+	Formats map[node.NodeID]node.Format // the newest that each of them supports
 	Down    []node.NodeID               // the nodes that no responder has reached for longer than a restart takes
 	LowDisk []node.NodeID               // the nodes that report low disk space
 	Fenced  []node.NodeID               // the nodes that a recovery has fenced, which the registry may not list yet

@@ -22,7 +22,7 @@ type Search struct {
 	// Listen is the minimum, in which a cluster that knows this node's address can contact it.
 	Listen time.Duration
 	// Alone replaces Listen for a sole bootstrap member, whose cluster has no other member to contact. It outlasts the pause between two
-	// dials, up to 1.5 s, because a peer does not probe if it runs a release up to 0.3.0 or learned the address after it joined.
+	// dials, up to 1.5 s, because a peer does not probe if it learned the address after it joined.
 	Alone time.Duration
 	// Absent applies if --join has further addresses. Their nodes may be restarting, and a load balancer may choose a new node at first.
 	Absent time.Duration

@@ -25,10 +25,8 @@ func (d *Daemon) watchFiles(ctx context.Context) {
 
 // CheckFiles returns an error that wraps [ErrFilesLost], or nil.
 func (d *Daemon) CheckFiles() error {
-	if dir, ok := d.dir.(Inspector); ok {
-		if err := dir.CheckFiles(); err != nil {
-			return fmt.Errorf("%w: %w", ErrFilesLost, err)
-		}
+	if err := d.dir.CheckFiles(); err != nil {
+		return fmt.Errorf("%w: %w", ErrFilesLost, err)
 	}
 	return nil
 }

@@ -147,25 +147,15 @@ type Directory interface {
 	DropQuarantine() error
 	// KeepDiverged saves a diverged replica, as write produces it, until an operator deletes it.
 	KeepDiverged(shard node.ShardID, index uint64, write func(io.Writer) error) error
-}
-
-// Inspector is a [Directory] whose files can be verified.
-type Inspector interface {
+	// Kept names corrupt, diverged and quarantined data. It includes that of the latest rejoin only if withLatest is set.
+	Kept(withLatest bool) []string
 	// Inspect calls visit, unless the directory is new. The stores must be closed.
 	Inspect(visit func(MarkerEvidence) error) error
 	// CheckFiles returns an error if a file that the stores have open was deleted, replaced or truncated.
 	CheckFiles() error
-}
-
-// QuarantineLister is a [Directory] that can locate its quarantined data. A node deletes no quarantined data in any other directory.
-type QuarantineLister interface {
 	// Quarantines returns the path of the data that the latest rejoin has quarantined, or "" if there is none, and the paths of all
 	// quarantined data, including that of earlier rejoins.
 	Quarantines() (latest string, all []string)
-}
-
-// QuarantineReader is a [Directory] that can read its quarantined data, which a node does before it deletes that data.
-type QuarantineReader interface {
 	// ReadQuarantine calls visit with the stores that the latest rejoin has quarantined. Corrupt records are absent from them.
 	ReadQuarantine(visit func(log, state disk.Reader) error) error
 }

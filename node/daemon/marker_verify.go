@@ -163,12 +163,7 @@ func (m Marker) withProgressOf(file Marker) Marker {
 
 // restoreMarker rewrites a marker file that is corrupt, stale or missing.
 func (d *Daemon) restoreMarker() error {
-	dir, ok := d.dir.(Inspector)
-	if !ok {
-		return nil
-	}
-
-	return dir.Inspect(func(e MarkerEvidence) error {
+	return d.dir.Inspect(func(e MarkerEvidence) error {
 		m, defect, err := e.Resolve()
 		if defect == nil {
 			return err
@@ -180,10 +175,6 @@ func (d *Daemon) restoreMarker() error {
 
 // saveMarkerCopy brings the copy up to date at a start. It must follow the identity record, which is only created in an empty log store.
 func (d *Daemon) saveMarkerCopy() error {
-	if _, ok := d.dir.(Inspector); !ok {
-		return nil
-	}
-
 	switch copied, err := readMarkerCopy(d.disk.Log(func(func()) {})); {
 	case errors.Is(err, disk.ErrNotFound):
 	case err != nil:

@@ -60,7 +60,7 @@ func (f *quarantineFacts) isRedundant() bool {
 	if len(f.shards) == 0 {
 		return f.handedOver
 	}
-	if controller.HasRegistry(f.shards[0].Status) && f.registry.Node(f.self) == nil {
+	if f.registry.Node(f.self) == nil {
 		return false // a registry from before the rejoin may lack shards
 	}
 	// The registry lists the lost nodes only when their recovery completes, but a shard's term shows that recovery at once.
@@ -132,15 +132,8 @@ func (d *Daemon) confirmShards(ctx context.Context) []host.Total {
 
 // hasPendingQuarantine reports whether there is quarantined data that is not marked as kept.
 func (d *Daemon) hasPendingQuarantine() bool {
-	latest, _ := d.quarantines()
+	latest, _ := d.dir.Quarantines()
 	return latest != "" && !d.KeepsQuarantine()
-}
-
-func (d *Daemon) quarantines() (latest string, all []string) {
-	if dir, ok := d.dir.(QuarantineLister); ok {
-		return dir.Quarantines()
-	}
-	return "", nil
 }
 
 // KeepsQuarantine reports whether the quarantined data, if there is any, stays until an operator deletes it.

@@ -1,8 +1,6 @@
 package daemon
 
 import (
-	"errors"
-
 	"sqsd/node"
 	"sqsd/node/codec"
 	"sqsd/node/disk"
@@ -19,13 +17,8 @@ type lineages map[node.ShardID]*store.Lineage
 
 // readQuarantine reads the lineages of the quarantined data. It returns nil only with an error.
 func (d *Daemon) readQuarantine() (lineages, error) {
-	dir, ok := d.dir.(QuarantineReader)
-	if !ok {
-		return nil, errors.ErrUnsupported
-	}
-
 	all := lineages{}
-	err := dir.ReadQuarantine(func(log, state disk.Reader) error {
+	err := d.dir.ReadQuarantine(func(log, state disk.Reader) error {
 		for shard := range node.ShardID(topology.MaxShards) {
 			// A node that left for space has run beside its leaders. It gives up its tail like any follower, or its disk would stay full.
 			l, err := store.ReadLineage(log, state, shard, node.NewestFormat, !d.Marker.HandedOver)
@@ -52,10 +45,6 @@ func (old lineages) compare(running []host.Total) (contained, mayHaveForked bool
 		var current store.Lineage
 		switch own := old[t.Shard]; {
 		case own == nil:
-		case t.Lineage == nil: // release 0.5.0 reports only its position
-			if t.Applied >= own.Index {
-				found++
-			}
 		case codec.Read(t.Lineage, &current) != nil || current.Index == 0:
 		case own.Contradicts(&current), !current.Remembers(own.Term):
 			return false, true

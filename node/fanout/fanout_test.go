@@ -184,7 +184,7 @@ func TestComplexityLimitAppliesOnlyToNewPolicies(t *testing.T) {
 
 // BenchmarkOrdinaryPublish evaluates ten simple filters for a small message.
 func BenchmarkOrdinaryPublish(b *testing.B) {
-	filters, _ := parse(&wire.FiltersResponse{Filters: slices.Repeat([]wire.Filter{{Policy: simplePolicy, OnBody: true}}, 10)}, 0)
+	filters, _ := parse(&wire.FiltersResponse{Filters: slices.Repeat([]wire.Filter{{Policy: simplePolicy, OnBody: true}}, 10)})
 	req, ctx := newPublish(), b.Context()
 	for b.Loop() {
 		filters.apply(ctx, req)

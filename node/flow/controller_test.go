@@ -19,7 +19,7 @@ func TestSendIsRejectedAfterAdmissionTimeout(t *testing.T) {
 		c.SetLeader(0, 1)
 		fill(c.sendWindow(0, sendTraffic), "q")
 		_, _, err := c.AdmitSend(t.Context(), 0, smallSend)
-		if s := c.Stats(); !IsRejection(err) || s.Rejections != 1 || s.WaitTime != 2*callTimeout || s.Heaviest[0].Key != "q" {
+		if s := c.Stats(); !err.Reason().IsOverload() || s.Rejections != 1 || s.WaitTime != 2*callTimeout || s.Heaviest[0].Key != "q" {
 			t.Errorf("got %v and %+v", err, s)
 		}
 	})

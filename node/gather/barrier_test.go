@@ -47,7 +47,7 @@ func (stuckPeer) Stream(ctx context.Context, _ node.NodeID, _ string) (io.ReadCl
 }
 
 // backUpFromStuckPeer returns the error of a backup whose only source has applied no entry.
-func backUpFromStuckPeer(t *testing.T, readIndex uint64, scope Scope) (failure error) {
+func backUpFromStuckPeer(t *testing.T, readIndex uint64, partial bool) (failure error) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
@@ -56,22 +56,22 @@ func backUpFromStuckPeer(t *testing.T, readIndex uint64, scope Scope) (failure e
 		if err != nil {
 			t.Fatal(err)
 		}
-		failure = New(rt, 1, h, stuckPeer{}).AtBarrier(ctx, scope, nil)
+		failure = New(rt, 1, h, stuckPeer{}).AtBarrier(ctx, partial, nil)
 	})
 	return failure
 }
 
 func TestBackupFailsIfAReplicaNeverReachesTheBarrier(t *testing.T) {
-	if err := backUpFromStuckPeer(t, 0, Scope{}); !errors.Is(err, errBarrierTimeout) {
+	if err := backUpFromStuckPeer(t, 0, false); !errors.Is(err, errBarrierTimeout) {
 		t.Errorf("got %v, want the timeout of the barrier", err)
 	}
 }
 
 func TestBackupDoesNotTakeItsBarrierFromALaggingReplica(t *testing.T) {
-	for _, scope := range []Scope{{}, {Partial: true}} { // the shard has a quorum, so a partial backup must not omit it either
-		err := backUpFromStuckPeer(t, 1, scope)
+	for _, partial := range []bool{false, true} { // the shard has a quorum, so a partial backup must not omit it either
+		err := backUpFromStuckPeer(t, 1, partial)
 		if missing, ok := errors.AsType[*PartialError](err); !ok || !errors.Is(missing.Why[2], errStale) {
-			t.Errorf("%+v: got %v, want %v", scope, err, errStale)
+			t.Errorf("partial %t: got %v, want %v", partial, err, errStale)
 		}
 	}
 }

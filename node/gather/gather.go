@@ -118,7 +118,7 @@ type query[T any] struct {
 type arguments struct {
 	Shards  []node.ShardID
 	Leading bool // respond only for shards that the node leads
-	Lineage bool // add the lineage to totals; releases up to 0.5.0 ignore it
+	Lineage bool // add the lineage to totals
 	// Known has the digests of the catalogs that a query about sizes may omit.
 	Known []uint64
 	// The remaining fields apply to queries about queues: a limit, a filter by name, and whether to find the oldest messages.

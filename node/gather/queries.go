@@ -11,7 +11,6 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/codec"
-	"sqsd/node/controller"
 	"sqsd/node/host"
 	"sqsd/node/queue"
 	"sqsd/node/quota"
@@ -157,18 +156,6 @@ func (s *Gatherer) TotalsAt(ctx context.Context, id node.NodeID) (all []host.Tot
 	return all, err
 }
 
-// Members returns each shard's membership, from its leader if possible. The server uses a survey instead.
-func (s *Gatherer) Members(ctx context.Context) (all []controller.ShardView) {
-	results, _ := totals.ask(ctx, s, arguments{}, leaders)
-	for _, a := range results {
-		v := controller.ShardViewOf(a.Is.Status, a.Is.Bytes, a.from)
-		v.SplitDone = a.Is.Split
-		v.Barrier = a.Is.Cut
-		all = append(all, v)
-	}
-	return all
-}
-
 // Queues returns up to most of the cluster's queues, sorted by name. With aged it also finds each queue's oldest message, which is much
 // more expensive.
 func (s *Gatherer) Queues(ctx context.Context, most int, aged bool) ([]node.QueueStatus, error) {
@@ -245,8 +232,7 @@ func (s *Gatherer) topicsFrom(ctx context.Context, from source) ([]queue.TopicSt
 	return host.MergeTopics(byShard), err
 }
 
-// BlockedNames returns when the names of recently deleted queues become available. It omits the shards that do not respond, such as those
-// whose nodes run release 0.3.0.
+// BlockedNames returns when the names of recently deleted queues become available. It omits the shards that do not respond.
 func (s *Gatherer) BlockedNames(ctx context.Context) map[string]wire.Time {
 	results, _ := blockedNames.ask(ctx, s, arguments{}, leaders)
 	all := map[string]wire.Time{}

@@ -5,7 +5,7 @@ import (
 	"sqsd/node/internal/survey"
 )
 
-// CatchUp is a replica that is far behind its leader. It is part of the admin API. Leaders up to release 0.4.0 report none.
+// CatchUp is a replica that is far behind its leader. It is part of the admin API.
 type CatchUp struct {
 	Shard        node.ShardID `json:"shard"`
 	Node         node.NodeID  `json:"node"`

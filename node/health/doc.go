@@ -6,5 +6,4 @@
 //	repair.go   the problems of replication, and what their repair waits for
 //	stop.go     "safe to stop"
 //	catch_up.go the progress of replicas that are far behind
-//	source.go   names of earlier releases
 package health

@@ -11,6 +11,7 @@ import (
 	"sqsd/node"
 	"sqsd/node/controller"
 	"sqsd/node/host"
+	"sqsd/node/internal/survey"
 	"sqsd/node/task/goroutine"
 	"sqsd/wire"
 )
@@ -20,17 +21,23 @@ type ids = []node.NodeID
 // cluster has four nodes and one shard, which node 1 leads.
 type cluster struct {
 	controller.Registry
-	nodes map[node.NodeID]*Node
+	nodes map[node.NodeID]*member
+}
+
+// member is a node that responds. Its report gets its replicas from totals.
+type member struct {
+	survey.Report
+	totals []host.Total
 }
 
 func newCluster() *cluster {
-	c := &cluster{controller.Registry{Version: 1}, map[node.NodeID]*Node{}}
+	c := &cluster{controller.Registry{Version: 1}, map[node.NodeID]*member{}}
 	for _, id := range (ids{1, 2, 3, 4}) {
 		c.Nodes = append(c.Nodes,
 			controller.Node{ID: id, State: controller.Active, Started: true, Replicated: true, Self: controller.Self{Replicas: 3}})
-		c.nodes[id] = &Node{Format: node.NewestFormat}
+		c.nodes[id] = &member{Report: survey.Report{Format: node.NewestFormat}}
 	}
-	c.nodes[1].Report = Report{ReplaceAfter: 600, Downtimes: map[node.NodeID]float64{}}
+	c.nodes[1].Condition = survey.Condition{ReplaceAfter: 600, Downtimes: map[node.NodeID]float64{}}
 	c.place(ids{1, 2, 3})
 	return c
 }
@@ -38,11 +45,11 @@ func newCluster() *cluster {
 func (c *cluster) place(voters ids, learners ...node.NodeID) {
 	for _, id := range slices.Concat(voters, learners) {
 		m := node.Members{Voters: voters, Learners: learners}
-		c.nodes[id].Shards = []host.Total{{Status: node.Status{Leader: 1, Leading: id == 1, Applied: 10, Format: node.NewestFormat, Members: m}}}
+		c.nodes[id].totals = []host.Total{{Status: node.Status{Leader: 1, Leading: id == 1, Applied: 10, Format: node.NewestFormat, Members: m}}}
 	}
 }
 
-func (c *cluster) replica(id node.NodeID) *host.Total { return &c.nodes[id].Shards[0] }
+func (c *cluster) replica(id node.NodeID) *host.Total { return &c.nodes[id].totals[0] }
 
 // kill stops nodes a minute before the survey.
 func (c *cluster) kill(some ...node.NodeID) {
@@ -51,16 +58,26 @@ func (c *cluster) kill(some ...node.NodeID) {
 	}
 }
 
-func (c *cluster) source() Source {
-	return Source{
-		Self: 1, InitialShards: 1, Runtime: goroutine.Runtime{}, Known: func() ids { return ids{1, 2, 3, 4} },
-		Registry: func() *controller.Registry { return &c.Registry },
-		Query:    func(_ context.Context, id node.NodeID) *Node { return c.nodes[id] },
+func (c *cluster) collector() survey.Collector {
+	local := func() survey.Local {
+		known := map[node.NodeID]string{1: "", 2: "", 3: "", 4: ""}
+		return survey.Local{Self: 1, InitialShards: 1, Registry: &c.Registry, Known: known, Reached: ids{1, 2, 3, 4}}
 	}
+	return survey.Collector{Runtime: goroutine.Runtime{}, Local: local, Query: c.report}
+}
+
+func (c *cluster) report(_ context.Context, id node.NodeID) *survey.Report {
+	n := c.nodes[id]
+	if n == nil {
+		return nil
+	}
+	r := n.Report
+	r.Shards = survey.ReplicasOf(id, n.totals)
+	return &r
 }
 
 func (c *cluster) survey() *Survey {
-	return Of(c.source().collector().Collect(context.Background(), nil), time.Now())
+	return Of(c.collector().Collect(context.Background(), nil), time.Now())
 }
 
 func ago(d time.Duration) wire.Time { return wire.Time(time.Now().Add(-d).UnixMilli()) }
@@ -71,7 +88,7 @@ func TestVerdictReportsEachProblemKind(t *testing.T) {
 		"dropped-copies": func(c *cluster) { c.replica(1).DroppedAt = ago(time.Minute) },
 		"unreachable":    func(c *cluster) { c.kill(4); c.Node(4).Replicated = false },
 		"disconnected":   func(c *cluster) { c.nodes[2].Reaches = ids{1, 2, 4} },
-		"unverified":     func(c *cluster) { c.nodes[2] = &Node{Partial: true} },
+		"unverified":     func(c *cluster) { c.nodes[2] = &member{}; c.nodes[2].Incomplete = true },
 		"lagging":        func(c *cluster) { c.replica(3).Applied-- },
 		"electing":       func(c *cluster) { c.replica(1).Leader = 0 },
 		"rebalancing":    func(c *cluster) { c.place(ids{1, 2, 3}, 4) },
@@ -166,7 +183,7 @@ func TestStoppingNeedsAQuorumOfHealthyVoters(t *testing.T) {
 		{ids{1}, "node 3 has not caught up", func(c *cluster) { c.replica(3).Diverged = true }},
 		{ids{1}, "node 3 is low on disk", func(c *cluster) { c.nodes[3].LowDisk = true }},
 		{ids{1}, "node 3 is shutting down", func(c *cluster) { c.nodes[3].Stopping = true }},
-		{ids{1}, "node 3 has not reported", func(c *cluster) { c.nodes[3].Partial = true }},
+		{ids{1}, "node 3 has not reported", func(c *cluster) { c.nodes[3].Incomplete = true }},
 		{ids{1}, "cannot reach each other", func(c *cluster) { c.nodes[2].Reaches = ids{1, 2, 4} }},
 		{ids{1, 4}, "membership change", func(c *cluster) { c.place(ids{1, 2, 3}, 4) }},
 		{ids{1}, "membership change", func(c *cluster) { c.Node(3).State, c.Node(4).State = controller.Leaving, controller.Removed }},
@@ -195,14 +212,14 @@ func TestStoppingNeedsAQuorumOfHealthyVoters(t *testing.T) {
 func TestFollowerIsSafeToStopUnderWriteLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster()
-		from := c.source()
-		from.Query = func(_ context.Context, id node.NodeID) *Node {
+		from := c.collector()
+		from.Query = func(ctx context.Context, id node.NodeID) *survey.Report {
 			if id != 4 {
 				c.replica(id).Applied += 100 + uint64(id)
 			}
-			return c.nodes[id]
+			return c.report(ctx, id)
 		}
-		if v, err := Collect(t.Context(), from).SafeToStop(2); err != nil || !v.Safe {
+		if v, err := Of(from.Settle(t.Context()), time.Now()).SafeToStop(2); err != nil || !v.Safe {
 			t.Errorf("got %+v, %v", v, err)
 		}
 	})
@@ -221,19 +238,5 @@ func TestCatchUpShowsTheDiskSpaceThatItWaitsFor(t *testing.T) {
 	c.nodes[3].MissingSpace = map[node.ShardID]uint64{0: 2<<20 + 1}
 	if got := c.survey().CatchUps()[0].Progress(); got != "snapshot, waiting for 3 MiB more free disk space" {
 		t.Errorf("got %q", got)
-	}
-}
-
-func TestStartupWaitsUntilTheNodeHasCaughtUp(t *testing.T) {
-	c := newCluster()
-	from := c.source()
-	from.Self = 3
-	u := NewStartup(from)
-	for applied, want := range []string{"shard 0", ""} {
-		c.replica(3).Applied = 9 + uint64(applied)
-		u.ObserveDisk(node.SpaceOK, false)
-		if got, _ := u.Check(t.Context()); got != want {
-			t.Errorf("waits for %q, want %q", got, want)
-		}
 	}
 }

@@ -39,7 +39,7 @@ func (s *Survey) checkReplication(v *Verdict) {
 	for i, g := range s.view.Groups {
 		switch down := s.view.Absent(g.Voters); {
 		case g.Leader == 0 && g.HasQuorum():
-			if !g.IsSplitTarget() || g.Format >= codec.FormatSplits { // else it has no queues yet, and its first election is part of the split
+			if !g.IsSplitTarget() || g.Format >= codec.ServedFormat { // else it has no queues yet, and its first election is part of the split
 				v.addGroup(g, Electing, "")
 			}
 		case len(g.Voters) == 0:
@@ -82,7 +82,7 @@ var needsQuorum = waitFor(ForQuorum, "repair needs a leader and a quorum to copy
 func (s *Survey) explain(g *survey.Group, w placement.Wait) Problem {
 	switch home := s.view.Home(); {
 	case s.view.Registry.Version == 0:
-		return waitFor(ForRegistry, "repair needs the node registry, which the cluster creates once all nodes are up and support format 3")
+		return waitFor(ForRegistry, "repair needs the node registry, which the cluster creates as soon as shard 0 serves")
 	case home != g && (home.Leader == 0 || !home.HasQuorum()):
 		return waitFor(ForQuorum, "repair needs a leader and a quorum in %s, which stores the node registry", home.Shard.Name())
 	}

@@ -4,7 +4,7 @@
 // Each lane has its own connection, so a frame waits only for frames of its own lane. Frames of different lanes may overtake each other.
 //
 // An outbox never blocks, because its callers are event loops. Flow control bounds requests and responses before they are produced, and
-// raft's window bounds appends. The limits here are for peers that those do not cover: disconnected, far behind, or of an older release.
+// raft's window bounds appends. The limits here are for peers that those do not cover: disconnected, or far behind.
 package link
 
 import (

@@ -2,8 +2,8 @@ package membership
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/go-json-experiment/json"
@@ -25,7 +25,7 @@ func (r *Reconciler) HandleJoin(ctx context.Context, encoded []byte) []byte {
 }
 
 func (r *Reconciler) admit(ctx context.Context, encoded []byte) JoinResponse {
-	if !r.settings().Known { // its own account and region may be wrong
+	if !r.cfg.Settings.View().Known { // its own account and region may be wrong
 		return JoinResponse{Reason: "the node at this address has not learned the cluster's settings yet"}
 	}
 
@@ -37,7 +37,7 @@ func (r *Reconciler) admit(ctx context.Context, encoded []byte) JoinResponse {
 	if err != nil {
 		return JoinResponse{Rejected: true, Reason: err.Error()}
 	}
-	if own := r.cfg.CurrentCluster(); a.Cluster != (cluster.ID{}) && a.Cluster != own { // the address was reassigned to another cluster
+	if own := r.cfg.Cluster(); a.Cluster != (cluster.ID{}) && a.Cluster != own { // the address was reassigned to another cluster
 		return JoinResponse{Reason: fmt.Sprintf("the node at this address now belongs to cluster %v, not %v", own, a.Cluster)}
 	}
 
@@ -52,7 +52,7 @@ func (r *Reconciler) admit(ctx context.Context, encoded []byte) JoinResponse {
 	}
 
 	r.cfg.Logger.Info("assigned an ID to a joining node", "node", got.Node, "address", a.Address)
-	admitted := JoinResponse{Node: got.Node, Cluster: r.cfg.CurrentCluster(), Shards: r.cfg.Shards, Peers: r.reached()}
+	admitted := JoinResponse{Node: got.Node, Cluster: r.cfg.Cluster(), Shards: r.cfg.Shards, Peers: r.reached()}
 	known := r.cfg.Network.Known()
 	for _, id := range known.IDs() {
 		if known[id] == a.Address && id != got.Node {
@@ -62,12 +62,17 @@ func (r *Reconciler) admit(ctx context.Context, encoded []byte) JoinResponse {
 	return admitted
 }
 
-// checkJoinRequest rejects a node whose settings do not match the cluster's.
+// checkJoinRequest rejects a node whose release or settings do not match the cluster's.
 func (r *Reconciler) checkJoinRequest(a JoinRequest) error {
+	if a.Wanted == 0 { // only releases before 0.3.0 omit it, and they delete their old data as soon as they have rejoined
+		return errors.New("this node's release is too old to join: upgrade sqsd on this node, and start it again with the same data directory")
+	}
+
+	agreed := r.cfg.Settings.View()
 	for _, c := range []struct {
 		setting   string
 		want, got any
-	}{{"--account", r.settings().Account, a.Account}, {"--region", r.settings().Region, a.Region}, {"--shards", r.cfg.Shards, a.Shards}} {
+	}{{"--account", agreed.Account, a.Account}, {"--region", agreed.Region, a.Region}, {"--shards", r.cfg.Shards, a.Shards}} {
 		if c.want != c.got && c.got != 0 {
 			return fmt.Errorf("the cluster has %s %v, not %v", c.setting, c.want, c.got)
 		}
@@ -78,47 +83,10 @@ func (r *Reconciler) checkJoinRequest(a JoinRequest) error {
 	return nil
 }
 
-// assignID assigns the next unused ID to a new node in a cluster without a node registry. The node becomes a learner of shard 0, which
-// makes the ID unique. The shard also stores the node's address, so a retried request gets the same ID.
-func (r *Reconciler) assignID(ctx context.Context, q request, m node.Members) response {
-	for _, c := range m.Claims {
-		if c.By == q.For.Address && !slices.Contains(q.For.FormerIDs, c.Node) {
-			return response{State: done, Node: c.Node}
-		}
-	}
-
-	known := r.cfg.Network.Known()
-	others := 0
-	for _, id := range slices.Concat(m.Voters, m.Learners) {
-		if known[id] != q.For.Address {
-			others++
-		}
-	}
-	if others >= cluster.MaxNodes {
-		return tooMany(others)
-	}
-
-	q.Node = slices.Max(m.Known()) + 1
-	if q.For.Wanted != 0 && q.For.Wanted != q.Node {
-		return response{State: done, Offer: q.Node}
-	}
-	change := node.MemberChange{Kind: node.AddMember, Member: q.member(), By: q.For.Address}
-	return r.responseFor(q, r.cfg.Replicas.ChangeMembers(ctx, q.Shard, change))
-}
-
-func tooMany(others int) response {
-	return response{State: rejected, Text: fmt.Sprintf("the cluster already has %d nodes, which is the maximum", others)}
-}
-
 // rejectJoin returns the response to a join request that cannot be granted, if there is a reason.
 func (r *Reconciler) rejectJoin(q request) (a response, final bool) {
 	if q.For == nil {
 		return response{State: rejected, Text: "the join request names no node"}, true
-	}
-	// Releases before 0.3.0 omit Wanted. They cannot serve a recovered shard, and delete their old data as soon as they have rejoined.
-	if q.For.Wanted == 0 && len(r.cfg.Lost()) > 0 {
-		return response{State: rejected, Text: "the cluster was recovered with sqsd recover, and this release would delete data that the " +
-			"cluster may lack: upgrade sqsd on this node, and start it again with the same data directory"}, true
 	}
 
 	reached := r.reached()

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"sqsd/node"
-	"sqsd/node/codec"
 	"sqsd/node/controller"
 )
 
@@ -22,6 +21,7 @@ func TestStartingNodeRejectsRemovalOfUnknownNode(t *testing.T) {
 	w := newWorld(t, 1)
 	r := w.reconcilers[2]
 	r.cfg.Replicas = uninformed{replicas{w, 2}}
+	w.storeRegistry(t)
 	err := r.change(t.Context(), remove, 1000, func(string) { r.hear(&controller.Registry{Version: 1}) })
 	if err == nil || !strings.Contains(err.Error(), "there is no node 1000") {
 		t.Errorf("got %v, want a rejection", err)
@@ -49,23 +49,7 @@ func TestRestartedNodeAdoptsItsStoredRegistryWithoutALeader(t *testing.T) {
 	}
 }
 
-func TestRemovalIsRecordedInConcurrentlyCreatedRegistry(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 1, 1)
-		r := w.reconcilers[1]
-		err := r.remove(t.Context(), 3, func(text string) {
-			if text == "shard 1: node 3 is removed" {
-				w.format = 3
-				w.storeRegistry(t)
-			}
-		})
-		if got := r.Registry(); err != nil || !got.Is(3, controller.Removed) {
-			t.Errorf("error %v, and the registry is %+v", err, got)
-		}
-	})
-}
-
-func TestUndrainThroughEmptiedNodeWithOldFormatReachesRegistry(t *testing.T) {
+func TestUndrainThroughEmptiedNodeReachesRegistry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
@@ -75,23 +59,11 @@ func TestUndrainThroughEmptiedNodeWithOldFormatReachesRegistry(t *testing.T) {
 			t.Fatal(err)
 		}
 		synctest.Wait()
-		emptied := w.reconcilers[4]
-		emptied.cfg.Format = codec.FormatRegistry - 1
-		if err := emptied.change(ctx, undrain, 4, func(string) {}); err != nil {
+		if err := w.reconcilers[4].change(ctx, undrain, 4, func(string) {}); err != nil {
 			t.Fatal(err)
 		}
 		if rec := w.reconcilers[1].known(); !rec.Is(4, controller.Active) {
 			t.Errorf("the registry has %+v, want an active node", rec.Node(4))
 		}
 	})
-}
-
-func TestUndrainThroughNonMemberWorksBeforeTheRegistryFormat(t *testing.T) {
-	w := newWorld(t, 1)
-	w.shards[0].Voters = []node.NodeID{1, 2}
-	removed := w.reconcilers[3]
-	removed.cfg.Format = codec.FormatRegistry - 1
-	if err := removed.change(t.Context(), undrain, 2, func(string) {}); err != nil {
-		t.Error(err)
-	}
 }

@@ -11,21 +11,17 @@ import (
 	"sqsd/node/task"
 )
 
-// CompleteJoin makes this node a voter of each shard in turn. was lists its former IDs. They are removed from a shard as soon as this node
-// votes there, because until then the shard tolerates one failure fewer. It returns when that is done, or with an error if it never can be.
+// CompleteJoin waits for the leader of each group in turn, and has it remove this node's former IDs, which was lists. Until then the group
+// tolerates one failure fewer. It returns when that is done, or with an error if it never can be.
 func (r *Reconciler) CompleteJoin(ctx context.Context, was []node.NodeID) error {
-	var replaced []node.NodeID
 	for shard := range r.groups {
 		_, err := r.retry(ctx, request{Shard: shard, Desired: vote, Node: r.cfg.Self}, r.debug)
 		if err == nil {
-			replaced, err = r.replace(ctx, shard, was)
+			err = r.replace(ctx, shard, was)
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", r.resolve(shard).Name(), err)
 		}
-	}
-	if err := r.confirmReplacements(ctx, replaced); err != nil {
-		return err
 	}
 
 	now, _ := r.Status() // only for the hint below; the join is complete
@@ -55,35 +51,21 @@ func (r *Reconciler) RemovePredecessors(ctx context.Context, before []node.NodeI
 		return err
 	}
 
-	var replaced []node.NodeID
 	for shard := range r.groups {
-		var err error
-		replaced, err = r.replace(ctx, shard, before)
-		if err != nil {
+		if err := r.replace(ctx, shard, before); err != nil {
 			return fmt.Errorf("%s: %w", r.resolve(shard).Name(), err)
 		}
 	}
-	return r.confirmReplacements(ctx, replaced)
+	return nil
 }
 
-// replace removes from a shard those of the given nodes whose latest address is this node's, and returns them.
-func (r *Reconciler) replace(ctx context.Context, shard node.ShardID, ids []node.NodeID) (replaced []node.NodeID, _ error) {
+// replace removes from a shard those of the given nodes whose latest address is this node's.
+func (r *Reconciler) replace(ctx context.Context, shard node.ShardID, ids []node.NodeID) error {
 	for _, id := range ids {
 		if at := r.cfg.Network.Known(); at[id] != at[r.cfg.Self] {
 			continue
 		}
 		if _, err := r.retry(ctx, request{Shard: shard, Desired: replace, Node: id}, r.debug); err != nil {
-			return nil, err
-		}
-		replaced = append(replaced, id)
-	}
-	return replaced, nil
-}
-
-// confirmReplacements confirms the removals from the last group. This node may have forgotten their addresses by now.
-func (r *Reconciler) confirmReplacements(ctx context.Context, ids []node.NodeID) error {
-	for _, id := range ids {
-		if err := r.confirmRemoval(ctx, replace, id); err != nil {
 			return err
 		}
 	}

@@ -46,10 +46,8 @@ func (r *Reconciler) RunController(ctx context.Context) {
 // stays in charge until the control group has stored a newer registry, because the group's voters may not even know of it yet.
 func (r *Reconciler) runRound(ctx context.Context) (pause time.Duration, err error) {
 	all, err := r.cfg.Replicas.GroupStatus()
-	r.dropAbandonedJoins(ctx, all)
-
 	for _, s := range slices.Backward(all) { // the control group first: the registry in shard 0 may be outdated
-		if !slices.Contains(homes, s.Shard) || !s.Leading || !controller.HasRegistry(s) {
+		if !slices.Contains(homes, s.Shard) || !s.Leading {
 			continue
 		}
 		switch stored, err := r.readLocal(s.Shard); {
@@ -68,7 +66,7 @@ func (r *Reconciler) placeNext(ctx context.Context, led node.Status) (pause time
 	now := r.collectView(ctx)
 	reconcile := func(rec *controller.Registry) bool {
 		changed := rec.Reconcile(now, led.Members.Claims)
-		return rec.RecordReplacements(now, r.Downtime, r.settings().ReplaceAfter) || changed
+		return rec.RecordReplacements(now, r.Downtime, r.cfg.Settings.View().ReplaceAfter) || changed
 	}
 
 	rec, err := r.readLocal(led.Shard)
@@ -104,9 +102,9 @@ func (r *Reconciler) placeNext(ctx context.Context, led node.Status) (pause time
 		}
 	}
 
-	now.LeaderZones = r.settings().LeaderZones
+	now.LeaderZones = r.cfg.Settings.View().LeaderZones
 	for range changesAtOnce {
-		next, found := controller.NextChange(rec, now, r.Downtime, r.settings().ReplaceAfter)
+		next, found := controller.NextChange(rec, now, r.Downtime, r.cfg.Settings.View().ReplaceAfter)
 		if !found {
 			break
 		}

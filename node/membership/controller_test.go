@@ -26,14 +26,13 @@ func placed(ctx context.Context, t *testing.T, wanted int, leaders ...node.NodeI
 
 func fiveNodes(t *testing.T, wanted int, leaders ...node.NodeID) *world {
 	w := newWorld(t, leaders...)
-	w.format = 3
 	w.places = cluster.Peers{}
 	for id, name := range []string{"a:1", "b:2", "c:3", "d:4", "e:5"} {
 		id := node.NodeID(id + 1)
 		w.places[id] = name
 		cfg := w.reconcilers[1].cfg
-		cfg.Self, cfg.Address, cfg.ReplicationFactor, cfg.ReplaceAfter = id, name, wanted, time.Minute
-		cfg.Replicas, cfg.Network, cfg.Parts = replicas{w, id}, network{w, id}, nil
+		cfg.Self, cfg.Address, cfg.ReplicationFactor = id, name, wanted
+		cfg.Replicas, cfg.Network, cfg.Parts = replicas{w, id}, network{w, id}, replicas{w, id}.parts()
 		w.reconcilers[id] = New(cfg)
 		w.reconcilers[id].gossip.informed.Store(true)
 	}
@@ -266,7 +265,7 @@ func TestNonMemberDoesNotReportShardAsLeaderless(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 2)
 		w.reconcilers[1].cfg.Replicas = newcomer{replicas{w, 1}}
-		said, err := w.reconcile(t, time.Minute, remove, 3)
+		said, err := w.reconcile(t, time.Minute, drop, 3)
 		if want := []string{"looking for the leader", "node 3 is removed"}; err != nil || !slices.Equal(said, want) {
 			t.Errorf("it says %q, %v", said, err)
 		}
@@ -348,25 +347,6 @@ func TestNewNodeIsRegistered(t *testing.T) {
 	})
 }
 
-func TestReplicasWaitingForFormatAreLogged(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := context.WithCancel(t.Context())
-		defer cancel()
-		w := fiveNodes(t, 3, 1)
-		w.format = 2
-		var log sharedLog
-		w.reconcilers[1].cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
-		w.runControllers(ctx)
-		go w.reconcilers[1].Watch(ctx)
-		for _, want := range []int{1, 2} {
-			time.Sleep(warnEvery)
-			if got := strings.Count(log.String(), "--replicas has no effect"); got != want {
-				t.Errorf("it was said %d times, want %d: %s", got, want, &log)
-			}
-		}
-	})
-}
-
 // controlLeader is a node that leads the control group, besides its shards.
 type controlLeader struct {
 	replicas
@@ -391,7 +371,6 @@ func (c controlLeader) Registry(shard node.ShardID) (*queue.Nodes, error) {
 func TestControllerReadsTheControlGroupIfItAlsoLeadsShard0(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1)
-		w.format = 4
 		const nodes = `"control":[1,2,3],"nodes":[{"id":1,"state":"stays","met":true,"settled":true},` +
 			`{"id":2,"state":"stays","met":true,"settled":true},{"id":3,"state":"stays","met":true,"settled":true}]`
 		w.record = queue.Nodes{Version: 1, Document: `{"version":1,` + nodes + `}`}
@@ -407,49 +386,41 @@ func TestControllerReadsTheControlGroupIfItAlsoLeadsShard0(t *testing.T) {
 }
 
 func TestDelayedJoinRequestAddsNoSecondMember(t *testing.T) {
-	for name, format := range map[string]node.Format{"without a registry": 2, "with a registry": 3} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				ctx, cancel := context.WithCancel(t.Context())
-				defer cancel()
-				w := fiveNodes(t, 0, 1)
-				w.format = format
-				w.runControllers(ctx)
-				time.Sleep(time.Second + minPause)
-				leader := w.reconcilers[1]
-				var sent [][]byte
-				ask := func(ctx context.Context, _ string, request []byte) ([]byte, error) {
-					sent = append(sent, request)
-					return w.reconcilers[2].HandleJoin(ctx, request), nil
-				}
-				join := func(address string, want node.NodeID) {
-					t.Helper()
-					a := JoinRequest{Address: address, Account: "1", Region: "here"}
-					if got, err := Join(ctx, leader.rt, ask, []string{"b:2"}, a, leader.cfg.Logger); err != nil || got.Node != want {
-						t.Fatalf("%s is admitted with %+v, %v; want ID %d", address, got, err, want)
-					}
-				}
-				join("f:6", 6)
-				// The node starts, and is unreachable when its requests arrive again.
-				w.mu.Lock()
-				w.shards[0].Claims = nil
-				w.mu.Unlock()
-				if _, err := leader.updateRegistry(ctx, func(rec *controller.Registry) bool {
-					n := rec.Node(6)
-					if n != nil {
-						n.Started = true
-					}
-					return n != nil
-				}); err != nil {
-					t.Fatal(err)
-				}
-				for _, request := range sent {
-					leader.HandleJoin(ctx, request)
-				}
-				join("g:7", 7)
-			})
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		w := fiveNodes(t, 0, 1)
+		w.runControllers(ctx)
+		time.Sleep(time.Second + minPause)
+		leader := w.reconcilers[1]
+		var sent [][]byte
+		ask := func(ctx context.Context, _ string, request []byte) ([]byte, error) {
+			sent = append(sent, request)
+			return w.reconcilers[2].HandleJoin(ctx, request), nil
+		}
+		join := func(address string, want node.NodeID) {
+			t.Helper()
+			a := JoinRequest{Address: address, Account: "1", Region: "here"}
+			if got, err := Join(ctx, leader.rt, ask, []string{"b:2"}, a, leader.cfg.Logger); err != nil || got.Node != want {
+				t.Fatalf("%s is admitted with %+v, %v; want ID %d", address, got, err, want)
+			}
+		}
+		join("f:6", 6)
+		// The node starts, and is unreachable when its requests arrive again.
+		if _, err := leader.updateRegistry(ctx, func(rec *controller.Registry) bool {
+			n := rec.Node(6)
+			if n != nil {
+				n.Started = true
+			}
+			return n != nil
+		}); err != nil {
+			t.Fatal(err)
+		}
+		for _, request := range sent {
+			leader.HandleJoin(ctx, request)
+		}
+		join("g:7", 7)
+	})
 }
 
 // sharedLog is a log that a test can read while a task writes to it.
@@ -473,7 +444,7 @@ func (l *sharedLog) String() string {
 func TestJoinRequestWakesTheController(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, began := placed(t.Context(), t, 3, 1), time.Now()
-		request, _ := json.Marshal(JoinRequest{Address: "f:6", Account: "1", Region: "here"})
+		request, _ := json.Marshal(JoinRequest{Address: "f:6", Account: "1", Region: "here", Wanted: 6})
 		got := w.reconcilers[1].admit(t.Context(), request) // needs the registry, which the controller creates
 		if took := time.Since(began); got.Node != 6 || took > learnPause {
 			t.Errorf("the response is %+v after %v", got, took)

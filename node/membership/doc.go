@@ -9,12 +9,12 @@
 // A new node requests an ID from any member ([Join]) and is entered in the registry. A node that rejoins without its data also has its
 // former ID removed ([Reconciler.CompleteJoin]).
 //
-// Before format 3 there is no registry. A new node then obtains its ID by becoming a learner of shard 0, and its own reconciler makes it a
-// voter of every shard.
+// A new cluster has no registry until its controller's first round, and neither has the data of release 0.1.0. Meanwhile, the status
+// follows from the local replicas.
 //
-// Only a shard's leader changes its membership. Requests reach it over the existing peer connections, as frames for a reserved shard ID
-// that older nodes drop. They are retried after lost frames, crashes and leader changes. That is safe because they are idempotent: each
-// names a desired state rather than a step, and a leader that finds that state responds that it is done.
+// Only a shard's leader changes its membership. Requests reach it over the existing peer connections, as frames for a reserved shard ID.
+// They are retried after lost frames, crashes and leader changes. That is safe because they are idempotent: each names a desired state
+// rather than a step, and a leader that finds that state responds that it is done.
 //
 // The caller provides the replicas and the network, and closes them.
 package membership

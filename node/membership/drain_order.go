@@ -28,12 +28,12 @@ func (o *drainOrder) apply(rt task.Runtime, token uint64, change func()) (retryW
 		o.accepted = o.issued + 1
 	}
 
-	if token != 0 && (token < o.accepted || token > o.issued) {
+	if token < o.accepted || token > o.issued {
 		o.issued++
 		return o.issued
 	}
 
-	o.accepted = max(o.accepted, token)
+	o.accepted = token
 	change()
 	return 0
 }

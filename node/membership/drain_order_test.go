@@ -28,7 +28,4 @@ func TestDelayedDrainIsIgnored(t *testing.T) {
 	if r.reconcileHere(t.Context(), q); drained {
 		t.Fatal("a copy of the request overrode a later undrain")
 	}
-	if r.reconcileHere(t.Context(), request{Desired: drain, Node: 3}); !drained {
-		t.Error("a request from a release without tokens did not drain the node")
-	}
 }

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/node/controller"
 	"sqsd/node/internal/survey"
+	"sqsd/node/internal/verdict"
 )
 
 // narrow is the network of a node that has reached only one peer for a minute.
@@ -22,14 +24,14 @@ func (narrow) Downtime(node.NodeID) time.Duration { return time.Minute }
 func TestShardIsNotLostWhileAPeerReachesItsVoters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3)
-		r, shard := w.reconcilers[1], node.Status{Members: node.Members{Voters: []node.NodeID{1, 3, 4}}}
+		r, shard := w.reconcilers[1], controller.ShardView{Voters: []node.NodeID{1, 3, 4}}
 		r.cfg.Network = narrow{network{w, 1}, 2}
 		time.Sleep(survey.DownAfter)
-		if r.gossipOnce(t.Context()); r.IsLost(shard) {
+		if r.gossipOnce(t.Context()); r.LatestView().IsLost(shard) {
 			t.Error("the shard is lost although node 2 reaches its voters")
 		}
 		w.reconcilers[2].cfg.Network = narrow{network{w, 2}, 1}
-		if r.gossipOnce(t.Context()); !r.IsLost(shard) {
+		if r.gossipOnce(t.Context()); !r.LatestView().IsLost(shard) {
 			t.Error("the shard is not lost although no node reaches two of its three voters")
 		}
 	})
@@ -67,7 +69,7 @@ func TestLeaderReachabilityFallsBackToGossip(t *testing.T) {
 			w := newWorld(t, leader)
 			r := w.reconcilers[1]
 			r.cfg.Network = narrow{network{w, 1}, 2}
-			if r.gossipOnce(t.Context()); r.ReachesLeader([]node.Status{{}}) != want {
+			if r.gossipOnce(t.Context()); verdict.ReachesLeader(r.LatestView(), []node.Status{{}}) != want {
 				t.Errorf("node %d leads, and only node 2 is reachable: want %t", leader, want)
 			}
 		})
@@ -91,7 +93,7 @@ func TestNodeIsTheLastResortOnlyIfAShardHasALeaderAndNoPeerIsReady(t *testing.T)
 			for id, err := range []error{unready, unready, c.third} {
 				w.reconcilers[node.NodeID(id+1)].cfg.Ready = func([]node.Status) error { return err }
 			}
-			if got := w.reconcilers[1].IsLastResort(t.Context()); got != c.want {
+			if got := verdict.NeedsLastResort(w.reconcilers[1].survey(t.Context())); got != c.want {
 				t.Errorf("%s: last resort is %t, want %t", c.name, got, c.want)
 			}
 		})

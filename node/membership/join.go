@@ -26,7 +26,7 @@ type JoinRequest struct {
 	// FormerIDs are the IDs that the node had before it lost its data.
 	FormerIDs []node.NodeID `json:"was,omitempty"`
 	// Wanted is the only new ID that the request may be assigned. If another one is next, the cluster only offers that. A delayed request of
-	// a node that has joined since therefore adds no second member, which would never start. Release 0.2.0 omits it and accepts any ID.
+	// a node that has joined since therefore adds no second member, which would never start.
 	Wanted node.NodeID `json:"wanted,omitzero"`
 }
 

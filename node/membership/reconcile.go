@@ -91,28 +91,19 @@ func (r *Reconciler) reconcileHere(ctx context.Context, q request) response {
 	case !s.Leading:
 		return r.notHere(s.Leader)
 	}
-	return r.reconcileAsLeader(ctx, q, s, all)
+	return r.reconcileAsLeader(ctx, q, s.Members)
 }
 
-// reconcileAsLeader executes a request for a group that this node leads. all are the local replicas.
-func (r *Reconciler) reconcileAsLeader(ctx context.Context, q request, s node.Status, all []node.Status) response {
-	if q.Desired == admit {
-		if a, final := r.rejectJoin(q); final {
-			return a
-		}
+// reconcileAsLeader executes a request for a group that this node leads.
+func (r *Reconciler) reconcileAsLeader(ctx context.Context, q request, members node.Members) response {
+	if a, handled := r.reconcileInRegistry(ctx, q, members); handled {
+		return a
 	}
-	// An added shard starts in an old format, but only a cluster with a registry has one. A joining node must not bypass the controller.
-	joinsAddedShard := q.Desired == vote && int(q.Shard) >= r.cfg.Shards
-	if q.Shard == node.ControlShard || controller.HasRegistry(s) || joinsAddedShard {
-		if a, handled := r.reconcileInRegistry(ctx, q, s.Members); handled {
-			return a
-		}
-	}
-	return r.reconcileMembers(ctx, q, s.Members, all)
+	return r.reconcileMembers(ctx, q, members)
 }
 
 // reconcileMembers takes the next step toward a desired state in a group's own membership.
-func (r *Reconciler) reconcileMembers(ctx context.Context, q request, members node.Members, all []node.Status) response {
+func (r *Reconciler) reconcileMembers(ctx context.Context, q request, members node.Members) response {
 	if now := members.ID(q.Node); now > q.member() && !members.WasRemoved(q.Node) {
 		if q.Desired == drop { // it concerns one replica, not the node
 			return response{State: done, Text: fmt.Sprintf("that replica of node %d is removed", q.Node)}
@@ -121,17 +112,13 @@ func (r *Reconciler) reconcileMembers(ctx context.Context, q request, members no
 	}
 
 	switch q.Desired {
-	case admit:
-		return r.assignID(ctx, q, members)
-	case vote, add, promote:
-		return r.addMember(ctx, q, members, all)
+	case add, promote:
+		return r.addMember(ctx, q, members)
 	case replace:
 		if r.cfg.Network.Reaches(q.Node) {
 			return response{State: waits, Text: fmt.Sprintf("node %d can still reach node %d", r.cfg.Self, q.Node)}
 		}
 	case remove, drop:
-	case empty, stay:
-		return response{State: rejected, Text: "this operation needs format 3: finish the rolling upgrade of all nodes first"}
 	default:
 		return response{State: rejected, Text: fmt.Sprintf("node %d does not support the operation %q", r.cfg.Self, q.Desired)}
 	}
@@ -139,16 +126,14 @@ func (r *Reconciler) reconcileMembers(ctx context.Context, q request, members no
 }
 
 // addMember adds a node to a group as a learner, or promotes it.
-func (r *Reconciler) addMember(ctx context.Context, q request, members node.Members, all []node.Status) response {
+func (r *Reconciler) addMember(ctx context.Context, q request, members node.Members) response {
 	switch {
 	case slices.Contains(members.Voters, q.Node):
 		return response{State: done, Text: fmt.Sprintf("node %d is a voter", q.Node)}
-	case q.Desired == promote, q.Desired == vote && slices.Contains(members.Learners, q.Node):
+	case q.Desired == promote:
 		return r.changeMembers(ctx, q, node.PromoteMember)
 	case slices.Contains(members.Learners, q.Node):
 		return catchingUp(q.Node)
-	case q.Desired == vote && slices.ContainsFunc(all, func(a node.Status) bool { return a.Members.WasRemoved(q.Node) }):
-		return response{State: rejected, Text: node.ErrWasRemoved.Error()}
 	case !r.cfg.Network.Reaches(q.Node):
 		return response{State: waits, Text: fmt.Sprintf("the leader, node %d, cannot reach node %d", r.cfg.Self, q.Node)}
 	}
@@ -170,12 +155,10 @@ func statusOf(all []node.Status, shard node.ShardID) (s node.Status, found bool)
 // responseFor maps the outcome of a membership change to a response.
 func (r *Reconciler) responseFor(q request, err error) response {
 	var other node.NotLeaderError
-	adds := q.Desired == vote || q.Desired == add || q.Desired == promote || q.Desired == admit
+	adds := q.Desired == add || q.Desired == promote
 	switch {
 	case errors.As(err, &other):
 		return r.notHere(other.Leader)
-	case err != nil && q.Desired == admit: // another node may have taken the ID
-		return response{State: waits, Text: err.Error()}
 	case err == nil && adds:
 		return catchingUp(q.Node)
 	case err == nil, !adds && errors.Is(err, node.ErrWasRemoved):

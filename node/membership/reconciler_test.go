@@ -16,9 +16,12 @@ import (
 
 	"sqsd/node"
 	"sqsd/node/cluster"
-	"sqsd/node/codec"
 	"sqsd/node/controller"
+	"sqsd/node/disk/memdisk"
+	"sqsd/node/host"
+	"sqsd/node/internal/survey"
 	"sqsd/node/queue"
+	"sqsd/node/settings"
 	"sqsd/node/task/goroutine"
 	"sqsd/wire"
 )
@@ -32,7 +35,6 @@ type world struct {
 	changes     int // number of changes applied
 	places      cluster.Peers
 	dead        node.NodeID // an unreachable node
-	format      node.Format // of all shards
 	record      queue.Nodes // in shard 0
 }
 
@@ -51,13 +53,23 @@ func newWorld(t *testing.T, leaders ...node.NodeID) *world {
 	}
 	for _, id := range []node.NodeID{1, 2, 3} {
 		w.reconcilers[id] = New(Config{
-			Self: id, Cluster: cluster.ID{1}, Shards: len(leaders), Account: "1", Region: "here", Format: codec.Format3,
+			Self: id, Cluster: func() cluster.ID { return cluster.ID{1} }, Shards: len(leaders), Settings: agreed(t), Format: node.NewestFormat,
+			Parts:   replicas{w, id}.parts(),
 			Missing: func() []node.NodeID { return nil }, Replicas: replicas{w, id}, Network: network{w, id},
 			Runtime: goroutine.Runtime{}, Logger: slog.New(slog.DiscardHandler),
 		})
 		w.reconcilers[id].gossip.informed.Store(true)
 	}
 	return w
+}
+
+// agreed returns settings that are in effect without a vote.
+func agreed(t *testing.T) *settings.Agreement {
+	a := settings.New(settings.Settings{Account: "1", Region: "here", ReplaceAfter: time.Minute}, goroutine.Runtime{}, nil)
+	if err := a.Open(settings.Config{IsSingleNode: true, Log: memdisk.Open(func(done func()) { done() }).Log}); err != nil {
+		t.Fatal(err)
+	}
+	return a
 }
 
 // replicas are the replicas of one node in a world.
@@ -81,10 +93,22 @@ func (r replicas) Status() (all []node.Status, err error) {
 	defer r.mu.Unlock()
 	for _, g := range r.shards {
 		all = append(all, node.Status{
-			Shard: node.ShardID(len(all)), Member: g.ID(r.self), Leader: g.leader, Leading: g.leader == r.self, Members: g.Members, Format: r.format,
+			Shard: node.ShardID(len(all)), Member: g.ID(r.self), Leader: g.leader, Leading: g.leader == r.self, Members: g.Members, Format: node.NewestFormat,
 		})
 	}
 	return all, nil
+}
+
+func (r replicas) parts() *survey.Parts {
+	return &survey.Parts{Totals: func(context.Context, node.NodeID) (totals []host.Total, err error) {
+		all, err := r.Status()
+		for _, s := range all {
+			if host.IsMember(s) {
+				totals = append(totals, host.Total{Status: s})
+			}
+		}
+		return totals, err
+	}}
 }
 
 func (r replicas) GroupStatus() ([]node.Status, error) { return r.Status() }
@@ -126,8 +150,6 @@ func (r replicas) ChangeMembers(_ context.Context, id node.ShardID, change node.
 	switch id := change.Member.Node(); {
 	case change.Member != g.ID(id):
 		return node.ErrWasRemoved
-	case change.By != "":
-		g.Learners, g.Claims = append(slices.Clone(g.Learners), id), append(slices.Clone(g.Claims), node.Claim{Node: id, By: change.By})
 	case change.Kind == node.AddMember:
 		g.Learners = append(slices.Clone(g.Learners), id)
 	case change.Kind == node.PromoteMember: // the learner has already caught up
@@ -206,11 +228,11 @@ func TestNodeReachesDesiredStateInAllShardsUnderAnyLeader(t *testing.T) {
 		w := newWorld(t, 1, 2, 2)
 		w.lose = 1 // a request
 		for range 2 {
-			if reports, err := w.reconcile(t, time.Minute, vote, 4); err != nil || reports[len(reports)-1] != "node 4 is a voter" {
+			if reports, err := w.reconcile(t, time.Minute, promote, 4); err != nil || reports[len(reports)-1] != "node 4 is a voter" {
 				t.Errorf("%v; reported %q", err, reports)
 			}
 			w.lose = 2 // and a response
-			if reports, err := w.reconcile(t, time.Minute, remove, 3); err != nil || reports[len(reports)-1] != "node 3 is removed" {
+			if reports, err := w.reconcile(t, time.Minute, drop, 3); err != nil || reports[len(reports)-1] != "node 3 is removed" {
 				t.Errorf("%v; reported %q", err, reports)
 			}
 		}
@@ -219,8 +241,8 @@ func TestNodeReachesDesiredStateInAllShardsUnderAnyLeader(t *testing.T) {
 				t.Errorf("shard %d has the voters %d", i, g.Voters)
 			}
 		}
-		if w.changes != 6 {
-			t.Errorf("%d changes were made, want one of each kind in each shard", w.changes)
+		if w.changes != 3 {
+			t.Errorf("%d removals were made, want one in each shard", w.changes)
 		}
 	})
 }
@@ -230,12 +252,13 @@ func TestStaleRemovalDoesNotRemoveRejoinedNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		w.shards[0].Removed = []node.MemberID{3}
-		late := request{Desired: remove, Node: 3}
-		if a := w.reconcilers[1].ask(t.Context(), 1, late); a.State != waits || w.changes > 0 {
+		late := request{Desired: drop, Node: 3}
+		if a := w.reconcilers[1].ask(t.Context(), 1, late); a.State != done || w.changes > 0 {
 			t.Errorf("a late request is answered %+v, and makes %d changes", a, w.changes)
 		}
-		if reports, err := w.reconcile(t, time.Minute, remove, 3); err != nil || reports[len(reports)-1] != "node 3 is removed" {
-			t.Errorf("one that is meant: %v; reported %q", err, reports)
+		late.Member = w.shards[0].ID(3)
+		if a := w.reconcilers[1].ask(t.Context(), 1, late); a.Text != "node 3 is removed" {
+			t.Errorf("one that is meant is answered %+v", a)
 		}
 	})
 }
@@ -243,6 +266,7 @@ func TestStaleRemovalDoesNotRemoveRejoinedNode(t *testing.T) {
 func TestDrainIsExecutedByTargetNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 3, 2, 3)
+		w.storeRegistry(t)
 		w.lose = 1
 		for _, c := range []struct {
 			change   desired
@@ -275,18 +299,18 @@ func TestLeaderResponseDeterminesNextStep(t *testing.T) {
 		want  string // the last progress report on success, otherwise part of the error
 		fine  bool
 	}{
-		{"under way", vote, node.ErrChangeInProgress, "node 4 is a voter", true},
-		{"busy", vote, node.ErrBusy, "node 4 is a voter", true},
-		{"unknown", vote, node.ErrOutcomeUnknown, "node 4 is a voter", true},
-		{"no decision", vote, context.DeadlineExceeded, "node 4 is a voter", true},
-		{"deposed", vote, node.NotLeaderError{Leader: 2}, "node 4 is a voter", true},
-		{"deposed, nobody known", vote, node.NotLeaderError{}, "node 4 is a voter", true},
-		{"added was removed", vote, node.ErrWasRemoved, "shard 0: " + node.ErrWasRemoved.Error(), false},
-		{"too few", remove, node.ErrWouldLoseQuorum, "node 4 is removed", true},
-		{"leads", remove, node.ErrIsLeader, "node 4 is removed", true},
-		{"removed was removed", remove, node.ErrWasRemoved, "node 4 is removed", true},
-		{"no member", remove, node.ErrNotMember, "node 4 is not a member", true},
-		{"last voter", remove, node.ErrLastVoter, "shard 0: " + node.ErrLastVoter.Error(), false},
+		{"under way", promote, node.ErrChangeInProgress, "node 4 is a voter", true},
+		{"busy", promote, node.ErrBusy, "node 4 is a voter", true},
+		{"unknown", promote, node.ErrOutcomeUnknown, "node 4 is a voter", true},
+		{"no decision", promote, context.DeadlineExceeded, "node 4 is a voter", true},
+		{"deposed", promote, node.NotLeaderError{Leader: 2}, "node 4 is a voter", true},
+		{"deposed, nobody known", promote, node.NotLeaderError{}, "node 4 is a voter", true},
+		{"added was removed", promote, node.ErrWasRemoved, "shard 0: " + node.ErrWasRemoved.Error(), false},
+		{"too few", drop, node.ErrWouldLoseQuorum, "node 4 is removed", true},
+		{"leads", drop, node.ErrIsLeader, "node 4 is removed", true},
+		{"removed was removed", drop, node.ErrWasRemoved, "node 4 is removed", true},
+		{"no member", drop, node.ErrNotMember, "node 4 is not a member", true},
+		{"last voter", drop, node.ErrLastVoter, "shard 0: " + node.ErrLastVoter.Error(), false},
 		{"nonsense", "praise", nil, `does not support the operation "praise"`, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -300,12 +324,21 @@ func TestLeaderResponseDeterminesNextStep(t *testing.T) {
 	}
 }
 
-// apply sends a join request to node 2, and retries once if no ID is assigned.
+// apply sends a join request to node 2. It accepts any offer, and retries once if no ID is assigned.
 func (w *world) apply(t *testing.T, a JoinRequest) (got JoinResponse) {
 	t.Helper()
+	a.Wanted = 1
+	for try := 0; try < 3 && got.Node == 0; try++ {
+		got = w.applyOnce(t, a)
+		a.Wanted = max(a.Wanted, got.Offer)
+	}
+	return got
+}
+
+func (w *world) applyOnce(t *testing.T, a JoinRequest) (got JoinResponse) {
+	t.Helper()
 	question, err := json.Marshal(a)
-	for try := 0; try < 2 && got.Node == 0 && err == nil; try++ {
-		got = JoinResponse{}
+	if err == nil {
 		err = json.Unmarshal(w.reconcilers[2].HandleJoin(t.Context(), question), &got)
 	}
 	if err != nil {
@@ -319,6 +352,7 @@ func TestNewNodeGetsNextIDDespiteRetries(t *testing.T) {
 		w := newWorld(t, 1, 2)
 		w.places = cluster.Peers{1: "a:1", 2: "b:2", 3: "c:3"}
 		w.shards[0].Removed = []node.MemberID{4}
+		w.storeRegistry(t)
 		e := JoinRequest{Address: "e:5", Account: "1", Region: "here"}
 		for range 2 {
 			w.lose = 1
@@ -388,9 +422,13 @@ func TestNewNodeReplacesPredecessorAtSameAddress(t *testing.T) {
 			w := newWorld(t, 1, 1, 1)
 			w.places, w.dead = cluster.Peers{1: "a:1", 2: "b:2", 3: "b:2"}, 2
 			for _, g := range w.shards {
-				g.Voters = []node.NodeID{1, 2}
+				g.Voters = []node.NodeID{1, 2, 3}
 			}
+			w.storeRegistry(t)
+			go w.reconcilers[1].RunController(t.Context())
 			want := func(when string, voters []node.NodeID) {
+				w.mu.Lock()
+				defer w.mu.Unlock()
 				for i, g := range w.shards {
 					if !slices.Equal(g.Voters, voters) {
 						t.Errorf("%s: %s shard %d has the voters %d, want %d", c.name, when, i, g.Voters, voters)
@@ -404,7 +442,9 @@ func TestNewNodeReplacesPredecessorAtSameAddress(t *testing.T) {
 				want("soon", c.soon)
 			}
 			if c.moves {
+				w.mu.Lock()
 				w.places[2] = "e:2"
+				w.mu.Unlock()
 			}
 			if err := w.reconcilers[3].RemovePredecessors(t.Context(), c.before); err != nil {
 				t.Error(err)
@@ -418,7 +458,7 @@ func TestTimeoutErrorNamesShardAndReason(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 1, 1)
 		w.shards[1].says = slices.Repeat([]error{node.ErrWouldLoseQuorum}, 10)
-		_, err := w.reconcile(t, 10*minPause, remove, 3)
+		_, err := w.reconcile(t, 10*minPause, drop, 3)
 		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "shard 1: "+node.ErrWouldLoseQuorum.Error()) {
 			t.Error(err)
 		}

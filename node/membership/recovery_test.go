@@ -17,7 +17,7 @@ func TestJoinSkipsFencedIDsThatTheRegistryLacks(t *testing.T) {
 		if _, err := w.reconcilers[1].runRound(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if got := w.apply(t, JoinRequest{Address: "f:6", Account: "1", Region: "here", Wanted: 6}); got.Offer != 7 {
+		if got := w.applyOnce(t, JoinRequest{Address: "f:6", Account: "1", Region: "here", Wanted: 6}); got.Offer != 7 {
 			t.Errorf("got %+v, want an offer of ID 7", got)
 		}
 	})

@@ -130,5 +130,5 @@ func (r *Reconciler) hear(rec *controller.Registry) {
 		r.cfg.Network.DeclareLost(lost, func(error) {}) // a failure stops the node
 	}
 	r.cfg.Replicas.Settle(rec.Settled)
-	r.cfg.Replicas.SetClusterFormat(rec.ClusterFormat())
+	r.cfg.Replicas.SetClusterFormat(rec.Format)
 }

@@ -20,7 +20,7 @@ type desired string
 // The desired states. Released nodes exchange these values and the JSON keys below, so they must not change.
 const (
 	admit   desired = "admit"   // assign an ID to a new node
-	vote    desired = "vote"    // make the node a voter
+	vote    desired = "vote"    // change nothing: the controller makes a joining node a voter
 	remove  desired = "remove"  // remove the node permanently
 	replace desired = "replace" // remove it once it is unreachable
 	drain   desired = "drain"   // transfer its leadership, until it restarts
@@ -39,15 +39,15 @@ type request struct {
 	Desired desired      `json:"wish"`
 	Node    node.NodeID  `json:"node,omitzero"`
 	// Member is the node's member ID in the shard, unless this is its first membership. It keeps a delayed request from affecting a later
-	// membership. Release 0.1.0 knows only first memberships.
+	// membership.
 	Member node.MemberID        `json:"member,omitzero"`
 	Keep   int                  `json:"keep,omitzero"`   // minimum number of voters after a removal
 	Since  uint64               `json:"since,omitzero"`  // registry version at the first attempt; 0 if not known yet
 	For    *JoinRequest         `json:"for,omitzero"`    // the node to admit
 	Record *controller.Registry `json:"record,omitzero"` // the sender's latest registry
-	// Token is the fencing token of a drain or undrain; see drainOrder. Releases up to 0.3.0 omit and ignore it.
+	// Token is the fencing token of a drain or undrain; see drainOrder.
 	Token uint64 `json:"token,omitzero"`
-	// Depth is that of a look. Releases up to 0.5.0 omit and ignore it.
+	// Depth is that of a look.
 	Depth survey.Depth `json:"detailed,omitzero"`
 }
 
@@ -90,7 +90,7 @@ type message struct {
 	ID       uint64    `json:"id"` // of the request, random
 	Request  *request  `json:"question,omitempty"`
 	Response *response `json:"answer,omitempty"`
-	// Settings is set if the message belongs to the agreement on settings. Releases up to 0.4.0 ignore it.
+	// Settings is set if the message belongs to the agreement on settings.
 	Settings *settings.Message `json:"settings,omitzero"`
 }
 

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"sqsd/node"
-	"sqsd/node/codec"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -26,24 +25,6 @@ func (d distant) DoWithRetry(ctx context.Context, _ node.ShardID, req wire.Reque
 		d.opened[split.Shards] = true
 	}
 	return &queue.Users{}, nil
-}
-
-// lagging has applied nothing of its shards' logs.
-type lagging struct{ replicas }
-
-func (lagging) ReadIndex(context.Context, node.ShardID) (uint64, *wire.Error) { return 1, nil }
-
-func TestOldFormatNodeReadsShard0BeforeConfirmingShardCount(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 1)
-		r := w.reconcilers[1]
-		r.cfg.Format, r.cfg.Replicas = codec.FormatRegistry-1, lagging{replicas{w, 1}}
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-		if r.FindShards(ctx); ctx.Err() == nil {
-			t.Error("the node has confirmed the number of shards without reading shard 0")
-		}
-	})
 }
 
 func TestOpeningShardsResumesAfterATimeout(t *testing.T) {

@@ -13,11 +13,10 @@ import (
 	"sqsd/node/controller"
 )
 
-// With a node registry, only the controller changes shard membership. The leader of the registry's home writes a requested node state
-// to the registry, and the request is done when the shards match it.
+// Only the controller changes shard membership. The leader of the registry's home writes a requested node state to the registry, and
+// the request is done when the shards match it.
 
-// reconcileInRegistry handles a request on a shard leader in a cluster with a node registry. handled is false for a request that concerns
-// only the shard's own membership.
+// reconcileInRegistry handles a request on a shard leader. handled is false for one that concerns only the shard's own membership.
 func (r *Reconciler) reconcileInRegistry(ctx context.Context, q request, m node.Members) (a response, handled bool) {
 	has := slices.Contains(m.Voters, q.Node) || slices.Contains(m.Learners, q.Node)
 	switch q.Desired {
@@ -125,6 +124,10 @@ func awaited(rec *controller.Registry) string {
 
 // register assigns an ID to a new node.
 func (r *Reconciler) register(ctx context.Context, q request, m node.Members) response {
+	if a, final := r.rejectJoin(q); final {
+		return a
+	}
+
 	defer r.joining.Notify()
 	var id node.NodeID
 	used := m.Known()
@@ -146,7 +149,7 @@ func (r *Reconciler) register(ctx context.Context, q request, m node.Members) re
 	case rec.Version == 0:
 		return initializing
 	case id == 0:
-		return tooMany(cluster.MaxNodes)
+		return response{State: rejected, Text: fmt.Sprintf("the cluster already has %d nodes, which is the maximum", cluster.MaxNodes)}
 	case rec.Node(id) == nil:
 		return response{State: done, Offer: id}
 	}

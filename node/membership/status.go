@@ -84,7 +84,7 @@ func (r *Reconciler) mayBeControlMember() bool {
 
 // buildStatus builds the status from the local replicas and from views of all shards, which may be nil.
 func (r *Reconciler) buildStatus(all []node.Status, views []controller.ShardView) ClusterStatus {
-	now := ClusterStatus{Cluster: r.cfg.CurrentCluster(), Node: r.cfg.Self, Shards: len(all), Missing: r.cfg.Missing()}
+	now := ClusterStatus{Cluster: r.cfg.Cluster(), Node: r.cfg.Self, Shards: len(all), Missing: r.cfg.Missing()}
 	informed := r.IsInformed() // as in HasLeft
 	l := r.localWith(r.known())
 	addresses := l.Known

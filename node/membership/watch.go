@@ -8,25 +8,14 @@ import (
 	"sqsd/node/task"
 )
 
-const (
-	// watchEvery is how often a node checks its status for changes to log, and watchNewEvery is the same for a new node.
-	watchEvery, watchNewEvery = controllerInterval, time.Second
-	// A new or upgraded cluster creates its registry within firstWarning. If it does not, the node warns that --replicas has no effect.
-	firstWarning, warnEvery = 10 * time.Second, 10 * time.Minute
-)
+// watchEvery is how often a node checks its status for changes to log, and watchNewEvery is the same for a new node.
+const watchEvery, watchNewEvery = controllerInterval, time.Second
 
 // Watch logs changes in this node's membership status until ctx ends.
 func (r *Reconciler) Watch(ctx context.Context) {
 	var before ClusterStatus
-	warnAt := r.rt.Elapsed() + firstWarning
 	for {
 		if all, err := r.cfg.Replicas.Status(); err == nil {
-			if r.cfg.ReplicationFactor > 0 && !r.hasRegistry(all) && r.rt.Elapsed() > warnAt {
-				warnAt = r.rt.Elapsed() + warnEvery
-				r.cfg.Logger.Warn("--replicas has no effect until the cluster upgrades to format 3: all nodes must be up, run this version, "+
-					"and have no lower --max-format", "replicas", r.cfg.ReplicationFactor, "format", all[0].Format)
-			}
-
 			now := r.LocalStatus(all)
 			stillJoins := before.joins && r.IsJoining(all)
 			now.joins = now.Waiting > 0 || stillJoins

@@ -11,8 +11,8 @@ import (
 )
 
 // A bootstrap member starts with a provisional cluster ID, and completes no handshake until it has the final one. The member with the
-// lowest node ID draws it, and the others take it from any member's hello. A member of a release up to 0.3.0 has its final ID from the
-// start, so the lowest member first waits to hear from all others.
+// lowest node ID draws it, and the others take it from any member's hello. The lowest member first waits to hear from all others, because
+// a directory that a release up to 0.3.0 has created has its final ID from the start.
 //
 // Until it is admitted, a bootstrap member has neither voted nor stored an entry. If it finds a running cluster in that time, it accepts no
 // more peers. That stops the whole bootstrap, because every member needs a handshake with every other.

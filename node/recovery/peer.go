@@ -48,7 +48,7 @@ type response struct {
 	Error  string   `json:",omitempty"`
 	Report *report  `json:",omitempty"`
 	Queues []string `json:",omitempty"`
-	Topics []string `json:",omitempty"` // release 0.3.0 omits them
+	Topics []string `json:",omitempty"`
 }
 
 // report is what a node tells the coordinator about itself.
@@ -60,7 +60,7 @@ type report struct {
 	Registry *controller.Registry
 	Users    queue.Users
 	Replicas []replica
-	// Quarantined are the paths of the node's quarantined data. Release 0.3.0 omits them.
+	// Quarantined are the paths of the node's quarantined data.
 	Quarantined []string `json:",omitempty"`
 }
 

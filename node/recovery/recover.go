@@ -242,7 +242,8 @@ func (c *Coordinator) moveRegistry(ctx context.Context, s *inventory, control gr
 	return c.cfg.Members.UpdateRegistry(ctx, func(*controller.Registry) {})
 }
 
-// heirs returns the shards that may have received queues from a shard, directly or not, in order. A shard accepts queues from format 3 on.
+// heirs returns the shards that may have received queues from a shard, directly or not, in order.
+// A new shard has accepted none before its first upgrade.
 func (c *Coordinator) heirs(s *inventory, from node.ShardID) (heirs []group) {
 	ids := []node.ShardID{from}
 	for _, g := range s.shards() {

@@ -59,7 +59,7 @@ func (w *workload) upgradeFormat() {
 func wantBodies(t *testing.T, part backup.Part, want ...string) {
 	t.Helper()
 	var file bytes.Buffer
-	if _, err := backup.Write(&file, backup.Header{}, []backup.Part{part}, backup.Options{Sends: true, Extended: true}); err != nil {
+	if _, err := backup.Write(&file, backup.Header{}, []backup.Part{part}, backup.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	var got []string

@@ -75,19 +75,6 @@ func HasLeft(cfg node.Config, log, state disk.Reader) bool {
 	return err == nil && max(meta.Member, node.MemberID(cfg.Node)) < members.ID(cfg.Node)
 }
 
-// SavedFormat returns a shard's format at its last checkpoint, or 0 if that is unreadable.
-func SavedFormat(cfg node.Config, log, state disk.Reader) codec.Format {
-	meta, err := store.ReadLogMeta(log, cfg.Shard, cfg.Format)
-	if err != nil {
-		return 0
-	}
-	applied, err := store.NewReadOnlyState(state, cfg.Shard, meta.Generation).LoadApplied(cfg.Format)
-	if err != nil {
-		return 0
-	}
-	return applied.Format
-}
-
 // CompareCopies orders two copies of a shard, the one to export last. A recovery supersedes what the lost nodes held, even if their clock
 // ran on, unless it restarted the shard empty and no import has completed.
 func CompareCopies(a, b *queue.Machine) int {

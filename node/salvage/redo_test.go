@@ -107,7 +107,7 @@ func TestRedoDeleteAfterAbandonedEntry(t *testing.T) {
 	}
 	do(t, w.r, &wire.DeleteMessageRequest{QueueRef: refTo(name), ReceiptHandle: received[1].ReceiptHandle})
 	repaired := newStore()
-	if _, err := Repair(c, log, corrupt, repaired); err != nil {
+	if _, _, err := Rebuild(c, log, corrupt, repaired, discard{}); err != nil {
 		t.Fatal(err)
 	}
 	w.open(c, disk.Disk{Log: log, State: repaired}, 2_000_000)

@@ -164,7 +164,7 @@ func TestRepairRandomCorruption(t *testing.T) {
 			w.work(80)
 			lost := corrupt.loseRandomRanges(t, w.rng)
 			repaired := newStore()
-			affected, err := Repair(c, log, corrupt, repaired)
+			affected, _, err := Rebuild(c, log, corrupt, repaired, discard{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -235,7 +235,7 @@ func oneDuePerEntry(c *node.Config) { c.Limits.DueBatch, c.Format = 1, codec.For
 func repairAfter(t *testing.T, before func(*workload), lose func(key, value string) bool, after func(*workload), tune ...tuning) *workload {
 	w, c, log, corrupt := corruptAfter(t, before, lose, after, tune...)
 	repaired := newStore()
-	if _, err := Repair(c, log, corrupt, repaired); err != nil {
+	if _, _, err := Rebuild(c, log, corrupt, repaired, discard{}); err != nil {
 		t.Fatal(err)
 	}
 	w.open(c, disk.Disk{Log: log, State: repaired}, 1_000_000+wire.MaxVisibilityTimeout*1000)
@@ -580,3 +580,9 @@ func TestRepairKeepsImportIntoLostQueue(t *testing.T) {
 		t.Errorf("received %q, want the message that the log holds", got)
 	}
 }
+
+// discard is an Aside that keeps nothing.
+type discard struct{}
+
+func (discard) AddMessage(*queue.BackupMessage) {}
+func (discard) AddQueue(queue.BackupQueue)      {}

@@ -131,13 +131,6 @@ func TestInitialAgreementWaitsForACorrectionIfAllVotesTie(t *testing.T) {
 	c.want(right)
 }
 
-func TestTieWithAnEarlierReleaseDoesNotBlockItsUpgrade(t *testing.T) {
-	old := LegacyVote([]byte(`{"namespace":{"account":"000000000000","region":"us-east-1"},"access":"enforce"}`))
-	if got := (Record{}).tally([]Values{wrong.values(), old}, 2, nil); got.Version == 0 {
-		t.Error("the upgraded node has no record, so it does not serve")
-	}
-}
-
 func TestSettingWithoutAMajorityStaysLocal(t *testing.T) {
 	own := []Settings{right, right, right}
 	own[1].PurgeWindow, own[2].PurgeWindow = 1, 2
@@ -241,30 +234,6 @@ func TestTieBlocksOnlyOnSafetyCriticalSettingsAndReportsFlag(t *testing.T) {
 	}
 }
 
-func TestKeyRotationOnEarlierReleasesIsNoticed(t *testing.T) {
-	c := startCluster(t, right, right, right)
-	a, keys := c.up[1], ""
-	a.cfg.Ask = func(to topology.NodeID, round uint64, _ Message) {
-		c.inFlight = append(c.inFlight, func() { a.Receive(to, round, Message{Vote: LegacyVote([]byte(`{"sealKeys":"` + keys + `"}`))}) })
-	}
-	a.Configure(func(*Local) {}) // discards the votes of the current release
-	for _, keys = range []string{"a of [a b]", "b of [a b c]"} {
-		if c.run(); a.View().ActiveKey != keys[:1] {
-			t.Errorf("the active key is %s, but the peers use %s", a.View().ActiveKey, keys)
-		}
-	}
-}
-
-func TestEarlierReleasesOutvoteNodeOnReportedSettings(t *testing.T) {
-	old := LegacyVote([]byte(`{"namespace":{"account":"000000000000","region":"us-east-1"},"access":"enforce","sealKeys":"a of [a b]"}`))
-	want := wrong
-	want.Account, want.Region, want.Access = right.Account, right.Region, right.Access
-	want.Keys, want.ActiveKey, want.DedupKey = right.Keys, right.ActiveKey, right.DedupKey
-	if got := wrong.with(Record{}.tally([]Values{wrong.values(), old, old}, 3, nil).Values); !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, want %+v", got, want)
-	}
-}
-
 // releasedValues returns the settings that release 0.7.0 knows.
 func releasedValues() Values {
 	v := right.values()
@@ -341,7 +310,7 @@ func TestMismatchShowsLeaderZonesAsTheyAreTyped(t *testing.T) {
 	}
 }
 
-func TestEarlierReleasesAbstainOnLeaderZones(t *testing.T) {
+func TestNodeAbstainsOnASetThatItDoesNotReport(t *testing.T) {
 	zoned := right
 	zoned.LeaderZones = []string{"a"}
 	agreed := Record{1, zoned.values()}

@@ -154,20 +154,6 @@ func TestRecordKeepsRightsThatPeersDoNotSend(t *testing.T) {
 	c.wantGrant("app allow - -")
 }
 
-func TestNodeUsesItsOwnFileAfterItsPeersAreRolledBack(t *testing.T) {
-	old := app("producer")
-	old.Secret = "old"
-	for _, before := range [][]Profile{{old}, nil} { // the key had another secret, or was revoked
-		c := startWithFile(t, 3, old)
-		for _, id := range c.nodes {
-			c.edit(id, before...)
-		}
-		c.respondAs(func(Message) Message { return Message{Vote: LegacyVote([]byte(`{"access":"enforce"}`))} })
-		c.edit(1, app("admin"))
-		c.wantGrant("admin")
-	}
-}
-
 func TestStaleMinorityDoesNotAcceptARevokedKey(t *testing.T) {
 	c := startWithFile(t, 5, app("admin"))
 	delete(c.up, 4)

@@ -26,7 +26,7 @@ const (
 	unshared = "1"
 )
 
-// isDerived reports whether only records have a name, and not votes. Release 0.5.0 preserves the two sets, because no vote reports them.
+// isDerived reports whether only records have a name, and not votes.
 func isDerived(name string) bool {
 	set, _, _ := strings.Cut(name, "/")
 	return set == revokedName || set == disputedName || set == rightsName
@@ -86,7 +86,6 @@ func (r Record) trackProfiles(next Values, nodes int) {
 // has none of them. They are the versions of a majority, so whatever all of them allow, no majority has withdrawn.
 func (r Record) trackDisputes(next Values, votes []Values, nodes int) {
 	var voted []string
-	votes = slices.DeleteFunc(slices.Clone(votes), func(v Values) bool { return !v.isComplete() })
 	for _, v := range votes {
 		voted = append(voted, v.elements(profilesName)...)
 	}
@@ -126,7 +125,7 @@ func (r Record) trackRights(next Values, voted map[string]string) {
 	}
 }
 
-// findDisputed leaves out the disputes that a node of release 0.5.0 has decided without deleting them.
+// findDisputed leaves out the disputes that are decided. A record that release 0.5.0 has stored may still list them.
 func (v *View) findDisputed() []string {
 	return slices.DeleteFunc(v.agreed.elements(disputedName), func(p string) bool { return hasAccessKey(v.Profiles, accessKey(p)) })
 }

@@ -91,13 +91,3 @@ func TestEmptyVoteDoesNotRemoveProfilesOrKeys(t *testing.T) {
 		}
 	}
 }
-
-func TestUndecidedProfileWorksDuringAnUpgrade(t *testing.T) {
-	old := LegacyVote([]byte(`{"namespace":{"account":"000000000000","region":"us-east-1"},"access":"enforce","sealKeys":"a of [a b]"}`))
-	for _, votes := range [][]Values{{right.values(), old}, {right.values(), withProfiles().values(), old}} {
-		v := viewOf(right, Record{}.tally(votes, 3, nil))
-		if wantValid(t, v, "shop:1"); !v.Known {
-			t.Errorf("%d votes yield no record", len(votes))
-		}
-	}
-}

@@ -121,9 +121,6 @@ type Values map[string]string
 // present is the value of a set, and of each of its elements.
 const present = "+"
 
-// isComplete reports whether a vote is present, and is not a [LegacyVote].
-func (v Values) isComplete() bool { return v[profilesName] != "" }
-
 // elements returns the elements of a set, sorted.
 func (v Values) elements(set string) (all []string) {
 	for _, name := range slices.Sorted(maps.Keys(v)) {

@@ -23,14 +23,10 @@ const Timeout = 10 * time.Second
 // Shards gives access to the cluster's shards.
 type Shards interface {
 	wire.Backend
-	// Shards returns the number of shards.
+	// Shards returns the number of shards, which may lag behind a split.
 	Shards() int
 	// DoWithRetry executes an idempotent command in one shard. It retries while the shard has no leader, until ctx ends.
 	DoWithRetry(context.Context, node.ShardID, wire.Request) (wire.Response, *wire.Error)
-}
-
-// ShardFinder is implemented by [Shards] whose count may lag behind a split.
-type ShardFinder interface {
 	// FindShards updates the count to include the shards that were added before the call. It keeps trying until the context ends.
 	FindShards(context.Context)
 }

@@ -231,3 +231,5 @@ func TestChangeReportsPossiblyStaleShardsWithoutRegistry(t *testing.T) {
 		}
 	})
 }
+
+func (*cluster) FindShards(context.Context) {}

@@ -19,18 +19,13 @@ type replication struct {
 // continues while this node runs. They include [node.ControlShard] if the node registry is unavailable, because this node may then have
 // missed a split.
 func (d *Database) Replicate(ctx context.Context) (behind []node.ShardID) {
-	finder, ok := d.shards.(ShardFinder)
-	if !ok {
-		return d.replicateToKnown(ctx)
-	}
-
 	for shard := range node.ShardID(d.shards.Shards()) { // a revocation must not wait for the registry
 		d.replicateTo(shard)
 	}
 
 	finding, cancel := d.rt.WithTimeout(ctx, Timeout/2, nil)
 	defer cancel()
-	finder.FindShards(finding)
+	d.shards.FindShards(finding)
 	if finding.Err() != nil {
 		return append(d.replicateToKnown(ctx), node.ControlShard)
 	}

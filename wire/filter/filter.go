@@ -49,11 +49,8 @@ var largeParse sync.Mutex
 
 const maxSmallBytes = 8 << 10
 
-// Parse parses a policy with [SelectedRules].
-func Parse(text string) (*Policy, error) { return SelectedRules.Parse(text) }
-
-// Parse parses a policy. All rules accept the same policies.
-func (r Rules) Parse(text string) (*Policy, error) {
+// Parse parses a policy. It follows the legacy rules if it has [LegacyMember].
+func Parse(text string) (*Policy, error) {
 	if len(text) > MaxBytes {
 		return nil, fmt.Errorf("the filter policy has %d bytes, and can have at most %d", len(text), MaxBytes)
 	}
@@ -71,8 +68,7 @@ func (r Rules) Parse(text string) (*Policy, error) {
 			"a repeated key with another type, or more than 10,000 levels")
 	}
 
-	selectsLegacy := cutLegacyMember(object) && r == SelectedRules
-	p := &Policy{combinations: 1, legacy: selectsLegacy || r == LegacyRules}
+	p := &Policy{combinations: 1, legacy: cutLegacyMember(object)}
 	if p.legacy {
 		new(translator).policy(object)
 	}

@@ -23,18 +23,12 @@ func TestLegacyRulesFlagRestoresOldMatchingSemantics(t *testing.T) {
 		{`{"id": [{"anything-but": [1234567890123456789]}]}`, `{"id": 1234567890123456790}`, false},
 		{`{"id": [{"numeric": ["<", -1234567890123456789]}]}`, `{"id": -1234567890123456790}`, false},
 	} {
-		matches := func(r Rules, text string) bool {
-			p, err := r.Parse(text)
-			if err != nil {
-				t.Fatal(err)
-			}
-			return p.Matches(Decode(c.message))
-		}
+		matches := func(text string) bool { return mustParse(t, text).Matches(Decode(c.message)) }
 		restored := WithLegacyMember(c.policy)
-		if matches(LegacyRules, c.policy) != c.matched || matches(SelectedRules, restored) != c.matched {
+		if matches(restored) != c.matched {
 			t.Errorf("%s has lost its legacy meaning", c.policy)
 		}
-		if matches(SelectedRules, c.policy) == c.matched || matches(CurrentRules, restored) == c.matched {
+		if matches(c.policy) == c.matched {
 			t.Errorf("%s has its legacy meaning under the current rules", c.policy)
 		}
 		if Change(c.policy, true) == "" || Change(restored, true) != "" {

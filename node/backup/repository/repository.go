@@ -141,9 +141,6 @@ func IsPoint(s Storage, name string) (bool, error) {
 	return err == nil && string(head) == Magic, err
 }
 
-// IsPack reports whether a file name is that of a pack.
-func IsPack(name string) bool { return packName.MatchString(name) }
-
 func (l *Listing) matching(pattern *regexp.Regexp) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(l.sizes)), func(name string) bool { return !pattern.MatchString(name) })
 }

@@ -124,7 +124,7 @@ func (s *shard) write(base *backup.Base) string {
 	m, err := queue.OpenForBackup(s, s.config)
 	must(s.t, err)
 	parts := []backup.Part{backup.Local([]*queue.Machine{m}, nil)}
-	_, err = backup.Write(&file, s.header, parts, backup.Options{Sends: true, Extended: true, Origin: s.header.Origin, Base: base})
+	_, err = backup.Write(&file, s.header, parts, backup.Options{Origin: s.header.Origin, Base: base})
 	must(s.t, err)
 	return file.String()
 }

@@ -1,8 +1,7 @@
 // Package snapshot copies a range of keys between two nodes over an unreliable network.
 //
 // A [Sender] cuts the keys into numbered chunks and keeps a window of them in flight. A [Receiver] puts them back in order. It acknowledges
-// a chunk only once all earlier ones are stored, so acknowledgements are cumulative. Releases up to 0.4.0 speak the same protocol with a
-// window of one chunk, and drop chunks that arrive early.
+// a chunk only once all earlier ones are stored, so acknowledgements are cumulative.
 //
 // Both ends are passive, and know nothing of raft: the caller supplies the time and carries the chunks.
 package snapshot
@@ -18,8 +17,7 @@ import (
 // maxWindow is the largest number of unacknowledged chunks.
 const maxWindow = 16
 
-// StartOver is the number in an acknowledgement which says that the receiver has deleted the chunks that it had stored. Releases up to
-// 0.5.0 ignore it, and start over once the snapshot has stalled.
+// StartOver is the number in an acknowledgement which says that the receiver has deleted the chunks that it had stored.
 const StartOver = math.MaxUint64
 
 // ID identifies a snapshot by the last log entry that it includes.
@@ -38,7 +36,7 @@ func (h *Head) Code(c *codec.Coder) { c.Uints(&h.Index, &h.Term, &h.Number) }
 type Chunk struct {
 	Head
 	Last bool
-	// Offer is zero before codec.FormatChunkOffers. The last chunk has none.
+	// The last chunk has no Offer.
 	Offer Offer
 	// Data holds key-value pairs, preceded in the last chunk by the trailer. It follows the encoded fields, and never changes.
 	Data []byte
@@ -59,8 +57,7 @@ type Offer struct {
 	CanWait   bool   // the shard has a quorum without the receiver
 }
 
-// code gives an offer the layout of a pair with an empty key, which no state has. An older binary therefore still receives the snapshot,
-// and stops with the error that names its format. It would drop a new kind of frame forever.
+// code gives an offer the layout of a pair with an empty key, which no state has.
 func (o *Offer) code(c *codec.Coder) {
 	const keyBytes, valueBytes = 0, 9
 	if !c.Marker(keyBytes, o.DiskBytes > 0) {

@@ -4,7 +4,7 @@
 // A survey needs no quorum. Only a response counts as evidence, so a lost request can turn a verdict negative, but never positive.
 //
 //	report.go   what a node says about itself
-//	parts.go    assembling a report; the adapter for releases up to 0.5.0
+//	parts.go    assembling a report
 //	collect.go  querying the nodes
 //	view.go     which nodes count, and which of them are down
 //	group.go    the state of one raft group, and which of its voters have caught up

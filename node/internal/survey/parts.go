@@ -9,8 +9,7 @@ import (
 	"sqsd/node/host"
 )
 
-// Parts fetches two parts of a node's report. A node uses it to build its own report. It is also the adapter for releases up to 0.5.0,
-// which serve these parts only as separate requests.
+// Parts fetches two parts of a node's report. A node uses it to build its own report, and that of a peer whose response is late.
 type Parts struct {
 	Totals  func(context.Context, node.NodeID) ([]host.Total, error)
 	Details func(context.Context, node.NodeID) ([]byte, error)

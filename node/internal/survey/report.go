@@ -11,24 +11,23 @@ import (
 
 // Report is a node's response to a survey. Nodes of different versions exchange it as JSON, so keys may be added but never changed.
 type Report struct {
-	// Self is the node's entry in the node registry. It is nil if its replicas did not respond, and in release 0.1.0.
+	// Self is the node's entry in the node registry. It is nil if its replicas did not respond.
 	Self *controller.Self `json:"self,omitzero"`
-	// Format is the newest format that the node supports. Release 0.2.0 omits it.
+	// Format is the newest format that the node supports.
 	Format node.Format `json:"format,omitzero"`
-	// LowDisk means that free disk space is below the reserve. Release 0.3.0 has it only in Details.
+	// LowDisk means that free disk space is below the reserve.
 	LowDisk bool `json:"lowDisk,omitzero"`
 	// Unready means that peers should not leave their clients to the node, and Leads lists the shards that it leads.
-	// Release 0.4.0 omits both.
 	Unready bool           `json:"unready,omitzero"`
 	Leads   []node.ShardID `json:"leads,omitempty"`
-	// Reaches lists the nodes to which it is connected, itself included. Release 0.2.0 omits it.
+	// Reaches lists the nodes to which it is connected, itself included.
 	Reaches []node.NodeID `json:"reaches,omitempty"`
 	// Control is its replica of the control group, if it is a member.
 	Control *controller.ShardView `json:"control,omitzero"`
 
-	// Shards has its replicas of the shards in which it is a member. It is nil only if they are unknown. Release 0.5.0 omits it.
+	// Shards has its replicas of the shards in which it is a member. It is nil only if they are unknown.
 	Shards []Replica `json:"shards,omitzero"`
-	// Details is the node's description for operators, if the survey has asked for it. Release 0.5.0 omits it.
+	// Details is the node's description for operators, if the survey has asked for it.
 	Details jsontext.Value `json:"details,omitzero"`
 	// Condition is decoded from Details.
 	Condition `json:"-"`
@@ -66,7 +65,6 @@ type Condition struct {
 	Kept    []string `json:"kept,omitempty"`
 	Drained bool     `json:"drained"` // it transfers all its leadership
 
-	// Release 0.3.0 omits the remaining fields.
 	Stopping  bool          `json:"stopping,omitzero"`
 	Crowded   bool          `json:"noSpaceForSnapshot,omitzero"` // see node.Status
 	Rejoining bool          `json:"rejoining,omitzero"`          // it is about to give up its data, or has yet to delete or keep it

@@ -11,7 +11,6 @@ import (
 	"sqsd/node/backup"
 	"sqsd/node/cluster"
 	"sqsd/node/daemon"
-	"sqsd/node/gather"
 )
 
 // streamIdleTimeout is how long a backup or restore stream may stall.
@@ -65,7 +64,7 @@ func serveBackup(n Node) http.HandlerFunc {
 		_, err = n.Backup(r.Context(), out, daemon.BackupRequest{
 			Base:       base,
 			QueuesOnly: r.FormValue("only") == "queues",
-			Scope:      gather.Scope{Partial: r.FormValue("partial") == "true", Sends: true, Extended: true},
+			Partial:    r.FormValue("partial") == "true",
 		})
 		n.Audit.Operator(r, "Backup", err)
 

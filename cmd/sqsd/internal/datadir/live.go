@@ -18,7 +18,7 @@ import (
 // FS returns the file system through which the stores must access the directory for [Dir.CheckFiles] to cover them.
 func (d *Dir) FS() vfs.FS { return d.live }
 
-// CheckFiles implements daemon.Inspector.
+// CheckFiles implements daemon.Directory.
 func (d *Dir) CheckFiles() error { return d.live.check() }
 
 // liveFS remembers the files that the stores use, until the stores themselves remove them.

@@ -130,7 +130,7 @@ func (d *Dir) CommitMarker() error {
 
 func (d *Dir) quarantineDir() string { return filepath.Join(d.path, QuarantineDir) }
 
-// Quarantines implements daemon.QuarantineLister. The paths are absolute.
+// Quarantines implements daemon.Directory. The paths are absolute.
 func (d *Dir) Quarantines() (latest string, all []string) {
 	dir, err := filepath.Abs(d.path)
 	if err != nil {
@@ -148,7 +148,7 @@ func (d *Dir) Quarantines() (latest string, all []string) {
 	return latest, all
 }
 
-// ReadQuarantine implements daemon.QuarantineReader.
+// ReadQuarantine implements daemon.Directory.
 func (d *Dir) ReadQuarantine(visit func(log, state disk.Reader) error) error {
 	return d.readQuarantined(logDir, pebbledisk.Log, func(log disk.Reader) error {
 		return d.readQuarantined(stateDir, pebbledisk.State, func(state disk.Reader) error { return visit(log, state) })

@@ -214,7 +214,7 @@ func TestUnreachableShardsAreReported(t *testing.T) {
 			return nil
 		})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		if err := n.AtBarrier(ctx, gather.Scope{}, func(gather.Snapshot) error { return nil }); err == nil {
+		if err := n.AtBarrier(ctx, false, func(gather.Snapshot) error { return nil }); err == nil {
 			t.Error("there is a backup without some shards")
 		}
 		cancel()
@@ -263,7 +263,7 @@ func TestNodeWithSomeShardsReportsWholeCluster(t *testing.T) {
 			t.Errorf("node %d says that messages were sent at %v, %v", n.self, sent, err)
 		}
 		var b bytes.Buffer
-		must(t, n.AtBarrier(t.Context(), gather.Scope{}, func(at gather.Snapshot) error {
+		must(t, n.AtBarrier(t.Context(), false, func(at gather.Snapshot) error {
 			_, err := backup.Write(&b, backup.NewHeader(goroutine.Runtime{}, "000000000000", "us-east-1"), at.Parts, backup.Options{})
 			return err
 		}))

@@ -13,12 +13,6 @@ type directory struct {
 	claim datadir.Claim
 }
 
-var (
-	_ daemon.QuarantineLister = directory{}
-	_ daemon.QuarantineReader = directory{}
-	_ daemon.Inspector        = directory{}
-)
-
 func (d directory) Claim() (daemon.Marker, error) {
 	err := d.Dir.Claim(d.claim)
 	return d.Marker, err
