@@ -14,9 +14,9 @@ import (
 
 // The formats of a marker version the layout of its data directory.
 const (
-	// firstMarkerFormat is the layout of a new directory: the marker, "log" and "state".
+	// firstMarkerFormat is that of a directory whose "log" is a Pebble store, or has not been created yet.
 	firstMarkerFormat = 1
-	// SegmentsMarkerFormat is the layout in which "log" may hold segments. Releases up to 0.3.0 reject it.
+	// SegmentsMarkerFormat means that "log" exists, and may hold segments. Releases up to 0.3.0 reject it.
 	SegmentsMarkerFormat = 2
 )
 

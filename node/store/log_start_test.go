@@ -36,7 +36,7 @@ func (f readCountingFile) ReadAt(p []byte, at int64) (int, error) {
 func TestStartReadsLogOnce(t *testing.T) {
 	o := pebbledisk.Options{Dir: "log", FS: vfs.NewMem(), MemTableBytes: 1 << 20}
 	db, err := pebbledisk.OpenLog(o)
-	if err != nil || db.Migrate() != nil {
+	if err != nil {
 		t.Fatalf("cannot create segments: %v", err)
 	}
 	before, _, _ := OpenLog(0, db, 0, anyFormat)

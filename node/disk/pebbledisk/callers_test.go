@@ -12,7 +12,8 @@ import (
 
 // diskWithSnapshot returns a disk that must not fail, and a snapshot with the keys a and b.
 func diskWithSnapshot(t *testing.T) (*Disk, disk.Snapshot) {
-	d, err := OpenDisk(Settings{Dir: "disk", FS: vfs.NewMem(), OnFail: func(err error) { t.Errorf("the disk failed: %v", err) }})
+	fs := withPebbleLog(vfs.NewMem(), "disk/log")
+	d, err := OpenDisk(Settings{Dir: "disk", FS: fs, OnFail: func(err error) { t.Errorf("the disk failed: %v", err) }})
 	ok(t, err)
 	var b disk.Batch
 	b.Set([]byte("a"), nil)

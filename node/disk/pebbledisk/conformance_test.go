@@ -11,7 +11,7 @@ import (
 )
 
 func TestConformance(t *testing.T) {
-	t.Run("log", func(t *testing.T) {
+	t.Run("Pebble log", func(t *testing.T) {
 		disktest.Run(t, func(t *testing.T) disktest.Opened {
 			return openShard(t, func(d disk.Disk) disk.Store { return d.Log })
 		})
@@ -32,7 +32,7 @@ func TestConformance(t *testing.T) {
 }
 
 func openShard(t *testing.T, choose func(disk.Disk) disk.Store) disktest.Opened {
-	d, err := OpenDisk(Settings{Dir: "disk", FS: vfs.NewMem(), CacheBytes: 1 << 20})
+	d, err := OpenDisk(Settings{Dir: "disk", FS: withPebbleLog(vfs.NewMem(), "disk/log"), CacheBytes: 1 << 20})
 	if err != nil {
 		t.Fatal(err)
 	}

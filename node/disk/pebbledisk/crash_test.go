@@ -58,11 +58,15 @@ type crashHistory struct {
 	fs       *crashFS
 	stores   []*storeHistory
 	trace    []string // one line per injected fault, for failure messages
-	upgrades bool     // the log store migrates to segments at some point
+	upgrades bool     // a Pebble log store migrates to segments at some point
 }
 
 func newCrashHistory(t *testing.T, seed uint64) *crashHistory {
 	h := &crashHistory{t: t, rng: rand.New(rand.NewPCG(seed, 0)), fs: newCrashFS(seed), upgrades: seed%4 > 0}
+	if seed%4 < 3 {
+		withPebbleLog(h.fs, "disk/log")
+		h.fs.locked(func() { h.fs = h.fs.crashed(kept, h.rng) }) // so that the count of operations restarts
+	}
 	h.stores = []*storeHistory{
 		newStoreHistory(h, "log", func(d disk.Disk) disk.Store { return d.Log }),
 		newStoreHistory(h, "state", func(d disk.Disk) disk.Store { return d.State }),

@@ -43,8 +43,8 @@ type DB struct {
 	reclaiming atomic.Bool
 	// callers covers snapshots and sizes, which are used outside the event loops.
 	callers callers
-	// snapshots has each open *pebble.Snapshot as a key. It is a pointer, so that DB stays comparable as released.
-	snapshots *sync.Map
+	// snapshots has each open *pebble.Snapshot as a key.
+	snapshots sync.Map
 }
 
 // Open opens or creates a Pebble store. An error wraps ErrLocked or one of the errors of package disk. A node's log store needs [OpenLog].
@@ -84,7 +84,6 @@ func (o *Options) lockDir() (io.Closer, error) {
 // openLocked opens a store, which takes over the lock.
 func openLocked(o Options, role Role, lock io.Closer, fail *workaround.Failure) (*DB, error) {
 	db := &DB{role: role, lock: lock, fail: fail, readOnly: o.ReadOnly, fs: o.FS, dir: o.Dir, deleted: make(chan struct{}, 1)}
-	db.snapshots = new(sync.Map)
 
 	fs := workaround.NewFS(o.FS, db.fail, o.ReadOnly)
 	p := o.pebble(role, fs)

@@ -36,9 +36,16 @@ type Settings struct {
 	Logf func(format string, args ...any)
 	// OnLogSync is called with the latency of each Sync of the log store. It may be nil.
 	OnLogSync func(time.Duration)
-	// BeforeUpgrade must durably keep older binaries from opening Dir, because they would take a migrated log store for an empty one. It may
-	// be nil. An error stops the log store.
-	BeforeUpgrade func() error
+	// BeforeSegments is called before the first write to segments. It must durably keep releases up to 0.3.0 from opening Dir, because they
+	// would take such a log store for an empty one. It may be nil. An error stops the log store.
+	BeforeSegments func() error
+}
+
+func (s *Settings) allowSegments() error {
+	if s.BeforeSegments == nil {
+		return nil
+	}
+	return s.BeforeSegments()
 }
 
 // Disk is a node's disk: two stores that its shards share.
@@ -67,6 +74,12 @@ func OpenDisk(s Settings) (*Disk, error) {
 	log, err := OpenLog(logOptions)
 	if err != nil {
 		return nil, err
+	}
+
+	if _, isPebble := log.engine.(*pebbleLog); !isPebble && !s.ReadOnly {
+		if err := s.allowSegments(); err != nil {
+			return nil, errors.Join(err, log.Close())
+		}
 	}
 
 	// Pebble charges memtables to the block cache, so add space for the usual two: the mutable one and one that is being flushed.
@@ -141,12 +154,13 @@ func (d *Disk) StateSizeOf(lo, hi []byte) (size uint64) {
 	return size
 }
 
-// upgrade migrates the log store. Errors reach Settings.OnFail.
+// upgrade migrates a Pebble log store. Errors reach Settings.OnFail.
 func (d *Disk) upgrade() {
-	if before := d.settings.BeforeUpgrade; before != nil {
-		if err := before(); err != nil {
-			d.log.fail.Set(err)
-		}
+	if _, isPebble := d.log.engine.(*pebbleLog); !isPebble {
+		return
+	}
+	if err := d.settings.allowSegments(); err != nil {
+		d.log.fail.Set(err)
 	}
 	_ = d.log.Migrate()
 }

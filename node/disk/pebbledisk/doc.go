@@ -3,9 +3,9 @@
 // [DB] is a single store with synchronous methods and no goroutines of its own; the crash tests run it on an in-memory file system. [Disk]
 // combines a node's two stores behind disk.Store, and delivers completions as events:
 //
-//	log     A [LogDB]: append-only segments (package seglog) or, until a rollback is ruled out, Pebble with a write-ahead
+//	log     A [LogDB]: append-only segments (package seglog) or, in a directory of formats 1 to 4, Pebble with a write-ahead
 //	        log (WAL). In both layouts Sync queues the batch without waiting, and one fdatasync covers the pending
-//	        batches of all shards. migrate.go converts a store while it is in use.
+//	        batches of all shards. migrate.go converts the latter while it is in use, once a rollback is ruled out.
 //	state   Pebble without a WAL. Apply inserts into the memtable. Sync flushes the memtable to an sstable; one goroutine
 //	        (checkpointer) serves all waiting requests with a single flush. A few more (readers) run the reads that
 //	        must not block an event loop.

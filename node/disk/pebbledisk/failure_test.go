@@ -70,7 +70,7 @@ func TestWriteErrorStopsStore(t *testing.T) {
 			f := &faults{hit: c.hit, err: c.err}
 			failed := make(chan error, 10)
 			d, err := OpenDisk(Settings{
-				Dir: "disk", FS: errorfs.Wrap(vfs.NewMem(), f), CacheBytes: 1 << 20,
+				Dir: "disk", FS: errorfs.Wrap(withPebbleLog(vfs.NewMem(), "disk/log"), f), CacheBytes: 1 << 20,
 				OnFail: func(err error) { failed <- err },
 			})
 			if err != nil {

@@ -70,7 +70,7 @@ func TestOpenFailureRetainsCache(t *testing.T) {
 	}}
 	f.armed.Store(true)
 	_, err := OpenDisk(Settings{
-		Dir: "disk", FS: errorfs.Wrap(vfs.NewMem(), f), CacheBytes: 1 << 20, OnFail: func(error) { <-returned },
+		Dir: "disk", FS: errorfs.Wrap(withPebbleLog(vfs.NewMem(), "disk/log"), f), CacheBytes: 1 << 20, OnFail: func(error) { <-returned },
 	})
 	if !errors.Is(err, disk.ErrIO) {
 		t.Errorf("OpenDisk returned %v, want %v", err, disk.ErrIO)

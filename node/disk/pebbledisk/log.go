@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -14,8 +15,8 @@ import (
 	"sqsd/node/disk/pebbledisk/internal/workaround"
 )
 
-// LogDB is a node's log store. It starts as a Pebble store, which every release can read, and [LogDB.Migrate] converts it to segments. It
-// is safe for concurrent use, provided that concurrent batches write different keys.
+// LogDB is a node's log store. It consists of segments, or of the Pebble store of an earlier release until [LogDB.Migrate] converts that.
+// It is safe for concurrent use, provided that concurrent batches write different keys.
 type LogDB struct {
 	opts    Options
 	lock    io.Closer
@@ -36,7 +37,7 @@ type logEngine interface {
 	Close() error
 }
 
-// OpenLog opens or creates a log store, and cleans up after an interrupted migration. Its errors are those of [Open].
+// OpenLog opens or creates a log store, and cleans up after an interrupted creation or migration. Its errors are those of [Open].
 func OpenLog(o Options) (*LogDB, error) {
 	lock, err := o.lockDir()
 	if err != nil {
@@ -57,12 +58,15 @@ func OpenLog(o Options) (*LogDB, error) {
 }
 
 func (l *LogDB) openEngine() (logEngine, error) {
-	migrated, err := isMigrated(l.opts.FS, l.opts.Dir)
-	if err != nil {
-		return nil, err
-	}
-	if migrated {
+	names, err := l.opts.FS.List(l.opts.Dir)
+	switch {
+	case err != nil:
+		return nil, workaround.MapError(err)
+	case hasSegments(names):
 		return seglog.Open(l.segmentOptions())
+	case !l.opts.ReadOnly && !l.opts.MustExist && !slices.ContainsFunc(names, isPebbleFile):
+		created, err := l.create()
+		return created, workaround.MapError(err)
 	}
 
 	db, err := openLocked(l.opts, Log, io.NopCloser(nil), l.fail)
@@ -70,6 +74,21 @@ func (l *LogDB) openEngine() (logEngine, error) {
 		return nil, err
 	}
 	return newPebbleLog(db)
+}
+
+// create creates an empty log. It is atomic in the same way as a migration.
+func (l *LogDB) create() (logEngine, error) {
+	if err := l.removeLeftovers(); err != nil {
+		return nil, err
+	}
+	created, err := l.createSegments()
+	if err != nil {
+		return nil, err
+	}
+	if err := l.removeMigrating(); err != nil {
+		return nil, errors.Join(err, created.Close())
+	}
+	return created, nil
 }
 
 // segmentsPerMemTable sizes segments so that both layouts have about the same overhead on disk.
@@ -119,7 +138,7 @@ func (l *LogDB) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 	return e.Scan(lo, hi, f)
 }
 
-// ScanPreviews implements disk.Previewer. Before the migration, it reads the whole values.
+// ScanPreviews implements disk.Previewer. In a Pebble store, it reads the whole values.
 func (l *LogDB) ScanPreviews(lo, hi []byte, f func(key, preview []byte, size int) bool) error {
 	if !l.callers.enter() {
 		return errClosed
@@ -159,7 +178,7 @@ func (l *LogDB) Size() uint64 {
 	return e.Size()
 }
 
-// VerifyTables is [DB.VerifyTables] for a store that has not been migrated. OpenLog has already verified segments.
+// VerifyTables is [DB.VerifyTables] for a Pebble store. OpenLog has already verified segments.
 func (l *LogDB) VerifyTables() error {
 	if old, ok := l.engine.(*pebbleLog); ok {
 		return old.VerifyTables()
@@ -222,12 +241,12 @@ func Salvage(fs vfs.FS, dir string, role Role) (*Salvaged, error) { return salva
 func SalvageLogKey(fs vfs.FS, dir, key string) (*Salvaged, error) { return salvage(fs, dir, Log, key) }
 
 func salvage(fs vfs.FS, dir string, role Role, onlyKey string) (*Salvaged, error) {
-	migrated, err := isMigrated(fs, dir)
+	segmented, err := HasSegments(fs, dir)
 	if err != nil {
 		return nil, err
 	}
 
-	if migrated {
+	if segmented {
 		log, err := seglog.Open(seglog.Options{FS: fs, Dir: dir, Mode: seglog.Salvage, OnlyKey: onlyKey})
 		if err != nil {
 			return nil, err

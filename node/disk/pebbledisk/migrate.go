@@ -25,12 +25,19 @@ var endOfKeys = bytes.Repeat([]byte{0xff}, 64)
 
 var errClosing = errors.New("the store is closing")
 
-func isMigrated(fs vfs.FS, dir string) (bool, error) {
+// HasSegments reports whether the log store in a directory consists of segments. Those of an unfinished creation or migration do not count.
+func HasSegments(fs vfs.FS, dir string) (bool, error) {
 	names, err := fs.List(dir)
-	return slices.ContainsFunc(names, seglog.IsSegment) && !slices.Contains(names, migratingName), workaround.MapError(err)
+	return hasSegments(names), workaround.MapError(err)
 }
 
-// Migrate converts the store to segments while it is in use. It does nothing if that has been done, or if the disk lacks the space.
+func hasSegments(names []string) bool {
+	return slices.ContainsFunc(names, seglog.IsSegment) && !slices.Contains(names, migratingName)
+}
+
+func isPebbleFile(name string) bool { return workaround.IsStoreFile(name) || name == walWatermarkName }
+
+// Migrate converts a Pebble store to segments while it is in use. It does nothing if that has been done, or if the disk lacks the space.
 // Releases up to 0.3.0 cannot read the result. An error stops the store. Calls must not overlap.
 func (l *LogDB) Migrate() error {
 	old, ok := l.engine.(*pebbleLog)
@@ -120,7 +127,7 @@ func (l *LogDB) cutOver(old *pebbleLog, next *seglog.Log) error {
 
 	err := errors.Join(drain(old), drain(next))
 	if err == nil {
-		err = l.removeFiles(func(name string) bool { return name == migratingName })
+		err = l.removeMigrating()
 	}
 	if err != nil {
 		return l.fail.Set(err) // before writes resume, because the commit may be durable
@@ -142,12 +149,17 @@ func drain(s disk.Store) error {
 // removeLeftovers deletes the files of the layout that is not in use.
 func (l *LogDB) removeLeftovers() error {
 	if _, migrated := l.engine.(*seglog.Log); migrated {
-		return l.removeFiles(func(name string) bool { return workaround.IsStoreFile(name) || name == walWatermarkName })
+		return l.removeFiles(isPebbleFile)
 	}
 
 	if err := l.removeFiles(func(name string) bool { return seglog.IsSegment(name) || name == seglog.WatermarkName }); err != nil {
 		return err
 	}
+	return l.removeMigrating()
+}
+
+// removeMigrating puts the segments in charge, if there are any.
+func (l *LogDB) removeMigrating() error {
 	return l.removeFiles(func(name string) bool { return name == migratingName })
 }
 

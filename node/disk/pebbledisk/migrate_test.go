@@ -16,9 +16,18 @@ import (
 	"sqsd/node/disk/internal/seglog"
 )
 
-func openTestLog(t *testing.T, fs vfs.FS, memTable uint64) *LogDB {
+// withPebbleLog creates an empty log store in dir, as an earlier release would.
+func withPebbleLog(fs vfs.FS, dir string) vfs.FS {
+	db, err := Open(Options{Dir: dir, FS: fs, MemTableBytes: 32 << 10}, Log)
+	must(err)
+	must(db.Close())
+	return fs
+}
+
+// openPebbleLog returns a log store that has yet to be migrated.
+func openPebbleLog(t *testing.T, fs vfs.FS, memTable uint64) *LogDB {
 	t.Helper()
-	l, err := OpenLog(Options{Dir: "log", FS: fs, MemTableBytes: memTable})
+	l, err := OpenLog(Options{Dir: "log", FS: withPebbleLog(fs, "log"), MemTableBytes: memTable})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,7 +80,7 @@ func TestLogSurvivesCrashAtEveryOperation(t *testing.T) {
 	}
 	const memTable = 32 << 10
 	fs, rng, acknowledged := newCrashFS(1), rand.New(rand.NewPCG(1, 2)), 0
-	l := openTestLog(t, fs, memTable)
+	l := openPebbleLog(t, fs, memTable)
 	var points []crashPoint
 	fs.locked(func() {
 		fs.at, fs.onFault = fs.done, func() {
@@ -114,8 +123,43 @@ func TestLogSurvivesCrashAtEveryOperation(t *testing.T) {
 	}
 }
 
+func TestInterruptedCreationLeavesALogOfSegments(t *testing.T) {
+	fs, rng := newCrashFS(1), rand.New(rand.NewPCG(1, 2))
+	var images []*crashFS
+	fs.onFault = func() {
+		for _, mode := range []crashMode{dropped, kept, torn, scattered} {
+			images = append(images, fs.crashed(mode, rng))
+		}
+		fs.at++
+	}
+	fs.at = 0
+	created, err := OpenLog(Options{Dir: "log", FS: fs, MemTableBytes: 32 << 10})
+	ok(t, err)
+	ok(t, created.Close())
+	if len(images) == 0 {
+		t.Fatal("the creation was never interrupted")
+	}
+
+	for i, image := range images {
+		l, err := OpenLog(Options{Dir: "log", FS: image, MemTableBytes: 32 << 10})
+		ok(t, err)
+		commitLog(l, raftStep(0))
+		ok(t, l.Close())
+		if found, err := HasSegments(image, "log"); !found {
+			t.Errorf("crash image %d has no segments: %v", i, err)
+		}
+	}
+}
+
+func TestNewDiskDoesNotOpenUnlessOlderBinariesAreLockedOut(t *testing.T) {
+	refused := errors.New("refused")
+	if _, err := OpenDisk(Settings{Dir: "disk", FS: vfs.NewMem(), BeforeSegments: func() error { return refused }}); !errors.Is(err, refused) {
+		t.Errorf("got %v, want %v", err, refused)
+	}
+}
+
 func TestMigrationKeepsConcurrentWrites(t *testing.T) {
-	l := openTestLog(t, vfs.NewMem(), 1<<20)
+	l := openPebbleLog(t, vfs.NewMem(), 1<<20)
 	defer l.Close()
 	const keys = 80
 	want := map[string][]byte{}
@@ -145,7 +189,7 @@ func TestMigrationKeepsConcurrentWrites(t *testing.T) {
 
 func TestMigrationLeavesOnlySegments(t *testing.T) {
 	fs := vfs.NewMem()
-	l := openTestLog(t, fs, 32<<10)
+	l := openPebbleLog(t, fs, 32<<10)
 	defer l.Close()
 	for n := range 40 {
 		commitLog(l, raftStep(n))
@@ -166,21 +210,21 @@ func (nearlyFullFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
 
 func TestMigrationNeedsSpace(t *testing.T) {
 	fs := nearlyFullFS{vfs.NewMem()}
-	l := openTestLog(t, fs, 0)
+	l := openPebbleLog(t, fs, 0)
 	defer l.Close()
 	commitLog(l, raftStep(0))
 	must(l.Migrate())
-	if migrated, err := isMigrated(fs, "log"); migrated || err != nil {
-		t.Errorf("isMigrated = %v, %v", migrated, err)
+	if migrated, err := HasSegments(fs, "log"); migrated || err != nil {
+		t.Errorf("HasSegments = %v, %v", migrated, err)
 	}
 }
 
 func TestNoMigrationUnlessOlderBinariesAreLockedOut(t *testing.T) {
 	fs, refused := vfs.NewMem(), errors.New("refused")
-	d, err := OpenDisk(Settings{Dir: "disk", FS: fs, BeforeUpgrade: func() error { return refused }})
+	d, err := OpenDisk(Settings{Dir: "disk", FS: withPebbleLog(fs, "disk/log"), BeforeSegments: func() error { return refused }})
 	must(err)
 	d.upgrade()
-	migrated, _ := isMigrated(fs, "disk/log")
+	migrated, _ := HasSegments(fs, "disk/log")
 	if err := d.Close(); migrated || !errors.Is(err, refused) {
 		t.Errorf("migrated: %v; Close = %v", migrated, err)
 	}
@@ -189,7 +233,7 @@ func TestNoMigrationUnlessOlderBinariesAreLockedOut(t *testing.T) {
 func TestTruncatedLogIsCorruptInBothLayouts(t *testing.T) {
 	for _, migrated := range []bool{false, true} {
 		running := vfs.NewCrashableMem()
-		l := openTestLog(t, running, 1<<20)
+		l := openPebbleLog(t, running, 1<<20)
 		if migrated {
 			must(l.Migrate())
 		}
@@ -216,7 +260,7 @@ func TestTruncatedLogIsCorruptInBothLayouts(t *testing.T) {
 }
 
 func TestMigrationDoesNotWaitForBlockedCompletions(t *testing.T) {
-	d, err := OpenDisk(Settings{Dir: "disk", FS: vfs.NewMem(), CacheBytes: 1 << 20})
+	d, err := OpenDisk(Settings{Dir: "disk", FS: withPebbleLog(vfs.NewMem(), "disk/log"), CacheBytes: 1 << 20})
 	must(err)
 	defer d.Close()
 	migrated, completed := make(chan struct{}), make(chan int)

@@ -57,8 +57,6 @@ func (m *pebbleMirror) openDir() {
 	m.must(err)
 }
 
-func (m *pebbleMirror) migrate() { m.must(m.db.(*pebbledisk.LogDB).Migrate()) }
-
 func (m *pebbleMirror) close() {
 	for _, s := range m.open {
 		m.must(s.Close())

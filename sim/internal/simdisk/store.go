@@ -67,13 +67,6 @@ func (s *Store) Sync(b *disk.Batch, done func(error)) {
 	})
 }
 
-// Upgrade implements disk.Upgrader.
-func (s *Store) Upgrade() {
-	if s.volume.mirror != nil {
-		s.volume.mirror.migrate()
-	}
-}
-
 // after schedules work of the disk. It proceeds while the node is paused, but not after a crash.
 func (s *Store) after(d time.Duration, run func()) {
 	s.volume.disk.env.After(d, func() {

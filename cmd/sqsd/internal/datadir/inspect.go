@@ -3,10 +3,8 @@ package datadir
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -23,7 +21,7 @@ const (
 	stateDir = "state"
 )
 
-// Inspect implements daemon.Inspector.
+// Inspect implements daemon.Directory.
 func (d *Dir) Inspect(visit func(daemon.MarkerEvidence) error) error {
 	if !isDataDir(d.path) {
 		return nil
@@ -129,6 +127,6 @@ func hasShardState(path string) bool {
 }
 
 func hasSegments(path string) bool {
-	entries, _ := os.ReadDir(filepath.Join(path, logDir)) // the store reports a directory that cannot be read
-	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return filepath.Ext(e.Name()) == ".seg" })
+	found, _ := pebbledisk.HasSegments(vfs.Default, filepath.Join(path, logDir)) // the store reports a directory that cannot be read
+	return found
 }

@@ -14,11 +14,14 @@ import (
 
 // writeStores writes a log and a state store that both end at entry 1.
 func writeStores(t *testing.T, dir string, segments bool) {
-	log, err := pebbledisk.OpenLog(pebbledisk.Options{Dir: filepath.Join(dir, logDir), MemTableBytes: 1 << 20})
-	must(t, err)
-	if segments {
-		must(t, log.Migrate())
+	options := pebbledisk.Options{Dir: filepath.Join(dir, logDir), MemTableBytes: 1 << 20}
+	if !segments {
+		old, err := pebbledisk.Open(options, pebbledisk.Log)
+		must(t, err)
+		must(t, old.Close())
 	}
+	log, err := pebbledisk.OpenLog(options)
+	must(t, err)
 	l, _, err := store.OpenLog(0, log, 0, node.NewestFormat)
 	must(t, err)
 	var b disk.Batch

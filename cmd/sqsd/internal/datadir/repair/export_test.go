@@ -33,7 +33,7 @@ func TestExportReportsCorruptSegment(t *testing.T) {
 	var first, last disk.Batch
 	log.Create(&first, []uint64{1})
 	last.Set([]byte("key"), []byte("acknowledged"))
-	check(db.Apply(&first), db.Migrate(), db.Apply(&last), db.Close())
+	check(db.Apply(&first), db.Apply(&last), db.Close())
 
 	wantReports := func(n int) {
 		t.Helper()
