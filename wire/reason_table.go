@@ -38,7 +38,6 @@ const (
 	ReasonFiltersChanging   // The topic's filter policies changed repeatedly during the Publish.
 	ReasonUnsupportedFilter // A filter policy needs a newer release than this node runs.
 	ReasonFilteringCanceled // The Publish was canceled while its filters were evaluated.
-	ReasonUnknownFormat     // The node could not read the shard's data format, which selects the rules for filters.
 	ReasonImportGap         // Import: a part of the backup arrived without its predecessor. Earlier parts stay imported.
 	ReasonPreviewTimeout    // Console: selecting the messages took too long.
 	ReasonInjectedFault     // Test mode: the fault was injected.
@@ -110,7 +109,6 @@ var reasons = [...]reasonInfo{
 	ReasonFiltersChanging:   {rejected, "The topic's filter policies keep changing. The message was not published; retry."},
 	ReasonUnsupportedFilter: {rejected, "This node cannot evaluate a filter policy of the topic: %v. Upgrade it."},
 	ReasonFilteringCanceled: {rejected, "The request was canceled. The message was not published."},
-	ReasonUnknownFormat:     {rejected, "The request had no effect: %v."},
 	ReasonImportGap:         {rejected, notAvailable("the shard lacks an earlier part of this import: run the import again")},
 	ReasonPreviewTimeout:    {rejected, "The queue has too many messages to filter here. Use the sqsd queue commands."},
 	ReasonInjectedFault:     {rejected, "The request failed. Retry it."},

@@ -18,7 +18,7 @@ func TestSampleFailsOnElectionOrUnknownOutcome(t *testing.T) {
 		event func(*sample)
 		fails bool
 	}{
-		"rejection":         {unavailable(wire.ReasonUnknownFormat.Err("cause").Text), false},
+		"rejection":         {unavailable(wire.ReasonUnsupportedFilter.Err("cause").Text), false},
 		"unlisted 503":      {unavailable("no backend"), true},
 		"broken connection": {func(s *sample) { s.failures.add(io.EOF) }, true},
 		"election":          {func(s *sample) { s.elections = []string{"0"} }, true},

@@ -21,10 +21,12 @@ import (
 	"sqsd/cmd/sqsd/internal/backupfile"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/cmd/sqsd/internal/datadir/repair"
+	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/cmd/sqsd/internal/encrypt"
 	"sqsd/node/backup"
 	"sqsd/node/queue"
 	"sqsd/wire"
+	"sqsd/wire/filter"
 )
 
 // backup is the command "sqsd backup".
@@ -326,6 +328,9 @@ stale or corrupt, the command writes the rest and exits with 1.
 			}
 			for _, file := range got.Backups {
 				fmt.Fprintf(w, "%s may have other messages: import it separately\n", file)
+			}
+			for _, change := range got.ChangedFilters {
+				fmt.Fprintf(w, "%s (%s): to keep the old meaning, add %s to it after the import\n", delivery.ChangedFilter, change, filter.LegacyMember)
 			}
 			if !got.Until.IsZero() {
 				fmt.Fprintf(w, "changes after %s may be missing\n", got.Until.Format(time.RFC3339))
