@@ -50,7 +50,7 @@ export RAPID_SEED ?= 1
 
 .PHONY: run help help-all
 .PHONY: test test-long test-all test-helm race vulncheck lint interop watermill packages terraform chaos outage overload spread disaster tour
-.PHONY: sim sim-nightly sim-cover browser mutants bench fuzz jepsen-long ruler worker worker-outage file-matrix backlog soak test-systemd
+.PHONY: sim sim-nightly sim-cover browser mutants old-rules bench fuzz jepsen-long ruler worker worker-outage file-matrix backlog soak test-systemd
 .PHONY: test-platforms due gate test-processes release-check lint-windows release test-release bench-programs bench-volumes test-kube-token
 
 run: ## start a single-node server
@@ -238,6 +238,9 @@ sim-cover: ## statement coverage by a sweep of each package of node that the sim
 
 mutants: ## mutation testing: the simulator must catch every mutant within MUTANT_SEEDS seeds
 	go run ./cmd/sqssim mutants --seeds $(MUTANT_SEEDS)
+
+old-rules: ## switch each format gate of the state machine to the newest rule; a test must fail
+	go test -vet=off -count=1 -timeout 45m -run TestEveryOldRuleIsPinned ./sim/mutants/auto -old-rules
 
 browser: ## the console and the failure report in Chromium, which must be installed; writes screenshots to out/console
 	go vet -tags browser ./sim/explain ./cmd/sqsd/e2e

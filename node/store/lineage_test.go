@@ -81,3 +81,28 @@ func TestLineageOmitsOnlyStateThatAResetHasDiscarded(t *testing.T) {
 		}
 	}
 }
+
+// A state from before FormatTermHistory has no history, so nothing could show that it belongs to the same log as a tail.
+func TestLineageHasNoLeadersOrTailBeforeTermHistory(t *testing.T) {
+	const term, boot = 2, 77
+	for format, want := range map[codec.Format]struct{ index, leader uint64 }{
+		codec.FormatTermHistory - 1: {1, 0},
+		codec.FormatTermHistory:     {2, boot},
+	} {
+		var b disk.Batch
+		b.Set(hardKey(0), codec.Append(nil, &hardState{term: term, commit: 1}))
+		for _, e := range entriesOf(term, 1, 2) {
+			e.Data = codec.Append(nil, &EntryHeader{Format: format, Boot: boot})
+			b.Set(entryKey(0, e.GetIndex()), encodeLogEntry(e))
+		}
+		log := memdisk.New()
+		if err := log.Write(&b); err != nil {
+			t.Fatal(err)
+		}
+
+		l, err := ReadLineage(log, memdisk.New(), 0, codec.NextFormat, true)
+		if leader := l.History.leaders[term].value; err != nil || l.Index != want.index || leader != want.leader {
+			t.Errorf("format %d: got entry %d, leader %d and error %v, want %+v", format, l.Index, leader, err, want)
+		}
+	}
+}

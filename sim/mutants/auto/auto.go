@@ -65,13 +65,18 @@ func Packages(root string) (dirs []string, err error) {
 }
 
 // Find returns the sites of the packages in dirs, in source order.
-func Find(root string, dirs []string) (sites []Site, err error) {
+func Find(root string, dirs []string) ([]Site, error) {
+	return find(root, dirs, (*finder).visit)
+}
+
+// find returns the sites that visit adds for the nodes of the functions in dirs.
+func find(root string, dirs []string, visit func(*finder, ast.Node) bool) (sites []Site, err error) {
 	l, err := newLoader(root, dirs)
 	if err != nil {
 		return nil, err
 	}
 	for _, dir := range dirs {
-		found, err := l.sites(dir)
+		found, err := l.sites(dir, visit)
 		if err != nil {
 			return nil, err
 		}
@@ -116,11 +121,12 @@ func newLoader(root string, dirs []string) (*loader, error) {
 	return &loader{root, files, importer.ForCompiler(token.NewFileSet(), "gc", open)}, nil
 }
 
-func (l *loader) sites(dir string) ([]Site, error) {
+func (l *loader) sites(dir string, visit func(*finder, ast.Node) bool) ([]Site, error) {
 	f := &finder{
 		positions: token.NewFileSet(), ordinals: map[string]int{}, covered: map[ast.Node]bool{},
 		info: &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Uses: map[*ast.Ident]types.Object{}},
 	}
+	f.visitBody = func(n ast.Node) bool { return visit(f, n) }
 
 	var trees []*ast.File
 	var sources []*source

@@ -79,7 +79,7 @@ func TestAllSitesCompile(t *testing.T) {
 	dirs := must(Packages(root))
 	l := must(newLoader(root, append(dirs, "sim/mutants/auto/toggle")))
 	for _, dir := range dirs {
-		changed, positions := Instrument(root, must(l.sites(dir))), token.NewFileSet()
+		changed, positions := Instrument(root, must(l.sites(dir, (*finder).visit))), token.NewFileSet()
 		for _, name := range l.files["sqsd/"+dir] {
 			file := filepath.Join(root, dir, name)
 			changed[file] = cmp.Or(changed[file], string(must(os.ReadFile(file))))

@@ -18,6 +18,7 @@ type finder struct {
 	function  string  // the current function, named as in an ID
 	ordinals  map[string]int
 	covered   map[ast.Node]bool // nodes whose own mutants would repeat those of an enclosing node
+	visitBody func(ast.Node) bool
 	sites     []Site
 }
 
@@ -27,7 +28,7 @@ func (f *finder) declaration(n ast.Node) bool {
 	case *ast.ValueSpec:
 		f.function = n.Names[0].Name
 	case *ast.FuncLit:
-		ast.Inspect(n.Body, f.visit)
+		ast.Inspect(n.Body, f.visitBody)
 		return false
 	case *ast.FuncDecl:
 		f.function = n.Name.Name
@@ -36,7 +37,7 @@ func (f *finder) declaration(n ast.Node) bool {
 			f.function = strings.TrimPrefix(receiver, "*") + "." + f.function
 		}
 		if n.Body != nil && !diagnosticFunction(f.function, n.Type.Results != nil) {
-			ast.Inspect(n.Body, f.visit)
+			ast.Inspect(n.Body, f.visitBody)
 		}
 		return false
 	}
