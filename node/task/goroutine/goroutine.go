@@ -10,7 +10,10 @@ import (
 )
 
 // Runtime implements [task.Runtime].
-type Runtime struct{}
+type Runtime struct {
+	// Offset is added to the wall clock. It is 0 in production; a test sets it to open stored data at the time when that was written.
+	Offset time.Duration
+}
 
 // start is the origin of the monotonic clock.
 var start = time.Now()
@@ -20,7 +23,7 @@ func (Runtime) Read(p []byte) (int, error) { return rand.Read(p) }
 
 func (Runtime) Go(f func()) { go f() }
 
-func (Runtime) Now() time.Time { return time.Now() }
+func (rt Runtime) Now() time.Time { return time.Now().Add(rt.Offset) }
 
 func (Runtime) Elapsed() time.Duration { return time.Since(start) }
 

@@ -34,6 +34,7 @@ type loop struct {
 // member is one replica on its loop. It is the replica's clock.
 type member struct {
 	loop    *loop
+	runtime goroutine.Runtime
 	shard   node.ShardID
 	replica *node.Replica
 	wakeAt  time.Duration
@@ -213,7 +214,7 @@ func (l *loop) load() (waiting int, dropped uint64) {
 }
 
 // Now is the wall clock.
-func (m *member) Now() wire.Time { return wire.Time(time.Now().UnixMilli()) }
+func (m *member) Now() wire.Time { return wire.Time(m.runtime.Now().UnixMilli()) }
 
 // Elapsed is the monotonic clock.
 func (m *member) Elapsed() time.Duration { return elapsed() }

@@ -14,14 +14,17 @@ import (
 	"sqsd/node/disk"
 	"sqsd/node/flow"
 	"sqsd/node/queue"
+	"sqsd/node/task/goroutine"
 )
 
-// Config configures the loops. All fields but Budget are required.
+// Config configures the loops. All fields but Budget and Runtime are required.
 type Config struct {
 	// Count is the number of event loops. Shards are assigned to them in turn.
 	Count int
 	// Budget is the node's memory budget in bytes. The inboxes share an eighth of it.
 	Budget int
+	// Runtime has the wall clock of the replicas.
+	Runtime goroutine.Runtime
 	// Disk returns the node's disk as one shard sees it; post runs completions as events of the shard.
 	Disk  func(post func(func())) disk.Disk
 	Peers Sender
@@ -81,7 +84,7 @@ func (s *Loops) Open(cfg node.Config) (err error) {
 		l = s.loops[0]
 	}
 
-	m := &member{loop: l, shard: cfg.Shard, wakeAt: never}
+	m := &member{loop: l, runtime: s.cfg.Runtime, shard: cfg.Shard, wakeAt: never}
 	m.replica, err = node.Open(cfg, node.Env{
 		Clock: m, Network: network{s, l, cfg.Node}, Host: reports{s}, Random: rand.Reader, Clocks: s.clocks,
 		Disk: s.cfg.Disk(func(f func()) { l.post(event{member: m, run: f}) }),
