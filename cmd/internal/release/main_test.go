@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -24,12 +25,26 @@ func must(t *testing.T, err error) {
 	}
 }
 
+// recorder replaces the go command, whose tests need the whole source tree. It saves its arguments in the directory that they write to.
+const recorder = `#!/bin/sh
+case "$*" in
+*TestRecordLogs*) dir=` + logsDir + ` ;;
+*) dir=` + setsDir + ` ;;
+esac
+mkdir -p $dir && echo "$*" >$dir/arguments
+[ -z "$RECORDER_FAILS" ]
+`
+
 // enterCopy changes to a new repository with the files that a release edits, at version 98.0.0-dev. It returns a function that runs git
 // there.
 func enterCopy(t *testing.T) (git func(...string) string) {
-	if _, err := exec.LookPath("git"); err != nil {
-		t.Skip("a release needs git")
+	if _, err := exec.LookPath("git"); err != nil || runtime.GOOS == "windows" {
+		t.Skip("needs git and a shell")
 	}
+	programs := t.TempDir()
+	must(t, os.WriteFile(filepath.Join(programs, "go"), []byte(recorder), 0o755))
+	t.Setenv("PATH", programs+string(os.PathListSeparator)+os.Getenv("PATH"))
+
 	dir := t.TempDir()
 	for _, name := range slices.Concat(versioned, []string{formatFile, statesFile, releasesFile, changelog, reference}) {
 		content, err := os.ReadFile(filepath.Join(root, name))
@@ -66,7 +81,13 @@ func TestReleaseIsRecordedAndRepeatable(t *testing.T) {
 	released := git("rev-parse", "HEAD")
 	git("commit", "--allow-empty", "--message", "A later change")
 	must(t, release("99.0.0", day))
+	if want := fmt.Sprintf("ServedFormat = Format%d\n", format); !strings.Contains(git("show", "HEAD:"+formatFile), want) {
+		t.Errorf("%s lacks %q", formatFile, want)
+	}
 	for file, want := range map[string]string{
+		released + ":" + logsDir + "/arguments": "-record-logs",
+		"HEAD:" + setsDir + "/arguments":        "-write 98.0.0",
+
 		released + ":" + versionFile:  `const number = "98.0.0"`,
 		released + ":" + versioned[1]: "appVersion: 98.0.0\n",
 		released + ":" + versioned[2]: " 98.0.0\n",
@@ -103,7 +124,7 @@ func TestReleaseWaitsForBlockingFindings(t *testing.T) {
 func TestFailedReleaseChangesNothing(t *testing.T) {
 	git := enterCopy(t)
 	wantFailure := func(next, cause string) {
-		state := func() string { return git("show-ref") + git("diff") }
+		state := func() string { return git("show-ref") + git("diff") + git("status", "--porcelain") }
 		before := state()
 		if err := release(next, time.Now()); err == nil || !strings.Contains(err.Error(), cause) || state() != before {
 			t.Errorf("got %v, want an error with %q and no change", err, cause)
@@ -114,6 +135,9 @@ func TestFailedReleaseChangesNothing(t *testing.T) {
 	wantFailure("", "is released")
 	wantFailure("0.1.0", "the version after")
 	wantFailure("99.0", "MAJOR.MINOR.PATCH")
+	t.Setenv("RECORDER_FAILS", "yes")
+	wantFailure("99.0.0", "go test")
+	t.Setenv("RECORDER_FAILS", "")
 	must(t, os.WriteFile(reference, nil, 0o644))
 	wantFailure("99.0.0", "commit or remove")
 	git("commit", "--all", "--message", "Empty a file")
