@@ -28,7 +28,7 @@ const (
 	statesFile   = "node/queue/testdata/states"
 	releasesFile = "jepsen/harness/build.go"
 	logsDir      = "node/queue/testdata/logs"
-	setsDir      = "cmd/sqsd/golden/testdata"
+	setsDir      = "cmd/sqsd/internal/golden/testdata"
 	changelog    = "CHANGELOG.md"
 	reference    = "docs/reference.md"
 )
@@ -117,7 +117,7 @@ func (t *tree) open(version, next string, format int) {
 
 	t.setVersion(version, next+"-dev")
 	t.replace(releasesFile, `var Releases = .*\n(\t.*\n)+`, fmt.Sprintf("${0}\t{%q, %q, %d},\n", version, commit, format))
-	t.record(setsDir, "./cmd/sqsd/golden", "TestWriteSet", "-write", version)
+	t.record(setsDir, "./cmd/sqsd/internal/golden", "TestWriteSet", "-write", version)
 
 	t.replace(formatFile, `ServedFormat = Format\d+`, fmt.Sprint("ServedFormat = Format", format))
 	t.replace(formatFile, `// release `+quoted+`\n`, fmt.Sprintf("${0}\tFormat%d Format = %[1]d // unreleased\n", format+1))

@@ -6,5 +6,5 @@
 //
 // The release command writes the set of a new release:
 //
-//	go test ./cmd/sqsd/golden -run TestWriteSet -write VERSION
+//	go test ./cmd/sqsd/internal/golden -run TestWriteSet -write VERSION
 package golden

@@ -32,7 +32,7 @@ const newestFormat = int(node.NewestFormat)
 func TestEveryReleaseHasASet(t *testing.T) {
 	for _, r := range harness.Releases {
 		if _, err := os.Stat(setFile(r)); err != nil {
-			t.Errorf("%v: run go test ./cmd/sqsd/golden -run TestWriteSet -write %s", err, r.Version)
+			t.Errorf("%v: run go test ./cmd/sqsd/internal/golden -run TestWriteSet -write %s", err, r.Version)
 		}
 	}
 }
