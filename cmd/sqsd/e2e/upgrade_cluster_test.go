@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -131,18 +132,17 @@ func TestCommandsOfBothVersionsWorkDuringAnUpgrade(t *testing.T) {
 		c.waitReady(t)
 	}
 	send(t, nodes[0].client(), createQueue(t, nodes[0].client(), "jobs"), "x")
-	for i, c := range nodes[:2] {
-		t.Setenv("AWS_ENDPOINT_URL_SQS", c.endpoint)
-		for name, do := range map[string]commandRunner{"old": r.do, "new": runCurrent} {
-			t.Run(fmt.Sprintf("%s commands at node %d", name, i+1), func(t *testing.T) {
-				operate(t, c, do)
-			})
-		}
-	}
+	t.Run("new commands at an old node", func(t *testing.T) { operate(t, nodes[1], runCurrent) })
+	t.Run("new commands at a new node", func(t *testing.T) { operate(t, nodes[0], runCurrent) })
+	t.Run("old commands at an old node", func(t *testing.T) { operate(t, nodes[1], r.do) })
+	t.Run("old commands at a new node", func(t *testing.T) {
+		operate(t, nodes[0], r.do, "members drain", "members undrain", "queue peek", "trace") // they send parameters that were removed
+	})
 }
 
 // operate runs typical admin commands against one of three nodes.
-func operate(t *testing.T, c *child, do commandRunner) {
+func operate(t *testing.T, c *child, do commandRunner, except ...string) {
+	t.Setenv("AWS_ENDPOINT_URL_SQS", c.endpoint)
 	file := filepath.Join(t.TempDir(), "backup")
 	for _, command := range []struct{ words, says string }{
 		{"health", "ready"}, {"status --wait 30s", "queues 1, "}, {"members", "\n3 "}, {"members drain 3", "node 3 is drained"},
@@ -150,6 +150,9 @@ func operate(t *testing.T, c *child, do commandRunner) {
 		{"queue peek jobs", "visible"}, {"user add shop", ""}, {"user list", "shop"}, {"user remove shop", ""}, {"key list", ""},
 		{"backup " + file, "1 queue"}, {"import --force " + file, "1 queue"}, {"trace --for 1ms", ""},
 	} {
+		if slices.ContainsFunc(except, func(name string) bool { return strings.HasPrefix(command.words, name) }) {
+			continue
+		}
 		said := do(t, append(strings.Fields(command.words), "--data-dir", c.dir)...)
 		if !regexp.MustCompile(command.says).MatchString(said) {
 			t.Errorf("sqsd %s does not say %q: %s", command.words, command.says, said)

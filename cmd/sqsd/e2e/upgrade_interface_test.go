@@ -15,7 +15,7 @@ import (
 
 // announced matches the parts of the previous release's interface that the changelog has changed or removed, and the empty list that
 // the help no longer prints.
-var announced = regexp.MustCompile(`--(max-format=\d+|max-receives=5|success-status=200|[a-z]+=\[\])$|^/damage\?`)
+var announced = regexp.MustCompile(`--(max-format=\d+|max-receives=5|success-status=200|[a-z]+=\[\])$|^/damage\?|^/topics\?.*\.fault `)
 
 // wantKept checks that this version still has every item that the release had.
 func (r *release) wantKept(t *testing.T, before, now []string) {
