@@ -36,12 +36,6 @@ func hasExtensions(attributes Pairs) bool {
 	return slices.ContainsFunc(attributes, func(p Pair) bool { return IsExtension(p.Name) })
 }
 
-// SetsExtension reports whether a request sets an attribute that SQS does not have.
-func SetsExtension(req Request) bool {
-	attributes, _ := queueDefinition(req)
-	return attributes != nil && hasExtensions(*attributes)
-}
-
 // queueDefinition returns the queue attributes and queue tags that a request sets. Each is nil if the action has none.
 func queueDefinition(req Request) (attributes, tags *Pairs) {
 	switch req := req.(type) {

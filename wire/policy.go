@@ -119,7 +119,7 @@ func syntaxHint(rest string) string {
 }
 
 // policy validates a new value of the Policy attribute and returns it unchanged (sqs-semantics 2.10). It rejects only what AWS is known
-// to reject; [LintQueuePolicy] reports other mistakes.
+// to reject; [LintPolicy] reports other mistakes.
 func policy(name, value string) (string, *Error) {
 	bad := func(format string, args ...any) (string, *Error) {
 		return "", Errorf(InvalidAttributeValue, "Invalid value for the parameter %s. Reason: "+format+".", append([]any{name}, args...)...)

@@ -13,9 +13,6 @@ import (
 	"unicode"
 )
 
-// LintQueuePolicy is [LintPolicy] for a queue.
-func LintQueuePolicy(text string) error { return LintPolicy(QueueKind, text) }
-
 // LintPolicy reports the first mistake in a queue or topic policy that validation has accepted, or nil.
 func LintPolicy(kind Kind, text string) error {
 	p, err := ReadPolicy(text)

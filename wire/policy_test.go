@@ -42,7 +42,7 @@ func TestLintIncompletePolicy(t *testing.T) {
 func TestLintAcceptsTheAccountOfUnsignedRequests(t *testing.T) {
 	text := `{"Statement":{"Effect":"Deny","Principal":"*","Action":"sqs:*",` +
 		`"Condition":{"StringEquals":{"aws:PrincipalAccount":"anonymous"}}}}`
-	if err := LintQueuePolicy(text); err != nil {
+	if err := LintPolicy(QueueKind, text); err != nil {
 		t.Error(err)
 	}
 }
@@ -52,7 +52,7 @@ func wantAcceptedWithWarning(t *testing.T, text, wantText string) {
 	if _, err := policy(AttrPolicy, text); err != nil {
 		t.Errorf("%s is rejected: %v", text, err)
 	}
-	if err := LintQueuePolicy(text); err == nil || !strings.Contains(err.Error(), wantText) {
+	if err := LintPolicy(QueueKind, text); err == nil || !strings.Contains(err.Error(), wantText) {
 		t.Errorf("%s: the warning is %v, want %s", text, err, wantText)
 	}
 }

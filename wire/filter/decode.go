@@ -33,8 +33,8 @@ func newTokenizer(text string) *jsontext.Decoder {
 	return jsontext.NewDecoder(strings.NewReader(limitDepth(text)), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 }
 
-// decodeStrictly defines the JSON that a policy may have. Every node parses stored policies, and one of release 0.3.0 fails each Publish to
-// a topic whose policy it cannot decode in this way.
+// decodeStrictly defines the JSON that a policy may have. Every node parses stored policies, and fails each Publish to a topic whose
+// policy it cannot decode, so all releases must accept the same JSON.
 //
 // It is equivalent to json.Unmarshal with duplicate names, which takes kilobytes of stack for each level.
 func decodeStrictly(text string) (value any, err error) {

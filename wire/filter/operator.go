@@ -163,7 +163,7 @@ func parseNumeric(list []any) (matcher, error) {
 		operator, _ := list[i].(string)
 		accepts, isKnown := numericOperators[operator]
 		operand, isNumber := asNumber(list[i+1])
-		isEmpty := i == 2 && operand.nearest <= all[0].operand.nearest // as float64, so that nodes of release 0.3.0 accept the same ranges
+		isEmpty := i == 2 && operand.nearest <= all[0].operand.nearest // as float64, because all releases must accept the same ranges
 		isMisplaced := len(list) == 4 && !strings.HasPrefix(operator, "><"[i/2:i/2+1])
 
 		switch {
