@@ -103,3 +103,18 @@ func TestNetworkDelayIsTheRoundTripToAQuorum(t *testing.T) {
 		}
 	}
 }
+
+func TestReportIgnoresWhichPongOfARoundCameFirst(t *testing.T) {
+	const near, far = time.Millisecond, 200 * time.Millisecond
+	m := New(Config{Self: 1, Tick: time.Second, Elapsed: func() time.Duration { return time.Hour }})
+	m.NoteFellowVoter(2)
+	m.NoteFellowVoter(3)
+	m.NotePong(2, near)
+	m.NotePong(3, far)
+	m.endRound(roundTicks * time.Second)
+
+	m.NotePong(3, far)
+	if got := m.ReportFor(3).worst[Network].delay; got != near {
+		t.Errorf("the reported round trip to a quorum is %v, want %v", got, near)
+	}
+}

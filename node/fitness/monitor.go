@@ -51,6 +51,7 @@ type Monitor struct {
 	rounds        [reportedRounds]readings          // the current one first
 	samples       [2][resources]int                 // of the current round and the previous one
 	trips         map[topology.NodeID]time.Duration // the shortest to each peer in the current round
+	earlierTrips  map[topology.NodeID]time.Duration // the same for the previous round
 	running       time.Duration                     // the clock of the probation; it advances by rounds, so that a stall is not healthy time
 	slow, distant verdict
 	cause         Resource // of the verdict slow
@@ -132,13 +133,16 @@ func (m *Monitor) endRound(length time.Duration) {
 		m.rounds[0][r].load = uint64(float64(m.load[r].Swap(0)) / length.Seconds())
 	}
 
+	m.readNetwork(nil)
+
 	was := m.isSlow()
 	wasDistant := m.isDistant()
 	m.evaluate(m.cfg.Elapsed(), length)
 	copy(m.rounds[1:], m.rounds[:])
 	m.rounds[0] = readings{}
 	m.samples = [2][resources]int{1: m.samples[0]}
-	clear(m.trips)
+	m.earlierTrips = m.trips
+	m.trips = map[topology.NodeID]time.Duration{}
 	slow := m.isSlow()
 	cause := m.cause
 	probation := m.slow.length()
@@ -280,8 +284,24 @@ func (m *Monitor) NotePong(id topology.NodeID, trip time.Duration) {
 	trip = max(trip, 1)
 	if m.trips[id] == 0 || trip < m.trips[id] {
 		m.trips[id] = trip
-		m.rounds[0][Network].delay = quorumTrip(slices.Sorted(maps.Values(m.trips)))
+		m.readNetwork(m.earlierTrips)
 	}
+}
+
+// readNetwork updates the current round's network delay. Until the round ends, a peer that has yet to respond counts with its earlier trip,
+// or a report would give the trip to a distant peer just because its pong came first.
+func (m *Monitor) readNetwork(earlier map[topology.NodeID]time.Duration) {
+	if len(m.trips) == 0 {
+		return
+	}
+	trips := slices.Collect(maps.Values(m.trips))
+	for id, trip := range earlier { // order: sorted below
+		if m.trips[id] == 0 {
+			trips = append(trips, trip)
+		}
+	}
+	slices.Sort(trips)
+	m.rounds[0][Network].delay = quorumTrip(trips)
 }
 
 // quorumTrip returns the round trip that a commit would take: to the farthest of the nearest peers that form a majority with this node.
