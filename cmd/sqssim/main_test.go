@@ -60,7 +60,7 @@ func TestInterruptedCatalogLeavesNoFiles(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(bin, "go"), []byte(interruptedBuild), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	run := exec.Command(os.Args[0], "mutants", "--only", "backup-is-never-extended")
+	run := exec.Command(os.Args[0], "mutants", "--only", "backup-has-a-move-twice")
 	run.Env = append(os.Environ(), "PATH="+bin, "TMPDIR="+temp)
 	out, err := run.CombinedOutput()
 	if left, _ := os.ReadDir(temp); err == nil || len(left) > 0 || !strings.Contains(string(out), "testing 1 of") {
