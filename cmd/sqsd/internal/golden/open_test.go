@@ -25,6 +25,7 @@ import (
 	"sqsd/cmd/sqsd/internal/server"
 	"sqsd/jepsen/harness"
 	"sqsd/node"
+	"sqsd/node/codec"
 )
 
 const newestFormat = int(node.NewestFormat)
@@ -58,6 +59,7 @@ func TestKilledClusterOpensWholeWithAMemberLost(t *testing.T) {
 	eachRelease(t, 1, func(t *testing.T, r harness.Release) {
 		s := open(t, unpack(t, r, clusterPart), 2, 3)
 		s.checkLedger()
+		awaitFormat(t, s.addresses, s.awaitSplit(r), int(codec.ServedFormat)) // the newest format waits for all nodes
 	})
 }
 
@@ -122,7 +124,7 @@ func restore(t *testing.T, r harness.Release, dir, backup string) *servers {
 type servers struct {
 	client
 	layout    *harness.Cluster
-	addresses []string // of the nodes that run
+	addresses []string // the admin endpoints of the nodes that run
 	dataDir   string   // of the client's node
 }
 
@@ -137,23 +139,30 @@ func open(t *testing.T, dir string, nodes ...int) *servers {
 	s := &servers{layout: layout, dataDir: layout.Dirs[last]}
 	s.client = client{l, t, "http://" + layout.Clients[last], signer{offset: time.Until(l.Time) + 5*time.Second}}
 
+	s.addresses, err = harness.FreeAddresses(len(nodes))
+	must(t, err)
+
 	var serving sync.WaitGroup
-	for _, n := range nodes {
-		settings := s.configure(dir, n)
-		serving.Go(func() { serve(t, settings) })
-		s.addresses = append(s.addresses, layout.Clients[n-1])
+	allRun, exited := context.WithCancel(t.Context())
+	defer exited()
+	for i, n := range nodes {
+		settings := s.configure(dir, n, s.addresses[i])
+		serving.Go(func() {
+			defer exited()
+			serve(t, settings)
+		})
 	}
 	t.Cleanup(serving.Wait)
 
 	for _, address := range s.addresses {
-		must(t, harness.WaitReady(t.Context(), http.DefaultClient, "http://"+address))
+		must(t, harness.WaitReady(allRun, http.DefaultClient, "http://"+address))
 	}
 	return s
 }
 
-func (s *servers) configure(dir string, n int) *config.Settings {
+func (s *servers) configure(dir string, n int, adminAddress string) *config.Settings {
 	settings := config.New()
-	must(s.t, settings.Flags.Parse(nodeArgs(s.layout, n, "--shards", fmt.Sprint(initialShards), "--admin-listen", "127.0.0.1:0",
+	must(s.t, settings.Flags.Parse(nodeArgs(s.layout, n, "--shards", fmt.Sprint(initialShards), "--admin-listen", adminAddress,
 		"--credentials", filepath.Join(dir, credentialsFile), "--encryption-keys", filepath.Join(dir, keysFile))))
 	must(s.t, settings.Complete())
 
@@ -224,11 +233,9 @@ func (s *servers) awaitSplit(r harness.Release) int {
 	}
 	await(s.t, func() error {
 		var status admin.Status
-		text, err := command("status", "--output", "json", "--data-dir", s.dataDir)
-		if err != nil {
-			return err
-		}
-		must(s.t, json.Unmarshal([]byte(text), &status))
+		text, err := harness.Get(http.DefaultClient, "http://"+s.addresses[0]+"/status")
+		must(s.t, err)
+		must(s.t, json.Unmarshal(text, &status))
 		if status.Shards != initialShards+1 || status.Splitting || status.ToMove > 0 {
 			return fmt.Errorf("the split has not ended: %d shards, %d queues to move", status.Shards, status.ToMove)
 		}
