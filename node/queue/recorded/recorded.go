@@ -1,4 +1,4 @@
-// Package recorded (unstable) reads, writes and replays recorded logs, which pin the rules of the released formats. Only tests use it.
+// Package recorded reads, writes and replays recorded logs, which pin the rules of the released formats. Only tests use it.
 package recorded
 
 import (
