@@ -204,7 +204,7 @@ func (r *restorer) readLegacyProgress() error {
 // fill sends fillers until a session's progress has reached a number, and returns the progress.
 func (r *restorer) fill(session uint32, shard node.ShardID, until uint64) (next uint64, err error) {
 	for next < until {
-		fillers := slices.Repeat([]queue.Transfer{filler}, int(min(until-next, uint64(r.maxTransfers()))))
+		fillers := slices.Repeat([]queue.Transfer{filler}, int(min(until-next, queue.ImportBatch)))
 		got, err := r.accept(&queue.AcceptCommand{From: session, To: uint32(shard), First: next, Transfers: fillers})
 		if err != nil {
 			return 0, err

@@ -60,20 +60,18 @@ type Status struct {
 	EmptyReceives uint64
 	// Next is the position of the next message; 0 in a sum.
 	Next uint64
-	// MaximumSize is the MaximumMessageSize. It is 0 in a sum, and from release 0.3.0.
+	// MaximumSize is the MaximumMessageSize. It is 0 in a sum.
 	MaximumSize int
 	// PauseEnd is when the queue's pause ends: 0 if it is not paused, and [wire.Forever] if it waits to be resumed. Backoff is the retry
-	// backoff in effect, and BackoffTag the value of the [wire.RetryBackoffTag], which has no effect if an earlier release stored it.
-	PauseEnd   wire.Time
-	Backoff    wire.Backoff
-	BackoffTag string
+	// backoff in effect.
+	PauseEnd wire.Time
+	Backoff  wire.Backoff
 	Statistics
 	// InBackoff is the part of InFlight that waits for a retry.
 	InBackoff int `json:",omitzero"`
-	// Rate and MaxInFlight are the delivery limits in effect, or zero. Their tags have no effect if an earlier release stored them.
-	Rate                    wire.Rate `json:",omitzero"`
-	MaxInFlight             int       `json:",omitzero"`
-	RateTag, MaxInFlightTag string    `json:",omitzero"`
+	// Rate and MaxInFlight are the delivery limits in effect, or zero.
+	Rate        wire.Rate `json:",omitzero"`
+	MaxInFlight int       `json:",omitzero"`
 	// Throttled is set while the rate allows no delivery.
 	Throttled bool `json:",omitzero"`
 	// ThrottledPoll is set if the latest receive was a short poll that the rate left empty. Only the leader sees every receive.
@@ -148,9 +146,6 @@ func (q *queue) status() Status {
 	s.WaitingTenantHolds = q.waitingTenantHolds()
 	s.Settings = q.settingStatuses()
 	s.SizeLimit = q.sizeLimit()
-	s.BackoffTag, _ = q.tags.Get(wire.RetryBackoffTag)
-	s.RateTag, _ = q.tags.Get(wire.DeliveryRateTag)
-	s.MaxInFlightTag, _ = q.tags.Get(wire.MaxInFlightTag)
 
 	if i := slices.IndexFunc(q.tags, func(tag wire.Pair) bool { return wire.IsUnknownTag(tag.Name) }); i >= 0 {
 		s.UnknownTag = q.tags[i].Name

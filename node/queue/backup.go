@@ -175,8 +175,7 @@ type ShardSummary struct {
 	AwaitsImport bool `json:"awaitsImport,omitzero"`
 	// Missing means that a partial backup leaves the shard out.
 	Missing bool `json:"missing,omitzero"`
-	// Policies has the policy of each of Queues, up to a size limit. It is empty unless the node enforces policies, and in releases up to
-	// 0.7.0.
+	// Policies has the policy of each of Queues, up to a size limit. It is empty unless the node enforces policies.
 	Policies []string `json:"policies,omitempty"`
 }
 

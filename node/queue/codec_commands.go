@@ -158,7 +158,7 @@ func layoutRemovePermission(c *codec.Coder, r *wire.RemovePermissionRequest) {
 	c.String(&r.Label)
 }
 
-// layoutListSources asks for subscribers with a name that no queue can have, so an older binary responds with an empty list.
+// layoutListSources asks for subscribers with the topic's key, which is a name that no queue can have.
 func layoutListSources(c *codec.Coder, r *wire.ListDeadLetterSourceQueuesRequest) {
 	key := r.Name
 	if r.Subscribers {
@@ -193,7 +193,7 @@ func layoutAccept(c *codec.Coder, r *AcceptCommand) {
 
 	c.Uint(&r.Barrier)
 	c.Uint(&r.First)
-	codec.List(c, &r.Transfers, minBytes, maxImported, func(c *codec.Coder, v *Transfer) { v.code(c) })
+	codec.List(c, &r.Transfers, minBytes, ImportBatch, func(c *codec.Coder, v *Transfer) { v.code(c) })
 }
 
 func layoutSplit(c *codec.Coder, r *SplitCommand) {

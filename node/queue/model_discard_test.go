@@ -3,7 +3,6 @@ package queue
 import (
 	"pgregory.net/rapid"
 
-	"sqsd/node/codec"
 	"sqsd/wire"
 )
 
@@ -13,7 +12,7 @@ func (p *pair) discard(t *rapid.T) {
 	req := &wire.PeekRequest{QueueRef: p.queueRef(t), MaxResults: wire.Int(wire.MaxPeekResults)}
 	result := p.both[0].Read(req)
 	page, ok := result.Response.(*wire.PeekResponse)
-	if p.format < byte(codec.FormatDiscard) || !ok || len(page.Messages) == 0 {
+	if !ok || len(page.Messages) == 0 {
 		return
 	}
 	p.step(t, req, result)

@@ -48,7 +48,7 @@ func TestSpecFairQueues(t *testing.T) {
 	})
 }
 
-// share changes what the tenants of a queue share. It does so in any format, as tag does.
+// share changes what the tenants of a queue share.
 func (p *pair) share(t *rapid.T) {
 	value := rapid.SampledFrom([]string{"consumers", "deliveries"}).Draw(t, "share")
 	p.apply(t, &wire.TagQueueRequest{QueueRef: p.queueRef(t), Tags: wire.Pairs{{Name: wire.FairShareTag, Value: value}}})

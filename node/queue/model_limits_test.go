@@ -35,7 +35,7 @@ var settingValues = map[string][]string{
 	wire.VisibilityChangeTag: {"retry", "heartbeat"},
 }
 
-// tag sets or removes a setting. It does so in any format, like the releases that stored such tags without effect.
+// tag sets or removes a setting.
 func (p *pair) tag(t *rapid.T) {
 	ref, name := p.queueRef(t), rapid.SampledFrom(slices.Sorted(maps.Keys(settingValues))).Draw(t, "tag")
 	if rapid.IntRange(0, 3).Draw(t, "remove") == 3 {
@@ -52,7 +52,5 @@ func (p *pair) intervene(t *rapid.T) {
 	if rapid.IntRange(0, 2).Draw(t, "pause") == 2 {
 		attribute = wire.Pair{Name: wire.AttrPaused, Value: rapid.SampledFrom([]string{"false", "1s", "10s"}).Draw(t, "value")}
 	}
-	if req := (&wire.SetQueueAttributesRequest{QueueRef: p.queueRef(t), Attributes: wire.Pairs{attribute}}); MinFormat(req) <= p.format {
-		p.apply(t, req)
-	}
+	p.apply(t, &wire.SetQueueAttributesRequest{QueueRef: p.queueRef(t), Attributes: wire.Pairs{attribute}})
 }

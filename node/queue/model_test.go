@@ -448,15 +448,9 @@ func (p *pair) change(t *rapid.T) {
 
 func (p *pair) changeBatch(t *rapid.T) {
 	req := &wire.ChangeMessageVisibilityBatchRequest{QueueRef: p.queueRef(t)}
-	modes := []wire.VisibilityMode{"", wire.VisibilityExtend, wire.VisibilityRelease, wire.VisibilityExact}
-	if p.format >= byte(codec.FormatDeliveryLimits) {
-		modes = append(modes, wire.VisibilityRetry, wire.VisibilityDefer)
-	}
-	if p.format >= byte(codec.FormatDelayedRetries) {
-		modes = append(modes, wire.VisibilityFail)
-	}
-	req.Mode = rapid.SampledFrom(modes).Draw(t, "mode")
-	Downgrade(req, codec.Format(p.format))
+	req.Mode = rapid.SampledFrom([]wire.VisibilityMode{
+		"", wire.VisibilityExtend, wire.VisibilityRelease, wire.VisibilityExact, wire.VisibilityRetry, wire.VisibilityDefer, wire.VisibilityFail,
+	}).Draw(t, "mode")
 	for i := range rapid.IntRange(1, 10).Draw(t, "entries") {
 		req.Entries = append(req.Entries, wire.ChangeMessageVisibilityBatchEntry{
 			ID: strconv.Itoa(i), ReceiptHandle: p.handle(t), VisibilityTimeout: timeout(t),

@@ -2,7 +2,6 @@ package queue
 
 import (
 	"slices"
-	"strconv"
 
 	"sqsd/wire"
 )
@@ -36,30 +35,10 @@ func (q *queue) settingStatuses() *[]SettingStatus {
 // Setting returns the state of the setting with the given name.
 func (s *Status) Setting(name string) SettingStatus {
 	if s.Settings == nil {
-		return s.legacySetting(name)
+		return SettingStatus{Name: name}
 	}
 	if i := slices.IndexFunc(*s.Settings, func(s SettingStatus) bool { return s.Name == name }); i >= 0 {
 		return (*s.Settings)[i]
 	}
 	return SettingStatus{Name: name}
-}
-
-// legacySetting reads the separate fields in which releases up to 0.6.0 report their settings.
-func (s *Status) legacySetting(name string) SettingStatus {
-	status := SettingStatus{Name: name}
-	switch name {
-	case wire.SizeLimitTag:
-		setting, _ := wire.LookupSetting(name)
-		status.Tag, status.InEffect = s.SizeLimit, setting.InEffect("", s.SizeLimit)
-	case wire.RetryBackoffTag:
-		status.Tag, status.InEffect = s.BackoffTag, s.Backoff.String()
-	case wire.DeliveryRateTag:
-		status.Tag, status.InEffect = s.RateTag, s.Rate.String()
-	case wire.MaxInFlightTag:
-		status.Tag = s.MaxInFlightTag
-		if s.MaxInFlight > 0 {
-			status.InEffect = strconv.Itoa(s.MaxInFlight)
-		}
-	}
-	return status
 }

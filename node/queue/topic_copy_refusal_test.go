@@ -99,18 +99,6 @@ func TestRedriveReturnsDeadLetterOnlyToPermittedSubscriber(t *testing.T) {
 	}
 }
 
-func TestDowngradeToFormat4StripsRejectionCausesAndPermittedQueues(t *testing.T) {
-	accept := &AcceptCommand{Transfers: []Transfer{{delivery: delivery{refusal: Full}}}}
-	settle := &SettleCommand{Outcomes: []Outcome{Forwarded, lastOutcome}}
-	start := &wire.StartMessageMoveTaskRequest{Permitted: []string{"a"}}
-	for _, req := range []wire.Request{accept, settle, start} {
-		Downgrade(req, codec.Format4)
-	}
-	if accept.Transfers[0].refusal != Denied || !slices.Equal(settle.Outcomes, []Outcome{Forwarded, Rejected}) || start.Permitted != nil {
-		t.Errorf("got %+v, %+v and %+v", accept, settle, start)
-	}
-}
-
 // An import can bring such a dead letter to a shard that still has replicas of release 0.3.0.
 func TestRedriveToStandardQueueKeepsGroupIDOnlyInFormat4(t *testing.T) {
 	for format, wantGroup := range map[codec.Format]string{codec.Format4: "g", codec.Format5: ""} {

@@ -52,8 +52,8 @@ type TopicStatus struct {
 	Name, Policy  string
 	Subscriptions []SubscriptionStatus // sorted by ID
 	FanOut
-	MaximumSize int          // the MaximumMessageSize; release 0.3.0 omits it
-	Format      codec.Format // of the topic's shard, which its replica fills in; release 0.3.0 omits it
+	MaximumSize int          // the MaximumMessageSize
+	Format      codec.Format // of the topic's shard, which its replica fills in
 }
 
 // SubscriptionStatus describes a subscription to operators.
@@ -64,10 +64,9 @@ type SubscriptionStatus struct {
 	// FilterPolicy is truncated to maxShownFilter bytes. It may quote messages, so the admin API, which needs no credentials, omits it.
 	FilterPolicy string `json:"-"`
 	FiltersBody  bool   `json:"-"`
-	// Release 0.3.0 omits the following fields.
-	ID string `json:"id,omitempty"`
+	ID           string `json:"id,omitempty"`
 	Copies
-	// FilterChange says how the policy's meaning differs from that in release 0.3.0, if it may be that old. Release 0.4.0 omits it.
+	// FilterChange says how the policy's meaning differs from that in release 0.3.0, if it may be that old.
 	FilterChange string `json:"filterChange,omitempty"`
 }
 

@@ -105,7 +105,7 @@ const (
 )
 
 func codeOutcomes(c *codec.Coder, outcomes *[]Outcome) {
-	codec.List(c, outcomes, 1, maxImported, func(c *codec.Coder, o *Outcome) {
+	codec.List(c, outcomes, 1, ImportBatch, func(c *codec.Coder, o *Outcome) {
 		c.Byte((*byte)(o))
 		if *o < Accepted || *o > lastOutcome {
 			c.Fail(codec.ErrNumber)
@@ -113,16 +113,12 @@ func codeOutcomes(c *codec.Coder, outcomes *[]Outcome) {
 	})
 }
 
-// An AcceptCommand has at most maxTransfers transfers or, from codec.FormatLargeImports, maxImported of an import.
-const maxTransfers, maxImported = 100, 500
-
-// ImportBatch returns how many transfers an import may put into one [AcceptCommand].
-func ImportBatch(format codec.Format) int {
-	if format < codec.FormatLargeImports {
-		return maxTransfers
-	}
-	return maxImported
-}
+// An AcceptCommand has at most maxTransfers transfers, or ImportBatch if it belongs to an import. An import has one in flight for each
+// queue, so this and the commit latency limit its rate.
+const (
+	maxTransfers = 100
+	ImportBatch  = 500
+)
 
 // AcceptCommand carries transfers to their target shard, which skips any that it has already seen. The response is an [AcceptResponse].
 type AcceptCommand struct {
@@ -140,19 +136,8 @@ func (*AcceptCommand) Action() string { return "Accept" }
 // Resource implements wire.Request.
 func (*AcceptCommand) Resource() wire.Resource { return wire.Resource{} }
 
+// minFormat returns the newest format among the messages.
 func (c *AcceptCommand) minFormat() codec.Format {
-	switch records := c.recordFormat(); {
-	case len(c.Transfers) > maxTransfers:
-		return max(records, codec.FormatLargeImports)
-	case c.HasDeliveries():
-		return max(records, codec.FormatTopics)
-	default:
-		return records
-	}
-}
-
-// recordFormat returns the newest format among the messages.
-func (c *AcceptCommand) recordFormat() codec.Format {
 	format := codec.OldestFormat
 	for i := range c.Transfers {
 		format = max(format, c.Transfers[i].Format())

@@ -328,14 +328,14 @@ func TestRecentMessagesNeedNoBackgroundRead(t *testing.T) {
 		t.Errorf("a read costs %d now and %d later, want a cost only later", now, later)
 	}
 	receive := s.receiving(10, 30)
-	if _, reads := s.Prefetch(s.clock, []wire.Request{receive}); len(reads) > 0 || len(s.execute(receive).Unread) > 0 {
+	if _, reads := s.PrefetchEntry(Stamp{Time: s.clock, Limits: s.Machine.limits}, []wire.Request{receive}); len(reads) > 0 || len(s.execute(receive).Unread) > 0 {
 		t.Error("the receive reads in the background")
 	}
 }
 
 // prefetchRounds runs the prefetch of an entry, and returns the number of reads in its largest round.
 func (s *coldShard) prefetchRounds(commands ...wire.Request) (largest int) {
-	for p, reads := s.Prefetch(s.clock, commands); reads != nil; reads = p.Next(true) {
+	for p, reads := s.PrefetchEntry(Stamp{Time: s.clock, Limits: s.Machine.limits}, commands); reads != nil; reads = p.Next(true) {
 		s.offLoop(reads...)
 		largest = max(largest, len(reads))
 	}

@@ -18,7 +18,7 @@ func TestRepairLeavesAnImportedBackoffTagInactive(t *testing.T) {
 	}
 	w := repairAfter(t, before, func(_, value string) bool { return strings.Contains(value, name) }, run)
 	for _, q := range w.r.Queues("", 100) {
-		if q.Name == name && q.BackoffTag == "10s" && q.Backoff == (wire.Backoff{}) {
+		if q.Name == name && q.Setting(wire.RetryBackoffTag).Tag == "10s" && q.Backoff == (wire.Backoff{}) {
 			return
 		}
 	}

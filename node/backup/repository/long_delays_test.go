@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"testing"
 
-	"sqsd/node"
 	"sqsd/node/backup"
 	"sqsd/node/queue"
 	"sqsd/wire"
@@ -136,7 +135,7 @@ func (c *calendar) restore(p *Point) {
 			return nil
 		},
 		Message: func(m *queue.BackupMessage) error {
-			if len(batch.Transfers) == queue.ImportBatch(node.NewestFormat) {
+			if len(batch.Transfers) == queue.ImportBatch {
 				flush()
 			}
 			transfer, err := m.Transfer()

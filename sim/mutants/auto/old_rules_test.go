@@ -9,7 +9,6 @@ import (
 	"go/types"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -29,7 +28,6 @@ func TestEveryOldRuleIsPinned(t *testing.T) {
 
 	root := must(mutants.SourceRoot())
 	sites := must(find(root, []string{"node/queue", "node/store", "wire"}, (*finder).formatGate))
-	sites = slices.DeleteFunc(sites, func(s Site) bool { return beforeProposal.MatchString(s.ID) })
 	if len(sites) < 80 {
 		t.Fatalf("found only %d gates", len(sites))
 	}
@@ -51,9 +49,6 @@ func TestEveryOldRuleIsPinned(t *testing.T) {
 		})
 	}
 }
-
-// beforeProposal matches the gates that decide what a leader logs, and not how an entry is applied.
-var beforeProposal = regexp.MustCompile(`\.(Downgrade|spelledFor|ImportBatch|HasUnportableTag)\.`)
 
 // formatGate adds a site for each comparison with the format that introduced something.
 func (f *finder) formatGate(n ast.Node) bool {
