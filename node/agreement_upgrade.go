@@ -120,10 +120,11 @@ func (r *Replica) proposeUpgrade() {
 
 	var namespace queue.Namespace
 	if r.applied.Format < codec.ServedFormat && r.machine.Namespace().IsZero() {
-		var isKnown bool
-		if namespace, isKnown = r.firstNamespace(); !isKnown {
+		first, isKnown := r.firstNamespace()
+		if !isKnown {
 			return
 		}
+		namespace = first
 	}
 
 	if r.service.proposeEntry(to, namespace, nil) {
