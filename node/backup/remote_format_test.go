@@ -79,7 +79,7 @@ func (c *testCluster) streamed(o Options) (file, stream, reply string) {
 }
 
 func TestStreamBetweenNodesIsGolden(t *testing.T) {
-	c, o := streamedShards(t), whole
+	c, o := streamedShards(t), Options{}
 	base := &Base{Format: delta.Format, Series: map[string]delta.Known{}}
 	for _, name := range []string{"full", "increment", "unchanged"} {
 		file, stream, reply := c.streamed(o)

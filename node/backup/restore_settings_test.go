@@ -211,7 +211,7 @@ func TestImportWarnsOfChangedFilterWhileTheSubscriptionHasIt(t *testing.T) {
 		c.do(&wire.SetSubscriptionAttributesRequest{SubscriptionRef: subscriptionRef, SubscriptionChange: change})
 	}
 	setFilter(`{"ip":["::1"]}`)
-	file := c.backup(Options{}, 0, 1)
+	file := asFormat2(c.backup(Options{}, 0, 1))
 	wantNote(t, c.restore(file, Selection{}).Warnings, "matches other messages")
 	setFilter(`{"a":["b"]}`)
 	if got := c.restore(file, Selection{}).Warnings; strings.Contains(fmt.Sprint(got), "matches other messages") {

@@ -52,7 +52,7 @@ func TestBackupSavesPendingCopyWhereThePoliciesSendIt(t *testing.T) {
 		{[]string{jobs}, []string{jobs + " " + failed}},
 		{nil, nil},
 	} {
-		c, o := pendingCopy(t, test.allowing...), whole
+		c, o := pendingCopy(t, test.allowing...), Options{}
 		o.AuthorizeDelivery = c.authorize
 		wantCopies(t, c.backup(o, 0, 1), test.want...)
 
@@ -62,7 +62,7 @@ func TestBackupSavesPendingCopyWhereThePoliciesSendIt(t *testing.T) {
 }
 
 func TestBackupKeepsCopyThatItCannotJudge(t *testing.T) {
-	c, o := pendingCopy(t), whole
+	c, o := pendingCopy(t), Options{}
 	wantCopies(t, c.backup(o, 0, 1), failed)
 
 	o.AuthorizeDelivery = c.authorize
@@ -101,7 +101,7 @@ func TestPendingCopyIsRestoredWithANewRetentionPeriod(t *testing.T) {
 }
 
 func TestImportReportsCopiesThatTheirQueueDenies(t *testing.T) {
-	c, partial, dryRun := pendingCopy(t), whole, Selection{DryRun: true}
+	c, partial, dryRun := pendingCopy(t), Options{}, Selection{DryRun: true}
 	partial.Missing = []MissingShard{{Shard: 1}}
 	files := [][]byte{c.backup(Options{}, 0, 1), c.backup(partial, 0)}
 	for _, file := range files {

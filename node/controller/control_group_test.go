@@ -14,9 +14,9 @@ func clusterIn(zones string, replicas int) (*Registry, *ClusterView) {
 	r, now := &Registry{}, NewClusterView(1)
 	for i, zone := range zones {
 		n := Node{ID: node.NodeID(i + 1), State: Active, Started: true, Self: Self{Zone: string(zone), Replicas: replicas}}
-		r.Nodes, now.Nodes[n.ID], now.Formats[n.ID] = append(r.Nodes, n), &n.Self, codec.Format4
+		r.Nodes, now.Nodes[n.ID], now.Formats[n.ID] = append(r.Nodes, n), &n.Self, codec.ServedFormat
 	}
-	now.Observe(ShardView{Leader: 1, Voters: []node.NodeID{1, 2, 3}, Format: codec.Format4, Reporter: 1})
+	now.Observe(ShardView{Leader: 1, Voters: []node.NodeID{1, 2, 3}, Format: codec.ServedFormat, Reporter: 1})
 	return r, now
 }
 
@@ -24,18 +24,15 @@ func TestControlGroupCreationConditions(t *testing.T) {
 	for _, c := range []struct {
 		name, zones string
 		replicas    int
-		format      node.Format
 		want        []node.NodeID
 	}{
-		{"five nodes", "aaaaa", 3, codec.Format4, []node.NodeID{1, 2, 3, 4, 5}},
-		{"it spans the zones", "aaaabbc", 3, codec.Format4, []node.NodeID{1, 2, 5, 6, 7}},
-		{"four nodes", "aaaa", 3, codec.Format4, nil},
-		{"shard 0 has five voters", "aaaaaa", 5, codec.Format4, nil},
-		{"all nodes have shard 0", "aaaaa", 0, codec.Format4, nil},
-		{"a rollback is still possible", "aaaaa", 3, codec.Format3, nil},
+		{"five nodes", "aaaaa", 3, []node.NodeID{1, 2, 3, 4, 5}},
+		{"it spans the zones", "aaaabbc", 3, []node.NodeID{1, 2, 5, 6, 7}},
+		{"four nodes", "aaaa", 3, nil},
+		{"shard 0 has five voters", "aaaaaa", 5, nil},
+		{"all nodes have shard 0", "aaaaa", 0, nil},
 	} {
 		r, now := clusterIn(c.zones, c.replicas)
-		now.Shards[0].Format = c.format
 		if r.Reconcile(now, nil); !slices.Equal(r.Control, c.want) {
 			t.Errorf("%s: the voters are %v, want %v", c.name, r.Control, c.want)
 		}

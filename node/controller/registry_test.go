@@ -138,7 +138,7 @@ func TestNodeRemovalWaitsForRegisteredReplacementToStart(t *testing.T) {
 	for replicas, waits := range map[int]bool{3: true, 0: false} {
 		r, now := clusterIn("aaa", replicas)
 		r.Node(3).State = Leaving
-		r.Register(JoinRequest{Address: "d:4"}, []node.NodeID{1, 2, 3}, 9)
+		r.Register(JoinRequest{Address: "d:4", Wanted: 4}, []node.NodeID{1, 2, 3}, 9)
 		if next, found := NextChange(r, now, func(node.NodeID) time.Duration { return 0 }, time.Minute); found == waits {
 			t.Errorf("with --replicas %d the next change is %+v", replicas, next)
 		}

@@ -19,9 +19,14 @@ func (emptyDisk) Log(post func(func())) disk.Store {
 	return memdisk.Open(func(f func()) { go post(f) }).Log
 }
 
+type writableDirectory struct{ Directory }
+
+func (writableDirectory) UpdateMarker(Marker) error { return nil }
+
 // The member found its cluster while it was storing the ID of a new one, and restarted before it could join.
 func TestSoleBootstrapMemberRemembersExistingClusterAfterRestart(t *testing.T) {
 	d := New(Config{Address: "a:1", Runtime: goroutine.Runtime{}})
+	d.dir = writableDirectory{}
 	d.Marker = Marker{Node: 1, BootstrapMembers: []node.NodeID{1}, Cluster: cluster.ID{1, 15: 1}}
 	d.Marker.Existing = &peers.Existing{Cluster: cluster.ID{2, 15: 1}}
 	if err := d.OpenPeers(emptyDisk{}); !errors.Is(err, peers.ErrClusterExists) || d.Peers.Admitted() {
@@ -61,6 +66,7 @@ func TestSeedProbeRevealsClusterIDOnlyToRebuiltMembers(t *testing.T) {
 		}
 		d := New(Config{Address: "d:4", Probe: probe, Runtime: goroutine.Runtime{}})
 		d.Marker = Marker{Node: 4, Cluster: own}
+		d.dir = writableDirectory{}
 		if err := d.OpenPeers(emptyDisk{}); err != nil {
 			t.Fatal(err)
 		}

@@ -153,7 +153,7 @@ func TestRepairReportsWhatItWaitsFor(t *testing.T) {
 		"progress: to node 4 is in progress":       func(c *cluster) { c.place(ids{1, 2, 3}, 4) },
 		"disk-space: needs free disk space":        func(c *cluster) { c.place(ids{1, 2, 3}, 4); c.nodes[4].LowDisk = true },
 		"quorum: in the control group":             func(c *cluster) { c.Control = ids{3} },
-		"registry: are up and support format 3":    func(c *cluster) { c.Registry = controller.Registry{} },
+		"registry: as soon as shard 0 serves":      func(c *cluster) { c.Registry = controller.Registry{} },
 	} {
 		c := newCluster()
 		change(c)

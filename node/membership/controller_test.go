@@ -17,17 +17,18 @@ import (
 	"sqsd/node/queue"
 )
 
-// placed returns a world of five nodes with a registry, whose reconcilers place shards until ctx ends.
+// placed returns a world of four nodes with a registry, whose reconcilers place shards until ctx ends.
 func placed(ctx context.Context, t *testing.T, wanted int, leaders ...node.NodeID) *world {
-	w := fiveNodes(t, wanted, leaders...)
+	w := fourNodes(t, wanted, leaders...)
 	w.runControllers(ctx)
 	return w
 }
 
-func fiveNodes(t *testing.T, wanted int, leaders ...node.NodeID) *world {
+// fourNodes returns a world that is too small for a control group, which its replicas do not implement.
+func fourNodes(t *testing.T, wanted int, leaders ...node.NodeID) *world {
 	w := newWorld(t, leaders...)
 	w.places = cluster.Peers{}
-	for id, name := range []string{"a:1", "b:2", "c:3", "d:4", "e:5"} {
+	for id, name := range []string{"a:1", "b:2", "c:3", "d:4"} {
 		id := node.NodeID(id + 1)
 		w.places[id] = name
 		cfg := w.reconcilers[1].cfg
@@ -37,7 +38,7 @@ func fiveNodes(t *testing.T, wanted int, leaders ...node.NodeID) *world {
 		w.reconcilers[id].gossip.informed.Store(true)
 	}
 	for _, s := range w.shards {
-		s.Voters = []node.NodeID{1, 2, 3, 4, 5}
+		s.Voters = []node.NodeID{1, 2, 3, 4}
 	}
 	return w
 }
@@ -71,7 +72,7 @@ func TestShardsFollowNodeRegistry(t *testing.T) {
 		defer cancel()
 		w := placed(ctx, t, 3, 1, 2, 3, 1, 2)
 		time.Sleep(time.Minute)
-		if has := w.wantShards(t, 3); slices.Contains([]int{has[1], has[2], has[3], has[4], has[5]}, 0) {
+		if has := w.wantShards(t, 3); slices.Contains([]int{has[1], has[2], has[3], has[4]}, 0) {
 			t.Errorf("the nodes have %v shards", has)
 		}
 		ask := func(change desired, id node.NodeID) (last string) {
@@ -81,17 +82,17 @@ func TestShardsFollowNodeRegistry(t *testing.T) {
 			time.Sleep(time.Minute) // other shards may still be moving
 			return last
 		}
-		if said := ask(empty, 4); said != "node 4 is empty" || w.wantShards(t, 3)[4] != 0 {
+		if said := ask(empty, 3); said != "node 3 is empty" || w.wantShards(t, 3)[3] != 0 {
 			t.Errorf("a node that is to be empty: %q", said)
 		}
-		if said := ask(undrain, 4); said != "node 4 can lead shards again" {
+		if said := ask(undrain, 3); said != "node 3 can lead shards again" {
 			t.Errorf("one that is to stay: %q", said)
 		}
-		if w.wantShards(t, 3)[4] == 0 {
+		if w.wantShards(t, 3)[3] == 0 {
 			t.Error("a node that stays again has no shard")
 		}
-		said := ask(remove, 5)
-		if !strings.Contains(said, "node 5 is") || w.wantShards(t, 3)[5] != 0 || !w.reconcilers[2].known().Is(5, controller.Removed) {
+		said := ask(remove, 4)
+		if !strings.Contains(said, "node 4 is") || w.wantShards(t, 3)[4] != 0 || !w.reconcilers[2].known().Is(4, controller.Removed) {
 			t.Errorf("a node that is removed: %q", said)
 		}
 		if said := ask(remove, 9); said != unknownNode(9).Error() {
@@ -105,7 +106,7 @@ func TestControllerCanGiveUpItsOwnShard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		w := placed(ctx, t, 3, 5)
+		w := placed(ctx, t, 3, 4)
 		time.Sleep(time.Minute)
 		w.wantShards(t, 3)
 	})
@@ -167,11 +168,11 @@ func TestRemovalStartedBeforeRegistryCreationIsRecorded(t *testing.T) {
 		w := placed(ctx, t, 0, slices.Repeat([]node.NodeID{1, 2}, 50)...)
 		time.Sleep(2 * time.Second)
 		r := w.reconcilers[1]
-		if _, err := r.retry(t.Context(), request{Shard: 1, Desired: remove, Node: 5}, r.debug); err != nil {
+		if _, err := r.retry(t.Context(), request{Shard: 1, Desired: remove, Node: 4}, r.debug); err != nil {
 			t.Fatal(err)
 		}
 		rec, err := r.updateRegistry(t.Context(), func(*controller.Registry) bool { return false })
-		if err != nil || !rec.Is(5, controller.Removed) {
+		if err != nil || !rec.Is(4, controller.Removed) {
 			t.Errorf("the record has %+v, %v", rec, err)
 		}
 	})
@@ -186,7 +187,7 @@ func TestDefaultReplicatesAllShardsToAllNodes(t *testing.T) {
 		w.shards[1].Voters = []node.NodeID{1, 2, 3}
 		w.mu.Unlock()
 		time.Sleep(time.Minute)
-		w.wantShards(t, 5)
+		w.wantShards(t, 4)
 	})
 }
 
@@ -217,11 +218,11 @@ func TestNodeStaysJoiningUntilAllShardsAreFullyReplicated(t *testing.T) {
 		w := placed(ctx, t, 3, 1, 2)
 		w.loseReplica()
 		w.mu.Lock()
-		w.shards[0].Claims = []node.Claim{{Node: 5, By: "e:5"}} // not a bootstrap member
+		w.shards[0].Claims = []node.Claim{{Node: 4, By: "d:4"}} // not a bootstrap member
 		w.mu.Unlock()
 		joins := func() bool {
-			all, err := w.reconcilers[5].cfg.Replicas.Status()
-			return err != nil || w.reconcilers[5].IsJoining(all)
+			all, err := w.reconcilers[4].cfg.Replicas.Status()
+			return err != nil || w.reconcilers[4].IsJoining(all)
 		}
 		time.Sleep(controllerInterval + time.Second)
 		if !joins() {
@@ -243,11 +244,11 @@ func TestJoinIsLoggedWhenNodeIsReady(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		w := fiveNodes(t, 3, 1, 2)
+		w := fourNodes(t, 3, 1, 2)
 		w.loseReplica()
 		var log sharedLog
-		r := w.reconcilers[5]
-		r.cfg.Logger, r.cfg.Replicas = slog.New(slog.NewTextHandler(&log, nil)), newcomer{replicas{w, 5}}
+		r := w.reconcilers[4]
+		r.cfg.Logger, r.cfg.Replicas = slog.New(slog.NewTextHandler(&log, nil)), newcomer{replicas{w, 4}}
 		w.runControllers(ctx)
 		go r.Watch(ctx)
 		time.Sleep(2 * time.Second)
@@ -312,11 +313,11 @@ func TestNewNodeKeepsIDAssignedBeforeRegistry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		w := fiveNodes(t, 0, 1)
-		w.shards[0].Learners, w.shards[0].Claims = []node.NodeID{6}, []node.Claim{{Node: 6, By: "f:6"}}
+		w := fourNodes(t, 0, 1)
+		w.shards[0].Learners, w.shards[0].Claims = []node.NodeID{5}, []node.Claim{{Node: 5, By: "e:5"}}
 		w.runControllers(ctx)
 		time.Sleep(time.Second + minPause)
-		if got := w.apply(t, JoinRequest{Address: "f:6", Account: "1", Region: "here"}); got.Node != 6 {
+		if got := w.apply(t, JoinRequest{Address: "e:5", Account: "1", Region: "here"}); got.Node != 5 {
 			t.Errorf("admitted with %+v", got)
 		}
 	})
@@ -328,17 +329,17 @@ func TestNewNodeIsRegistered(t *testing.T) {
 		defer cancel()
 		w := placed(ctx, t, 0, 1)
 		time.Sleep(time.Second + minPause)
-		f := JoinRequest{Address: "f:6", Account: "1", Region: "here"}
+		f := JoinRequest{Address: "e:5", Account: "1", Region: "here"}
 		for range 2 {
-			if got := w.apply(t, f); got.Node != 6 {
+			if got := w.apply(t, f); got.Node != 5 {
 				t.Errorf("admitted with %+v", got)
 			}
 		}
-		if got := w.apply(t, JoinRequest{Address: "g:7", Account: "1", Region: "here"}); got.Node != 7 {
+		if got := w.apply(t, JoinRequest{Address: "f:6", Account: "1", Region: "here"}); got.Node != 6 {
 			t.Errorf("the next one is admitted with %+v", got)
 		}
-		f.FormerIDs = []node.NodeID{6}
-		if got := w.apply(t, f); got.Node != 8 {
+		f.FormerIDs = []node.NodeID{5}
+		if got := w.apply(t, f); got.Node != 7 {
 			t.Errorf("without its data it is admitted with %+v", got)
 		}
 		if w.changes > 0 {
@@ -389,7 +390,7 @@ func TestDelayedJoinRequestAddsNoSecondMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		w := fiveNodes(t, 0, 1)
+		w := fourNodes(t, 0, 1)
 		w.runControllers(ctx)
 		time.Sleep(time.Second + minPause)
 		leader := w.reconcilers[1]
@@ -405,10 +406,10 @@ func TestDelayedJoinRequestAddsNoSecondMember(t *testing.T) {
 				t.Fatalf("%s is admitted with %+v, %v; want ID %d", address, got, err, want)
 			}
 		}
-		join("f:6", 6)
+		join("e:5", 5)
 		// The node starts, and is unreachable when its requests arrive again.
 		if _, err := leader.updateRegistry(ctx, func(rec *controller.Registry) bool {
-			n := rec.Node(6)
+			n := rec.Node(5)
 			if n != nil {
 				n.Started = true
 			}
@@ -419,7 +420,7 @@ func TestDelayedJoinRequestAddsNoSecondMember(t *testing.T) {
 		for _, request := range sent {
 			leader.HandleJoin(ctx, request)
 		}
-		join("g:7", 7)
+		join("f:6", 6)
 	})
 }
 
@@ -444,9 +445,9 @@ func (l *sharedLog) String() string {
 func TestJoinRequestWakesTheController(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, began := placed(t.Context(), t, 3, 1), time.Now()
-		request, _ := json.Marshal(JoinRequest{Address: "f:6", Account: "1", Region: "here", Wanted: 6})
+		request, _ := json.Marshal(JoinRequest{Address: "e:5", Account: "1", Region: "here", Wanted: 5})
 		got := w.reconcilers[1].admit(t.Context(), request) // needs the registry, which the controller creates
-		if took := time.Since(began); got.Node != 6 || took > learnPause {
+		if took := time.Since(began); got.Node != 5 || took > learnPause {
 			t.Errorf("the response is %+v after %v", got, took)
 		}
 	})

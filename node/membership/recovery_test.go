@@ -12,7 +12,7 @@ import (
 
 func TestJoinSkipsFencedIDsThatTheRegistryLacks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := fiveNodes(t, 0, 1)
+		w := fourNodes(t, 0, 1)
 		w.reconcilers[1].cfg.Lost = func() []node.NodeID { return []node.NodeID{6} }
 		if _, err := w.reconcilers[1].runRound(t.Context()); err != nil {
 			t.Fatal(err)

@@ -20,8 +20,6 @@ import (
 func (r *Reconciler) reconcileInRegistry(ctx context.Context, q request, m node.Members) (a response, handled bool) {
 	has := slices.Contains(m.Voters, q.Node) || slices.Contains(m.Learners, q.Node)
 	switch q.Desired {
-	case add, promote, drop:
-		return a, false
 	case vote:
 		return response{State: done, Text: fmt.Sprintf("node %d will receive its share of the replicas", q.Node)}, true
 	case admit:
@@ -32,6 +30,9 @@ func (r *Reconciler) reconcileInRegistry(ctx context.Context, q request, m node.
 		if r.cfg.Network.Reaches(q.Node) {
 			return a, false
 		}
+	case remove:
+	default:
+		return a, false
 	}
 
 	if q.Shard == r.resolve(home) {

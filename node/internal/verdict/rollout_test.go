@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"sqsd/node"
-	"sqsd/node/codec"
 	"sqsd/node/internal/survey"
 	"sqsd/node/task/goroutine"
 )
@@ -57,7 +56,6 @@ func TestRolloutWaitsOnlyForWhatEndsByItself(t *testing.T) {
 		"a peer is down":     {killed(2), Hold{}},
 		"69aa3923 behind":    {behind, own},
 		"silent leader":      {unverified, own},
-		"leader of 0.1.0":    {all(unverified, killed(2), func(w *world) { w.replica(3).Format = codec.Format2 }), Hold{}},
 		"no quorum":          {all(killed(1, 2), leaderless), Hold{}},
 		"dropped replica":    {dropped, own},
 		"unreported shard":   {all(dropped, hung(1, 2)), own},
