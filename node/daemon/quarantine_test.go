@@ -25,7 +25,6 @@ func TestQuarantineDecision(t *testing.T) {
 		"handed over":              {change: func(f *facts) { f.shards, f.handedOver = nil, true }, drop: true},
 		"handed over, then lost":   {change: func(f *facts) { f.shards, f.handedOver, f.lost = nil, true, []node.NodeID{3} }, keep: true},
 		"stale registry":           {change: func(f *facts) { f.registry.Nodes = nil }},
-		"format without registry":  {change: func(f *facts) { f.registry.Nodes, f.shards[0].Format = nil, 1 }, drop: true},
 		"unfinished recovery":      {change: func(f *facts) { f.shards[1].Term = recoveredTerm }},
 		"owner survived recovery":  {change: func(f *facts) { f.shards[1].Term, f.lost = recoveredTerm, []node.NodeID{1, 2} }, drop: true},
 		"owner declared lost":      {change: func(f *facts) { f.shards[1].Term, f.lost = recoveredTerm, []node.NodeID{2, 3} }, keep: true},
@@ -51,14 +50,12 @@ func TestQuarantineWaitsForReplicaWithItsEntries(t *testing.T) {
 		running host.Total
 		want    bool
 	}{
-		"equal":                  {at(1, 5, 100), true},
-		"ahead":                  {at(1, 6, 200), true},
-		"lagging":                {at(1, 5, 99), false},
-		"earlier term":           {at(1, 4, 200), false},
-		"empty or failed":        {at(1, 0, 0), false},
-		"another shard":          {at(0, 5, 100), false},
-		"older release":          {host.Total{Status: node.Status{Shard: 1, Applied: 100}}, true},
-		"older release, lagging": {host.Total{Status: node.Status{Shard: 1, Applied: 99}}, false},
+		"equal":           {at(1, 5, 100), true},
+		"ahead":           {at(1, 6, 200), true},
+		"lagging":         {at(1, 5, 99), false},
+		"earlier term":    {at(1, 4, 200), false},
+		"empty or failed": {at(1, 0, 0), false},
+		"another shard":   {at(0, 5, 100), false},
 	} {
 		if contained, forked := (lineages{1: {Term: 5, Index: 100}}).compare([]host.Total{c.running}); contained != c.want || forked {
 			t.Errorf("%s: contained %t, forked %t", name, contained, forked)

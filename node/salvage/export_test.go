@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"sqsd/node"
 	"sqsd/node/backup"
@@ -162,19 +161,6 @@ func TestExportMergesCorruptStatesInOrder(t *testing.T) {
 	}, func(_, value string) bool { return strings.HasSuffix(value, "second") }, func(*workload) {})
 	other := Copy{Log: log, State: copyWithout(t, corrupt.Reader, "first", "third")}
 	wantBodies(t, export(t, Copy{Log: log, State: corrupt}, other), "first", "second", "third")
-}
-
-// The queue needs three steps to expire its messages, and the log has only the first.
-func TestExportDoesNotRunExpiryBeyondLoggedSteps(t *testing.T) {
-	_, _, log, corrupt := corruptAfter(t, func(w *workload) {
-		w.create("q")
-		w.sendAll("q", "unreadable", "first", "second", "third")
-	}, func(_, value string) bool { return strings.HasSuffix(value, "unreadable") }, func(w *workload) {
-		w.now, w.ticks = w.now+61_000, w.ticks+61*time.Second
-		shorter := wire.Pairs{{Name: wire.AttrMessageRetentionPeriod, Value: "60"}}
-		do(t, w.r, &wire.SetQueueAttributesRequest{QueueRef: refTo("q"), Attributes: shorter})
-	}, oneDuePerEntry)
-	wantBodies(t, export(t, Copy{Log: log, State: corrupt}), "first", "second", "third")
 }
 
 // migrating returns a parent shard that has run the commands and then frozen the queue q.

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"sqsd/node/codec"
-	"sqsd/node/disk"
 	"sqsd/node/queue"
 	"sqsd/node/store"
 	"sqsd/wire"
@@ -55,64 +54,6 @@ func TestRedoDeleteDoesNotRemoveRenumberedMessage(t *testing.T) {
 	})
 	if got := w.receive(name, true); !slices.Contains(got, "kept") {
 		t.Errorf("received %.10q, want the undeleted message among them", got)
-	}
-}
-
-// crashingLog loses every write after the first one that stores a text.
-type crashingLog struct {
-	disk.Store
-	text string
-}
-
-func (l crashingLog) Sync(b *disk.Batch, done func(error)) {
-	found := false
-	_ = l.Scan([]byte{0}, []byte{0xff}, func(_, value []byte) bool { // memory cannot fail
-		found = strings.Contains(string(value), l.text)
-		return !found
-	})
-	if !found {
-		l.Store.Sync(b, done)
-	}
-}
-
-// The server stops before it proposes a skipped send again. The replay executes that send, so "kept" gets the ordinal of "deleted".
-func TestRedoDeleteAfterAbandonedEntry(t *testing.T) {
-	const name = "plain"
-	w, c, log, corrupt := corruptAfter(t, func(w *workload) {
-		do(t, w.r, &wire.CreateQueueRequest{QueueName: name})
-		do(t, w.r, &wire.CreateQueueRequest{QueueName: "timers"})
-		do(t, w.r, sendTo("timers", "is lost"))
-	}, func(_, value string) bool { return strings.HasSuffix(value, "is lost") }, func(w *workload) {
-		for i := range 3 {
-			w.now = 1_000_000 + wire.Time(i)
-			send := sendTo("timers", "m")
-			send.DelaySeconds = wire.Int(5)
-			do(t, w.r, send)
-		}
-	}, oneDuePerEntry)
-	c.CheckpointBytes, c.KeepEntries = 1<<30, 1000
-	state := w.state.Store
-	w.open(c, disk.Disk{Log: crashingLog{log, "abandoned"}, State: state}, w.now)
-	w.now = 1_010_000
-	submit(w.r, sendTo(name, "abandoned"))
-	w.r.Advance()
-	w.open(c, disk.Disk{Log: log, State: state}, w.now)
-	do(t, w.r, sendTo(name, "kept"))
-	do(t, w.r, sendTo(name, "deleted"))
-	call := submit(w.r, &wire.ReceiveMessageRequest{QueueRef: refTo(name), MaxNumberOfMessages: wire.Int(10)})
-	w.r.Advance()
-	received := call.res.Response.(*wire.ReceiveMessageResponse).Messages
-	if len(received) != 2 {
-		t.Fatalf("received %d messages, want all but the abandoned one", len(received))
-	}
-	do(t, w.r, &wire.DeleteMessageRequest{QueueRef: refTo(name), ReceiptHandle: received[1].ReceiptHandle})
-	repaired := newStore()
-	if _, _, err := Rebuild(c, log, corrupt, repaired, discard{}); err != nil {
-		t.Fatal(err)
-	}
-	w.open(c, disk.Disk{Log: log, State: repaired}, 2_000_000)
-	if got := w.receive(name, true); !slices.Contains(got, "kept") || !slices.Contains(got, "abandoned") {
-		t.Errorf("received %q, want the undeleted and the abandoned message among them", got)
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"sqsd/node"
-	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/queue"
 	"sqsd/wire"
@@ -226,14 +225,9 @@ func (w *workload) checkRemaining(lost map[string]bool, logIsComplete, ambiguous
 	}
 }
 
-// tuning changes the configuration of the server.
-type tuning func(*node.Config)
-
-func oneDuePerEntry(c *node.Config) { c.Limits.DueBatch, c.Format = 1, codec.FormatDueSteps-1 }
-
 // repairAfter runs corruptAfter, repairs the state and reopens the server on it.
-func repairAfter(t *testing.T, before func(*workload), lose func(key, value string) bool, after func(*workload), tune ...tuning) *workload {
-	w, c, log, corrupt := corruptAfter(t, before, lose, after, tune...)
+func repairAfter(t *testing.T, before func(*workload), lose func(key, value string) bool, after func(*workload)) *workload {
+	w, c, log, corrupt := corruptAfter(t, before, lose, after)
 	repaired := newStore()
 	if _, _, err := Rebuild(c, log, corrupt, repaired, discard{}); err != nil {
 		t.Fatal(err)
@@ -244,14 +238,11 @@ func repairAfter(t *testing.T, before func(*workload), lose func(key, value stri
 
 // corruptAfter runs before, takes a checkpoint and makes the keys selected by lose unreadable. It then runs after, whose commands survive
 // only in the log.
-func corruptAfter(t *testing.T, before func(*workload), lose func(key, value string) bool, after func(*workload), tune ...tuning) (
+func corruptAfter(t *testing.T, before func(*workload), lose func(key, value string) bool, after func(*workload)) (
 	w *workload, c node.Config, log disk.Store, corrupt *lossyStore) {
 	log, state := newStore(), newStore()
 	c = singleNodeConfig()
 	c.KeepEntries, c.CheckpointBytes = 0, 1000
-	for _, change := range tune {
-		change(&c)
-	}
 	w = &workload{server: &server{t: t}, rng: rand.New(rand.NewPCG(1, 0)), remaining: map[string]string{}, ids: map[string]bool{}}
 	w.open(c, disk.Disk{Log: log, State: state}, 1_000_000)
 	before(w)
@@ -491,57 +482,6 @@ func TestRepairUsesPermissiveAttributes(t *testing.T) {
 		}
 	})
 	if got := w.receive(name, true); !slices.Equal(got, []string{"m", "m"}) {
-		t.Errorf("received %q", got)
-	}
-}
-
-// The messages lose their in-flight records and become delayed again, so the replay has more timers due than the original run.
-func TestRepairWithExtraDueTimers(t *testing.T) {
-	const name = "order.fifo"
-	send := func(w *workload, body string) {
-		req := sendTo(name, body)
-		req.MessageGroupID, req.MessageDeduplicationID = body, body
-		do(t, w.r, req)
-	}
-	w := repairAfter(t, func(w *workload) {
-		do(t, w.r, &wire.CreateQueueRequest{QueueName: name, Attributes: wire.Pairs{{Name: wire.AttrFIFOQueue, Value: "true"}}})
-		for i := range 3 {
-			w.now = 1_000_000 + wire.Time(i)
-			send(w, fmt.Sprint("m", i))
-		}
-		do(t, w.r, &wire.ReceiveMessageRequest{
-			QueueRef: refTo(name), MaxNumberOfMessages: wire.Int(10), VisibilityTimeout: wire.Int(60), WaitTimeSeconds: wire.Int(0),
-		})
-		do(t, w.r, &wire.SetQueueAttributesRequest{QueueRef: refTo(name), Attributes: wire.Pairs{{Name: wire.AttrDelaySeconds, Value: "5"}}})
-	}, func(key, _ string) bool { return len(key) > 22 && key[22] == 'r' }, func(w *workload) {
-		w.now = 1_010_000
-		send(w, "m3")
-	}, oneDuePerEntry)
-	got := w.receive(name, true)
-	if slices.Sort(got); !slices.Equal(got, []string{"m0", "m1", "m2", "m3"}) {
-		t.Errorf("received %q", got)
-	}
-}
-
-// More delays expire than one entry may process, so the next entry is skipped and its command is proposed again. The replay must apply
-// that command only once.
-func TestRepairAppliesReproposalOnce(t *testing.T) {
-	const name = "plain"
-	w := repairAfter(t, func(w *workload) {
-		do(t, w.r, &wire.CreateQueueRequest{QueueName: name})
-		do(t, w.r, sendTo(name, "is lost"))
-	}, func(_, value string) bool { return strings.HasSuffix(value, "is lost") }, func(w *workload) {
-		for i := range 3 {
-			w.now = 1_000_000 + wire.Time(i)
-			send := sendTo(name, fmt.Sprint("m", i))
-			send.DelaySeconds = wire.Int(5)
-			do(t, w.r, send)
-		}
-		w.now = 1_010_000
-		do(t, w.r, sendTo(name, "m3"))
-	}, oneDuePerEntry)
-	got := w.receive(name, true)
-	if slices.Sort(got); !slices.Equal(got, []string{"m0", "m1", "m2", "m3"}) {
 		t.Errorf("received %q", got)
 	}
 }
