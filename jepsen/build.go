@@ -30,7 +30,7 @@ func buildAs(build func(dir string, commands ...string) error, dir string) (stri
 // A node reads the system clock in one place. Test builds add the offset in the file that clockVariable names.
 const (
 	clockSource   = "cmd/sqsd/internal/eventloop/loop.go"
-	clockRead     = "time.Now().UnixMilli()"
+	clockRead     = "m.runtime.Now().UnixMilli()"
 	clockVariable = "SQSD_JEPSEN_CLOCK"
 	clockText     = `package eventloop
 
@@ -38,7 +38,6 @@ import (
 	"os"
 	"sync/atomic"
 	"syscall"
-	"time"
 	"unsafe"
 )
 
@@ -54,8 +53,6 @@ var ahead = func() *atomic.Int64 {
 	}
 	return (*atomic.Int64)(unsafe.Pointer(&shared[0]))
 }()
-
-func wrongClock() int64 { return time.Now().UnixMilli() + ahead.Load() }
 `
 )
 
@@ -92,7 +89,7 @@ func BuildFaulty(dir, bug string) (string, error) {
 		return "", fmt.Errorf("%s does not read the clock by %s in one place", clockSource, clockRead)
 	}
 
-	changed[source] = strings.Replace(string(text), clockRead, "wrongClock()", 1)
+	changed[source] = strings.Replace(string(text), clockRead, clockRead+" + ahead.Load()", 1)
 	changed[filepath.Join(filepath.Dir(source), "wrong_clock.go")] = clockText
 
 	binary := filepath.Join(dir, name)
