@@ -328,7 +328,8 @@ func TestRecentMessagesNeedNoBackgroundRead(t *testing.T) {
 		t.Errorf("a read costs %d now and %d later, want a cost only later", now, later)
 	}
 	receive := s.receiving(10, 30)
-	if _, reads := s.PrefetchEntry(Stamp{Time: s.clock, Limits: s.Machine.limits}, []wire.Request{receive}); len(reads) > 0 || len(s.execute(receive).Unread) > 0 {
+	_, reads := s.PrefetchEntry(Stamp{Time: s.clock, Limits: s.Machine.limits}, []wire.Request{receive})
+	if len(reads) > 0 || len(s.execute(receive).Unread) > 0 {
 		t.Error("the receive reads in the background")
 	}
 }
