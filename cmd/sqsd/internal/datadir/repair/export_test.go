@@ -33,7 +33,9 @@ func TestExportReportsCorruptSegment(t *testing.T) {
 	var first, last disk.Batch
 	log.Create(&first, []uint64{1})
 	last.Set([]byte("key"), []byte("acknowledged"))
-	check(db.Apply(&first), db.Apply(&last), db.Close())
+	synced := make(chan error, 1)
+	db.Sync(&first, func(err error) { synced <- err }) // so that the batches do not share a frame
+	check(<-synced, db.Apply(&last), db.Close())
 
 	wantReports := func(n int) {
 		t.Helper()
