@@ -93,7 +93,8 @@ func (r replicas) Status() (all []node.Status, err error) {
 	defer r.mu.Unlock()
 	for _, g := range r.shards {
 		all = append(all, node.Status{
-			Shard: node.ShardID(len(all)), Member: g.ID(r.self), Leader: g.leader, Leading: g.leader == r.self, Members: g.Members, Format: node.NewestFormat,
+			Shard: node.ShardID(len(all)), Member: g.ID(r.self), Leader: g.leader, Leading: g.leader == r.self, Members: g.Members,
+			Format: node.NewestFormat,
 		})
 	}
 	return all, nil

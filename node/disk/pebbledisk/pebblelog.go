@@ -11,9 +11,9 @@ import (
 	"sqsd/node/disk/internal/watermark"
 )
 
-// pebbleLog is the log store of formats 1 to 4, until its migration. A commit starts on the caller's goroutine, which preserves the order of each
-// shard's Apply and Sync calls. Another goroutine then waits for the commits in FIFO order and runs their callbacks. It does not block on a
-// commit that an earlier fdatasync has already covered.
+// pebbleLog is the log store of formats 1 to 4, until its migration. A commit starts on the caller's goroutine, which preserves the
+// order of each shard's Apply and Sync calls. Another goroutine then waits for the commits in FIFO order and runs their callbacks. It does
+// not block on a commit that an earlier fdatasync has already covered.
 type pebbleLog struct {
 	*DB
 	watermark *watermark.File // nil if the store is read-only
