@@ -19,8 +19,15 @@ import (
 func firstUpgradePhase(w *World) {
 	const trialPercent = 15
 	if r := w.stream("first upgrade"); w.plan.trials && r.Chance(trialPercent) {
-		oneOf(r, upgradeWithoutMember, startBesideOlderRelease, holdAfterLateUpgrade)(r)
+		checkFirstUpgrades(r)
 	}
+}
+
+func checkFirstUpgrades(r engine.Random) {
+	upgradeWithoutMember(r)
+	startBesideOlderRelease(r, 1)
+	startBesideOlderRelease(r, 3)
+	holdAfterLateUpgrade(r)
 }
 
 // upgradeWithoutMember: a quorum suffices for the format that serves, but the newest one waits for all nodes.
@@ -38,8 +45,8 @@ func upgradeWithoutMember(r engine.Random) {
 }
 
 // startBesideOlderRelease: to each node the others seem to run an older release, so it must leave the shard as that release can open it.
-func startBesideOlderRelease(r engine.Random) {
-	t := openClockTrial(r, 3, oneOf(r, 1, 3), node.NewestFormat)
+func startBesideOlderRelease(r engine.Random, voters int) {
+	t := openClockTrial(r, 3, voters, node.NewestFormat)
 	t.story = "most nodes ran an older release"
 	t.isBesideOlder = true
 	t.expectFormat(1)

@@ -17,11 +17,9 @@ func TestRollingUpgradeWithHoldKeepsServing(t *testing.T) {
 
 func TestFirstUpgradeTrialsPass(t *testing.T) {
 	defer engine.SeedRaft(1)()
-	for seed := range uint64(4) {
-		for _, trial := range []func(engine.Random){upgradeWithoutMember, startBesideOlderRelease, holdAfterLateUpgrade} {
-			if v := engine.Catch(func() { trial(engine.NewRandom(seed, "test")) }); v != nil {
-				t.Errorf("seed %d: %v", seed, v)
-			}
+	for seed := range uint64(10) {
+		if v := engine.Catch(func() { checkFirstUpgrades(engine.NewRandom(seed, "test")) }); v != nil {
+			t.Errorf("seed %d: %v", seed, v)
 		}
 	}
 }

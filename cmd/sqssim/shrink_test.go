@@ -12,14 +12,14 @@ import (
 	"sqsd/sim"
 )
 
-// failingPlan returns a plan that fails, even without clients, because its disks are too slow for the request timeouts.
+// failingPlan returns a plan that fails, even without clients, because its disks are too slow for a leader to last.
 func failingPlan(t *testing.T) string {
 	t.Helper()
 	plan := sim.Run(sim.NewPlan(2, sim.Lite), sim.Options{}).Plan
 	var lines []string
 	for line := range strings.Lines(plan.Text("")) {
 		if strings.HasPrefix(line, "disk-latency ") {
-			line = "disk-latency 400ms\n"
+			line = "disk-latency 700ms\n"
 		}
 		lines = append(lines, line)
 	}
