@@ -32,7 +32,7 @@ const (
 var definitePhrases = []phrase{
 	saysOverload, saysLogBacklog, saysSizeLimit, saysPendingCopies, saysThrottledCopy, saysChangingFilters, saysLowSpace, saysShutdown,
 	saysDeadLetterLimit, saysSubscriberLimit, saysQuota,
-	"request was not executed", "request had no effect", "message was not published", "cannot evaluate a filter policy",
+	"request was not executed", "message was not published", "cannot evaluate a filter policy",
 	"does not know the queue's shard", "once all nodes are upgraded", "waits for the import of a backup",
 }
 
