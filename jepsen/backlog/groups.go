@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"log"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync/atomic"
 
@@ -22,6 +23,7 @@ import (
 var groupCount = flag.Int("groups", 2_000_000, "`number` of message groups in the backlog of the cases fifo and fair")
 
 const (
+	groupBaseline  = "0.4.0"
 	groupBodyBytes = 400
 	groupRounds    = 4
 	// groupSample is the backlog divided by the messages of a measurement, which must span several compactions.
@@ -29,7 +31,7 @@ const (
 	minGroups   = groupSample * groupRounds * batchSize
 )
 
-// manyGroups returns a case that compares one node with one of the previous release, behind a backlog with a group for each message.
+// manyGroups returns a case that compares one node with one of release groupBaseline, behind a backlog with a group for each message.
 func manyGroups(kind, queue string) func(context.Context, *bench) error {
 	return func(ctx context.Context, b *bench) (err error) {
 		if b.size != b.table.sizes[0] {
@@ -39,7 +41,7 @@ func manyGroups(kind, queue string) func(context.Context, *bench) error {
 			return fmt.Errorf("-groups is %d, want at least %d", *groupCount, minGroups)
 		}
 
-		release := harness.PreviousRelease()
+		release := harness.Releases[slices.IndexFunc(harness.Releases, func(r harness.Release) bool { return r.Version == groupBaseline })]
 		programs := filepath.Join(b.programs, release.Version)
 		if err := errors.Join(b.release(), release.Build(programs, "sqsd")); err != nil {
 			return err
@@ -70,7 +72,7 @@ func compareGroups(ctx context.Context, b *bench, name string, servers [2]*group
 	if err != nil {
 		return err
 	}
-	log.Printf("%s: filled at %.0f/s, and the previous release at %.0f/s", name, rates[0], rates[1])
+	log.Printf("%s: filled at %.0f/s, and %s at %.0f/s", name, rates[0], groupBaseline, rates[1])
 
 	for _, phase := range []struct {
 		name string
@@ -80,7 +82,7 @@ func compareGroups(ctx context.Context, b *bench, name string, servers [2]*group
 			return err
 		}
 		b.record(name+": "+phase.name, "%.0f/s", rates[0], noTarget)
-		b.record(name+": "+phase.name+", relative to the previous release", "%.2f", rates[0]/rates[1], atLeast(0.9))
+		b.record(name+": "+phase.name+", relative to "+groupBaseline, "%.2f", rates[0]/rates[1], atLeast(1.5))
 	}
 
 	peak, err := servers[0].PeakMiB()

@@ -15,7 +15,7 @@
 //	purge        how soon idle nodes return the space of the purged backlog
 //	backup       an incremental backup beside a full one, and imports beside sends, on single nodes with smaller messages
 //	nats         the same as unthrottled, for NATS JetStream
-//	fifo, fair   the rates of a single node behind -groups message groups, beside the previous release; only with the smallest size
+//	fifo, fair   the rates of a single node behind -groups message groups, beside release 0.4.0; only with the smallest size
 //
 // The data goes to $TMPDIR, which needs four times the largest size and must be on a disk.
 package main
