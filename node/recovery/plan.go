@@ -23,6 +23,8 @@ type Plan struct {
 	// queues.
 	Shards       []ShardPlan `json:"shards"`
 	ControlGroup bool        `json:"controlGroup,omitzero"`
+	// BlocksUpgrade means that the data of an older release cannot be upgraded, because the survivors are no majority of the nodes.
+	BlocksUpgrade bool `json:"blocksUpgrade,omitzero"`
 	// Import are the shards whose queues are to be imported from a backup, because they have no survivor or were restarted empty.
 	Import []node.ShardID `json:"import,omitempty"`
 	// Quarantined lists the survivors' quarantined data, which may hold messages that their replicas lack. A recovery keeps it, but does not
@@ -54,8 +56,10 @@ type ShardPlan struct {
 	Added bool `json:"added,omitzero"`
 }
 
-// IsNeeded reports whether a group has lost its quorum, or a recovery was interrupted.
-func (p *Plan) IsNeeded() bool { return len(p.Shards) > 0 || p.ControlGroup || len(p.Fenced) > 0 }
+// IsNeeded reports whether a group has lost its quorum, the lost nodes block an upgrade, or a recovery was interrupted.
+func (p *Plan) IsNeeded() bool {
+	return len(p.Shards) > 0 || p.ControlGroup || p.BlocksUpgrade || len(p.Fenced) > 0
+}
 
 // ShardIDs lists the shards of the plan.
 func (p *Plan) ShardIDs() (ids []node.ShardID) {
@@ -92,6 +96,7 @@ func (c *Coordinator) plan(s *inventory) *Plan {
 	p.Lost = survey.Union(s.absent, p.Fenced)
 	p.Survivors = s.survivors
 	p.Minority = len(s.survivors) < len(p.Lost)
+	p.BlocksUpgrade = len(s.survivors) <= len(s.absent) && !c.cfg.Members.MajorityIsUpgraded()
 
 	for _, g := range s.groups {
 		switch best := g.best(); {

@@ -96,6 +96,31 @@ func TestOldReleaseClusterOpensAfterAKillWithAMemberLost(t *testing.T) {
 	}
 }
 
+// The shard keeps its quorum, but the survivors are no majority of the nodes.
+func TestOldReleaseClusterIsRecoveredAfterLosingHalfOfItsNodes(t *testing.T) {
+	r := oldRelease(t, "0.7.0")
+	m := newMembership(t, 4)
+	nodes := m.bootstrap(t, r.program, 3, 1, "--replicas", "3")
+	url := createQueue(t, nodes[0].client(), "jobs")
+	send(t, nodes[0].client(), url, "a")
+	spare := startProgram(t, r.program, m.JoinArgs(4, 1)...)
+	spare.waitReady(t)
+	m.waitPlaced(t, 1, 1, 1, 2, 3)
+	for _, c := range append(nodes, spare) {
+		c.end(t, os.Kill)
+	}
+
+	nodes[1].restart(t, os.Args[0])
+	survivor := nodes[0].restart(t, os.Args[0])
+	eventually(t, func() bool {
+		said, code := survivor.tryUsers(t, "recover --lost 3,4 --yes")
+		return code == exitOK && strings.Contains(said, "The recovery is complete")
+	})
+	if got := bodies(receive(t, survivor.client(), url, 1)); got != "a" {
+		t.Errorf("received %q, want a", got)
+	}
+}
+
 // Each node is the preferred leader of one shard, so the old nodes offer that shard to the new one.
 func TestOldReleaseServesBesideANodeThatWasUpgradedByMistake(t *testing.T) {
 	r := oldRelease(t, "0.7.0")

@@ -52,12 +52,12 @@ func (v *visit) outage(now *admin.Status, queues []node.QueueStatus) *outage {
 // recoveryPage shows the plan of "sqsd recover".
 type recoveryPage struct {
 	*admin.RecoveryPlan
-	Steps                                          []recoveryStep
-	Command                                        string
-	Nothing, ControlGroupPlan, Warning, ImportNote string
-	LostDataWarning, QuarantineNote                string
-	MinorityWarning, OtherClusterWarning           string
-	ExportCommands                                 []string
+	Steps                                                       []recoveryStep
+	Command                                                     string
+	Nothing, ControlGroupPlan, UpgradePlan, Warning, ImportNote string
+	LostDataWarning, QuarantineNote                             string
+	MinorityWarning, OtherClusterWarning                        string
+	ExportCommands                                              []string
 }
 
 // recoveryStep is the plan for one shard.
@@ -75,7 +75,8 @@ func showRecovery(v *visit) page {
 
 	r := &recoveryPage{
 		RecoveryPlan: plan, Command: doctor.RecoverCommand(&plan.Plan), Nothing: doctor.NothingToRecover,
-		ControlGroupPlan: doctor.ControlGroupPlan, Warning: doctor.SplitBrainWarning, ImportNote: doctor.ImportNote,
+		ControlGroupPlan: doctor.ControlGroupPlan, UpgradePlan: doctor.UpgradePlan,
+		Warning: doctor.SplitBrainWarning, ImportNote: doctor.ImportNote,
 		MinorityWarning: doctor.MinorityWarning(&plan.Plan), OtherClusterWarning: doctor.OtherClusterWarning(plan.OtherClusters),
 		LostDataWarning: doctor.LostDataWarning, QuarantineNote: doctor.QuarantineNote, ExportCommands: doctor.ExportCommands(&plan.Plan),
 	}

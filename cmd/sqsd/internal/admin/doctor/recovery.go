@@ -40,6 +40,7 @@ func keptData(quarantined bool) func(*Facts) []string {
 const (
 	NothingToRecover  = "There is nothing to recover: every shard has a quorum."
 	ControlGroupPlan  = "The control group has lost its quorum, and continues from a survivor. It holds no messages."
+	UpgradePlan       = "The upgrade of the data format needs a majority of the nodes, and continues without the lost ones."
 	SplitBrainWarning = "Make sure that the lost nodes are really down, and not merely cut off from this node. If they still run, they may " +
 		"keep serving these shards, and whatever they acknowledge is lost. If a node can be started again, do that instead: it loses nothing."
 	LostDataWarning = "The disks of the lost nodes may hold messages that this recovery loses. Upgrade such a node to this version before " +

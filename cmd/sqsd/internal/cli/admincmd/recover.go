@@ -273,6 +273,9 @@ func printPlan(w io.Writer, plan *admin.RecoveryPlan) {
 	if plan.ControlGroup {
 		fmt.Fprintf(w, "\n%s\n", doctor.ControlGroupPlan)
 	}
+	if plan.BlocksUpgrade {
+		fmt.Fprintf(w, "\n%s\n", wrap(doctor.UpgradePlan, ""))
+	}
 
 	fmt.Fprintf(w, "\n%s\n", wrap("WARNING: "+doctor.SplitBrainWarning, ""))
 	fmt.Fprintf(w, "\n%s\n", wrap(doctor.LostDataWarning, ""))
