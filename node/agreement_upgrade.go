@@ -143,7 +143,8 @@ func (r *Replica) applyFormat(h *store.EntryHeader) error {
 			h.Format, r.applied.Format)
 	}
 
-	if r.lastAtOpen > 1 { // a newly created replica has no data from an older binary
+	// A newly created replica has no data from an older binary. An older release's own upgrade, when replayed, rules out no rollback.
+	if r.lastAtOpen > 1 && h.Format >= codec.ServedFormat {
 		logf := r.env.Host.Debugf
 		if r.cfg.Shard == 0 { // log once per node, since the other shards follow
 			logf = r.env.Host.Logf
