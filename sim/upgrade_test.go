@@ -105,3 +105,17 @@ func TestPlanWithInvalidOldNodesIsRejected(t *testing.T) {
 		t.Errorf("a plan with old %v of %d nodes is accepted", p.cluster.old, p.cluster.nodes)
 	}
 }
+
+func TestUpgradeProfileLosesDataBeforeItsLastUpgrade(t *testing.T) {
+	for seed := range uint64(100) {
+		p := NewPlan(seed, Upgrade)
+		steps := p.adminSteps()
+		loss := slices.IndexFunc(steps, func(e FaultEvent) bool { return e.Kind == faultCorrupt || e.Kind == faultDiskLoss })
+		if loss < 0 || !slices.ContainsFunc(steps[loss:], func(e FaultEvent) bool { return e.Kind == faultUpgrade }) {
+			t.Fatalf("seed %d has no upgrade after a loss", seed)
+		}
+		if err := checkLoss(&steps[loss], &p); err != nil {
+			t.Errorf("seed %d: %v", seed, err)
+		}
+	}
+}
