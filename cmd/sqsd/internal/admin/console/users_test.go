@@ -36,6 +36,8 @@ type usersShard struct {
 
 func (*usersShard) Shards() int { return 1 }
 
+func (*usersShard) FindShards(context.Context) {}
+
 func (s *usersShard) Do(_ context.Context, req wire.Request) (wire.Response, *wire.Error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
