@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"sqsd/node/codec"
+	"sqsd/node/disk"
 	"sqsd/node/queue"
 	"sqsd/node/store"
 	"sqsd/wire"
@@ -132,5 +133,30 @@ func TestExpiryHoldAppliesDuringFormatUpgradeAtStartup(t *testing.T) {
 		if got := w.receiveNow(30); len(got) != 1 || len(w.warnings) != 1 {
 			t.Errorf("from format %d: received %q, with warnings %q", from, got, w.warnings)
 		}
+	}
+}
+
+// convertibleLog records the permission to change its layout.
+type convertibleLog struct {
+	disk.Store
+	mayConvert bool
+}
+
+func (l *convertibleLog) Upgrade() { l.mayConvert = true }
+
+func TestLogKeepsItsLayoutUntilTheUpgradeRulesOutARollback(t *testing.T) {
+	w := newOlderWorld(t, 3, olderFormat)
+	r := w.replicas[0]
+	log := &convertibleLog{Store: r.env.Disk.Log}
+	r.env.Disk.Log = log
+	r.upgradeLog() // as at a start
+	if log.mayConvert {
+		t.Fatalf("the log may be converted in format %d", olderFormat)
+	}
+
+	w.upgrade(1, 2, 3)
+	w.run(time.Second)
+	if !log.mayConvert {
+		t.Errorf("the log may not be converted in format %d", r.Status().Format)
 	}
 }
