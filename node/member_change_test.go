@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/raft/v3/raftpb"
+
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/internal/leadership"
 	"sqsd/wire"
@@ -58,11 +60,15 @@ func TestMemberChangeValidation(t *testing.T) {
 	step("add it again after a restart", AddMember, 2, ErrWasRemoved)
 }
 
-// A joining node may retry its request for an id after the leader has changed or restarted.
+// The entries with which releases up to 0.2.0 added a learner name the joining node.
 func TestLearnerClaimSurvivesRestart(t *testing.T) {
 	log, state := openTestStore(t, pebbledisk.Log), openTestStore(t, pebbledisk.State)
 	r := openSingleNode(t, log, state)
-	r.ChangeMembers(MemberChange{Kind: AddMember, Member: 2, By: "b:1"}, func(error) {})
+	change := singleChange(raftpb.ConfChangeAddLearnerNode, 2)
+	change.Context = []byte("b:1")
+	if err := r.raft.ProposeConfChange(change); err != nil {
+		t.Fatal(err)
+	}
 	r.Advance()
 	r.Advance()
 	r = openSingleNode(t, log, state)

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -16,7 +15,7 @@ import (
 // changeAt requests a membership change of shard 0 at a node, and runs the simulation until the node responds.
 func (s *scenario) changeAt(t *testing.T, p *process, kind node.MemberChangeKind, id node.NodeID) error {
 	t.Helper()
-	return s.changeKeeping(t, p, node.MemberChange{Kind: kind, Member: node.MemberID(id), By: fmt.Sprint("node ", id)})
+	return s.changeKeeping(t, p, node.MemberChange{Kind: kind, Member: node.MemberID(id)})
 }
 
 func (s *scenario) changeKeeping(t *testing.T, p *process, change node.MemberChange) error {
