@@ -22,6 +22,8 @@ type cluster struct {
 
 func (*cluster) Shards() int { return 1 }
 
+func (*cluster) FindShards(context.Context) {}
+
 func (c *cluster) Do(_ context.Context, req wire.Request) (wire.Response, *wire.Error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
