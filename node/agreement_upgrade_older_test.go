@@ -109,6 +109,17 @@ func TestFollowerOfOlderReleaseDeclinesLeadership(t *testing.T) {
 	}
 }
 
+func TestOverdueUpgradeRejectsCallsAtOnce(t *testing.T) {
+	w := newOlderWorld(t, 3, olderFormat)
+	w.upgrade(2)
+	w.run(3 * w.replicas[1].electionTimeout())
+
+	call := submit(w.replicas[1], sendTo("q", "b"))
+	if w.settle(); call.res.Err.Reason() != wire.ReasonNeedsUpgrade {
+		t.Errorf("the send got %+v", call.res)
+	}
+}
+
 func TestNodeBesideOlderReleaseSaysWhatToDo(t *testing.T) {
 	w := newOlderWorld(t, 3, olderFormat)
 	w.upgrade(2)
@@ -124,7 +135,7 @@ func TestNodeBesideOlderReleaseSaysWhatToDo(t *testing.T) {
 	}
 }
 
-func TestExpiryHoldAppliesDuringFormatUpgradeAtStartup(t *testing.T) {
+func TestUpgradeAtStartupWithClockAheadExpiresNothing(t *testing.T) {
 	for from := codec.OldestFormat; from < codec.ServedFormat; from++ {
 		w := newOlderWorld(t, 1, from)
 		w.upgrade(1)
