@@ -86,8 +86,8 @@ func (r *Replica) upgradeFormat() {
 
 	if r.isUpgradeOverdue() && !r.warnedOfFormat {
 		r.warnedOfFormat = true
-		r.env.Host.Warnf(r.cfg.Shard, "not serving until the data is upgraded from format %d: "+
-			"if any node runs an older release, stop all nodes, and start them with this version", r.shardFormat())
+		r.env.Host.Warnf(r.cfg.Shard, "not serving until a majority of the nodes upgrades the data from format %d: "+
+			"if any runs an older release, stop all nodes, and start them with this version; otherwise run sqsd doctor", r.shardFormat())
 	}
 }
 
@@ -149,7 +149,7 @@ func (r *Replica) applyFormat(h *store.EntryHeader) error {
 		if r.cfg.Shard == 0 { // log once per node, since the other shards follow
 			logf = r.env.Host.Logf
 		}
-		logf(r.cfg.Shard, "upgraded the data format from %d to %d; older binaries can no longer open this data",
+		logf(r.cfg.Shard, "upgraded the data format from %d to %d; binaries without that format can no longer open this data",
 			r.applied.Format, h.Format)
 	}
 

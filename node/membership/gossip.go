@@ -29,6 +29,7 @@ const (
 type gossip struct {
 	informed atomic.Bool  // a peer has been asked since this node started
 	upgraded atomic.Bool  // see MajorityIsUpgraded
+	warned   bool         // countUpgraded has logged older nodes
 	asking   atomic.Bool  // see RefreshRegistry
 	worse    atomic.Int64 // consecutive rounds in which a peer could serve more
 }
@@ -90,6 +91,14 @@ func (r *Reconciler) countUpgraded(v *survey.View) {
 	isUpgraded := func(id node.NodeID) bool { return v.Responds(id) && v.Reports[id].Format >= codec.ServedFormat }
 	if topology.HasQuorum(v.Local.Expected(), isUpgraded) {
 		r.gossip.upgraded.Store(true)
+	}
+
+	// A node without replicas has no shard that would say so. A report without Self may be that of a node that is starting.
+	isOlder := func(id node.NodeID) bool { return v.Reports[id].Self != nil && !isUpgraded(id) }
+	if older := survey.Filter(v.Responders, isOlder); len(older) > 0 && !r.MajorityIsUpgraded() && !r.gossip.warned {
+		r.gossip.warned = true
+		r.cfg.Logger.Warn("this node cannot serve beside nodes with an older format: "+
+			"remove their --max-format, or stop all nodes, and start them with this version", "nodes", older)
 	}
 }
 

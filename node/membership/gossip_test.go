@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsd/node"
+	"sqsd/node/codec"
 	"sqsd/node/controller"
 	"sqsd/node/internal/survey"
 	"sqsd/node/internal/verdict"
@@ -98,4 +99,20 @@ func TestNodeIsTheLastResortOnlyIfAShardHasALeaderAndNoPeerIsReady(t *testing.T)
 			}
 		})
 	}
+}
+
+func TestOnlyMajorityOfAllNodesCountsAsUpgraded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1) // node 4 is down
+		r := w.reconcilers[1]
+		w.reconcilers[3].cfg.Format = codec.ServedFormat - 1
+		if r.gossipOnce(t.Context()); r.MajorityIsUpgraded() {
+			t.Error("two of four nodes count as a majority")
+		}
+
+		w.reconcilers[3].cfg.Format = codec.ServedFormat
+		if r.gossipOnce(t.Context()); !r.MajorityIsUpgraded() {
+			t.Error("three of four nodes do not count as a majority")
+		}
+	})
 }

@@ -69,7 +69,7 @@ func (p *process) waitTouch(t *testing.T, queue string) {
 }
 
 // formatUpgradeLog is what a node logs when a shard upgrades its format.
-var formatUpgradeLog = fmt.Sprintf("to %d; older binaries can no longer open this data", node.NextFormat)
+var formatUpgradeLog = fmt.Sprintf("to %d; binaries without that format can no longer open this data", node.NextFormat)
 
 // waitFormatUpgrade waits until a node has upgraded the format of all shards, and returns how often it has announced that to operators. The
 // node must log at debug level.

@@ -125,6 +125,11 @@ func TestEachCheckDetectsOnlyItsOwnProblem(t *testing.T) {
 		},
 		"a node's clock is far from the others":       func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.ClockAhead = -11 },
 		"a node withholds access that may be revoked": func(_ *Facts, r *admin.Report, _ *admin.Queue) { r.AwaitsRevocations = true },
+		"some nodes are too old for a rolling upgrade": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
+			for _, n := range f.Nodes {
+				n.Report.BinaryFormat = node.NewestFormat
+			}
+		},
 		"shards wait for the upgrade of their data format": func(_ *Facts, r *admin.Report, _ *admin.Queue) {
 			r.AwaitUpgrade = append(r.AwaitUpgrade, 3)
 		},
