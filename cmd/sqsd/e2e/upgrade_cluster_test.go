@@ -3,6 +3,7 @@ package e2e
 import (
 	"crypto/rand"
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -138,6 +139,32 @@ func TestCommandsOfBothVersionsWorkDuringAnUpgrade(t *testing.T) {
 	t.Run("old commands at a new node", func(t *testing.T) {
 		operate(t, nodes[0], r.do, "members drain", "members undrain", "queue peek", "trace") // they send parameters that were removed
 	})
+	t.Run("backups keep deduplication IDs", func(t *testing.T) { wantWholeBackups(t, nodes) })
+}
+
+// wantWholeBackups checks that a backup through any node has the deduplication ID of a deleted message.
+func wantWholeBackups(t *testing.T, nodes []*child) {
+	const id = "order-4711"
+	c := nodes[0].client()
+	queue, err := c.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: new("q.fifo"), Attributes: map[string]string{"FifoQueue": "true"}})
+	must(t, err)
+	_, err = c.SendMessage(t.Context(), &sqs.SendMessageInput{
+		QueueUrl: queue.QueueUrl, MessageBody: new("x"), MessageGroupId: new("g"), MessageDeduplicationId: new(id),
+	})
+	must(t, err)
+	handle := receive(t, c, queue.QueueUrl, 1)[0].ReceiptHandle
+	_, err = c.DeleteMessage(t.Context(), &sqs.DeleteMessageInput{QueueUrl: queue.QueueUrl, ReceiptHandle: handle})
+	must(t, err)
+
+	for i, n := range nodes {
+		file := filepath.Join(t.TempDir(), "backup")
+		runCurrent(t, "backup", file, "--data-dir", n.dir)
+		backup, err := os.ReadFile(file)
+		must(t, err)
+		if !strings.Contains(string(backup), id) {
+			t.Errorf("the backup through node %d lacks the deduplication ID:\n%s", i+1, backup)
+		}
+	}
 }
 
 // operate runs typical admin commands against one of three nodes.
