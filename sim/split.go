@@ -200,7 +200,7 @@ func (s *splits) parentIsReceiving(shard int) bool {
 	return s.settled[s.world.plan.sharding().Parent(uint32(shard))] == engine.Forever
 }
 
-// checkParent is called when a shard is added. Simulated nodes survive an early split, but those of releases up to 0.6.0 do not.
+// checkParent is called when a shard is added. Simulated nodes survive an early split, but those of releases up to 0.7.0 do not.
 func (s *splits) checkParent(shard int) {
 	w := s.world
 	actsAsOlderRelease := w.hooks.firedWithin(w.Now(), hook.EarlySplit, 0)

@@ -29,11 +29,6 @@ const (
 	VisibilityFail VisibilityMode = "fail"
 )
 
-// StartsBackoff reports whether the mode puts a message into backoff. A cluster whose format lacks such a mode rejects it.
-func (m VisibilityMode) StartsBackoff() bool {
-	return m == VisibilityRetry || m == VisibilityDefer || m == VisibilityFail
-}
-
 // String returns the value of the [VisibilityModeHeader].
 func (m VisibilityMode) String() string { return string(m) }
 

@@ -295,7 +295,7 @@ func (m *Monitor) readNetwork(earlier map[topology.NodeID]time.Duration) {
 		return
 	}
 	trips := slices.Collect(maps.Values(m.trips)) // order: sorted below
-	for id, trip := range earlier { // order: sorted below
+	for id, trip := range earlier {               // order: sorted below
 		if m.trips[id] == 0 {
 			trips = append(trips, trip)
 		}

@@ -15,7 +15,7 @@ import (
 // memory is not replicated state: no command's result depends on it. FIFO queues use deduplication IDs instead.
 
 // attemptCode prefixes a command that carries an SDK's attempt. The fields of wire.Attempt follow, then the command itself. The prefix
-// requires codec.FormatSendAttempts.
+// needs format 2.
 const (
 	attemptCode  = 32
 	attemptBytes = 1 + 1 + 8 + 4

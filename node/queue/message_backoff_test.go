@@ -11,7 +11,7 @@ func TestImportPreservesWhetherBackoffIsActive(t *testing.T) {
 	tags := wire.Pairs{{Name: wire.RetryBackoffTag, Value: "5s"}}
 	for name, attributes := range map[string]wire.Pairs{"inactive": nil, "active": {{Name: wire.AttrRetryBackoff, Value: "5s"}}} {
 		s := newScript(t, map[string]bool{})
-		s.format = byte(codec.FormatRetryBackoff)
+		s.format = byte(codec.Format6)
 		s.apply(&wire.CreateQueueRequest{Caller: Importer, QueueName: name, Attributes: attributes, Tags: tags})
 		s.apply(&wire.TagQueueRequest{QueueRef: wire.QueueRef{Caller: Importer, Name: name}, Tags: tags})
 		q, _ := s.machine.names.Get(name)

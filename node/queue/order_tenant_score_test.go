@@ -66,7 +66,7 @@ type tenantJob struct {
 
 // play returns the score under a value of the wire.FairShareTag.
 func (d tenantDay) play(t *testing.T, share string) tenantScore {
-	return d.playIn(t, codec.FormatFairShare, share)
+	return d.playIn(t, codec.Format9, share)
 }
 
 func (d tenantDay) playIn(t *testing.T, format codec.Format, share string) tenantScore {

@@ -135,7 +135,7 @@ func TestFairShareTagOfAnOlderFormatStaysInactive(t *testing.T) {
 	s := busyShard{openMachine(t), t}
 	s.passIn(codec.FormatTenantWaits, second)
 	s.share("deliveries")
-	s.passIn(codec.FormatFairShare, second)
+	s.passIn(codec.Format9, second)
 	s.holdFive("slow")
 	s.wantWait(300)
 }

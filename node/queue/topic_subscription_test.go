@@ -47,7 +47,7 @@ func TestUpgradeRejectsPublishEvaluatedByOlderRules(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.Begin(Stamp{Time: 1000, Limits: DefaultLimits(), Format: byte(codec.FormatRulerFilters)})
+	m.Begin(Stamp{Time: 1000, Limits: DefaultLimits(), Format: byte(codec.Format5)})
 	m.Apply(&wire.CreateTopicRequest{Name: fanOutTopic.Name}, true)
 	m.Apply(subscriptionOf("own", wire.Pair{Name: wire.AttrFilterPolicy, Value: `{"a":[1]}`}), true)
 	req := &wire.PublishRequest{TopicRef: fanOutTopic, Entries: make([]wire.PublishEntry, 1)}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -129,7 +130,8 @@ func TestOutageOnAWSDeadLettersAtMostOneBatch(t *testing.T) {
 
 func TestRetryDelayAppliesWithoutModes(t *testing.T) {
 	rejectsModes := func(r *http.Request) *http.Response {
-		if !wire.VisibilityMode(r.Header.Get(wire.VisibilityModeHeader)).StartsBackoff() {
+		backoffModes := []wire.VisibilityMode{wire.VisibilityRetry, wire.VisibilityDefer, wire.VisibilityFail}
+		if !slices.Contains(backoffModes, wire.VisibilityMode(r.Header.Get(wire.VisibilityModeHeader))) {
 			return nil
 		}
 		return &http.Response{StatusCode: http.StatusBadRequest, Body: http.NoBody}
