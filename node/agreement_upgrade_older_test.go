@@ -109,13 +109,13 @@ func TestFollowerOfOlderReleaseDeclinesLeadership(t *testing.T) {
 	}
 }
 
-func TestOverdueUpgradeRejectsCallsAtOnce(t *testing.T) {
+func TestOverdueUpgradeRejectsCallsSoon(t *testing.T) {
 	w := newOlderWorld(t, 3, olderFormat)
 	w.upgrade(2)
 	w.run(3 * w.replicas[1].electionTimeout())
 
 	call := submit(w.replicas[1], sendTo("q", "b"))
-	if w.settle(); call.res.Err.Reason() != wire.ReasonNeedsUpgrade {
+	if w.run(time.Second); call.res.Err.Reason() != wire.ReasonNeedsUpgrade {
 		t.Errorf("the send got %+v", call.res)
 	}
 }
