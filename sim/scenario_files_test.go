@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/datadriven"
 
@@ -17,8 +18,8 @@ import (
 
 // TestScenarios runs testdata/scenario: cluster scenarios, step by step. Each begins with
 //
-//	cluster nodes=N [shards=N] [pending=BYTES] [due=N] QUEUE...     a name may end in @G: then the queue lives in shard G;
-//	                                                        pending is node.Config.MaxPendingBytes
+//	cluster nodes=N [shards=N] [replicas=N] [pending=BYTES] [due=N] QUEUE...     a name may end in @G: then the queue lives in shard G;
+//	    pending is node.Config.MaxPendingBytes; with replicas, a node that is down is replaced after 3 s
 //
 // and continues with lines under "do". Each line's output follows it; lines without output are omitted.
 //
@@ -68,7 +69,7 @@ type play struct {
 }
 
 func newPlay(t *testing.T, d *datadriven.TestData) *play {
-	nodes, shards, pending, due := 1, 1, 1<<20, 4096
+	nodes, shards, pending, due, replicas := 1, 1, 1<<20, 4096, 0
 	s := &play{names: map[string]string{}, handles: map[string]string{}}
 	var queues []string
 	for _, arg := range d.CmdArgs {
@@ -77,6 +78,8 @@ func newPlay(t *testing.T, d *datadriven.TestData) *play {
 			nodes = mustNumber(t, arg.Vals[0])
 		case "shards":
 			shards = mustNumber(t, arg.Vals[0])
+		case "replicas":
+			replicas = mustNumber(t, arg.Vals[0])
 		case "pending":
 			pending = mustNumber(t, arg.Vals[0])
 		case "due":
@@ -85,7 +88,11 @@ func newPlay(t *testing.T, d *datadriven.TestData) *play {
 			queues = append(queues, s.nameQueue(t, arg.Key, shards))
 		}
 	}
-	s.scenario = newScenario(t, nodes, shards, pending, due, queues...)
+	plan := scenarioPlan(nodes, shards, pending, due, queues...)
+	if replicas > 0 {
+		plan.cluster.placement = placementPlan{replicas: replicas, replaceAfter: 3 * time.Second}
+	}
+	s.scenario = playScenario(t, plan)
 	return s
 }
 
