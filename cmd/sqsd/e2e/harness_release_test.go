@@ -95,5 +95,5 @@ func (r *release) do(t *testing.T, words ...string) string {
 // waitUpgraded waits until a node announces that its data has the newest format.
 func (p *process) waitUpgraded(t *testing.T) {
 	t.Helper()
-	p.waitLog(t, fmt.Sprintf("to %d; older binaries", node.NewestFormat))
+	p.waitLog(t, fmt.Sprintf("to %d; binaries without", node.NewestFormat))
 }
