@@ -146,7 +146,8 @@ func TestCommandsOfBothVersionsWorkDuringAnUpgrade(t *testing.T) {
 func wantWholeBackups(t *testing.T, nodes []*child) {
 	const id = "order-4711"
 	c := nodes[0].client()
-	queue, err := c.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: new("q.fifo"), Attributes: map[string]string{"FifoQueue": "true"}})
+	fifo := map[string]string{"FifoQueue": "true"}
+	queue, err := c.CreateQueue(t.Context(), &sqs.CreateQueueInput{QueueName: new("q.fifo"), Attributes: fifo})
 	must(t, err)
 	_, err = c.SendMessage(t.Context(), &sqs.SendMessageInput{
 		QueueUrl: queue.QueueUrl, MessageBody: new("x"), MessageGroupId: new("g"), MessageDeduplicationId: new(id),
