@@ -120,7 +120,7 @@ func (r *restorer) warnOfChangedFilter(s queue.BackupSubscription) {
 	_, onBody := s.Attributes.Get(wire.AttrFilterPolicyScope)
 	if change := filter.Change(policy, onBody); change != "" {
 		_, _, name, _ := wire.ParseARN(s.Endpoint)
-		r.warn("from data format 5, the filter policy of queue %s in topic %s matches other messages than in release 0.3.0: %s; "+
+		r.warn("the filter policy of queue %s in topic %s matches other messages than in release 0.3.0: %s; "+
 			"to keep its old meaning, run sqsd topic subscribe %[2]s %[1]s --filter with %[4]s",
 			name, s.Topic, change, filter.WithLegacyMember(policy))
 	}
