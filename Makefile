@@ -177,7 +177,7 @@ disaster: ## six nodes behind HAProxy lose two or three permanently, and the run
 file-matrix: ## damage each file of one real node in five ways: with its peers up, with one down, and as a single-node server
 	go test -count=1 -vet=off -v -run TestFileMatrix -parallel 8 -timeout 30m ./cmd/sqsd/e2e -file-matrix
 
-test-systemd: ## docs/systemd.md under load on real systemd, from the latest release to this tree; needs root (see jepsen/lab/README.md)
+test-systemd: ## docs/operate/systemd.md under load on real systemd, from the latest release to this tree; needs root (see jepsen/lab/README.md)
 	jepsen/lab/test-systemd.sh
 
 worker: ## sqsd worker against AWS's Lambda emulator, with 20,000 messages under crashes, beside a plain consumer, and with bad messages; needs Linux
@@ -202,12 +202,12 @@ test-site: site ## the site's diagrams and searches in Chromium, which must be i
 	$(SITE_PYTHON) docs/site/check.py
 
 tour: ## a new user's first steps: a server, a message in each language, and a three-node failover
-	docs/tour.sh
+	docs/start/tour.sh
 
-test-helm: ## docs/kubernetes.md under load on real Kubernetes, from the latest release to this tree; needs root (see jepsen/lab/README.md)
+test-helm: ## docs/operate/kubernetes.md under load on real Kubernetes, from the latest release to this tree; needs root (see jepsen/lab/README.md)
 	jepsen/lab/test-helm.sh
 
-test-kube-token: ## docs/roles.md with the tokens of a real Kubernetes API server; needs Linux and micromamba
+test-kube-token: ## docs/operate/roles.md with the tokens of a real Kubernetes API server; needs Linux and micromamba
 	jepsen/lab/test-kube-token.sh
 
 sim: ## sweep SIM_SEEDS seeds, rerun a sample in another process and on Pebble, and require the coverage probes
@@ -258,7 +258,7 @@ bench-programs:
 	go build -o bin/ ./cmd/sqsd ./cmd/sqsbench
 	go build -C cmd/sqsbench/natsload -o "$(CURDIR)/bin/" . github.com/nats-io/nats-server/v2
 
-bench: bench-programs ## benchmark against the null server and NATS, in 45 minutes; BENCH=--quick is a trial, BENCH='--out docs' updates docs/performance.md
+bench: bench-programs ## benchmark against the null server and NATS, in 45 minutes; BENCH=--quick is a trial, BENCH='--out docs/reference' updates the manual
 	./bin/sqsbench suite --rounds 7 --duration 2s --warmup 500ms $(BENCH)
 
 # With cgroup v2, the benchmark must be the only process in its cgroup.

@@ -1,6 +1,6 @@
 package model
 
-// Guarantee identifies one of the guarantees in docs/guarantees.md.
+// Guarantee identifies one of the guarantees in docs/reference/guarantees.md.
 type Guarantee string
 
 // The guarantees that a history can show to be violated.
@@ -22,7 +22,7 @@ const (
 	OneBadNode         Guarantee = "G15"
 )
 
-// guarantees summarizes docs/guarantees.md for failure reports.
+// guarantees summarizes docs/reference/guarantees.md for failure reports.
 var guarantees = map[Guarantee]struct{ name, statement string }{
 	Durable: {"durability",
 		"An acknowledged send survives kill -9, power loss and the loss of a minority of nodes."},

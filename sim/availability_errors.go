@@ -8,7 +8,8 @@ import (
 	"sqsd/wire"
 )
 
-// The oracle reads a 503 as a user of docs/errors.md would. It must not use wire.Reason, or it would share the mistakes of that table.
+// The oracle reads a 503 as a user of docs/reference/errors.md would. It must not use wire.Reason, or it would share the mistakes of that
+// table.
 
 // phrase is the part of a 503's message that identifies its cause.
 type phrase string

@@ -7,7 +7,7 @@ import (
 )
 
 func TestDefiniteFailureTextsAreDocumentedAsSafeToRetry(t *testing.T) {
-	page, err := os.ReadFile("../docs/errors.md")
+	page, err := os.ReadFile("../docs/reference/errors.md")
 	if err != nil {
 		t.Fatal(err)
 	}

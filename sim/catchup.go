@@ -13,8 +13,9 @@ import (
 	"sqsd/sim/internal/event"
 )
 
-// A needless copy fails no request, so these checks judge each step toward one by "Returning nodes" in docs/restarts.md: the truncation of
-// a log, a snapshot, and the loss of a replica. This file has their record, and checks that a member which is behind makes progress.
+// A needless copy fails no request, so these checks judge each step toward one by "Returning nodes" in docs/operate/restarts.md: the
+// truncation of a log, a snapshot, and the loss of a replica. This file has their record, and checks that a member which is behind makes
+// progress.
 //
 // Blind spots: shards are too small for --move-rate and the limits of memory and disk space to matter, except in phase_absence.go. Progress
 // is not timed under load or on links of limited bandwidth.

@@ -6,7 +6,7 @@
 // [NewPlan] draws a [Plan] from the seed: the cluster size, deliberately small limits, the workload and the enabled fault kinds.
 // [Run] executes the plan and returns a [Report] with the client history, the trace hash and any [model.Violation] of the
 // guarantees G1 to G15. The report's plan includes a [Script] of every request, admin command and fault. It can be saved with
-// [Plan.Text], edited, minimized with package shrink, and run again. Command sqssim does all this; see docs/simulation.md.
+// [Plan.Text], edited, minimized with package shrink, and run again. Command sqssim does all this; see docs/internals/simulation.md.
 //
 // Each node is the code that ships, package daemon: replicas, routing, retries, readiness, the controller, joins, splits and backups.
 // This package supplies what cmd/sqsd supplies in production: clocks, connections, disks, randomness and threads.

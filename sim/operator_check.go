@@ -15,7 +15,7 @@ import (
 	"sqsd/sim/internal/engine"
 )
 
-// The postconditions of the commands that change nodes, as docs/cluster.md states them. The other commands have theirs in their own
+// The postconditions of the commands that change nodes, as docs/operate/cluster.md states them. The other commands have theirs in their own
 // files. The specification checks that of a backup.
 
 // memberCommand is the beginning or the end of a "sqsd members" command.

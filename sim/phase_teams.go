@@ -16,9 +16,9 @@ import (
 	"sqsd/wire"
 )
 
-// Some runs end with two teams on one cluster, as in docs/shared-clusters.md. The consumer of one team fails, until a quota, a size limit
-// or low disk space stops its producers. The other team must not notice. These limits lag, so the trial pauses after each change and then
-// demands the exact response. The clients of a run meet the same limits amid faults, where only a rejection needs a reason.
+// Some runs end with two teams on one cluster, as in docs/operate/shared-clusters.md. The consumer of one team fails, until a quota, a size
+// limit or low disk space stops its producers. The other team must not notice. These limits lag, so the trial pauses after each change and
+// then demands the exact response. The clients of a run meet the same limits amid faults, where only a rejection needs a reason.
 //
 // Blind spots: only this trial has quotas, and its only fault is a crash.
 

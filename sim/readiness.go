@@ -184,7 +184,7 @@ type readiness struct {
 	err     error
 }
 
-// checkReadiness checks "Health checks" of docs/load-balancing.md in both directions.
+// checkReadiness checks "Health checks" of docs/operate/load-balancing.md in both directions.
 func checkReadiness(w *World) {
 	ready := newBootPromise(w, model.Live, "it has had no reason since it became ready")
 	w.on.Ready.Subscribe(func(machine node.NodeID) {
@@ -292,7 +292,7 @@ const (
 	failedChecks, regularChecks = 3, 4
 )
 
-// checkShutdowns checks "Shutdown" of docs/restarts.md. It returns the promise that is in force while a node with peers shuts down.
+// checkShutdowns checks "Shutdown" of docs/operate/restarts.md. It returns the promise that is in force while a node with peers shuts down.
 func checkShutdowns(w *World) *promise[*process] {
 	stopping := newBootPromise(w, model.Live, "it began to shut down")
 	stopping.probeNewGroups(probeGroupInShutdown)

@@ -11,5 +11,5 @@
 // An [Error] is a [Code] and a message. One table maps each code to its JSON type, Query code and HTTP status. Another has
 // each [Reason] for ServiceUnavailable, with its text and whether the request may have been executed.
 //
-// docs/sqs-semantics.md specifies the SQS behavior that the package follows.
+// docs/reference/sqs-semantics.md specifies the SQS behavior that the package follows.
 package wire

@@ -1,6 +1,6 @@
 package wire
 
-// These are the reasons for ServiceUnavailable. Their comments are the causes in docs/errors.md: after a change, run
+// These are the reasons for ServiceUnavailable. Their comments are the causes in docs/reference/errors.md: after a change, run
 // go test ./wire -run Reason -rewrite.
 const (
 	// UnknownReason stands for any other error. The request may have been executed.

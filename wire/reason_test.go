@@ -94,7 +94,7 @@ func TestUnrecognizedErrorsHaveUnknownReason(t *testing.T) {
 }
 
 func TestReasonsAreDocumented(t *testing.T) {
-	const path, header = "../docs/errors.md", "| message | cause | safe to retry |\n|---|---|---|\n"
+	const path, header = "../docs/reference/errors.md", "| message | cause | safe to retry |\n|---|---|---|\n"
 	page := readText(t, path)
 	before, rest, found := strings.Cut(page, header)
 	if !found {

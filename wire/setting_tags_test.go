@@ -148,7 +148,7 @@ func FuzzSetting(f *testing.F) {
 }
 
 func TestManualListsEverySetting(t *testing.T) {
-	const path, header = "../docs/queue-settings.md", "| Setting | Tag and flag | Value | Queues |\n|---|---|---|---|\n"
+	const path, header = "../docs/reference/queue-settings.md", "| Setting | Tag and flag | Value | Queues |\n|---|---|---|---|\n"
 	page := readText(t, path)
 	before, rest, _ := strings.Cut(page, header)
 	for strings.HasPrefix(rest, "|") {
@@ -162,7 +162,7 @@ func TestManualListsEverySetting(t *testing.T) {
 		} else if s.FIFOOnly {
 			queues = "FIFO"
 		}
-		table += fmt.Sprintf("| [%s](%s) | `%s`, `--%s` | %s | %s |\n", s.Label, s.Page, s.Name, s.Flag(), s.Description(), queues)
+		table += fmt.Sprintf("| [%s](../%s) | `%s`, `--%s` | %s | %s |\n", s.Label, s.Page, s.Name, s.Flag(), s.Description(), queues)
 	}
 	if want := before + table + rest; *rewrite {
 		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {

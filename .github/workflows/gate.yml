@@ -1,4 +1,4 @@
-# Fails if a change breaks seeds that its base passes. See docs/ci.md.
+# Fails if a change breaks seeds that its base passes. See docs/internals/ci.md.
 name: gate
 
 on:

@@ -1,4 +1,4 @@
-# Sweeps new seeds, commits their failures to sim/findings.json, and runs the checks before a release. See docs/ci.md.
+# Sweeps new seeds, commits their failures to sim/findings.json, and runs the checks before a release. See docs/internals/ci.md.
 name: nightly
 
 on:

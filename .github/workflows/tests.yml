@@ -43,7 +43,7 @@ jobs:
       - if: inputs.release-check
         run: make release-check
 
-  # The README's commands, from a shallow clone whose path has a space. See docs/platforms.md.
+  # The README's commands, from a shallow clone whose path has a space. See docs/reference/platforms.md.
   native:
     strategy:
       fail-fast: false

@@ -1,5 +1,5 @@
-// Command sqsbench is a load generator and benchmark suite for SQS endpoints. Run sqsbench -h for its commands, and see docs/performance.md
-// for the method and the results.
+// Command sqsbench is a load generator and benchmark suite for SQS endpoints. Run sqsbench -h for its commands, and see
+// docs/reference/performance.md for the method and the results.
 package main
 
 import (
@@ -16,8 +16,8 @@ import (
 
 const usage = `Usage:
   sqsbench [flags]          generate load and report throughput, latency, duplicates and losses, or compare two endpoints
-  sqsbench suite [flags]    start servers and run the benchmark suite of docs/performance.md
-  sqsbench volumes [flags]  run the benchmark of docs/volumes.md on emulated cloud volumes; needs Linux and root
+  sqsbench suite [flags]    start servers and run the benchmark suite of docs/reference/performance.md
+  sqsbench volumes [flags]  run the benchmark of docs/reference/volumes.md on emulated cloud volumes; needs Linux and root
   sqsbench page [flags]     regenerate the page and the chart from the suite's benchmarks.json
   sqsbench null [flags]     run the null server, a minimal SQS server that serves as a baseline
   sqsbench relay [flags]    forward TCP connections with a delay, to simulate a network between nodes

@@ -96,7 +96,7 @@ func resultsPage(dir string) string {
 
 func pageCommand(_ context.Context, args []string) error {
 	flags := flag.NewFlagSet("sqsbench page", flag.ContinueOnError)
-	out := flags.String("out", "docs", "`directory` that contains benchmarks.json, and receives benchmarks.md and benchmarks.svg")
+	out := flags.String("out", "out", "`directory` that contains benchmarks.json, and receives benchmarks.md and benchmarks.svg")
 	if err := parse(flags, args); err != nil {
 		return err
 	}

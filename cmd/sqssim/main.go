@@ -1,5 +1,5 @@
 // Command sqssim is the command line of the deterministic simulator: it sweeps seeds, and replays, shrinks and explains a failing
-// one. Run "sqssim help" for the commands, and see docs/simulation.md.
+// one. Run "sqssim help" for the commands, and see docs/internals/simulation.md.
 package main
 
 import (

@@ -47,7 +47,7 @@ func writePlan(t *testing.T, file, plan string) {
 // manualPlan returns the example in the manual.
 func manualPlan(t *testing.T) string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/plans.md")
+	page, err := os.ReadFile("../../docs/internals/plans.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ or $labels.instance $labels.job }} is down or cannot be scraped"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       # A pod that cannot be scheduled is no target, so only its peers miss it. An isolated node misses everyone, and is outvoted.
       - alert: SqsdNodeUnreachable
@@ -28,7 +28,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Node {{ $labels.node_id }} is unreachable for its peers; sqsd status says why"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdShardWithoutLeader
         expr: sqsd_shard_has_leader == 0
@@ -36,7 +36,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Shard {{ $labels.shard }} has no leader on {{ $labels.instance }}; sqsd status names its queues and the nodes that are down"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       # Only a shard's replicas report on it.
       - alert: SqsdShardWithoutReplica
@@ -46,14 +46,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} shards have no running replica; start their nodes, or run sqsd recover if those are permanently lost"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdShardAwaitsImport
         expr: sqsd_shard_awaits_import > 0
         labels: {severity: critical}
         annotations:
           summary: "Shard {{ $labels.shard }} was restarted empty; run sqsd import --shard {{ $labels.shard }} BACKUP"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdDeliveriesDropped
         expr: |
@@ -62,14 +62,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Topics in shard {{ $labels.shard }} dropped messages that a queue refused; sqsd doctor names the cause"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdDeliveriesStalled
         expr: max by (namespace, job, shard) (sqsd_shard_deliveries_stalled_seconds) > 60
         labels: {severity: warning}
         annotations:
           summary: "Messages of the topics in shard {{ $labels.shard }} are not reaching their queues"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdVotesMissing
         expr: sqsd_shard_voters == 2 or (sqsd_shard_voters == 1 and ignoring (shard) sqsd_nodes_missing > 0)
@@ -77,7 +77,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Shard {{ $labels.shard }} has only {{ $value }} voters; one failure will cost it its quorum"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdClockWrong
         expr: abs(sqsd_clock_skew_seconds) > 0.25
@@ -85,7 +85,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Clock skew on {{ $labels.instance }} is {{ $value }} s; check NTP on all nodes"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdSlowNode
         expr: max by (namespace, job, node_id) (max_over_time(sqsd_node_slow[1m])) > 0
@@ -93,7 +93,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.node_id }} stalls or is much slower than its peers, so it avoids leadership"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdSlowDisk
         expr: histogram_quantile(0.99, rate(sqsd_log_sync_seconds_bucket[5m])) > 0.5
@@ -101,7 +101,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "p99 log sync time on {{ $labels.instance }} is {{ $value }} s"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       # A disk that hangs completes no sync, so it adds nothing to the histogram above.
       - alert: SqsdDiskStalled
@@ -110,7 +110,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The disk of {{ $labels.instance }} has not responded for {{ $value | humanizeDuration }}"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdDiskShort
         expr: sqsd_disk_short > 0
@@ -121,7 +121,7 @@ groups:
             The largest queues:
             {{- range printf "sort_desc(topk(3, max by (queue) (sqsd_queue_bytes{namespace='%s', job=~'%s(-queues)?'}) > 0))"
               $labels.namespace $labels.job | query }} {{ .Labels.queue }} ({{ .Value | humanize }}B){{ end }}
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdDiskSoonFull
         expr: predict_linear(sqsd_disk_free_bytes[1h], 4 * 3600) < sqsd_disk_reserve_bytes and sqsd_disk_short == 0
@@ -130,7 +130,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} will be low on disk space within four hours"
           description: *largest
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdConnectionsFull
         expr: increase(sqsd_connections_full_total[1m]) > 0
@@ -138,14 +138,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has reached --max-connections; new connections evict idle ones or wait"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdAcceptErrors
         expr: increase(sqsd_listener_errors_total[5m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot accept {{ $labels.listener }} connections, probably for lack of file descriptors"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       # A short burst is normal, and so are short waits.
       - alert: SqsdOverloaded
@@ -156,21 +156,21 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is overloaded, so requests wait or are rejected; sqsd doctor names the heaviest queues"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdLogLinesDropped
         expr: increase(sqsd_log_lines_dropped_total[10m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} dropped {{ $labels.kind }} log lines; check the program that reads its standard error"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdCertificateEnds
         expr: sqsd_certificate_expires_seconds < 14 * 86400
         labels: {severity: critical}
         annotations:
           summary: "A certificate on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdErrors
         expr: |
@@ -180,7 +180,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value | humanizePercentage }} of requests fail with {{ $labels.code }}"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       # The threshold ignores a single mistyped key, but catches a client that keeps retrying.
       - alert: SqsdLockedOut
@@ -190,7 +190,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanize }} requests failed with {{ $labels.code }} in five minutes; the audit log names the callers"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       # A client without a session can make no other request. AccessDenied counts towards SqsdLockedOut.
       - alert: SqsdTokensRejected
@@ -200,7 +200,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanize }} attempts to assume a role failed with {{ $labels.code }} in five minutes; the audit log says why"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       # The stored keys keep working, so a short outage of the issuer does no harm.
       - alert: SqsdIssuerUnreachable
@@ -209,7 +209,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot fetch the keys of an issuer of tokens; sqsd doctor names it"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
   - name: sqsd-queues
     rules:
@@ -222,7 +222,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The oldest message in queue {{ $labels.queue }} is {{ $value | humanizeDuration }} old"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdNobodyReceives
         expr: |
@@ -233,7 +233,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Queue {{ $labels.queue }} has {{ $value }} visible messages and no consumers"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdPausedMessagesExpire
         expr: |
@@ -244,14 +244,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Queue {{ $labels.queue }} is paused, and its oldest message expires in {{ $value | humanizeDuration }}"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdQueueNearSizeLimit
         expr: max by (namespace, job, queue) (sqsd_queue_bytes / (sqsd_queue_max_bytes > 0)) >= 0.8
         labels: {severity: warning}
         annotations:
           summary: "Queue {{ $labels.queue }} is at {{ $value | humanizePercentage }} of the size limit at which it rejects sends"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       # Every node reports the quotas. A limit that is not set has no series.
       - alert: SqsdQuotaNearlyUsed
@@ -261,7 +261,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Prefix {{ $labels.prefix }} uses {{ $value | humanizePercentage }} of its quota of {{ $labels.resource }}"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       # increase() would miss dead letters during a leader change, and a new queue's first ones. The last clause waits until the job has
       # been scraped for five minutes.
@@ -274,7 +274,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Queue {{ $labels.queue }} moved messages to its dead-letter queue"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdMessagesExpired
         expr: |
@@ -285,7 +285,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Queue {{ $labels.queue }} deleted unprocessed messages at the end of their retention period"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdDeliveriesDeadLettered
         expr: |
@@ -296,7 +296,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Topic {{ $labels.topic }} sent refused messages to a subscription's dead-letter queue; sqsd doctor names the cause"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdInFlightLimit
         expr: max by (namespace, job, queue) (sqsd_queue_messages{state="in_flight"}) > 100000
@@ -304,7 +304,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Queue {{ $labels.queue }} has {{ $value }} messages in flight; receives stop at 120,000"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdQueuesWithoutMetrics
         expr: sqsd_queues_left_out > 0 or sqsd_topics_left_out > 0
@@ -312,7 +312,7 @@ groups:
         labels: {severity: info}
         annotations:
           summary: "{{ $value }} queues or topics on {{ $labels.instance }} have no metrics; raise --metrics-queues"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       # Every cluster that has run for two hours needs a backup from the last 26 hours. If a node has stored over 20 backups in two days,
       # the limit is three of their mean intervals plus 15 minutes, unless the latest backup was just as old a day ago.
@@ -329,7 +329,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "No node has stored a complete backup for several of the usual intervals, or for more than a day"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdSettingsDiffer
         expr: sqsd_settings_mismatches > 0
@@ -337,35 +337,35 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The settings or encryption keys of {{ $labels.instance }} differ from the cluster's; sqsd doctor names them"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdEncryptionKeyMissing
         expr: sqsd_encryption_keys_missing > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} lacks an encryption key that stored messages need; sqsd doctor names it"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdTwoClusters
         expr: sqsd_other_clusters > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} meets another cluster at an address of its own; run sqsd doctor"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdDivergence
         expr: sqsd_diverged_replicas > 0
         labels: {severity: critical}
         annotations:
           summary: "A replica on {{ $labels.instance }} differed from the others, and may have served wrong results"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
       - alert: SqsdDamage
         expr: sqsd_messages_set_aside > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} dropped at least {{ $value }} messages to repair data corruption; its log names the queues"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts
 
   - name: sqsd-workers
     rules:
@@ -376,4 +376,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A worker of queue {{ $labels.queue }} holds back messages because its target is down; its log has the reason"
-          runbook: docs/operations.md#alerts
+          runbook: docs/troubleshoot/alerts.md#alerts

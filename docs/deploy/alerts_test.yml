@@ -209,7 +209,7 @@ tests:
             exp_annotations:
               summary: a is low on disk space; sends are rejected unless a quorum has space
               description: "The largest queues: scans (3MB) mail (2kB)"
-              runbook: docs/operations.md#alerts
+              runbook: docs/troubleshoot/alerts.md#alerts
   # Two Helm releases have the same name and queues. Only one is in trouble, and the other neither hides nor shares its alerts.
   - interval: 30s
     input_series:

@@ -1,5 +1,5 @@
 // Command example is a mailer with a producer, a worker, retry backoff and a dead-letter queue. It enqueues three mails, and exits once
-// each is sent or dead-lettered. run.sh starts it with a server; see docs/example.md.
+// each is sent or dead-lettered. run.sh starts it with a server; see docs/use/example.md.
 package main
 
 import (

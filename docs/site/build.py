@@ -25,7 +25,7 @@ SITE = ROOT / "out" / "site"
 LINK = re.compile(r"(?s:```.*?```)|`[^`]*`|\]\((?P<target>[^)\s#:]+)(?=[#)])")
 UNSEARCHED = "---\nsearch:\n  exclude: true\n---\n\n"
 WIDE = "---\nhide: [navigation]\n---\n\n"
-WIDE_PAGES = (DOCS / "commands.md", DOCS / "performance.md")
+WIDE_PAGES = (DOCS / "reference/commands.md", DOCS / "reference/performance.md")
 
 
 def output(*command: str | Path, cwd: Path = ROOT) -> str:

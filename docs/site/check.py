@@ -13,16 +13,16 @@ from playwright.sync_api import Page, expect, sync_playwright
 SITE = Path(__file__).resolve().parents[2] / "out" / "site"
 
 FIRST_RESULTS = {
-    "high availability": "concepts.html",
-    "priority": "recipes/priority.html",
-    "schedule": "recipes/schedule.html",
-    "scheduled job": "recipes/schedule.html",
-    "IRSA": "roles.html",
-    "exactly once": "retries.html",
-    "rate-limited API": "recipes/rate-limit.html",
-    "upgrade": "upgrading.html",
-    "S3 events": "recipes/object-events.html",
-    "sqsd queue send": "commands.html",
+    "high availability": "start/concepts.html",
+    "priority": "use/recipes/priority.html",
+    "schedule": "use/recipes/schedule.html",
+    "scheduled job": "use/recipes/schedule.html",
+    "IRSA": "operate/roles.html",
+    "exactly once": "use/retries.html",
+    "rate-limited API": "use/recipes/rate-limit.html",
+    "upgrade": "operate/upgrading.html",
+    "S3 events": "use/recipes/object-events.html",
+    "sqsd queue send": "reference/commands.html",
 }
 
 # The theme puts diagrams into closed shadow roots, which selectors cannot enter.

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the commands of docs/kubernetes.md under load, on four machines.
+# Runs the commands of docs/operate/kubernetes.md under load, on four machines.
 #
 #   STEPS       the steps to run; by default all. Without "upgrade", the test installs the working tree at once
 #   BACKLOG_MB  the size of the backlog that the cluster holds throughout; 20 by default
@@ -19,7 +19,7 @@ if [ -z "${IN_LAB:-}" ]; then
 	prepare_kubernetes
 	build binary chart
 	go build -o "$LAB/bin/" ./jepsen/lab/promcheck
-	run_in_lab 85m docs/kubernetes.md STEPS="${STEPS:-}" BACKLOG_MB="$backlog"
+	run_in_lab 85m docs/operate/kubernetes.md STEPS="${STEPS:-}" BACKLOG_MB="$backlog"
 fi
 
 # shellcheck source=kube/cluster.sh

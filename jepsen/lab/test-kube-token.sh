@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs "Create a role" of docs/roles.md against a real Kubernetes API server, and sends messages with its tokens.
+# Runs "Create a role" of docs/operate/roles.md against a real Kubernetes API server, and sends messages with its tokens.
 # It needs no machines, only namespaces in which nothing but loopback exists.
 . "$(dirname "$0")/host.sh"
 
@@ -11,7 +11,7 @@ if [ -z "${IN_LAB:-}" ]; then
 	prepare_kubernetes
 	CGO_ENABLED=0 go build -o "$LAB/bin/" ./cmd/sqsd ./jepsen/lab/runbook
 	unshare --map-root-user --net --mount --pid --fork --mount-proc --kill-child env -i IN_LAB=1 LAB="$LAB" HOME="$LAB" \
-		PATH="$LAB/bin:$LAB/tools/bin:$PATH" AWS_EC2_METADATA_DISABLED=true RUNBOOK="$PWD/docs/roles.md" timeout 10m "$test_script"
+		PATH="$LAB/bin:$LAB/tools/bin:$PATH" AWS_EC2_METADATA_DISABLED=true RUNBOOK="$PWD/docs/operate/roles.md" timeout 10m "$test_script"
 	step passed
 	exit
 fi

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs docs/systemd.md under load, from the latest release to the working tree, and then what a host can do to the service.
+# Runs docs/operate/systemd.md under load, from the latest release to the working tree, and then what a host can do to the service.
 . "$(dirname "$0")/host.sh"
 if [ -z "${IN_LAB:-}" ]; then
 	preflight losetup
@@ -8,7 +8,7 @@ if [ -z "${IN_LAB:-}" ]; then
 	prepare_root systemd-jq systemd systemd-sysv dbus sudo curl xfsprogs jq
 	build deb
 	docs/deploy/package.sh --only archive --out "$LAB/share/archive" "linux/$(go env GOHOSTARCH)" >/dev/null
-	run_in_lab 30m docs/systemd.md
+	run_in_lab 30m docs/operate/systemd.md
 fi
 
 declare -A machine=([a]=2 [b]=3 [c]=4 [d]=5)
@@ -303,22 +303,22 @@ reimage() {
 
 # follow_page runs a section of another page on host d, with the paths that a sed script gives it.
 follow_page() { # page, heading, sed script
-	sed "$3" "$docs/$1" >"$LAB/$1"
-	env -u RUNBOOK_PACKAGE -u RUNBOOK_PREVIOUS RUNBOOK="$LAB/$1" runbook "$2" lab on "${machine[d]}" env -C /share/archive </dev/null
+	sed "$3" "$docs/$1" >"$LAB/page.md"
+	env -u RUNBOOK_PACKAGE -u RUNBOOK_PREVIOUS RUNBOOK="$LAB/page.md" runbook "$2" lab on "${machine[d]}" env -C /share/archive </dev/null
 }
 
 test_archive() {
 	reimage d
-	follow_page install.md Archives "s/sqsd-VERSION-linux-amd64/$(basename "$LAB"/share/archive/*.tar.gz .tar.gz)/"
+	follow_page start/install.md Archives "s/sqsd-VERSION-linux-amd64/$(basename "$LAB"/share/archive/*.tar.gz .tar.gz)/"
 	on d 'sqsd status --wait 1m'
 }
 
 test_single_node_with_a_worker() {
 	reimage d
-	follow_page install.md "deb and rpm" 's|\./sqsd_VERSION_amd64.deb|/share/new/sqsd.deb|; /# Fedora/d'
+	follow_page start/install.md "deb and rpm" 's|\./sqsd_VERSION_amd64.deb|/share/new/sqsd.deb|; /# Fedora/d'
 	start_target d
 	on d 'sqsd queue create jobs; sqsd queue send jobs hello'
-	follow_page worker.md "Running as a service" ''
+	follow_page reference/worker.md "Running as a service" ''
 	eventually expect d 'journalctl -u target' 'POST /jobs'
 	on d 'apt-get remove -y sqsd; ! systemctl is-active sqsd && test -e /var/lib/sqsd/sqsd.json'
 }

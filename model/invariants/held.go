@@ -9,7 +9,7 @@ import (
 )
 
 // This file decides whether a consumer still holds a message after a visibility change, by "Heartbeats and delayed retries" in
-// docs/delivery-limits.md and "Visibility modes" in docs/failing-consumers.md.
+// docs/use/delivery-limits.md and "Visibility modes" in docs/use/failing-consumers.md.
 
 // holdEffect is what a use of a receipt handle does to its delivery, if it succeeds.
 type holdEffect int

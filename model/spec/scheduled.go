@@ -7,7 +7,7 @@ import (
 	"sqsd/wire"
 )
 
-// A message with a delay of over 15 minutes is scheduled (docs/long-delays.md). It is listed after all other messages, has no age and
+// A message with a delay of over 15 minutes is scheduled (docs/use/long-delays.md). It is listed after all other messages, has no age and
 // cannot expire. When its delay ends, it joins the end of its queue and its retention period starts.
 
 const (

@@ -7,7 +7,7 @@ import (
 )
 
 func TestPolicyManualMatchesEvaluator(t *testing.T) {
-	page, err := os.ReadFile("../../docs/policies.md")
+	page, err := os.ReadFile("../../docs/operate/policies.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,8 +1,8 @@
 // Package filter parses and evaluates the filter policies of SNS subscriptions.
 //
 // A policy is a JSON object. Every key must match, and a key matches if any member of its list does. A nested object addresses a nested
-// value, and "$or" lists alternative policies. docs/filters.md describes the operators, and the differences from AWS's event-ruler
-// library, which "make ruler" verifies.
+// value, and "$or" lists alternative policies. docs/reference/filters.md describes the operators, and the differences from AWS's
+// event-ruler library, which "make ruler" verifies.
 //
 // An [Input] evaluates many policies against one message. It traverses the message once, and indexes the values that many operators test.
 package filter

@@ -10,8 +10,8 @@ import (
 	"sqsd/wire/wiretest"
 )
 
-// quota holds the boundary cases for one row of the quota table in docs/compatibility.md. It covers only limits that a single request can
-// exceed.
+// quota holds the boundary cases for one row of the quota table in docs/reference/compatibility.md. It covers only limits that a single
+// request can exceed.
 type quota struct {
 	name     string // row title
 	accepted []requestCase

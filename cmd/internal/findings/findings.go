@@ -1,5 +1,5 @@
 // Package findings reads and writes the open findings: the failures of sweeps that are not fixed yet. "sqssim findings" adds them, a
-// maintainer sets their states, and the release command checks them. See "Open findings" in docs/ci.md.
+// maintainer sets their states, and the release command checks them. See "Open findings" in docs/internals/ci.md.
 package findings
 
 import (

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// citation is a form of reference to docs/sqs-semantics.md, with its valid targets.
+// citation is a form of reference to docs/reference/sqs-semantics.md, with its valid targets.
 type citation struct{ cited, places *regexp.Regexp }
 
 var citations = []citation{
@@ -28,7 +28,7 @@ func TestCitedSQSRulesExist(t *testing.T) {
 	for _, path := range files(t, ".go", ".md", ".txt") {
 		texts[path] = lineBreak.ReplaceAllString(read(t, path), " ")
 	}
-	page, checked := read(t, root+"/docs/sqs-semantics.md"), 0
+	page, checked := read(t, root+"/docs/reference/sqs-semantics.md"), 0
 	for _, c := range citations {
 		places := map[string]bool{}
 		for _, place := range c.places.FindAllStringSubmatch(page, -1) {
@@ -39,7 +39,7 @@ func TestCitedSQSRulesExist(t *testing.T) {
 				for _, n := range number.FindAllString(found[1], -1) {
 					checked++
 					if !places[n] {
-						t.Errorf("%s cites %q, and docs/sqs-semantics.md has no %s", path, found[0], n)
+						t.Errorf("%s cites %q, and docs/reference/sqs-semantics.md has no %s", path, found[0], n)
 					}
 				}
 			}

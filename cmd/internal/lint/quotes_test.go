@@ -22,7 +22,7 @@ func TestTroubleshootingQuotesMatchSource(t *testing.T) {
 		}
 	}
 	checked := 0
-	for _, row := range symptom.FindAllStringSubmatch(read(t, root+"/docs/troubleshooting.md"), -1) {
+	for _, row := range symptom.FindAllStringSubmatch(read(t, root+"/docs/troubleshoot/symptoms.md"), -1) {
 		for _, quoted := range said.FindAllStringSubmatch(row[1], -1) {
 			for part := range strings.SplitSeq(quoted[1], "…") {
 				checked++

@@ -30,11 +30,11 @@ const (
 	logsDir      = "node/queue/testdata/logs"
 	setsDir      = "cmd/sqsd/internal/golden/testdata"
 	changelog    = "CHANGELOG.md"
-	reference    = "docs/reference.md"
+	reference    = "docs/reference/settings.md"
 )
 
 // versioned lists the files in which lines end with the version.
-var versioned = []string{versionFile, "docs/deploy/chart/Chart.yaml", "docs/tutorial.md"}
+var versioned = []string{versionFile, "docs/deploy/chart/Chart.yaml", "docs/start/tutorial.md"}
 
 const unreleased = "## Unreleased\n\nBuilds of this tree report version `%s-dev`, followed by their commit, and write data format %d.\n" + `
 ### Upgrade notes
@@ -89,7 +89,7 @@ func parseVersion(text string) []int {
 func checkFindings() error {
 	list, err := findings.Read(findings.File)
 	if blocking := list.Blocking(); len(blocking) > 0 {
-		return fmt.Errorf("these findings in %s block a release:\n%vfix or triage them: see \"Open findings\" in docs/ci.md",
+		return fmt.Errorf("these findings in %s block a release:\n%vfix or triage them: see \"Open findings\" in docs/internals/ci.md",
 			findings.File, blocking)
 	}
 	return err

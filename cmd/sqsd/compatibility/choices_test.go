@@ -1,6 +1,7 @@
 package compatibility
 
-// choices maps each behaviour that SQS leaves open, from the last table of docs/sqs-semantics.md, to its tests. Scripts cite the rows.
+// choices maps each behaviour that SQS leaves open, from the last table of docs/reference/sqs-semantics.md, to its tests. Scripts cite the
+// rows.
 var choices = map[string][]ref{
 	"1":  {script("handles")},
 	"2":  {script("handles"), "cmd/sqsd/e2e TestErrors/JSON/ChangeMessageVisibility/InvalidParameterValue/received_again"},

@@ -27,7 +27,7 @@ func TestDocumentedClaimsAreTested(t *testing.T) {
 	checkActions(t, found)
 	checkErrors(t, found)
 	checkQuotas(t, found)
-	checkRows(t, found, "row ", choices, table(t, "sqs-semantics.md", "| row | point | sqsd | why |"))
+	checkRows(t, found, "row ", choices, table(t, "reference/sqs-semantics.md", "| row | point | sqsd | why |"))
 }
 
 // TestErrorPageListsEveryCode compares the table with the codes of package wire, which define the errors' names and statuses.
@@ -41,13 +41,13 @@ func TestErrorPageListsEveryCode(t *testing.T) {
 		}
 		want = append(want, fmt.Sprint(name, " ", code.Status()))
 	}
-	for _, row := range table(t, "errors.md", "| code | status | meaning | when |") {
+	for _, row := range table(t, "reference/errors.md", "| code | status | meaning | when |") {
 		got = append(got, row[0]+" "+row[1])
 	}
 	slices.Sort(want)
 	slices.Sort(got)
 	if !slices.Equal(got, want) {
-		t.Errorf("docs/errors.md has\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+		t.Errorf("docs/reference/errors.md has\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
 
@@ -56,11 +56,11 @@ const works ref = "cmd/sqsd/e2e TestActions"
 
 func checkActions(t *testing.T, found evidence) {
 	t.Helper()
-	page := read(t, "compatibility.md")
+	page := read(t, "reference/compatibility.md")
 	for action := range wiretest.Calls {
 		found.need(t, action, works+ref("/JSON/"+action), works+ref("/Query/"+action))
 		if !strings.Contains(page, "`"+action+"`") {
-			t.Errorf("docs/compatibility.md does not name %s", action)
+			t.Errorf("docs/reference/compatibility.md does not name %s", action)
 		}
 	}
 }

@@ -2,7 +2,7 @@ package compatibility
 
 import "testing"
 
-// quotas are the rows of the limits in docs/compatibility.md, with the tests that show them.
+// quotas are the rows of the limits in docs/reference/compatibility.md, with the tests that show them.
 var quotas = map[string][]ref{
 	"queue name":         {"wire/httpapi TestQuotas/queue_name"},
 	"message size":       {"wire/httpapi TestQuotas/message_size", "node/queue TestScripts/batches"},
@@ -53,7 +53,7 @@ var quotas = map[string][]ref{
 
 func checkQuotas(t *testing.T, found evidence) {
 	t.Helper()
-	checkRows(t, found, "", quotas, table(t, "compatibility.md", "| limit | AWS | sqsd |"))
+	checkRows(t, found, "", quotas, table(t, "reference/compatibility.md", "| limit | AWS | sqsd |"))
 	for name, tests := range quotas {
 		for _, r := range tests {
 			if path, _ := r.split(); path == "wire/httpapi" && r.function() == "TestQuotas" {

@@ -10,7 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// documentedCluster is the cluster of docs/cluster.md.
+// documentedCluster is the cluster of docs/operate/cluster.md.
 type documentedCluster struct {
 	*membership
 	book  runbook
@@ -21,7 +21,7 @@ type documentedCluster struct {
 func (c *documentedCluster) startNode(t *testing.T, heading string, more ...string) {
 	i := len(c.nodes)
 	host := fmt.Sprintf("%c.example.org", 'a'+i)
-	security := c.book.turnTo(t, "security.md").replacing(t, "a.example.org", host)
+	security := c.book.turnTo(t, "operate/security.md").replacing(t, "a.example.org", host)
 	if i == 0 {
 		security.follow(t, "TLS", 1)
 	} else {
@@ -37,7 +37,7 @@ func (c *documentedCluster) startNode(t *testing.T, heading string, more ...stri
 
 // restart follows the rolling restart for the bootstrap members, and adds settings.
 func (c *documentedCluster) restart(t *testing.T, more ...string) {
-	book := c.book.turnTo(t, "restarts.md")
+	book := c.book.turnTo(t, "operate/restarts.md")
 	book.provide(t, "systemctl", `echo "$@"`)
 	for i, old := range c.nodes[:3] {
 		book.on(old.dir).want(t, book.quote(t, "Stopping a node safely", "systemctl"), exitOK, "restart sqsd")
@@ -51,7 +51,7 @@ func TestClusterRunbooksKeepAMessage(t *testing.T) {
 	skipIfShort(t)
 	const members = "Adding, replacing and removing nodes"
 	m := newMembership(t, 4)
-	book := openRunbook(t, "cluster.md").on(m.Dirs[0])
+	book := openRunbook(t, "operate/cluster.md").on(m.Dirs[0])
 	must(t, os.WriteFile(book.home+"/keys.ini", []byte("[app]\naws_access_key_id = app\naws_secret_access_key = app\n"), 0o600))
 	c := &documentedCluster{membership: m, book: book}
 	for range 3 {
@@ -68,7 +68,7 @@ func TestClusterRunbooksKeepAMessage(t *testing.T) {
 		return !strings.Contains(said, "region")
 	})
 
-	replicas := strings.Fields(book.turnTo(t, "scaling.md").quote(t, "Scaling and rebalancing", "--replicas"))
+	replicas := strings.Fields(book.turnTo(t, "operate/scaling.md").quote(t, "Scaling and rebalancing", "--replicas"))
 	c.startNode(t, members, slices.Concat(region, replicas)...)
 	m.waitPlaced(t, 1, 8, 1, 2, 3, 4)
 	c.restart(t, replicas...)

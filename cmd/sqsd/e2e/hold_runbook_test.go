@@ -12,7 +12,7 @@ func TestHoldExpiryRunbookKeepsAnOverdueMessage(t *testing.T) {
 	skipIfShort(t)
 	const heading, day = "Keeping a backlog after a long downtime", 24 * time.Hour
 	m := newMembership(t, 3)
-	book, nodes := openRunbook(t, "clocks.md").on(m.Dirs[0]), m.start(t, 1)
+	book, nodes := openRunbook(t, "troubleshoot/clocks.md").on(m.Dirs[0]), m.start(t, 1)
 	coldStart := func(flags ...string) {
 		for _, n := range nodes {
 			must(t, n.Kill())

@@ -14,20 +14,22 @@ import (
 // manualCommands returns the sqsd command lines in the README and docs, split into words. source is the repository's root.
 func manualCommands(t *testing.T, source string) (all [][]string) {
 	t.Helper()
-	pages, err := filepath.Glob(filepath.Join(source, "docs/*.md"))
+	pages, err := filepath.Glob(filepath.Join(source, "docs/*/*.md"))
 	must(t, err)
-	internals, err := filepath.Glob(filepath.Join(source, "docs/internals/*.md"))
+	unsorted, err := filepath.Glob(filepath.Join(source, "docs/*.md")) // the manual of 0.8.0
 	must(t, err)
-	pages = append(pages, internals...)
+	pages = append(unsorted, pages...)
 	// The examples of backups restore a queue that another page creates.
-	if i := slices.Index(pages, filepath.Join(source, "docs/backup.md")); i >= 0 {
+	if i := slices.IndexFunc(pages, func(page string) bool { return filepath.Base(page) == "backup.md" }); i >= 0 {
 		pages = slices.Concat(pages[:i], pages[i+1:], pages[i:i+1])
 	}
 	// These pages need more than one server's CLI. cmd/internal/lint/testdata/runbooks.txt names their tests.
 	ownTest := []string{
 		"tutorial.md", "handlers.md", "worker.md", "systemd.md", "kubernetes.md", "offsite-backups.md", "shared-clusters.md", "roles.md",
 	}
-	pages = slices.DeleteFunc(pages, func(page string) bool { return slices.Contains(ownTest, filepath.Base(page)) })
+	pages = slices.DeleteFunc(pages, func(page string) bool {
+		return slices.Contains(ownTest, filepath.Base(page)) || filepath.Base(filepath.Dir(page)) == "recipes"
+	})
 	pages = slices.DeleteFunc(pages, func(page string) bool { return filepath.Base(page) == "commands.md" }) // help texts, with placeholders
 	program := regexp.MustCompile(`^(\$ )?(sqsd|bin/sqsd|go run \./cmd/sqsd)( |$)`)
 	word := regexp.MustCompile(`'[^']*'|\S+`)

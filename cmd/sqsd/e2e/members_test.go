@@ -11,7 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-// The commands come from docs/cluster.md. No node is restarted.
+// The commands come from docs/operate/cluster.md. No node is restarted.
 func TestClusterAddsAndRemovesANodeUnderLoad(t *testing.T) {
 	skipIfShort(t)
 	m := newMembership(t, 4)

@@ -29,7 +29,7 @@ func pythonWithBoto3(t *testing.T) string {
 
 // openCutover returns a terminal with the profiles and scripts of cutover.md. The server from stands in for AWS.
 func openCutover(t *testing.T, python string, from, to *process, fromKey, toKey pair) runbook {
-	r := openRunbook(t, "cutover.md").replacing(t,
+	r := openRunbook(t, "start/cutover.md").replacing(t,
 		"https://sqs.eu-west-1.amazonaws.com", from.endpoint, "https://sqsd.example.org:9324", to.endpoint, "eu-west-1", "us-east-1",
 		"SQSD_KEY", toKey.AccessKeyId, "SQSD_SECRET", toKey.SecretAccessKey)
 	r.link(t, "python", python)
@@ -163,7 +163,7 @@ func TestMigrationRunbook(t *testing.T) {
 	})
 	t.Run("the environment selects the server", func(t *testing.T) {
 		m := startMigration(t, python)
-		r := m.turnTo(t, "migration.md").replacing(t, "http://127.0.0.1:9324", m.to.endpoint)
+		r := m.turnTo(t, "start/migration.md").replacing(t, "http://127.0.0.1:9324", m.to.endpoint)
 		r.want(t, r.block(t, "Migration", 1)+"sqsd queue list", exitOK, "orders.fifo")
 	})
 	t.Run("the script needs a queue", func(t *testing.T) { startMigration(t, python).want(t, "python move.py", exitFailed, "usage") })

@@ -16,7 +16,7 @@ import (
 func firstSite(t *testing.T) (*site, pair) {
 	s := newSite(t, startBucket(t))
 	needProgram(t, "openssl")
-	encryption := s.turnTo(t, "encryption.md").replacing(t, "encryption.keys", s.home+"/etc/encryption.keys")
+	encryption := s.turnTo(t, "operate/encryption.md").replacing(t, "encryption.keys", s.home+"/etc/encryption.keys")
 	args := encryption.serverArgs(t, encryption.block(t, "Encryption at rest", 1))
 	s.process = start(t, append(args, "--data-dir", s.home+"/data", "--access", "enforce", "--shards", "2")...)
 	s.waitReady(t)
@@ -147,7 +147,7 @@ func TestOffsiteCopyOutlivesItsSource(t *testing.T) {
 func TestOffsiteChecksFailUntilRotatedKeysAreCopied(t *testing.T) {
 	s, key := firstSite(t)
 	s.follow(t, "Copy the secrets", 1)
-	encryption := s.turnTo(t, "encryption.md")
+	encryption := s.turnTo(t, "operate/encryption.md")
 	for rotation := range 2 { // the copy already has the first rotation's key
 		s.want(t, "cd etc; "+encryption.quote(t, "Encryption at rest", ">>"), exitOK)
 		s.waitLogs(t, "loaded encryption keys", rotation+2)

@@ -25,7 +25,7 @@ func rows(t *testing.T, page, first string) map[string]string {
 }
 
 func TestReferenceListsEveryFlagWithItsDefault(t *testing.T) {
-	listed := rows(t, "reference.md", "--([a-z-]+)")
+	listed := rows(t, "reference/settings.md", "--([a-z-]+)")
 	inUsage := regexp.MustCompile(`\(default ([^ )]+)\)`)
 	config.New().Flags.VisitAll(func(f *pflag.Flag) {
 		want := f.DefValue
@@ -56,7 +56,7 @@ func TestReferenceListsEveryMetric(t *testing.T) {
 			shown = append(shown, m)
 		}
 	}
-	for name := range rows(t, "metrics.md", `(sqsd_\w+)`) {
+	for name := range rows(t, "reference/metrics.md", `(sqsd_\w+)`) {
 		listed = append(listed, name)
 	}
 	slices.Sort(shown)
@@ -92,7 +92,7 @@ func TestDashboardAndAlertsReferenceExistingMetricsAndDocs(t *testing.T) {
 	_, ofWorker := monitorOf(t, p.startWorker(t, "q", "--url", startTarget(t, nil), "--metrics-listen", "127.0.0.1:0")).get(t, "/metrics")
 	shown = append(shown, regexp.MustCompile(`(?m)^sqsd_worker_\w+`).FindAllString(ofWorker, -1)...)
 	var anchors []string
-	for _, page := range []string{"operations.md", "reference.md"} {
+	for _, page := range []string{"troubleshoot/alerts.md", "reference/settings.md"} {
 		text, err := os.ReadFile("../../../docs/" + page)
 		must(t, err)
 		for _, m := range regexp.MustCompile(`(?m)^##+ (.*)$`).FindAllStringSubmatch(string(text), -1) {

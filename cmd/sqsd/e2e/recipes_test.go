@@ -17,13 +17,13 @@ func TestRecipesWork(t *testing.T) {
 		page, heading string
 		follow        func(*testing.T, recipe)
 	}{
-		{"queues.md", "Send a message", followFirstMessage},
-		{"recipes/fifo.md", "Ordered processing with a FIFO queue", followFIFO},
-		{"recipes/retries.md", "Retries and dead letters", followRetries},
-		{"recipes/schedule.md", "Schedule a job", followSchedule},
-		{"recipes/priority.md", "Tenants and job priority", followPriority},
-		{"recipes/rate-limit.md", "Call a rate-limited API", followRateLimit},
-		{"recipes/fan-out.md", "Fan-out to several services", followFanOut},
+		{"start/queues.md", "Send a message", followFirstMessage},
+		{"use/recipes/fifo.md", "Ordered processing with a FIFO queue", followFIFO},
+		{"use/recipes/retries.md", "Retries and dead letters", followRetries},
+		{"use/recipes/schedule.md", "Schedule a job", followSchedule},
+		{"use/recipes/priority.md", "Tenants and job priority", followPriority},
+		{"use/recipes/rate-limit.md", "Call a rate-limited API", followRateLimit},
+		{"use/recipes/fan-out.md", "Fan-out to several services", followFanOut},
 	} {
 		t.Run(filepath.Base(c.page), func(t *testing.T) {
 			t.Parallel()
@@ -86,7 +86,7 @@ func followFanOut(t *testing.T, r recipe) {
 func TestRoleRecipeWorks(t *testing.T) {
 	skipIfShort(t)
 	needProgram(t, "openssl")
-	r := recipe{openRunbook(t, "recipes/role.md"), "Try a role without Kubernetes"}
+	r := recipe{openRunbook(t, "use/recipes/role.md"), "Try a role without Kubernetes"}
 	r.link(t, "python", pythonWithBoto3(t))
 	server := start(t, append(r.serverArgs(t, r.step(t, 1)), "--data-dir", r.home+"/data")...)
 	server.waitReady(t)
@@ -100,7 +100,7 @@ func TestRoleRecipeWorks(t *testing.T) {
 func TestObjectEventsAreForwarded(t *testing.T) {
 	skipIfShort(t)
 	needProgram(t, "curl")
-	r := openRecipe(t, pythonWithBoto3(t), "recipes/object-events.md", "Start the forwarder")
+	r := openRecipe(t, pythonWithBoto3(t), "use/recipes/object-events.md", "Start the forwarder")
 	address := freeAddresses(t, 1)[0]
 	host, port, _ := strings.Cut(address, ":")
 	r.runbook = r.replacing(t, `("127.0.0.1", 8080)`, `("`+host+`", `+port+`)`)
@@ -117,7 +117,7 @@ func TestObjectEventsAreForwarded(t *testing.T) {
 
 func TestExampleApplicationRuns(t *testing.T) {
 	skipIfShort(t)
-	r := openRunbook(t, "example.md")
+	r := openRunbook(t, "use/example.md")
 	script := exec.CommandContext(t.Context(), "sh", "-ec", r.block(t, "Run it", 1))
 	script.Dir = "../../.."
 	// The script needs the developer's Go settings, but must not read an AWS profile.
@@ -138,7 +138,7 @@ type recipe struct {
 }
 
 func openRecipe(t *testing.T, python, page, heading string) recipe {
-	guide := openRunbook(t, "queues.md")
+	guide := openRunbook(t, "start/queues.md")
 	server := start(t, guide.serverArgs(t, guide.block(t, "Set up", 1))...)
 	guide = guide.replacing(t, "http://127.0.0.1:9324", server.endpoint)
 	exports := strings.TrimPrefix(guide.block(t, "Set up", 2), ". .venv/bin/activate\n") // the link to python replaces that

@@ -22,7 +22,7 @@ func readDoc(t *testing.T, name string) string {
 // adminRoutes maps each route in the admin API reference, such as "GET /status", to its access level.
 func adminRoutes(t *testing.T) map[string]string {
 	t.Helper()
-	return rows(t, "admin-api.md", "([A-Z]+ /[^`]*)")
+	return rows(t, "reference/admin-api.md", "([A-Z]+ /[^`]*)")
 }
 
 // A ServeMux cannot list its patterns, so this test finds them in the source.
@@ -88,18 +88,18 @@ func TestEveryAlertHasARunbook(t *testing.T) {
 		}
 	}
 	must(t, yaml.Unmarshal([]byte(readDoc(t, "deploy/alerts.yml")), &file))
-	_, section, _ := strings.Cut(readDoc(t, "operations.md"), "# Alerts\n")
+	_, section, _ := strings.Cut(readDoc(t, "troubleshoot/alerts.md"), "# Alerts\n")
 	section, _, _ = strings.Cut(section, "\n#")
 	documented := map[string]bool{}
 	for _, m := range regexp.MustCompile("(?m)^\\| `(\\w+)` \\| [^|]+ \\| [^|]+ \\|$").FindAllStringSubmatch(section, -1) {
 		documented[m[1]] = true
 	}
 	if len(documented) == 0 {
-		t.Fatal("operations.md documents no alerts")
+		t.Fatal("troubleshoot/alerts.md documents no alerts")
 	}
 	for _, group := range file.Groups {
 		for _, rule := range group.Rules {
-			if want := "docs/operations.md#alerts"; rule.Annotations.Runbook != want {
+			if want := "docs/troubleshoot/alerts.md#alerts"; rule.Annotations.Runbook != want {
 				t.Errorf("the runbook of %s is %q, want %q", rule.Alert, rule.Annotations.Runbook, want)
 			}
 			if !documented[rule.Alert] {

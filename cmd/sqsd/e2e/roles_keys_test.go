@@ -32,7 +32,7 @@ func TestRevocationDropsAWithdrawnKeyOnAllNodes(t *testing.T) {
 	}
 
 	issuer.Withdraw()
-	book := openRunbook(t, "roles.md").on(nodes[1].dir)
+	book := openRunbook(t, "operate/roles.md").on(nodes[1].dir)
 	book.want(t, book.quote(t, "After a leak of a signing key", "sqsd role revoke"), exitOK, "have ended")
 	for _, n := range nodes {
 		_, err := n.exchange(t, leaked)

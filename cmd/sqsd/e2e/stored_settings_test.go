@@ -78,7 +78,7 @@ func TestServerWithLostKeysStartsAsItsErrorAdvises(t *testing.T) {
 	p.stop(t)
 	_, ids, _ := strings.Cut(forgetAdvice.FindString(wantNoStart(t, id, "--data-dir", p.dir)), " ")
 
-	book := openRunbook(t, "encryption.md").replacing(t, "1f0c6a52d9e4b773,8b21e07c55aa3d10", ids)
+	book := openRunbook(t, "operate/encryption.md").replacing(t, "1f0c6a52d9e4b773,8b21e07c55aa3d10", ids)
 	flags := strings.Fields(book.quote(t, "Missing keys", "sqsd --forget"))[1:]
 	start(t, append(flags, "--data-dir", p.dir)...).wantMissingKey(t, id)
 }

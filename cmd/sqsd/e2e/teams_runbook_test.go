@@ -14,7 +14,7 @@ func startSharedServer(t *testing.T) (*child, runbook) {
 	skipIfShort(t)
 	p := startChild(t, "--data-dir", shortDir(t), "--access", "enforce")
 	p.waitReady(t)
-	return p, openRunbook(t, "shared-clusters.md").on(p.dir)
+	return p, openRunbook(t, "operate/shared-clusters.md").on(p.dir)
 }
 
 // terminal returns the page as a member of the team runs it: with the team's key, and without a data directory.

@@ -159,7 +159,7 @@ func runIncidents(t *testing.T, inspect func(console string, root pair, cause st
 		cluster.Dirs[i] = filepath.Join(smallDisk(t, "512m"), "data")
 	}
 	nodes := cluster.start(t, 3, flags...)
-	page := openRunbook(t, "shared-clusters.md").on(cluster.Dirs[0])
+	page := openRunbook(t, "operate/shared-clusters.md").on(cluster.Dirs[0])
 	shop, mail, billing := addTeam(t, page, "shop", nodes[0]), addTeam(t, page, "mail", nodes[0]), addTeam(t, page, "billing", nodes[1])
 	console, root := nodes[0].consoleClient(t), nodes[0].addUser(t, "root", "admin")
 	console.sees("login", url.Values{"key": {root.AccessKeyId}, "secret": {root.SecretAccessKey}}, http.StatusOK, "Log out")
@@ -229,7 +229,7 @@ func TestTeamCannotUseTheQuotaOfAnother(t *testing.T) {
 	skipIfShort(t)
 	p := startChild(t, "--data-dir", shortDir(t), "--access", "enforce")
 	p.waitReady(t)
-	page := openRunbook(t, "shared-clusters.md").on(p.dir)
+	page := openRunbook(t, "operate/shared-clusters.md").on(p.dir)
 	shop, mail := addTeam(t, page, "shop", p), addTeam(t, page, "mail", p)
 	p.users(t, "quota set mail- --max-bytes 1 --max-queues 4")
 	must(t, mail.produce(t.Context(), false, 1))
@@ -255,7 +255,7 @@ func TestTeamMayDeclareItsExistingDeadLetterQueueAcrossAQuota(t *testing.T) {
 	skipIfShort(t)
 	p := startChild(t, "--data-dir", shortDir(t), "--access", "enforce")
 	p.waitReady(t)
-	shop := addTeam(t, openRunbook(t, "shared-clusters.md").on(p.dir), "shop", p)
+	shop := addTeam(t, openRunbook(t, "operate/shared-clusters.md").on(p.dir), "shop", p)
 	p.users(t, "queue create shop-old --dead-letter-queue failed --max-receives 1")
 	_, err := shop.queues.CreateQueue(t.Context(), &sqs.CreateQueueInput{
 		QueueName:  new("shop-old"),

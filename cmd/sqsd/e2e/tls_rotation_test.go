@@ -11,7 +11,7 @@ func TestCAAndCertificateRotationCausesNoClientErrors(t *testing.T) {
 	skipIfShort(t)
 	const heading = "Rotating the CA"
 	m, certs, clients := newMembership(t, 4), t.TempDir(), t.TempDir() // all nodes share the certificates, and all clients HAProxy's CAs
-	book := openRunbook(t, "security.md").replacing(t, "/etc/sqsd/certs", certs, "/etc/haproxy", clients)
+	book := openRunbook(t, "operate/security.md").replacing(t, "/etc/sqsd/certs", certs, "/etc/haproxy", clients)
 	book.provide(t, "systemctl", "true")
 	book.follow(t, "TLS", 1)
 	must(t, os.CopyFS(certs, os.DirFS(book.home+"/certs/a.example.org")))

@@ -19,9 +19,9 @@ import (
 // tutorialBuild is the only command of the tutorial that the test skips: the test binary stands in for its result.
 const tutorialBuild = "go build -o bin/ ./cmd/sqsd\n"
 
-// TestTutorialWorks runs the sh blocks of docs/tutorial.md in one shell, and expects the output that its text blocks show.
+// TestTutorialWorks runs the sh blocks of docs/start/tutorial.md in one shell, and expects the output that its text blocks show.
 func TestTutorialWorks(t *testing.T) {
-	page := withFreePorts(t, readDoc(t, "tutorial.md"))
+	page := withFreePorts(t, readDoc(t, "start/tutorial.md"))
 	script, found := strings.CutPrefix(fencedBlocks(page, "sh"), tutorialBuild)
 	if !found {
 		t.Fatalf("the tutorial does not start with %q", tutorialBuild)

@@ -23,7 +23,7 @@ func openUpgrade(t *testing.T, page string, r *release) runbook {
 // The runbook pins the format with --max-format. The second upgrade does not, and so is final.
 func TestUpgradeIsRolledBackNodeByNodeUnderLoad(t *testing.T) {
 	r := previousRelease(t)
-	book, m := openUpgrade(t, "systemd.md", r), newMembership(t, 3)
+	book, m := openUpgrade(t, "operate/systemd.md", r), newMembership(t, 3)
 	nodes := m.bootstrap(t, r.program, 3, 2)
 	b := startBalancer(t, nodes)
 	l := startLoad(t, []*balancer{b})
@@ -53,7 +53,7 @@ func TestUpgradeRunbooksPinTheFormatOfTheRunningNode(t *testing.T) {
 	pinned := fmt.Sprintf("shards 1\nmax-format %d\n", r.Format)
 	for _, settings := range []string{"shards 1\n", pinned} {
 		dir := shortDir(t)
-		kubernetes := openUpgrade(t, "kubernetes.md", r).on(dir)
+		kubernetes := openUpgrade(t, "operate/kubernetes.md", r).on(dir)
 		config := kubernetes.home + "/sqsd.conf"
 		must(t, os.WriteFile(config, []byte(settings), 0o600))
 		startProgram(t, r.program, "--data-dir", dir, "--config", config)
@@ -62,7 +62,7 @@ func TestUpgradeRunbooksPinTheFormatOfTheRunningNode(t *testing.T) {
 		}
 
 		// A single node is never safe to stop, so the test ends the block there.
-		systemd := kubernetes.turnTo(t, "systemd.md").replacing(t, "/etc/sqsd/sqsd.conf", config)
+		systemd := kubernetes.turnTo(t, "operate/systemd.md").replacing(t, "/etc/sqsd/sqsd.conf", config)
 		systemd.provide(t, "sudo", `[ "$2" != safe-to-stop ] || exit 10; exec "$@"`)
 		systemd.want(t, systemd.block(t, "Upgrade", 1), exitUnhealthy)
 		if got := systemd.want(t, "cat sqsd.conf", exitOK); got != pinned {

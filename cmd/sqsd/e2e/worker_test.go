@@ -26,7 +26,7 @@ func (p *process) startWorker(t *testing.T, args ...string) *child {
 }
 
 func TestWorkerManual(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/handlers.md")
+	page, err := os.ReadFile("../../../docs/use/handlers.md")
 	must(t, err)
 	p, calls := start(t, "--test"), make(chan string, 1)
 	target := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	page     = "../../../docs/clients.md"
+	page     = "../../../docs/use/clients.md"
 	pageHost = "127.0.0.1:9324" // the server's address in the page
 )
 
@@ -90,7 +90,7 @@ func TestExamples(t *testing.T) {
 func TestAWSCLISessions(t *testing.T) {
 	t.Parallel()
 	packages := ready(t, install.Python("cli"), "cli")
-	for _, name := range []string{"README.md", "docs/topics.md"} {
+	for _, name := range []string{"README.md", "docs/use/topics.md"} {
 		blocks := fenced(string(ok(os.ReadFile("../../../" + name))(t)))
 		i := slices.IndexFunc(blocks, func(block string) bool { return strings.Contains(block, "aws --endpoint-url http://"+pageHost) })
 		if i < 0 {

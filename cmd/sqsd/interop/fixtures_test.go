@@ -13,7 +13,7 @@ import (
 	"sqsd/cmd/sqsd/interop/install"
 )
 
-// TestJUnitExtension runs the JUnit section of docs/testing.md, and tests of the clock that use its extension. "make packages" runs the
+// TestJUnitExtension runs the JUnit section of docs/use/testing.md, and tests of the clock that use its extension. "make packages" runs the
 // sections for Python and JavaScript.
 func TestJUnitExtension(t *testing.T) {
 	t.Parallel()
@@ -22,7 +22,7 @@ func TestJUnitExtension(t *testing.T) {
 	dir := ready(t, install.Maven("java"), "java")
 	installed := time.Since(began)
 	defer func() { ran(t, installed, time.Since(began)-installed, "") }()
-	blocks := fenced(section(t, string(ok(os.ReadFile("../../../docs/testing.md"))(t)), "JUnit"))
+	blocks := fenced(section(t, string(ok(os.ReadFile("../../../docs/use/testing.md"))(t)), "JUnit"))
 	for i, file := range []string{"Sqsd.java", "JobsTest.java"} {
 		must(t, os.WriteFile(filepath.Join(dir, file), []byte(blocks[i]), 0o644))
 	}

@@ -82,7 +82,7 @@ func TestFairShareWithCelery(t *testing.T) {
 	dir := ready(t, install.Python("celery"), "fair")
 	defer func() { ran(t, 0, time.Since(began), "") }()
 	must(t, install.Copy(dir, "celery/fair.py"))
-	text := string(ok(os.ReadFile("../../../docs/fair-queues.md"))(t))
+	text := string(ok(os.ReadFile("../../../docs/use/fair-queues.md"))(t))
 	documented := strings.TrimSpace(fenced(section(t, text, "Choosing what tenants share"))[0])
 
 	c := startOperated(t, 1)
@@ -115,7 +115,7 @@ func TestInFlightLimitWithLaravel(t *testing.T) {
 	dir := ready(t, install.PHP("AsyncAws/Sqs", "Illuminate/Events", "Illuminate/Queue"), "laravel")
 	defer func() { ran(t, 0, time.Since(began), "") }()
 	must(t, install.Copy(dir, "laravel/limits.php"))
-	text := string(ok(os.ReadFile("../../../docs/delivery-limits.md"))(t))
+	text := string(ok(os.ReadFile("../../../docs/use/delivery-limits.md"))(t))
 	documented := fenced(section(t, text, "Consumers that make short polls"))[0]
 	for command, want := range map[string]string{
 		"sqsd queue set jobs --max-in-flight 3": "3 failed, 0 of 30 done",

@@ -38,7 +38,7 @@ var roleClients = []roleClient{
 		[]string{"java", "-XX:TieredStopAtLevel=1", "-cp", "target/dependency/*", "RoundTrips.java"}},
 }
 
-// TestRoleSessionsAreRenewedWithoutAFailedRequest configures four SDKs as docs/roles.md says. ROLE_SESSION sets the session length.
+// TestRoleSessionsAreRenewedWithoutAFailedRequest configures four SDKs as docs/operate/roles.md says. ROLE_SESSION sets the session length.
 // Above 15m, no SDK renews before every request; the test then takes two sessions, and needs a longer -timeout.
 func TestRoleSessionsAreRenewedWithoutAFailedRequest(t *testing.T) {
 	t.Parallel()
@@ -170,7 +170,7 @@ func (s *roleSite) startPod(t *testing.T, c roleClient) {
 
 // documentedEnvironment returns the variables of the manual's pod, with this test's address and token volume.
 func documentedEnvironment(t *testing.T, volume string) (env []string) {
-	manifest := fenced(section(t, string(ok(os.ReadFile("../../../docs/roles.md"))(t)), "Configure the application"))[0]
+	manifest := fenced(section(t, string(ok(os.ReadFile("../../../docs/operate/roles.md"))(t)), "Configure the application"))[0]
 	manifest = strings.NewReplacer("http://sqsd.sqsd:9324", proxyURL, "/var/run/secrets/sqsd", volume).Replace(manifest)
 	for _, match := range regexp.MustCompile(`\{name: (\w+), value: "?([^"}]+)"?\}`).FindAllStringSubmatch(manifest, -1) {
 		env = append(env, match[1]+"="+match[2])

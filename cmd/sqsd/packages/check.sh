@@ -25,7 +25,7 @@ example() { # heading, language, page
 	awk -v heading="## $1" -v fence='```'"$2" '
 		/^## / { inside = $0 == heading }
 		/^```/ { code = inside && $0 == fence; next }
-		code' "$root/docs/${3:-testing}.md"
+		code' "$root/docs/${3:-use/testing}.md"
 }
 
 # serve runs an installed binary as a durable server and makes it the shell's endpoint. On a developer's machine that would be AWS, so no
@@ -71,7 +71,7 @@ lint_python() (
 	"$work/tools/bin/ruff" format --no-cache --quiet --diff
 	"$work/tools/bin/mypy" --cache-dir "$work/mypy"
 	for script in drained.py move.py; do
-		example "$script" python cutover >"$work/$script"
+		example "$script" python start/cutover >"$work/$script"
 		"$work/tools/bin/ruff" check --no-cache --quiet --config pyproject.toml "$work/$script"
 		"$work/tools/bin/mypy" --cache-dir "$work/mypy" --ignore-missing-imports "$work/$script"
 	done
@@ -80,7 +80,7 @@ lint_python() (
 	"$work/tools/bin/ruff" format --no-cache --quiet --diff --config pyproject.toml "$work/manual"
 	# Each Python block of the guide and the recipes is a program.
 	awk -v dir="$work/manual" '/^```/ { file = $0 == "```python" ? dir "/block" ++n ".py" : ""; next } file { print >file }' \
-		"$root"/docs/queues.md "$root"/docs/recipes/*.md
+		"$root"/docs/start/queues.md "$root"/docs/recipes/*.md
 	"$work/tools/bin/ruff" check --no-cache --quiet --config pyproject.toml "$work/manual"
 	"$work/tools/bin/mypy" --cache-dir "$work/mypy" --ignore-missing-imports "$work/manual"
 )
@@ -108,7 +108,7 @@ test_wheel() (
 	mkdir py py-manual
 	cp -r "$here"/python/{pyproject.toml,tests} py
 	example pytest python >py-manual/test_manual.py
-	example "Testing a handler" python handlers >py-manual/test_handler.py
+	example "Testing a handler" python use/handlers >py-manual/test_handler.py
 	cd py
 	serve ../venv/bin/sqsd
 	without_go ../venv/bin/pytest -q
@@ -148,7 +148,7 @@ test_npm() (
 	expect_licenses node_modules/sqsd/bin/*/sqsd node_modules/sqsd node_modules/sqsd/bin/*
 	cp -r "$here/npm/test" .
 	example "Vitest, Jest and node:test" js >manual.test.mjs
-	example "Testing a handler" js handlers >handler.test.mjs
+	example "Testing a handler" js use/handlers >handler.test.mjs
 	serve node_modules/.bin/sqsd
 	without_go ../node_modules/.bin/vitest run --testTimeout=120000 --hookTimeout=120000 manual.test.mjs handler.test.mjs
 	without_go node --test --test-reporter=spec test/*.test.mjs

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestAnotherModuleFetchesPackageFromGitServer follows the instructions in docs/testing.md.
+// TestAnotherModuleFetchesPackageFromGitServer follows the instructions in docs/use/testing.md.
 func TestAnotherModuleFetchesPackageFromGitServer(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the package and its dependencies anew")

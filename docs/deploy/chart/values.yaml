@@ -1,4 +1,4 @@
-# docs/kubernetes.md has the procedures. Give each new value an entry in values.schema.json, which rejects unknown keys.
+# docs/operate/kubernetes.md has the procedures. Give each new value an entry in values.schema.json, which rejects unknown keys.
 
 # The image with its tag or digest, built from the repository's Dockerfile.
 image: sqsd
@@ -8,7 +8,7 @@ imagePullSecrets: [] # a worker with a role has its own service account, and so 
 
 # Number of bootstrap members: 1, 3 or 5. Never change it after the install; use `more`.
 nodes: 3
-# Number of additional nodes. Before lowering it, remove the last nodes: see "Scale" in docs/kubernetes.md.
+# Number of additional nodes. Before lowering it, remove the last nodes: see "Scale" in docs/operate/kubernetes.md.
 more: 0
 # Initial shard count. Never change it after the install; use `sqsd shards`.
 shards: 8
@@ -20,7 +20,7 @@ shards: 8
 credentialsSecret: ""
 openAccess: false
 
-# Roles for service accounts, by name: see "Roles" in docs/kubernetes.md. A role that you remove here loses its access. Even an empty
+# Roles for service accounts, by name: see "Roles" in docs/operate/kubernetes.md. A role that you remove here loses its access. Even an empty
 # map mounts the nodes' service account token, so there is no default.
 # roles:
 #   shop:
@@ -39,18 +39,18 @@ insecurePeers: false
 # HTTPS: a Secret with `tls.crt` and `tls.key`, valid for the host names that clients use.
 tlsSecret: ""
 
-# Encryption at rest: a Secret whose key `encryption.keys` is the file for --encryption-keys. See docs/encryption.md.
+# Encryption at rest: a Secret whose key `encryption.keys` is the file for --encryption-keys. See docs/operate/encryption.md.
 encryptionSecret: ""
 
-# Queues and topics to create at startup: a Secret whose key `queues.yaml` is the file for --queues. See docs/queue-files.md.
+# Queues and topics to create at startup: a Secret whose key `queues.yaml` is the file for --queues. See docs/use/queue-files.md.
 queuesSecret: ""
 
-# Each node's volume. Kubernetes rejects a change after the install: see "Resize the disks" in docs/kubernetes.md.
+# Each node's volume. Kubernetes rejects a change after the install: see "Resize the disks" in docs/operate/kubernetes.md.
 storage:
   size: 10Gi
   class: "" # empty selects the default storage class
 
-# Scheduled backups. See "Scheduled backups" in docs/backup.md.
+# Scheduled backups. See "Scheduled backups" in docs/operate/backup.md.
 backup:
   claim: "" # an existing PersistentVolumeClaim for the files, which the machine of `pod` can mount; empty disables backups
   schedule: "0 * * * *"
@@ -66,20 +66,20 @@ backup:
 
 restore:
   # A PersistentVolumeClaim with backups. It starts a pod that has them in /backups and reaches the cluster: see "Restore" in
-  # docs/kubernetes.md. While this equals backup.claim, the schedule is suspended, so that no new backup displaces an old one.
+  # docs/operate/kubernetes.md. While this equals backup.claim, the schedule is suspended, so that no new backup displaces an old one.
   claim: ""
 
-# A quarter of the memory limit becomes the budget for requests, unless settings.memory-budget is set. See "Memory" in docs/sizing.md.
+# A quarter of the memory limit becomes the budget for requests, unless settings.memory-budget is set. See "Memory" in docs/operate/sizing.md.
 resources:
   requests: {cpu: 500m, memory: 512Mi}
   limits: {memory: 1Gi}
 
 # Other settings from `sqsd --help`, without the leading dashes. Quote a value that starts with 0, or YAML reads it as octal.
 # Lists and maps work too, as in `web-origins: [a, b]` and `queues-param: {Env: prod}`.
-# `leader-zone: [eu-west-1a, eu-west-1b]` keeps the leaders in those zones; see "Leader zones" in docs/scaling.md.
+# `leader-zone: [eu-west-1a, eu-west-1b]` keeps the leaders in those zones; see "Leader zones" in docs/operate/scaling.md.
 settings: {}
 
-# Deployments of `sqsd worker`, by name; see docs/worker.md. Each has the keys of workerDefaults, and null removes one. They are unready
+# Deployments of `sqsd worker`, by name; see docs/reference/worker.md. Each has the keys of workerDefaults, and null removes one. They are unready
 # while their queue or target is down, which `helm upgrade --wait` reports as a failure.
 #   jobs: {url: "http://shop:8000/jobs", replicas: 2, credentialsSecret: jobs-key, settings: {concurrency: 8}}
 # Two more keys default to the worker's name: `queue`, and `profile`, which selects the key in credentialsSecret.
@@ -119,7 +119,7 @@ service:
 commonLabels: {}
 # Labels for all pods.
 podLabels: {}
-# Annotations for the nodes' pods. For per-queue metrics, scrape port 9325 over plain HTTP; see "Monitor" in docs/kubernetes.md.
+# Annotations for the nodes' pods. For per-queue metrics, scrape port 9325 over plain HTTP; see "Monitor" in docs/operate/kubernetes.md.
 podAnnotations: # with tlsSecret and port 9324, add prometheus.io/scheme: https
   prometheus.io/scrape: "true"
   prometheus.io/port: "9324"

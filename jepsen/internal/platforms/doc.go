@@ -1,3 +1,3 @@
 // Package platforms tests the binaries for other architectures under qemu, and those for Windows under Wine. "make test-platforms" runs
-// it, and docs/platforms.md says what that shows.
+// it, and docs/reference/platforms.md says what that shows.
 package platforms

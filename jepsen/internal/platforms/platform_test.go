@@ -74,7 +74,7 @@ func build(t *testing.T, name string) platform {
 	system, architecture := runtime.GOOS, runtime.GOARCH
 	if emulator != nil {
 		if _, err := exec.LookPath(emulator[0]); err != nil {
-			t.Fatalf("%v: install it as docs/platforms.md shows, or omit %s from PLATFORMS", err, name)
+			t.Fatalf("%v: install it as docs/reference/platforms.md shows, or omit %s from PLATFORMS", err, name)
 		}
 		system, architecture, _ = strings.Cut(name, "/")
 	}

@@ -65,7 +65,7 @@ func (r Results) Write(dir string, keep bool) error {
 		return err
 	}
 	page := "# Benchmarks\n\n" + r.table(r.Lines()) + "\n![Ratios](benchmarks.svg)\n\n" +
-		"The columns are explained under \"Benchmark method\" in sqsd's docs/performance.md.\n"
+		"The columns are explained under \"Benchmark method\" in sqsd's docs/reference/performance.md.\n"
 
 	err = os.MkdirAll(dir, 0o755)
 	for name, text := range map[string]string{resultsFile: string(text) + "\n", "benchmarks.md": page, "benchmarks.svg": r.chart()} {

@@ -139,7 +139,7 @@ func TestInvalidResultsAreRejected(t *testing.T) {
 }
 
 func TestPageHasOnlyMeasuredRows(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/performance.md")
+	page, err := os.ReadFile("../../../../docs/reference/performance.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,8 @@ import (
 var rewrite = flag.Bool("rewrite", false, "rewrite the manual's command reference")
 
 func TestCommandReferenceIsCurrent(t *testing.T) {
-	const path, marker = "../../../../docs/commands.md", "<!-- written by go test ./cmd/sqsd/internal/cli -run CommandReference -rewrite -->\n"
+	const path = "../../../../docs/reference/commands.md"
+	const marker = "<!-- written by go test ./cmd/sqsd/internal/cli -run CommandReference -rewrite -->\n"
 	page, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -26,7 +27,7 @@ func TestCommandReferenceIsCurrent(t *testing.T) {
 			t.Fatal(err)
 		}
 	} else if string(page) != want {
-		t.Error("docs/commands.md differs from the commands' help: run go test ./cmd/sqsd/internal/cli -run CommandReference -rewrite")
+		t.Error("docs/reference/commands.md differs from the commands' help: run go test ./cmd/sqsd/internal/cli -run CommandReference -rewrite")
 	}
 }
 

@@ -60,7 +60,7 @@ func TestChartSchemaListsEverySetting(t *testing.T) {
 }
 
 func TestManualListsEveryClusterWideSetting(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/reference.md")
+	page, err := os.ReadFile("../../../../docs/reference/settings.md")
 	if err != nil {
 		t.Fatal(err)
 	}

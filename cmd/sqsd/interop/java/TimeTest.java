@@ -9,7 +9,7 @@ import software.amazon.awssdk.services.sqs.model.Message;
 import software.amazon.awssdk.services.sqs.model.QueueAttributeName;
 
 /**
- * Advancing the clock expires a queue's timers without waiting. Package interop runs this with the extension of docs/testing.md.
+ * Advancing the clock expires a queue's timers without waiting. Package interop runs this with the extension of docs/use/testing.md.
  */
 class TimeTest {
     @RegisterExtension

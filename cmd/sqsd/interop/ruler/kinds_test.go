@@ -32,7 +32,7 @@ func differenceOf(ours, theirs string) string {
 
 const inexact = `(12345678901234567\d\d|1e999)` // not a float64
 
-// kinds lists the known differences; docs/filters.md states those that ordinary messages can meet. Each tests a minimal pair.
+// kinds lists the known differences; docs/reference/filters.md states those that ordinary messages can meet. Each tests a minimal pair.
 var kinds = []struct {
 	name, difference string
 	test             func(pair) bool

@@ -1,4 +1,4 @@
-# Resources that run.sh applies beside the example of docs/clients.md.
+# Resources that run.sh applies beside the example of docs/use/clients.md.
 
 data "aws_caller_identity" "current" {}
 

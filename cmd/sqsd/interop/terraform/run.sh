@@ -54,7 +54,7 @@ session() { # name, the caller's name in its ARN, server flags…
 	done
 	export AWS_ENDPOINT_URL=$url # for all other services
 	queues() { "$SQSD" queue list | awk 'NR > 1 { print $1 }' | xargs; }
-	sed -n '/^```hcl$/,/^```$/p' "$here/../../../../docs/clients.md" | grep -v '^```' | sed "s|http://127.0.0.1:9324|$url|" >main.tf
+	sed -n '/^```hcl$/,/^```$/p' "$here/../../../../docs/use/clients.md" | grep -v '^```' | sed "s|http://127.0.0.1:9324|$url|" >main.tf
 	cp "$here"/*.tf .
 
 	step init init ${PLUGIN_DIR:+-plugin-dir "$PLUGIN_DIR"}

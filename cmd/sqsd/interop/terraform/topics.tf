@@ -1,4 +1,4 @@
-# Topics that run.sh applies beside the example of docs/clients.md.
+# Topics that run.sh applies beside the example of docs/use/clients.md.
 
 variable "kind" {
   description = "The kind of event that the queue mail receives. run.sh changes it to test an update."

@@ -196,7 +196,7 @@ func (s *summary) printTotals(out io.Writer) {
 		fmt.Fprintf(out, "FAIL: %d seeds had inconclusive searches; --max-inconclusive allows %d\n", len(s.Unknown), s.MaxInconclusiveSeeds)
 	}
 	if len(s.OutOfBand) > 0 {
-		fmt.Fprintf(out, "%d rates are outside their bands (see \"Excuses\" in docs/simulation.md):\n  %s\n", len(s.OutOfBand),
+		fmt.Fprintf(out, "%d rates are outside their bands (see \"Excuses\" in docs/internals/simulation.md):\n  %s\n", len(s.OutOfBand),
 			strings.Join(s.OutOfBand, "\n  "))
 	}
 	if len(s.NotReached) > 0 {

@@ -31,7 +31,7 @@ spec:
   ordinals: {start: 1}
   serviceName: {{ .Release.Name }}-nodes
   # No node is ready without a quorum, so OrderedReady would block on the first pod. With Parallel, an upgrade restarts the last pod even
-  # while another is down (kubernetes/kubernetes#96218). See "Upgrade" in docs/kubernetes.md.
+  # while another is down (kubernetes/kubernetes#96218). See "Upgrade" in docs/operate/kubernetes.md.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {{ include "sqsd.selector" . }}
