@@ -11,7 +11,7 @@ import (
 )
 
 // This file searches the fault record for what could have failed or delayed a request. The rules are those of G10 in
-// docs/reference/guarantees.md.
+// docs/reference/guarantee-limits.md.
 //
 // Blind spots: only the bands of a sweep limit the rate of 503s during a failover. A long backlog of copies excuses a rejected Publish as
 // long as it moves by one message in about two ticks. Any fault in its shard excuses a missing release. Transfers of move tasks may stall

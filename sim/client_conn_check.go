@@ -9,7 +9,7 @@ import (
 	"sqsd/wire"
 )
 
-// checkConnections checks the guarantees of flow control to the front end: see "Slow clients" in docs/troubleshoot/overload.md.
+// checkConnections checks the guarantees of flow control to the front end: see "Slow clients" in docs/reference/capacity-rules.md.
 func checkConnections(w *World) {
 	w.on.aborted.Subscribe((*operation).checkAborted)
 	w.on.buffered.Subscribe(func(b buffer) {

@@ -24,8 +24,8 @@ import (
 // that it quarantines what may be the last copy. One lost node may return at any time. The others return after the recovery, or are
 // removed.
 //
-// Lost nodes that return together while they reach no survivor are not simulated: they can form a quorum, as docs/troubleshoot/recovery.md
-// says.
+// Lost nodes that return together while they reach no survivor are not simulated: they can form a quorum, as
+// docs/reference/recovery-rules.md says.
 //
 // Blind spots: no disaster strikes while a recovery or its import is unfinished, one bootstrap machine always survives intact, and no node
 // has an old binary. If a rollback discards one side of a transfer or migration, or an import restores a queue or the deduplication IDs of

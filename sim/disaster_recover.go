@@ -229,7 +229,7 @@ func compareLogs(a, b *shardstore.Log) int {
 	return cmp.Or(cmp.Compare(aTerm, bTerm), cmp.Compare(a.Last(), b.Last()))
 }
 
-// peerWait is how long a restarted sole voter waits for peers that could fence it (docs/troubleshoot/recovery.md).
+// peerWait is how long a restarted sole voter waits for peers that could fence it (docs/reference/recovery-rules.md).
 const peerWait = 2 * time.Second
 
 // checkSoleVoters checks that a fenced node serves its abandoned copy of a shard only if no survivor could tell it. Few runs have such a

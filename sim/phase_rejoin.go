@@ -10,7 +10,7 @@ import (
 )
 
 // A node must rejoin if its state is corrupt, or if its own data fills its disk and the cluster's data has shrunk ("Full disks" in
-// docs/troubleshoot/overload.md). Random faults rarely get that far, so some runs cause either just before their queues are drained.
+// docs/reference/capacity-rules.md). Random faults rarely get that far, so some runs cause either just before their queues are drained.
 
 const (
 	probeRejoinedForSpace node.Probe = "trial: node with a full disk rejoined"

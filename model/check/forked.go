@@ -7,8 +7,8 @@ import (
 )
 
 // forkedQueues returns the queues for which no single history explains what clients saw. A rollback has discarded one side of a transfer
-// or migration into them, or an import has restored them, so docs/troubleshoot/recovery.md lets them lose or duplicate messages. The same
-// holds for the queues with which they may exchange messages.
+// or migration into them, or an import has restored them, so docs/reference/recovery-rules.md lets them lose or duplicate messages. The
+// same holds for the queues with which they may exchange messages.
 func forkedQueues(sharding model.Sharding, log []model.Commit, undone rollbacks) map[string]bool {
 	forked := map[string]bool{}
 	done := completedSteps(log, undone)

@@ -10,8 +10,8 @@ import (
 )
 
 // A shard handles due messages in bounded steps, so some can be late. This file derives which ones, and by how much, from "Many messages
-// due at once" in docs/troubleshoot/clocks.md. It takes no rule or number from the specification, which follows the server's scheduler and
-// would excuse that scheduler's flaws.
+// due at once" in docs/reference/clock-rules.md. It takes no rule or number from the specification, which follows the server's scheduler
+// and would excuse that scheduler's flaws.
 
 // The manual's numbers. Config.DueBatch replaces the first, and can lower the size of a step.
 const (

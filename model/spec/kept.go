@@ -9,8 +9,8 @@ import (
 	"sqsd/wire"
 )
 
-// A queue can keep the messages that its consumers delete (docs/troubleshoot/undelete.md). The server chooses their positions, when within
-// a sixteenth of their period they expire, and how many an eviction erases. The specification learns these from responses.
+// A queue can keep the messages that its consumers delete (docs/reference/kept-messages.md). The server chooses their positions, when
+// within a sixteenth of their period they expire, and how many an eviction erases. The specification learns these from responses.
 
 // keptMessage is a deleted message that a queue keeps, or may still keep.
 type keptMessage struct {

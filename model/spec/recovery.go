@@ -9,7 +9,7 @@ import (
 )
 
 // A rollback returns one shard to the state that it had at the last kept entry. The other shards keep whatever they have received from the
-// discarded commands, so the losses and duplicates that docs/troubleshoot/recovery.md allows follow from the replay, and need no
+// discarded commands, so the losses and duplicates that docs/reference/recovery-rules.md allows follow from the replay, and need no
 // exceptions.
 
 // epochOf identifies the transfers and migrations that a shard numbers from one base.

@@ -9,7 +9,7 @@ import (
 
 // repairLimits names the queues in which a repair may set live messages aside or restore removed ones. It replays the end of the log on the
 // remains of a checkpoint, so commands may have other results than they had originally. The limits do not predict which. They follow from
-// the repair's report and from how queues are connected, as in "A single-node server" of docs/troubleshoot/corruption.md:
+// the repair's report and from how queues are connected, as in "Repair" of docs/reference/recovery-rules.md:
 //
 //	a queue that                                            may set aside   may restore
 //	moves can connect to a reported queue or unnamed loss   any message     any message

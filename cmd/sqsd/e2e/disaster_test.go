@@ -288,7 +288,7 @@ func (d *disaster) waitSilentDoctors(t *testing.T) {
 	}
 }
 
-// TestDisasterRunbook follows "Disaster recovery" in docs/troubleshoot/recovery.md to its end.
+// TestDisasterRunbook follows "Disaster recovery" in docs/troubleshoot/data-loss.md to its end.
 func TestDisasterRunbook(t *testing.T) {
 	d := startDisaster(t)
 	file, backedUp := filepath.Join(shortDir(t), "backup.jsonl"), time.Now()

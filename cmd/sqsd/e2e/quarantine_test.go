@@ -66,7 +66,7 @@ func TestQuarantineBeforeRecovery(t *testing.T) {
 		_, code := survivor.tryUsers(t, fmt.Sprintf("recover --lost %d --empty --yes", last))
 		return code == exitOK
 	})
-	book := openRunbook(t, "troubleshoot/lost-shards.md").on(survivor.dir).
+	book := openRunbook(t, "troubleshoot/data-loss.md").on(survivor.dir).
 		replacing(t, "--shard 3 --shard 7", "--shard 1", "sqsd.jsonl.gz", wantExported(t, quarantine, "last copy"))
 	book.follow(t, "Shards without a survivor", 1)
 	if got := bodies(receive(t, survivor.client(), url, 1)); got != "last copy" {

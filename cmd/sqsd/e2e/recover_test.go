@@ -36,7 +36,7 @@ func TestOneOfThreeNodesRecoversTheCluster(t *testing.T) {
 	}
 	nodes[1].end(t, os.Kill)
 	nodes[2].end(t, os.Kill)
-	book := openRunbook(t, "troubleshoot/recovery.md").on(m.Dirs[0]).replacing(t, "DIR", m.Dirs[0], "4,5", "2,3", "/var/lib/sqsd", m.Dirs[1])
+	book := openRunbook(t, "troubleshoot/data-loss.md").on(m.Dirs[0]).replacing(t, "DIR", m.Dirs[0], "4,5", "2,3", "/var/lib/sqsd", m.Dirs[1])
 	step := func(part string) string { return book.quote(t, "Disaster recovery", part) }
 	book.want(t, step("sqsd check"), exitOK)
 	survivor := startChild(t, m.BootstrapArgs(1, 3, settings...)...)

@@ -39,7 +39,7 @@ func TestSingleNodeWithCorruptLogIsRestoredFromItsExport(t *testing.T) {
 			if c := launch(t, "--data-dir", dir); c.waitServing(t) || !c.hasLogged("sqsd export "+dir) {
 				t.Fatalf("the server did not ask for an export: %s", c.stderr)
 			}
-			book := openRunbook(t, "troubleshoot/corruption.md").replacing(t, "/var/lib/sqsd-new", shortDir(t), "/var/lib/sqsd", dir)
+			book := openRunbook(t, "troubleshoot/data-loss.md").replacing(t, "/var/lib/sqsd-new", shortDir(t), "/var/lib/sqsd", dir)
 			steps := strings.SplitN(book.block(t, "A single-node server", 1), "\n", 4)
 			book.want(t, steps[0], exitFailed, "corrupt")
 			book.want(t, steps[1], exitFailed, "is a partial export")

@@ -18,7 +18,8 @@ import (
 	"sqsd/wire"
 )
 
-// siteFailover is the limit in docs/troubleshoot/failures.md for a busy shard's silent leader, with one split vote and a few round trips.
+// siteFailover is the limit in docs/reference/guarantee-limits.md for a busy shard's silent leader, with one split vote and a few round
+// trips.
 const siteFailover = 2*time.Second + 1500*time.Millisecond + 4*farTrip
 
 // checkedLoad is a load on every shard and node, whose history the oracle checks.

@@ -33,7 +33,7 @@ func TestSplitBrainIsReportedByBothClusters(t *testing.T) {
 	wantCounters(t, second.client(), url, 1, 0)
 
 	t.Run("the runbook merges them", func(t *testing.T) {
-		book := openRunbook(t, "troubleshoot/recovery.md").replacing(t, "4,5", "1")
+		book := openRunbook(t, "troubleshoot/data-loss.md").replacing(t, "4,5", "1")
 		step := func(part string) string { return book.quote(t, "Two clusters", part) }
 		book.on(second.dir).want(t, step("sqsd members"), exitOK, "cluster ")
 		book.on(second.dir).want(t, step("sqsd backup"), exitOK)

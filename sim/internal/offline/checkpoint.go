@@ -333,8 +333,8 @@ func withoutRetentionStart(m wire.PeekedMessage) wire.PeekedMessage {
 	return m
 }
 
-// endOverdueTimeout returns a message as it is once its queue has caught up ("Many messages due at once" in docs/troubleshoot/clocks.md). A
-// repair that rebuilds the queue does not wait for that step.
+// endOverdueTimeout returns a message as it is once its queue has caught up ("Many messages due at once" in docs/reference/clock-rules.md).
+// A repair that rebuilds the queue does not wait for that step.
 func endOverdueTimeout(queue string, m wire.PeekedMessage, now wire.Time) wire.PeekedMessage {
 	if m.State == wire.InFlight && m.Until <= now {
 		m.State = wire.Visible
@@ -347,7 +347,7 @@ func endOverdueTimeout(queue string, m wire.PeekedMessage, now wire.Time) wire.P
 	return m
 }
 
-// hasCurrentDelay reports whether a FIFO queue's DelaySeconds hides a message, as it may after a repair (docs/troubleshoot/corruption.md).
+// hasCurrentDelay reports whether a FIFO queue's DelaySeconds hides a message, as it may after a repair (docs/reference/recovery-rules.md).
 // The delay starts when the message enters the queue, which is later than the SentTimestamp of a dead letter or an imported message.
 func (c *checkpointRepair) hasCurrentDelay(q queue.BackupQueue, m wire.PeekedMessage) bool {
 	text, _ := q.Attributes.Get(wire.AttrDelaySeconds)

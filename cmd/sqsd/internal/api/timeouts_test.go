@@ -19,7 +19,7 @@ func TestLoadBalancerTimeoutsExceedLongestRequest(t *testing.T) {
 	if len(timeouts) < 2 {
 		t.Fatalf("found the timeouts %q, want one for clients and one for servers", timeouts)
 	}
-	const slowBody = 20 * time.Second // see "Slow clients" in docs/troubleshoot/overload.md
+	const slowBody = 20 * time.Second // see "Slow clients" in docs/reference/capacity-rules.md
 	c := node.DefaultConfig()
 	for _, line := range timeouts {
 		timeout, err := time.ParseDuration(line[1])

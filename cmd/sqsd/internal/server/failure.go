@@ -127,12 +127,12 @@ func (v *Server) advise(err error) error {
 		return datadir.AdviseCorrupt(err, v.cfg.DataDir)
 	case isUnusableData(err):
 		return fmt.Errorf("%w\nNo other node has this data. Restore a copy of the whole data directory, or save the readable data with "+
-			"\"sqsd export %s FILE\" and import it into a new server: see \"Data corruption\" in docs/troubleshoot/corruption.md", err,
+			"\"sqsd export %s FILE\" and import it into a new server: see \"Data corruption\" in docs/troubleshoot/data-loss.md", err,
 			text.ShellQuote(v.cfg.DataDir))
 	case errors.Is(err, queue.ErrInvariant):
 		return fmt.Errorf("%w\nThis is a bug in sqsd: please report it, and keep the data directory. If restarts fail too and no other node "+
 			"serves the queues, save the messages with \"sqsd export %s FILE\" and import them into a new server or cluster: "+
-			"see \"Invariant violations\" in docs/troubleshoot/corruption.md", err, text.ShellQuote(v.cfg.DataDir))
+			"see \"Invariant violations\" in docs/troubleshoot/data-loss.md", err, text.ShellQuote(v.cfg.DataDir))
 	}
 	return err
 }

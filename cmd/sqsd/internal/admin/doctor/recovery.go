@@ -69,7 +69,7 @@ func OtherClusterWarning(others []peers.OtherCluster) string {
 	}
 	return fmt.Sprintf("Another cluster is running at an address of this one: %s. Its nodes respond, but cannot restore a quorum here, and "+
 		"a recovery neither stops them nor merges their messages. Decide which cluster to keep, and back up the other one before you "+
-		"empty its nodes: see \"Two clusters\" in docs/troubleshoot/recovery.md.", nameClusters(others))
+		"empty its nodes: see \"Two clusters\" in docs/troubleshoot/data-loss.md.", nameClusters(others))
 }
 
 func nameClusters(others []peers.OtherCluster) string {

@@ -80,7 +80,7 @@ func Check(path string) (*Findings, error) {
 		f.Next = "start the server: it drops the unreadable messages and serves the rest"
 	default:
 		f.Next = fmt.Sprintf(`restore a backup, or save the readable data with "sqsd export %s FILE": see "Data corruption" in `+
-			"docs/troubleshoot/corruption.md", text.ShellQuote(path))
+			"docs/troubleshoot/data-loss.md", text.ShellQuote(path))
 	}
 	return f, nil
 }
