@@ -17,7 +17,7 @@ import (
 const usage = `Usage:
   sqsbench [flags]          generate load and report throughput, latency, duplicates and losses, or compare two endpoints
   sqsbench suite [flags]    start servers and run the benchmark suite of docs/reference/performance.md
-  sqsbench volumes [flags]  run the benchmark of docs/reference/volumes.md on emulated cloud volumes; needs Linux and root
+  sqsbench volumes [flags]  run the benchmark of docs/reference/performance.md on emulated cloud volumes; needs Linux and root
   sqsbench page [flags]     regenerate the page and the chart from the suite's benchmarks.json
   sqsbench null [flags]     run the null server, a minimal SQS server that serves as a baseline
   sqsbench relay [flags]    forward TCP connections with a delay, to simulate a network between nodes

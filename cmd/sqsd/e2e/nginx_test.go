@@ -28,7 +28,7 @@ func startNginx(t *testing.T, p *process) *process {
 	t.Helper()
 	needProgram(t, "nginx")
 	addresses, node := freeAddresses(t, 2), path.Base(p.endpoint)
-	page := openRunbook(t, "operate/proxies.md").replacing(t,
+	page := openRunbook(t, "operate/load-balancing.md").replacing(t,
 		"listen 9324", "listen "+addresses[0], "192.0.2.1:9324", addresses[1], "192.0.2.2:9324", node, "192.0.2.3:9324", node)
 	file := filepath.Join(page.home, "nginx.conf")
 	must(t, os.WriteFile(file, fmt.Appendf(nil, nginxMain, page.block(t, "nginx", 1)), 0o600))

@@ -19,7 +19,7 @@ import (
 	"sqsd/cmd/sqsbench/internal/volume"
 )
 
-// VolumePlan configures the benchmark on emulated volumes, which docs/reference/volumes.md describes. Its fields are the flags of sqsbench
+// VolumePlan configures the benchmark on emulated volumes, which docs/reference/performance.md describes. Its fields are the flags of sqsbench
 // volumes.
 type VolumePlan struct {
 	Programs
