@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Copies a directory of incremental backups to an rclone remote, so that no restore point there ever lacks its packs.
-# Run it as the directory's owner. See docs/operate/offsite-backups.md.
+# Run it as the directory's owner. See "Off-site backups" in docs/operate/backup.md.
 set -euo pipefail
 export LC_ALL=C
 umask 077

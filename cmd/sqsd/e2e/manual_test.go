@@ -25,7 +25,8 @@ func manualCommands(t *testing.T, source string) (all [][]string) {
 	}
 	// These pages need more than one server's CLI. cmd/internal/lint/testdata/runbooks.txt names their tests.
 	ownTest := []string{
-		"tutorial.md", "handlers.md", "worker.md", "systemd.md", "kubernetes.md", "offsite-backups.md", "shared-clusters.md", "roles.md",
+		"tutorial.md", "handlers.md", "worker.md", "systemd.md", "kubernetes.md", "shared-clusters.md", "roles.md",
+		"offsite-backups.md", // in the manual of 0.8.0
 	}
 	pages = slices.DeleteFunc(pages, func(page string) bool {
 		return slices.Contains(ownTest, filepath.Base(page)) || filepath.Base(filepath.Dir(page)) == "recipes"
@@ -36,7 +37,8 @@ func manualCommands(t *testing.T, source string) (all [][]string) {
 	for _, page := range append(pages, filepath.Join(source, "README.md")) {
 		text, err := os.ReadFile(page)
 		must(t, err)
-		for i, block := range strings.Split(string(text), "\n```") {
+		local, _, _ := strings.Cut(string(text), "\n## Off-site backups\n") // the rest of backup.md needs a bucket, and has its own test
+		for i, block := range strings.Split(local, "\n```") {
 			for line := range strings.Lines(block) {
 				line, _, _ = strings.Cut(strings.TrimSpace(line), "  #")
 				line, _, _ = strings.Cut(line, " && ")

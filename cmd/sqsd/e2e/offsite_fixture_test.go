@@ -94,7 +94,7 @@ func visibleFiles(dirPattern string) []string {
 	return names
 }
 
-// site is a machine that follows docs/operate/offsite-backups.md, with the page's paths below its home.
+// site is a machine that follows docs/operate/backup.md, with the page's paths below its home.
 type site struct {
 	*process
 	runbook
@@ -104,7 +104,7 @@ type site struct {
 
 // newSite returns a site that is connected to a bucket, and has no server yet.
 func newSite(t *testing.T, b *bucket) *site {
-	book := openRunbook(t, "operate/offsite-backups.md")
+	book := openRunbook(t, "operate/backup.md")
 	home := book.home
 	s := &site{bucket: b, backups: home + "/backups"}
 	deploy, err := filepath.Abs("../../../docs/deploy")
