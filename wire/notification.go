@@ -70,7 +70,7 @@ func (m *Message) Unwrap() {
 	m.MessageAttributes, _ = NormalizeNumbers(m.MessageAttributes)
 }
 
-// placeholderSignature is "unsigned" in base64. See docs/use/topics.md for why envelopes are not signed.
+// placeholderSignature is "unsigned" in base64. See "Envelopes" in docs/reference/topics.md.
 const placeholderSignature = "dW5zaWduZWQ="
 
 // envelope has the white space of AWS, because some consumers recognize a notification by searching its text.

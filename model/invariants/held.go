@@ -8,8 +8,8 @@ import (
 	"sqsd/wire"
 )
 
-// This file decides whether a consumer still holds a message after a visibility change, by "Heartbeats and delayed retries" in
-// docs/use/delivery-limits.md and "Visibility modes" in docs/use/failing-consumers.md.
+// This file decides whether a consumer still holds a message after a visibility change, by "In-flight limit" and
+// "Visibility modes" in docs/reference/delivery.md.
 
 // holdEffect is what a use of a receipt handle does to its delivery, if it succeeds.
 type holdEffect int

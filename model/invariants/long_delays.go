@@ -7,8 +7,8 @@ import (
 	"sqsd/wire"
 )
 
-// These are the rules of docs/use/long-delays.md. A message with a delay of over 15 minutes counts as sent when that delay ends, both for
-// its retention period and for its place in the queue. Only a tag allows such a delay.
+// These are the rules of "Long delays" in docs/reference/delivery.md. A message with a delay of over 15 minutes counts as sent when that
+// delay ends, both for its retention period and for its place in the queue. Only a tag allows such a delay.
 
 const longestShortDelay = 15 * 60 * second
 

@@ -7,8 +7,8 @@ import (
 	"sqsd/wire"
 )
 
-// A message with a delay of over 15 minutes is scheduled (docs/use/long-delays.md). It is listed after all other messages, has no age and
-// cannot expire. When its delay ends, it joins the end of its queue and its retention period starts.
+// A message with a delay of over 15 minutes is scheduled (docs/reference/delivery.md). It is listed after all other messages, has no age
+// and cannot expire. When its delay ends, it joins the end of its queue and its retention period starts.
 
 const (
 	longestShortDelay wire.Time = 900_000

@@ -175,7 +175,7 @@ func rivals(n int) (names []string) {
 	return names
 }
 
-// With -v, this test and the next print the tables of docs/use/fair-queues.md: each figure for shared deliveries, and then for shared
+// With -v, this test and the next print the tables of docs/reference/delivery.md: each figure for shared deliveries, and then for shared
 // consumers.
 func TestScoreBesideSlowTenants(t *testing.T) {
 	for _, c := range []struct {

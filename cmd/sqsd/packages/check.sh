@@ -80,7 +80,7 @@ lint_python() (
 	"$work/tools/bin/ruff" format --no-cache --quiet --diff --config pyproject.toml "$work/manual"
 	# Each Python block of the guide and the recipes is a program.
 	awk -v dir="$work/manual" '/^```/ { file = $0 == "```python" ? dir "/block" ++n ".py" : ""; next } file { print >file }' \
-		"$root"/docs/start/queues.md "$root"/docs/recipes/*.md
+		"$root"/docs/start/queues.md "$root"/docs/use/recipes/*.md
 	"$work/tools/bin/ruff" check --no-cache --quiet --config pyproject.toml "$work/manual"
 	"$work/tools/bin/mypy" --cache-dir "$work/mypy" --ignore-missing-imports "$work/manual"
 )

@@ -13,7 +13,7 @@ import (
 	"sqsd/wire"
 )
 
-// FanOut checks when a Publish responds (docs/use/topics.md). The specification checks who gets the message.
+// FanOut checks when a Publish responds (docs/reference/topics.md). The specification checks who gets the message.
 type FanOut struct {
 	env     *env
 	log     *Log

@@ -15,7 +15,7 @@ import (
 // The client retries a request as if the response had been lost. The history keeps that response, so the checks know what the retry must
 // return.
 
-// retryWindow is how long a retried send is guaranteed to be recognized (docs/use/retries.md).
+// retryWindow is how long a retried send is guaranteed to be recognized (docs/reference/delivery.md).
 const retryWindow = 20 * second
 
 // nextAttemptPercent is the chance that a retried send has a new attempt number. Otherwise a proxy replays the first attempt.

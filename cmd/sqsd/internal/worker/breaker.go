@@ -19,7 +19,7 @@ const (
 	unblockInterval = 2 * time.Minute
 )
 
-// outcome classifies a call. "Results of a call" in docs/internals/circuit-breaker.md has the rules for each.
+// outcome classifies a call. "Results of a call" in docs/reference/worker.md has the rules for each.
 type outcome int
 
 const (

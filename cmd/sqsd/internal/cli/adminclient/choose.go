@@ -12,7 +12,7 @@ import (
 	"sqsd/cmd/sqsd/internal/config/value"
 )
 
-// The first row that is set selects the server of a command, as docs/use/cli.md says:
+// The first row that is set selects the server of a command, as docs/reference/cli.md says:
 //
 //	   queue and topic commands     admin commands
 //	1  --endpoint, --data-dir       --data-dir, --admin
