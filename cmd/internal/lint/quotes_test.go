@@ -27,7 +27,7 @@ func TestTroubleshootingQuotesMatchSource(t *testing.T) {
 			for part := range strings.SplitSeq(quoted[1], "…") {
 				checked++
 				if !strings.Contains(source.String(), strings.TrimSpace(part)) && !strings.HasPrefix(part, "sqsd ") {
-					t.Errorf("troubleshooting.md quotes %q, which sqsd does not say", quoted[1])
+					t.Errorf("docs/troubleshoot/symptoms.md quotes %q, which sqsd does not say", quoted[1])
 				}
 			}
 		}

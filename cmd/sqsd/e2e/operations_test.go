@@ -95,7 +95,7 @@ func TestDashboardAndAlertsReferenceExistingMetricsAndDocs(t *testing.T) {
 	for _, page := range []string{"troubleshoot/alerts.md", "reference/settings.md"} {
 		text, err := os.ReadFile("../../../docs/" + page)
 		must(t, err)
-		for _, m := range regexp.MustCompile(`(?m)^##+ (.*)$`).FindAllStringSubmatch(string(text), -1) {
+		for _, m := range regexp.MustCompile(`(?m)^#+ (.*)$`).FindAllStringSubmatch(string(text), -1) {
 			anchors = append(anchors, page+"#"+strings.NewReplacer(" ", "-", ",", "").Replace(strings.ToLower(m[1])))
 		}
 	}
@@ -111,7 +111,7 @@ func TestDashboardAndAlertsReferenceExistingMetricsAndDocs(t *testing.T) {
 				t.Errorf("%s names %s, which does not exist", file, name)
 			}
 		}
-		for _, m := range regexp.MustCompile(`docs/([a-z]+\.md#[\w-]+)`).FindAllStringSubmatch(string(text), -1) {
+		for _, m := range regexp.MustCompile(`docs/([\w/-]+\.md#[\w-]+)`).FindAllStringSubmatch(string(text), -1) {
 			if !slices.Contains(anchors, m[1]) {
 				t.Errorf("%s sends to %s, which does not exist", file, m[1])
 			}
