@@ -63,7 +63,7 @@ func (s *Store) Reclaim(free int) (needsSync bool, err error) {
 	}
 
 	u := s.survey()
-	s.setCrowded(u.size+u.dead > free/linkPart)
+	s.setCrowded(u.claimed > free/linkPart)
 
 	isWasteful := u.size-u.live > min(u.live+s.opts.Slack, free/garbagePart)
 	mustMove := isWasteful || u.size > free/filesPart
@@ -85,7 +85,7 @@ func (s *Store) setCrowded(isCrowded bool) {
 // removeUnneeded needs no sync: a file that reappears after a crash has no references, and is collected again.
 func (s *Store) removeUnneeded() error {
 	s.mu.Lock()
-	files := s.filesWhere(func(f *file) bool { return !f.isInUse() && f.died <= s.synced && !s.isRead(f) })
+	files := s.filesWhere(func(f *file) bool { return !f.isInUse() && f.died <= s.synced && s.firstReader(f) > f.died })
 	s.mu.Unlock()
 
 	for _, f := range files {
@@ -103,13 +103,14 @@ func (s *Store) removeUnneeded() error {
 	return nil
 }
 
-// isRead reports whether a snapshot is open that was taken while a file was in use. The caller holds mu.
-func (s *Store) isRead(f *file) (isRead bool) {
+// firstReader returns the epoch of the oldest open snapshot that does not precede a file, or the maximum. The caller holds mu.
+func (s *Store) firstReader(f *file) uint64 {
+	first := uint64(math.MaxUint64)
 	s.snapshots.Ascend(f.born, func(epoch uint64, _ int) bool {
-		isRead = epoch <= f.died
+		first = epoch
 		return false
 	})
-	return isRead
+	return first
 }
 
 // measureDropped sets the sizes of the files that the log has dropped. Until then, a link costs no space.
@@ -135,11 +136,14 @@ func (s *Store) measureDropped() error {
 	return nil
 }
 
-// usage describes the files in use that the log has dropped.
+// usage describes the files in use.
 type usage struct {
-	size, live   int    // of those with references
-	dead         int    // the size of the others
-	sparsest     uint64 // the salt of the file whose garbage most exceeds its live bytes
+	// claimed counts each file with its size or its live bytes, whichever is more. A topic's copies may share their body here, but not in a
+	// replica that is built from a snapshot.
+	claimed      int
+	dead         int    // the size of the files without references
+	size, live   int    // of those that a move would free
+	sparsest     uint64 // the salt of the one among them whose garbage most exceeds its live bytes
 	sparsestLive int
 }
 
@@ -148,19 +152,29 @@ func (s *Store) survey() (u usage) {
 	defer s.mu.Unlock()
 
 	excess := math.MinInt
-	for _, f := range s.filesWhere(func(f *file) bool { return f.isInUse() && f.size > 0 }) {
+	for _, f := range s.filesWhere((*file).isInUse) {
+		u.claimed += max(f.size, f.liveBytes)
 		if f.liveBytes == 0 {
 			u.dead += f.size
 			continue
 		}
+		if !s.moveFreesSpace(f) {
+			continue
+		}
 
 		u.size += f.size
-		u.live += min(f.liveBytes, f.size) // a topic's copies may share their body
+		u.live += f.liveBytes
 		if own := f.size - 2*f.liveBytes; own > excess {
 			excess, u.sparsest, u.sparsestLive = own, f.salt, f.liveBytes
 		}
 	}
 	return u
+}
+
+// moveFreesSpace is false for a file that the log has, whose bodies are shared by many keys, or that a lasting snapshot keeps. Moving its
+// bodies would lower the free space, and so call for further moves until the disk is full. The caller holds mu.
+func (s *Store) moveFreesSpace(f *file) bool {
+	return f.liveBytes < f.size && s.firstReader(f) >= s.epoch
 }
 
 // moveBodies copies the live bodies of a file into the backend. It leaves their keys alone, which belong to the shards' threads and must
