@@ -27,6 +27,7 @@ type Client struct {
 
 	request, response, growth *Ticket
 	quota                     *Ticket // of an unauthenticated request
+	reserved                  *Ticket // for building the response
 	queue                     string  // of the response
 	undeliver                 func()
 	waited                    time.Duration // for the admission of the body
@@ -219,12 +220,19 @@ func (c *Client) Hold(queue string, memory *Ticket, undeliver func()) {
 	c.undeliver = undeliver
 }
 
+// Reserve takes response memory until Respond, if that is possible without waiting. All reservations count as one queue.
+func (c *Client) Reserve(bytes int) bool {
+	c.reserved = c.c.responses.Try("reserved responses", bytes)
+	return c.reserved != nil
+}
+
 // Respond reports that the front end starts to write a response that occupies the given memory. Envelopes and encoding may have made it
 // larger than what Hold has covered.
 func (c *Client) Respond(bytes int) {
 	c.endBody()
 	c.request.Release()
 	c.quota.Release()
+	defer c.reserved.Release()
 
 	if bytes <= c.c.SmallBody() {
 		return
@@ -250,6 +258,7 @@ func (c *Client) End(delivered bool) {
 
 	c.request.Release()
 	c.quota.Release()
+	c.reserved.Release()
 	c.response.Release()
 	c.growth.Release()
 	*c = Client{c: c.c, conn: c.conn}

@@ -25,6 +25,11 @@ const (
 	MaxBundledCalls = 100
 	// maxBundleBytes limits the results that a bundle returns.
 	maxBundleBytes = 1 << 20
+	// bundleMemory holds the results, and the response with their escapes.
+	bundleMemory = 3 * maxBundleBytes
+	// bundleTime is how long a bundle keeps beginning calls. During an outage each call waits for its own timeout, so the last ones would
+	// otherwise run long after the client has given up, and could undo its later changes.
+	bundleTime = 2 * time.Second
 	// A bundle gets up to helpersPerBundle further goroutines, while all bundles together have fewer than maxHelpers.
 	helpersPerBundle, maxHelpers = 32, 128
 )
@@ -60,7 +65,7 @@ type BundledCall struct {
 // BundleResponse has a result for each call, in the same order.
 type BundleResponse struct{ Results []BundledResult }
 
-// BundledResult is the response that a call would have got alone. It is zero if the bundle has no room for it.
+// BundledResult is the response that a call would have got alone. It is zero if the bundle has no room or time for it.
 type BundledResult struct {
 	Status int
 	// QueryError is the header [QueryErrorHeader].
@@ -84,13 +89,16 @@ func decodeBundle(body []byte) (call, *wire.Error) {
 }
 
 // serveBundle executes the calls of a bundle.
-func (h *Handler) serveBundle(r *http.Request, bundle *call, requestID string) *BundleResponse {
+func (h *Handler) serveBundle(r *http.Request, flow Flow, bundle *call, requestID string) *BundleResponse {
 	calls := bundle.req.(*BundleRequest).Calls
 	results := make([]BundledResult, len(calls))
-	var bytes atomic.Int64
+	if !flow.Reserve(bundleMemory) {
+		return &BundleResponse{results}
+	}
 
+	var bytes atomic.Int64
 	h.inParallel(len(calls), func(i int) {
-		if bytes.Load() > maxBundleBytes {
+		if bytes.Load() > maxBundleBytes || time.Since(bundle.began) > bundleTime {
 			return
 		}
 		result := h.serveBundled(r, bundle, calls[i], requestID)

@@ -8,7 +8,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
@@ -123,4 +125,23 @@ func TestPanicOfABundledCallReachesTheRequest(t *testing.T) {
 		}
 	}()
 	postBundle(t, h, false, readTags, readTags, readTags)
+}
+
+func TestBundleBeginsNoCallAfterItsTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var executed atomic.Int64
+		const callTimeout = 5 * time.Second
+		h := newTestHandler(t, backendFunc(func(wire.Request) (wire.Response, *wire.Error) {
+			executed.Add(1)
+			time.Sleep(callTimeout)
+			return nil, wire.Errorf(wire.ServiceUnavailable, "no quorum")
+		}), Config{})
+
+		start := time.Now()
+		_, results := postBundle(t, h, false, slices.Repeat([]BundledCall{readTags}, MaxBundledCalls)...)
+		served := slices.DeleteFunc(results, func(r BundledResult) bool { return r == BundledResult{} })
+		if took := time.Since(start); took != callTimeout || len(served) != int(executed.Load()) {
+			t.Errorf("%d calls took %v, and %d have a result", executed.Load(), took, len(served))
+		}
+	})
 }

@@ -20,6 +20,8 @@ type Flow interface {
 	Progress(bytes int)
 	// Received reports the actual size of an admitted body that has been read completely. An error rejects the request.
 	Received(bytes int) *wire.Error
+	// Reserve takes the memory to build a large response until Respond, if that is possible without waiting.
+	Reserve(bytes int) bool
 	// Respond reports the memory that the response occupies while it is written.
 	Respond(bytes int)
 	// End reports whether the connection accepted the whole response. If not, the client cannot have it.
@@ -42,6 +44,7 @@ type unlimited struct{}
 func (unlimited) Admit(*http.Request, Upload) *wire.Error { return nil }
 func (unlimited) Progress(int)                            {}
 func (unlimited) Received(int) *wire.Error                { return nil }
+func (unlimited) Reserve(int) bool                        { return true }
 func (unlimited) Respond(int)                             {}
 func (unlimited) End(bool)                                {}
 

@@ -214,7 +214,7 @@ func (h *Handler) do(
 		resp, err = h.listClients(r.Context(), req)
 		return c, resp, err
 	case *BundleRequest:
-		return c, h.serveBundle(r, &c, requestID), nil
+		return c, h.serveBundle(r, flow, &c, requestID), nil
 	}
 
 	resp, err = h.execute(r, &c, requestID)

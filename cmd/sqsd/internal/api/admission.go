@@ -106,6 +106,9 @@ func (c *connection) Received(bytes int) *wire.Error {
 	return nil
 }
 
+// Reserve implements httpapi.Flow.
+func (c *connection) Reserve(bytes int) bool { return c.body.Reserve(bytes) }
+
 // Respond implements httpapi.Flow.
 func (c *connection) Respond(bytes int) {
 	if bytes > maxUnsent && !c.unsentLimited {

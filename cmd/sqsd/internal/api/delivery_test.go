@@ -74,3 +74,32 @@ func TestPeekEndsAtByteLimit(t *testing.T) {
 		t.Errorf("got %d bytes and %v, want %d bytes", got, err, maxPeekBytes)
 	}
 }
+
+func TestBundleRunsOnlyWithMemoryForItsResponse(t *testing.T) {
+	bundle := post("X-Amz-Target: Sqsd.Bundle\r\n", `{"Calls":[{"Target":"AmazonSQS.ListQueueTags","Body":"{\"QueueUrl\":\"jobs\"}"}]}`)
+	eachDoor(t, func(t *testing.T, d *door) {
+		control := newFlow(0, time.Hour)
+		d.open(Config{Flow: control}, backendFunc(func(context.Context, wire.Request) (wire.Response, *wire.Error) {
+			if held := control.Stats().ResponseBytes; held < 1<<20 {
+				t.Errorf("a call runs with %d bytes of response memory", held)
+			}
+			return &wire.ListQueueTagsResponse{}, nil
+		}))
+
+		var others []*flow.Client
+		for c := control.NewClient(inertConn{}); c.Reserve(1 << 20); c = control.NewClient(inertConn{}) {
+			others = append(others, c)
+		}
+		if _, body := d.dial().send(bundle).want(http.StatusOK); !strings.Contains(body, `"Status":0`) {
+			t.Errorf("without memory: %s", body)
+		}
+
+		for _, c := range others {
+			c.End(true)
+		}
+		if _, body := d.dial().send(bundle).want(http.StatusOK); !strings.Contains(body, `"Status":200`) {
+			t.Errorf("with memory: %s", body)
+		}
+		d.awaitFreeMemory()
+	})
+}
