@@ -4,8 +4,11 @@ import (
 	"context"
 	"reflect"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"sqsd/node/flow"
+	"sqsd/node/task/goroutine"
 	"sqsd/wire"
 )
 
@@ -46,4 +49,35 @@ func TestSieveOmitsMessagesButChangesNoResult(t *testing.T) {
 			t.Errorf("%+v: planned %+v, want %+v", f, got, want)
 		}
 	}
+}
+
+// meteredQueue charges each page to its client, as a node does.
+type meteredQueue struct {
+	fakeQueue
+	control *flow.Controller
+	held    []int // the response memory in use before each page
+}
+
+func (q *meteredQueue) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
+	q.held = append(q.held, int(q.control.Stats().ResponseBytes))
+	flow.ClientOf(ctx).Hold("jobs", q.control.ResponseMemory().Charge("jobs", 1<<20), nil)
+	return q.do(req)
+}
+
+// Searches that wait for the memory of a page while they hold that of another would block each other and the queue's consumers.
+func TestSieveHoldsMemoryOnlyForThePageThatItReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // so that sieveTime does not pass
+		q := &meteredQueue{control: flow.New(flow.Config{Runtime: goroutine.Runtime{}})}
+		for range 30 {
+			q.add("other", "g")
+		}
+
+		ctx := flow.WithClient(t.Context(), q.control.NewClient(nil))
+		if _, err := (Sieve{q}).Do(ctx, &wire.PeekRequest{MaxResults: wire.Int(10), Find: "absent"}); err != nil {
+			t.Fatal(err)
+		}
+		if atEnd := q.control.Stats().ResponseBytes; !reflect.DeepEqual(q.held, []int{0, 0, 0}) || atEnd != 1<<20 {
+			t.Errorf("the search held %v bytes before its pages, and %d after the last", q.held, atEnd)
+		}
+	})
 }
