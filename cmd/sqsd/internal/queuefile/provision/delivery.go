@@ -55,43 +55,43 @@ func (a *applier) withGrants(declared, current *queuefile.Definition) *queuefile
 	return &wanted
 }
 
-// grant adds the missing grants to the queues' policies. A queue that rejects them is skipped, with its subscriptions.
-func (a *applier) grant(ctx context.Context) (failed error) {
-	var queues []string
-	missing := map[string][]string{}
+// findMissingGrants returns the queues whose policies lack grants, and the topics for each. It withholds the protected grants.
+func (a *applier) findMissingGrants() (queues []string, missing map[string][]string) {
+	missing = map[string][]string{}
 	for _, q := range a.file.Queues {
-		if current := a.state[q.ID]; current != nil {
-			_, added, obstacle := a.granted(q.Queue, current.Get(wire.AttrPolicy))
-			if obstacle != nil {
-				a.report.Warn(obstacle.Error())
-			}
+		current := a.state[q.ID]
+		if current == nil {
+			continue
+		}
 
-			for _, topic := range added {
-				if id := (queuefile.ID{Topic: topic, Queue: q.Queue}); a.isProtected(q.ID) || a.isProtected(queuefile.ID{Topic: topic}) {
-					a.withheld[id] = true
-					a.Withhold("grant", id)
-				} else {
-					missing[q.Queue] = append(missing[q.Queue], topic)
-				}
-			}
-			if len(missing[q.Queue]) > 0 {
-				queues = append(queues, q.Queue)
+		_, added, obstacle := a.granted(q.Queue, current.Get(wire.AttrPolicy))
+		if obstacle != nil {
+			a.report.Warn(obstacle.Error())
+		}
+
+		for _, topic := range added {
+			if id := (queuefile.ID{Topic: topic, Queue: q.Queue}); a.isProtected(q.ID) || a.isProtected(queuefile.ID{Topic: topic}) {
+				a.withheld[id] = true
+				a.Withhold("grant", id)
+			} else {
+				missing[q.Queue] = append(missing[q.Queue], topic)
 			}
 		}
+		if len(missing[q.Queue]) > 0 {
+			queues = append(queues, q.Queue)
+		}
 	}
+	return queues, missing
+}
 
-	editor := delivery.Editor{Store: a, Exclusive: a.DryRun || a.Exclusive, AtOnce: a.server.AtOnce()}
-	edits := editor.Apply(ctx, queues, func(queue, policy string) (string, error) {
-		policy, _, _ = a.granted(queue, policy) // an obstacle must not stop the other topics
-		return policy, nil
-	})
-
-	for _, e := range edits {
+// grant adds the missing grants to the queues' policies. A queue that rejects them is skipped, with its subscriptions.
+func (a *applier) grant(ctx context.Context) (failed error) {
+	queues, missing := a.findMissingGrants()
+	for _, e := range a.editPolicies(ctx, queues) {
 		id := queuefile.ID{Queue: e.Queue}
 		switch {
 		case e.Err == nil:
 			a.report.Granted(e.Queue, missing[e.Queue])
-			a.updated[id] = true // the write may have replaced a concurrent grant
 		case ctx.Err() != nil:
 			return ctx.Err()
 		default:
@@ -100,24 +100,62 @@ func (a *applier) grant(ctx context.Context) (failed error) {
 			failed = cmp.Or(failed, a.report.Failed(a.state[id], err))
 		}
 	}
+
+	for _, name := range queues {
+		if q := a.state[queuefile.ID{Queue: name}]; !a.skipped[q.ID] {
+			policy, _, _ := a.granted(name, q.Get(wire.AttrPolicy))
+			q.Attributes = q.Attributes.With(wire.AttrPolicy, policy)
+			a.updated[q.ID] = true // the write may have replaced a concurrent grant
+		}
+	}
 	return failed
 }
 
-// Policy implements [delivery.PolicyStore], as does SetPolicy.
-func (a *applier) Policy(ctx context.Context, queue string) (policy string, exists bool, _ error) {
-	known := a.state[queuefile.ID{Queue: queue}]
-	if !a.DryRun {
-		latest, err := a.server.Get(ctx, known.ID, false)
-		if latest == nil || err != nil {
-			return "", false, err
+// editPolicies adds the file's grants on the server. The edits overlap, so they leave the applier unchanged.
+func (a *applier) editPolicies(ctx context.Context, queues []string) (edits []delivery.Edit) {
+	if a.DryRun {
+		for _, name := range queues {
+			edits = append(edits, delivery.Edit{Queue: name})
 		}
-		known.Attributes = latest.Attributes
+		return edits
 	}
-	return known.Get(wire.AttrPolicy), true, nil
+
+	editor := delivery.Editor{Store: serverPolicies{a.server}, Exclusive: a.Exclusive, AtOnce: a.server.AtOnce()}
+	return editor.Apply(ctx, queues, func(queue, policy string) (string, error) {
+		policy, _, _ = a.granted(queue, policy) // an obstacle must not stop the other topics
+		return policy, nil
+	})
 }
 
-func (a *applier) SetPolicy(ctx context.Context, queue, policy string) error {
-	return a.update(ctx, setting(queuefile.ID{Queue: queue}, wire.AttrPolicy, policy))
+// serverPolicies implements [delivery.PolicyStore].
+type serverPolicies struct{ Server }
+
+func (s serverPolicies) Policy(ctx context.Context, queue string) (policy string, exists bool, _ error) {
+	latest, err := s.Get(ctx, queuefile.ID{Queue: queue}, false)
+	if latest == nil || err != nil {
+		return "", false, err
+	}
+	return latest.Get(wire.AttrPolicy), true, nil
+}
+
+func (s serverPolicies) SetPolicy(ctx context.Context, queue, policy string) error {
+	return s.Update(ctx, setting(queuefile.ID{Queue: queue}, wire.AttrPolicy, policy))
+}
+
+// refreshGrants reads the updated queues that have grants again, because a concurrent writer may have replaced one.
+func (a *applier) refreshGrants(ctx context.Context) {
+	stale := slices.DeleteFunc(slices.Clone(a.file.Queues), func(q *queuefile.Definition) bool {
+		return a.DryRun || !a.updated[q.ID] || len(a.file.Grants[q.Queue]) == 0
+	})
+	_ = inorder.Each(stale, a.server.AtOnce(), func(q *queuefile.Definition) func() error {
+		latest, err := a.server.Get(ctx, q.ID, false)
+		return func() error {
+			if latest != nil && err == nil {
+				a.state[q.ID].Attributes = latest.Attributes
+			}
+			return nil
+		}
+	})
 }
 
 // lookup returns the state of something that the file need not declare. It returns nil for what is missing or cannot be read.
@@ -189,12 +227,7 @@ func (a *applier) riskOf(d Difference) string {
 
 func (a *applier) predictRefusals(ctx context.Context) {
 	affected := a.affectedSubscriptions(ctx)
-	_ = inorder.Each(a.file.Queues, a.server.AtOnce(), func(q *queuefile.Definition) func() error {
-		if a.updated[q.ID] && len(a.file.Grants[q.Queue]) > 0 {
-			_, _, _ = a.Policy(ctx, q.Queue) // refreshes the state, because a concurrent writer may have replaced a grant
-		}
-		return func() error { return nil }
-	})
+	a.refreshGrants(ctx)
 
 	find := func(name string) (*queue.Status, bool) {
 		q, isMissing := a.lookup(ctx, queuefile.ID{Queue: name})
