@@ -11,7 +11,7 @@ import (
 )
 
 // If requests keep failing for two call timeouts because of a node or a shard, the verdict has a problem that fails sqsd status
-// (docs/operate/monitoring.md). The check only observes the clients and the surveys of health.go.
+// (docs/reference/health.md). The check only observes the clients and the surveys of health.go.
 
 const probeDisrupted node.Probe = "verdict: requests keep failing"
 

@@ -228,7 +228,7 @@ func (p *Plan) hasUnevenLinks() bool {
 
 func (p *Plan) hasFarLinks() bool { return p.link.FarLatency > 0 }
 
-// isTooFar reports whether the links of a machine may keep it from leading permanently, by "Slow nodes" of docs/operate/monitoring.md.
+// isTooFar reports whether the links of a machine may keep it from leading permanently, by "Slow nodes" of docs/reference/health.md.
 func isTooFar(w *World, p *process) bool {
 	exceeds := func(trip, usual time.Duration) bool { return trip+2*w.plan.link.Jitter > 4*usual+40*time.Millisecond }
 	return w.plan.hasFarLinks() && slices.ContainsFunc(w.cluster(), func(q *process) bool {

@@ -149,12 +149,12 @@ func TestOffsiteChecksFailUntilRotatedKeysAreCopied(t *testing.T) {
 	s.follow(t, "Copy the secrets", 1)
 	encryption := s.turnTo(t, "operate/encryption.md")
 	for rotation := range 2 { // the copy already has the first rotation's key
-		s.want(t, "cd etc; "+encryption.quote(t, "Encryption at rest", ">>"), exitOK)
+		s.want(t, "cd etc; "+encryption.quote(t, "Rotate the key", ">>"), exitOK)
 		s.waitLogs(t, "loaded encryption keys", rotation+2)
 	}
 	eventually(t, func() bool {
 		send(t, s.by(key), new("jobs"), "after the rotation")
-		return strings.Count(s.want(t, encryption.quote(t, "Encryption at rest", "sqsd backup -"), exitOK), "needs encryption key") > 1
+		return strings.Count(s.want(t, encryption.quote(t, "Rotate the key", "sqsd backup -"), exitOK), "needs encryption key") > 1
 	})
 	s.replacePoints(t)
 	s.runCron(t, exitOK)

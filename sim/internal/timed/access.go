@@ -16,7 +16,7 @@ import (
 )
 
 // The trial of access sets queue policies, and sends the requests of various callers through every node. Its oracle parses nothing: each
-// element of a policy is listed with its meaning according to docs/operate/policies.md.
+// element of a policy is listed with its meaning according to docs/reference/access.md.
 //
 // Blind spots: topics have no policies, only sends race with a change of the policy, and a user's own policies are only their verdict.
 
