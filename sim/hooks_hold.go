@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path"
 	"runtime"
 	"slices"
 	"strings"
@@ -321,19 +322,21 @@ func (h *hooks) currentSite(depth int) site {
 	return at
 }
 
+// waitsForCaller names the packages that only wait on behalf of their callers, and so are no part of a site.
+var waitsForCaller = []string{"task", "host", "replica", "survey", "verdict", "repository"}
+
 func siteOf(frames *runtime.Frames, depth int) (at site) {
 	var lines []string
 	for more := true; more && len(lines) < depth; {
 		var f runtime.Frame
 		f, more = frames.Next()
 
-		path := strings.Split(f.File, "/")
-		path = path[max(0, len(path)-3):]
-		if len(path) < 3 || path[0] != "node" || path[1] == "task" || path[1] == "host" {
+		pkg := path.Base(path.Dir(f.File))
+		if !strings.HasPrefix(f.Function, "sqsd/node") || slices.Contains(waitsForCaller, pkg) {
 			continue
 		}
-		lines = append(lines, fmt.Sprintf("%s/%s:%d", path[1], path[2], f.Line))
-		at.point = cmp.Or(at.point, hook.Point("hold-"+path[1]))
+		lines = append(lines, fmt.Sprintf("%s/%s:%d", pkg, path.Base(f.File), f.Line))
+		at.point = cmp.Or(at.point, hook.Point("hold-"+pkg))
 	}
 	at.lines = strings.Join(lines, " < ")
 	return at
