@@ -29,7 +29,7 @@ func buildAs(build func(dir string, commands ...string) error, dir string) (stri
 
 // A node reads the system clock in one place. Test builds add the offset in the file that clockVariable names.
 const (
-	clockSource   = "cmd/sqsd/internal/eventloop/loop.go"
+	clockSource   = "cmd/sqsd/internal/server/eventloop/loop.go"
 	clockRead     = "m.runtime.Now().UnixMilli()"
 	clockVariable = "SQSD_JEPSEN_CLOCK"
 	clockText     = `package eventloop

@@ -10,7 +10,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"sqsd/jepsen/harness"
-	"sqsd/node"
+	"sqsd/node/topology"
 )
 
 // probes are short requests to nodes that may be dead or paused.
@@ -18,9 +18,9 @@ var probes = http.Client{Timeout: time.Second, Transport: &http.Transport{Disabl
 
 // leadership is the body of /health/leader.
 type leadership struct {
-	Shards int            `json:"shards"`
-	Led    int            `json:"led"`   // by the responding node
-	Leads  []node.ShardID `json:"leads"` // the shards that it leads
+	Shards int                `json:"shards"`
+	Led    int                `json:"led"`   // by the responding node
+	Leads  []topology.ShardID `json:"leads"` // the shards that it leads
 }
 
 // WaitReady waits until the node reports that it is ready.
@@ -59,7 +59,7 @@ func (c *Cluster) LeaderOf(ctx context.Context, queue string) (*Node, error) {
 		leaders := 0
 		for _, n := range c.Nodes {
 			l, err := n.leadership()
-			if err == nil && slices.Contains(l.Leads, node.ShardOf(queue, l.Shards)) {
+			if err == nil && slices.Contains(l.Leads, topology.ShardOf(queue, l.Shards)) {
 				leader = n
 				leaders++
 			}
@@ -82,7 +82,7 @@ func (c *Cluster) OneQueuePerShard(prefix string) ([]string, error) {
 	names := make([]string, l.Shards)
 	for i, found := 0, 0; found < len(names); i++ {
 		name := fmt.Sprintf("%s-%d", prefix, i)
-		if g := node.ShardOf(name, l.Shards); names[g] == "" {
+		if g := topology.ShardOf(name, l.Shards); names[g] == "" {
 			names[g] = name
 			found++
 		}

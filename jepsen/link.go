@@ -154,7 +154,7 @@ func (l *Link) serve(from net.Conn) {
 	back.Wait()
 }
 
-// A peer's handshake has a magic string, a version, the cluster ID and the sender's node ID (cmd/sqsd/internal/cluster/transport, type
+// A peer's handshake has a magic string, a version, the cluster ID and the sender's node ID (cmd/sqsd/internal/server/transport, type
 // hello). A connection for a single request has another magic string and no sender, and is always forwarded.
 const (
 	openingMagic  = "sqsd-peer\n"

@@ -19,7 +19,7 @@ const maxReceives = 2
 // groupsOfProducer is the number of groups per producer. It needs several, because a delivery that is left to expire blocks its group.
 const groupsOfProducer = 16
 
-// largeBytes is above the default of node.Config.LinkedBodyBytes.
+// largeBytes is above the default of replica.Config.LinkedBodyBytes.
 const largeBytes = 40_000
 
 // Load describes a workload, which runs until it is stopped.

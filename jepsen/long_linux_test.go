@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"sqsd/jepsen/harness"
-	"sqsd/node"
+	"sqsd/node/topology"
 )
 
 var (
@@ -166,21 +166,23 @@ const metadataShards = 4
 func longLoad(wave string) Load {
 	load := Load{Pause: *rest, LargeEvery: *large, Visibility: 4, Timeout: 2 * time.Second, SDK: true, DeadLetters: map[string]string{}}
 	number := 0
-	name := func(kind, end string, fits func(node.ShardID) bool) string {
+	name := func(kind, end string, fits func(topology.ShardID) bool) string {
 		for {
 			number++
-			if name := fmt.Sprintf("%s-%s%d%s", wave, kind, number, end); fits(node.ShardOf(name, longShards)) {
+			if name := fmt.Sprintf("%s-%s%d%s", wave, kind, number, end); fits(topology.ShardOf(name, longShards)) {
 				return name
 			}
 		}
 	}
-	hasMessages := func(shard node.ShardID) bool { return shard >= metadataShards }
+	hasMessages := func(shard topology.ShardID) bool { return shard >= metadataShards }
 	for i := range 4 {
 		source := name("source", "", hasMessages)
-		target := name("dead", "", func(shard node.ShardID) bool { return hasMessages(shard) && shard != node.ShardOf(source, longShards) })
+		target := name("dead", "", func(shard topology.ShardID) bool {
+			return hasMessages(shard) && shard != topology.ShardOf(source, longShards)
+		})
 		load.DeadLetters[source] = target
 		load.Queues = append(load.Queues, target, source, name("jobs", "", hasMessages), name("jobs", ".fifo", hasMessages))
-		load.MetadataQueues = append(load.MetadataQueues, name("metadata", "", func(shard node.ShardID) bool {
+		load.MetadataQueues = append(load.MetadataQueues, name("metadata", "", func(shard topology.ShardID) bool {
 			return int(shard) == i%metadataShards
 		}))
 	}
@@ -191,7 +193,7 @@ func longLoad(wave string) Load {
 	load.Producers, load.Consumers = *busy*len(load.Queues), (*busy+1)*len(load.Queues)
 	load.MetadataClients = clientsPerMetadataQueue * len(load.MetadataQueues)
 	// All waves burst in one shard, because each shard retains up to 64 MB of log, and the hosts' disks are in memory.
-	bursts := name("bursts", "", func(shard node.ShardID) bool { return shard == longShards-1 })
+	bursts := name("bursts", "", func(shard topology.ShardID) bool { return shard == longShards-1 })
 	load.Bursts = Bursts{Queue: bursts, Clients: 18, Sizes: []int{64e3, 250e3, 1e6}, Pause: 15 * time.Second}
 	return load
 }

@@ -9,9 +9,9 @@ import (
 
 	"sqsd/cmd/sqssim/internal/mutate"
 	"sqsd/cmd/sqssim/internal/runner"
-	"sqsd/sim"
 	"sqsd/sim/calls"
 	"sqsd/sim/explain"
+	"sqsd/sim/world"
 )
 
 // callsCommand is the hidden command with which an instrumented binary serves a callsRequest.
@@ -50,7 +50,7 @@ func (r callsRequest) list() ([]explain.TraceLine, error) {
 		return nil, err
 	}
 
-	lines, hash, err := explain.Calls(func() sim.Plan { plan, _ := r.Job.LoadPlan(); return plan }, r.Query)
+	lines, hash, err := explain.Calls(func() world.Plan { plan, _ := r.Job.LoadPlan(); return plan }, r.Query)
 	if err == nil && hash != r.Hash {
 		return nil, fmt.Errorf("the source here runs trace %016x, want %016x: rebuild sqssim from it", hash, r.Hash)
 	}

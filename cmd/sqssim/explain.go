@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"sqsd/cmd/sqssim/internal/runner"
-	"sqsd/sim"
 	"sqsd/sim/explain"
+	"sqsd/sim/world"
 )
 
 // explainRun shrinks a failing run and writes its failure page.
@@ -73,22 +73,22 @@ func explainRun(args []string) (bool, error) {
 }
 
 // record executes a run and records all its events.
-func record(j runner.Job) (*sim.Report, *explain.Recording, error) {
+func record(j runner.Job) (*world.Report, *explain.Recording, error) {
 	plan, err := j.LoadPlan()
 	if err != nil {
 		return nil, nil, err
 	}
 	recording := &explain.Recording{}
-	options := sim.Options{Pebble: j.Pebble}
+	options := world.Options{Pebble: j.Pebble}
 	recording.Watch(&options)
-	return sim.Run(plan, options), recording, nil
+	return world.Run(plan, options), recording, nil
 }
 
 // mostShown is the maximum number of operations and faults in a plan that a page shows.
 const mostShown = 200
 
 // writePage writes the page of a failed run to a file.
-func (s *source) writePage(path string, commands []string, j runner.Job, report *sim.Report, recording *explain.Recording,
+func (s *source) writePage(path string, commands []string, j runner.Job, report *world.Report, recording *explain.Recording,
 	facts ...explain.Fact) error {
 	page, err := explain.New(report, recording)
 	if err != nil {

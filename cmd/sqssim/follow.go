@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"sqsd/sim"
 	"sqsd/sim/explain"
+	"sqsd/sim/world"
 )
 
 // following holds the flags with which replay prints a part of a run instead of writing files.
@@ -33,7 +33,7 @@ func (f *following) flagsFor(flags *flag.FlagSet) {
 
 	selects("follow", "print the steps of this `operation` on every node", func(text string) error {
 		id, err := strconv.Atoi(strings.TrimPrefix(text, "#"))
-		f.Operation = sim.ClientOperation(id)
+		f.Operation = world.ClientOperation(id)
 		if err != nil || id < 0 {
 			return errors.New("want the number of an operation, such as 12")
 		}
@@ -99,7 +99,7 @@ func (f *following) check(trace, suspects bool) error {
 }
 
 // watch returns the recording that the flags need, or nil if they need none.
-func (f *following) watch(options *sim.Options) *explain.Recording {
+func (f *following) watch(options *world.Options) *explain.Recording {
 	f.lists = f.lists || f.Frames
 	if !f.lists && f.breakAt == 0 {
 		return nil
@@ -114,11 +114,11 @@ func (f *following) watch(options *sim.Options) *explain.Recording {
 	return recording
 }
 
-func (f *following) callQuery(report *sim.Report) explain.CallQuery {
+func (f *following) callQuery(report *world.Report) explain.CallQuery {
 	return explain.CallQuery{Pattern: f.calls, From: f.From, To: cmp.Or(f.To, report.Virtual), Machines: f.machines, Shards: f.Shards}
 }
 
-func (f *following) print(out io.Writer, report *sim.Report, recording *explain.Recording) error {
+func (f *following) print(out io.Writer, report *world.Report, recording *explain.Recording) error {
 	if f.breakAt > uint64(report.Events) {
 		return fmt.Errorf("--break %d: the run has only %d events", f.breakAt, report.Events)
 	}

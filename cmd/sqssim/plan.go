@@ -13,7 +13,7 @@ import (
 	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqssim/internal/mutate"
 	"sqsd/cmd/sqssim/internal/runner"
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 // maxPlan limits the size of a plan file. A long run's plan has a few hundred KB.
@@ -101,14 +101,14 @@ func (s *source) job() (j runner.Job, err error) {
 	}
 	if s.file == "" {
 		j.Seed = s.seed
-		j.Profile, err = sim.ParseProfile(s.profile)
+		j.Profile, err = world.ParseProfile(s.profile)
 		return j, err
 	}
 
 	if j.Plan, err = text.ReadCommented(s.file, maxPlan); err != nil {
 		return j, err
 	}
-	if _, err := sim.ParsePlan(j.Plan); err != nil {
+	if _, err := world.ParsePlan(j.Plan); err != nil {
 		return j, fmt.Errorf("%s: %s", s.file, withSuggestion(err))
 	}
 	return j, nil
@@ -116,7 +116,7 @@ func (s *source) job() (j runner.Job, err error) {
 
 // withSuggestion replaces the long list of choices for a misspelt word with the similar ones, if there are any.
 func withSuggestion(err error) string {
-	if e, ok := errors.AsType[*sim.UnknownWordError](err); ok {
+	if e, ok := errors.AsType[*world.UnknownWordError](err); ok {
 		if hint := spelling.DidYouMean("", e.Word, e.Choices); hint != "" {
 			return strings.Replace(err.Error(), e.Error(), fmt.Sprintf("unknown %s %q%s", e.Kind, e.Word, hint), 1)
 		}
@@ -149,7 +149,7 @@ func printPlan(args []string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	report := sim.Run(plan, sim.Options{Pebble: j.Pebble})
+	report := world.Run(plan, world.Options{Pebble: j.Pebble})
 	_, err = io.WriteString(out, report.Plan.Text(runner.Comment(report)))
 	return err
 }

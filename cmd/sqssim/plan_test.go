@@ -11,7 +11,7 @@ import (
 	"sqsd/cmd/sqssim/internal/mutate"
 	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/cmd/sqssim/internal/sweep"
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 func TestCommandRejectsAmbiguousRunSelection(t *testing.T) {
@@ -53,11 +53,11 @@ func TestMultiRunCommandRejectsArguments(t *testing.T) {
 }
 
 func TestPlanParsingIgnoresBOMAndLineEndings(t *testing.T) {
-	saved, err := os.ReadFile("../../sim/testdata/bad-clock.plan")
+	saved, err := os.ReadFile("../../sim/world/testdata/bad-clock.plan")
 	if err != nil {
 		t.Fatal(err)
 	}
-	plan, err := sim.ParsePlan(string(saved))
+	plan, err := world.ParsePlan(string(saved))
 	if err != nil {
 		t.Fatal(err)
 	}

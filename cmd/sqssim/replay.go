@@ -12,8 +12,8 @@ import (
 
 	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/model"
-	"sqsd/sim"
 	"sqsd/sim/explain"
+	"sqsd/sim/world"
 )
 
 // replay reruns one run, and writes its files if it fails or if they are requested.
@@ -37,9 +37,9 @@ func replay(args []string) (bool, error) {
 	}
 
 	fmt.Println(plan.String())
-	options := sim.Options{Pebble: j.Pebble}
+	options := world.Options{Pebble: j.Pebble}
 	recording := follow.watch(&options)
-	report := sim.Run(plan, options)
+	report := world.Run(plan, options)
 
 	fmt.Printf("trace %016x\n", report.Hash)
 	fmt.Printf("%d operations executed, including those of the final checks; %d commands, %d events, %v simulated, %s\n",
@@ -92,7 +92,7 @@ func replay(args []string) (bool, error) {
 const listedSteps = 10
 
 // printSkipped prints the steps that did not run, grouped by reason.
-func printSkipped(out io.Writer, skipped []sim.SkippedStep) {
+func printSkipped(out io.Writer, skipped []world.SkippedStep) {
 	var reasons []string
 	steps := map[string][]string{}
 	for _, s := range skipped {
@@ -112,7 +112,7 @@ func printSkipped(out io.Writer, skipped []sim.SkippedStep) {
 }
 
 // writeTrace repeats the run with recording enabled, writes the trace, and reports whether the hash is the same.
-func writeTrace(stem string, j runner.Job, report *sim.Report) (again *sim.Report, recording *explain.Recording, same bool, err error) {
+func writeTrace(stem string, j runner.Job, report *world.Report) (again *world.Report, recording *explain.Recording, same bool, err error) {
 	if again, recording, err = record(j); err != nil {
 		return nil, nil, false, err
 	}
@@ -124,7 +124,7 @@ func writeTrace(stem string, j runner.Job, report *sim.Report) (again *sim.Repor
 }
 
 // writeFailure writes the files that help to debug a failed run.
-func (s *source) writeFailure(stem string, j runner.Job, report *sim.Report) error {
+func (s *source) writeFailure(stem string, j runner.Job, report *world.Report) error {
 	path := func(what string) string { return stem + what }
 	again, recording, _, err := writeTrace(stem, j, report)
 	if err != nil {

@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"sqsd/cmd/sqssim/internal/runner"
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 // failingPlan returns a plan that fails, even without clients, because its disks are too slow for a leader to last.
 func failingPlan(t *testing.T) string {
 	t.Helper()
-	plan := sim.Run(sim.NewPlan(2, sim.Lite), sim.Options{}).Plan
+	plan := world.Run(world.NewPlan(2, world.Lite), world.Options{}).Plan
 	var lines []string
 	for line := range strings.Lines(plan.Text("")) {
 		if strings.HasPrefix(line, "disk-latency ") {
@@ -41,11 +41,11 @@ func TestShrinkingIsIndependentOfWorkerCount(t *testing.T) {
 		if steps, faults := s.Failing.Plan.Size(); steps+faults > 0 {
 			t.Errorf("%d workers leave %s", workers, s.Size())
 		}
-		again, err := sim.ParsePlan(s.Best.Plan)
+		again, err := world.ParsePlan(s.Best.Plan)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if report := sim.Run(again, sim.Options{}); report.Violation == nil || report.Violation.Kind() != s.Best.Violation.Kind() {
+		if report := world.Run(again, world.Options{}); report.Violation == nil || report.Violation.Kind() != s.Best.Violation.Kind() {
 			t.Errorf("the shrunk plan gives %v, want %v", report.Violation, s.Best.Violation)
 		}
 		plans = append(plans, s.Best.Plan)
@@ -88,7 +88,7 @@ func TestPassingRunCannotBeShrunk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := runner.Shrink(context.Background(), program, runner.Job{Seed: 2, Profile: sim.Lite}, 1, time.Minute, nil); err == nil {
+	if _, err := runner.Shrink(context.Background(), program, runner.Job{Seed: 2, Profile: world.Lite}, 1, time.Minute, nil); err == nil {
 		t.Error("a run that passes is shrunk")
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"sqsd/cmd/sqssim/internal/runner"
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 func TestWorkerReportsWholeFailure(t *testing.T) {
@@ -22,11 +22,11 @@ func TestWorkerReportsWholeFailure(t *testing.T) {
 	if err := json.Unmarshal(out.Bytes(), &r); err != nil {
 		t.Fatal(err)
 	}
-	plan, err := sim.ParsePlan(failingPlan(t))
+	plan, err := world.ParsePlan(failingPlan(t))
 	if err != nil {
 		t.Fatal(err)
 	}
-	v := sim.Run(plan, sim.Options{}).Violation
+	v := world.Run(plan, world.Options{}).Violation
 	if got := r.Violation; got == nil || got.Error() != v.Error() || got.Kind() != v.Kind() || got.Check != v.Check {
 		t.Errorf("the worker says %+v of %+v", got, v)
 	}

@@ -4,10 +4,10 @@ import (
 	"encoding/hex"
 	"time"
 
-	"sqsd/node"
-	"sqsd/node/cluster"
 	"sqsd/node/queue"
 	"sqsd/node/task"
+	"sqsd/node/topology"
+	"sqsd/node/topology/cluster"
 )
 
 // These are the versions of the backup file format that readers tell apart.
@@ -61,9 +61,9 @@ type Lost struct {
 
 // MissingShard is a shard that was unavailable, or waited for an import, during a partial backup or an export.
 type MissingShard struct {
-	Shard  node.ShardID `json:"shard"`
-	Queues []string     `json:"queues"`           // queue names last known to a surviving replica; null if none is reachable
-	Topics []string     `json:"topics,omitempty"` // likewise, from format 3
+	Shard  topology.ShardID `json:"shard"`
+	Queues []string         `json:"queues"`           // queue names last known to a surviving replica; null if none is reachable
+	Topics []string         `json:"topics,omitempty"` // likewise, from format 3
 }
 
 // Summary is the last record of a backup.

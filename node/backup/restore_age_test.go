@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -62,7 +62,7 @@ func TestRestartedRetentionDoesNotRenewDeduplicationIDs(t *testing.T) {
 
 func TestImportWarnsOfFIFOOrderUnlessTheQueueWaits(t *testing.T) {
 	file, _ := agedBackup(t, 0, "345600")
-	for _, waiting := range [][]node.ShardID{nil, allLost} {
+	for _, waiting := range [][]topology.ShardID{nil, allLost} {
 		for _, dryRun := range []bool{true, false} {
 			got := newTestCluster(t, 2, waiting...).restore(file, Selection{DryRun: dryRun}).Warnings
 			if strings.Contains(fmt.Sprint(got), "in queue orders.fifo, messages sent before") != (waiting == nil) {

@@ -9,11 +9,13 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/node"
+	"sqsd/node/codec"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/node/salvage"
 	"sqsd/node/store"
 	"sqsd/node/task/goroutine"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -24,7 +26,7 @@ type testCluster struct {
 	machines  []*queue.Machine
 	now       time.Time
 	lead      time.Duration // of queue time over now
-	format    node.Format
+	format    codec.Format
 	keys      Keys
 	authorize func(topic, queue, policy string) bool
 	calls     int
@@ -35,9 +37,9 @@ type testCluster struct {
 
 const initialShards = 2
 
-func newTestCluster(t *testing.T, shards int, waiting ...node.ShardID) *testCluster {
-	c := &testCluster{t: t, now: time.Now(), format: node.NewestFormat, machines: make([]*queue.Machine, shards)}
-	for shard := range node.ShardID(shards) {
+func newTestCluster(t *testing.T, shards int, waiting ...topology.ShardID) *testCluster {
+	c := &testCluster{t: t, now: time.Now(), format: codec.NewestFormat, machines: make([]*queue.Machine, shards)}
+	for shard := range topology.ShardID(shards) {
 		c.open(shard)
 	}
 	for _, shard := range waiting {
@@ -46,8 +48,8 @@ func newTestCluster(t *testing.T, shards int, waiting ...node.ShardID) *testClus
 	return c
 }
 
-func (c *testCluster) open(shard node.ShardID) {
-	cfg := node.Config{Shard: shard, Shards: initialShards, Account: wire.DefaultAccount, Region: "r"}
+func (c *testCluster) open(shard topology.ShardID) {
+	cfg := replica.Config{Shard: shard, Shards: initialShards, Account: wire.DefaultAccount, Region: "r"}
 	m, err := queue.Open(store.NewReadOnlyState(salvage.Unreadable{}, shard, 0), cfg.Machine(nil))
 	if err != nil {
 		c.t.Fatal(err)
@@ -56,13 +58,13 @@ func (c *testCluster) open(shard node.ShardID) {
 }
 
 // lose restarts a shard empty.
-func (c *testCluster) lose(shard node.ShardID) {
+func (c *testCluster) lose(shard topology.ShardID) {
 	epoch := c.machines[shard].Epoch() + 1
 	c.open(shard)
 	c.apply(shard, &queue.RecoverCommand{Epoch: epoch, Empty: true})
 }
 
-func (c *testCluster) apply(shard node.ShardID, req wire.Request) queue.Result {
+func (c *testCluster) apply(shard topology.ShardID, req wire.Request) queue.Result {
 	m, stamp := c.machines[shard], queue.Stamp{Time: wire.Time(c.now.Add(c.lead).UnixMilli()), Limits: queue.DefaultLimits()}
 	if accept, ok := req.(*queue.AcceptCommand); m.NeedsImport(req) || (ok && m.SkipsImported(accept)) ||
 		queue.MinFormat(req) > byte(c.format) {
@@ -78,7 +80,7 @@ func (c *testCluster) apply(shard node.ShardID, req wire.Request) queue.Result {
 	return m.Apply(req, true)
 }
 
-func (c *testCluster) doIn(_ context.Context, shard node.ShardID, req wire.Request) (wire.Response, *wire.Error) {
+func (c *testCluster) doIn(_ context.Context, shard topology.ShardID, req wire.Request) (wire.Response, *wire.Error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	res := c.apply(shard, req)
@@ -92,19 +94,19 @@ func (c *testCluster) doIn(_ context.Context, shard node.ShardID, req wire.Reque
 	return res.Response, res.Err
 }
 
-func (c *testCluster) execute(ctx context.Context, req wire.Request) (res node.Result) {
+func (c *testCluster) execute(ctx context.Context, req wire.Request) (res replica.Result) {
 	key := req.Resource().Key()
-	for res.At.Shard = node.ShardOf(key, initialShards); ; res.At.Shard = node.NextShard(key, initialShards, res.At.Shard) {
-		if res.Response, res.Err = c.doIn(ctx, res.At.Shard, req); !node.IsRedirect(res) {
+	for res.At.Shard = topology.ShardOf(key, initialShards); ; res.At.Shard = topology.NextShard(key, initialShards, res.At.Shard) {
+		if res.Response, res.Err = c.doIn(ctx, res.At.Shard, req); !replica.IsRedirect(res) {
 			return res
 		}
 	}
 }
 
-func (c *testCluster) survey(context.Context) (all []node.Status, _ error) {
+func (c *testCluster) survey(context.Context) (all []replica.Status, _ error) {
 	for i, m := range c.machines {
-		all = append(all, node.Status{
-			Shard: node.ShardID(i), Format: c.format, AwaitsImport: m.AwaitsImport(), Epoch: m.Epoch(), TimeAhead: c.lead,
+		all = append(all, replica.Status{
+			Shard: topology.ShardID(i), Format: c.format, AwaitsImport: m.AwaitsImport(), Epoch: m.Epoch(), TimeAhead: c.lead,
 		})
 	}
 	return all, nil
@@ -127,7 +129,7 @@ func (c *testCluster) fill(name string, messages int, attributes ...wire.Pair) {
 	}
 }
 
-func (c *testCluster) backup(o Options, shards ...node.ShardID) []byte {
+func (c *testCluster) backup(o Options, shards ...topology.ShardID) []byte {
 	c.t.Helper()
 	var file bytes.Buffer
 	var machines []*queue.Machine
@@ -142,7 +144,7 @@ func (c *testCluster) backup(o Options, shards ...node.ShardID) []byte {
 }
 
 // content returns the records of some shards.
-func (c *testCluster) content(shards ...node.ShardID) string {
+func (c *testCluster) content(shards ...topology.ShardID) string {
 	file := c.backup(Options{}, shards...)
 	return string(file[bytes.IndexByte(file, '\n'):bytes.LastIndex(file, []byte(`{"end"`))])
 }
@@ -183,9 +185,9 @@ func (c *testCluster) restore(file []byte, s Selection) Restored {
 }
 
 // nameIn returns a key that belongs to one of three shards.
-func nameIn(shard node.ShardID, pattern string) string {
+func nameIn(shard topology.ShardID, pattern string) string {
 	for i := 0; ; i++ {
-		if key := fmt.Sprintf(pattern, i); node.OwnerOf(key, initialShards, 3) == shard {
+		if key := fmt.Sprintf(pattern, i); topology.OwnerOf(key, initialShards, 3) == shard {
 			return wire.ResourceOf(key).Name
 		}
 	}

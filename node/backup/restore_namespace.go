@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sqsd/node/iam"
+	"sqsd/node/access/iam"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )

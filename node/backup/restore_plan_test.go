@@ -8,12 +8,12 @@ import (
 	"strings"
 	"testing"
 
-	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
-var second = []node.ShardID{1}
+var second = []topology.ShardID{1}
 
 func TestImportCreatesSubscribersThatTheBackupLacks(t *testing.T) {
 	c, late := linkedShards(t), nameIn(1, "late%d.fifo")
@@ -130,13 +130,13 @@ func TestResetImportIsRejectedOnActiveShard(t *testing.T) {
 }
 
 func TestReplaceKeepsQueuesThatSurvivedASplit(t *testing.T) {
-	for lost, survivor := range map[node.ShardID]string{0: moved, 2: staying} {
+	for lost, survivor := range map[topology.ShardID]string{0: moved, 2: staying} {
 		before, c := splitShards(t)
 		c.loseDuringSplit(lost)
 		c.do(&wire.SendMessageRequest{
 			QueueRef: wire.QueueRef{Caller: queue.Importer, Name: survivor}, NewMessage: wire.NewMessage{MessageBody: "last copy"},
 		})
-		_, err := c.tryRestore(before.backup(Options{}, 0, 1), Selection{Shards: []node.ShardID{lost}, Replace: true})
+		_, err := c.tryRestore(before.backup(Options{}, 0, 1), Selection{Shards: []topology.ShardID{lost}, Replace: true})
 		if isNewShard := lost == 2; (err != nil) != isNewShard || !strings.Contains(c.content(0, 2), "last copy") {
 			t.Errorf("shard %d lost: got %v, and the shards have %.900s", lost, err, c.content(0, 2))
 		}

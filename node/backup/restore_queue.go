@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"time"
 
-	"sqsd/node"
-	"sqsd/node/internal/clocks"
 	"sqsd/node/queue"
+	"sqsd/node/replica/clocks"
 	"sqsd/node/task"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -27,7 +27,7 @@ type target struct {
 	keeps    bool // it exists, and its settings stay
 	mixed    bool // it waits, and holds messages that are not from this backup
 
-	entry      node.ShardID // gets its streams, unless it waits; set when the first one is open
+	entry      topology.ShardID // gets its streams, unless it waits; set when the first one is open
 	counts     Counts
 	bytes      uint64 // of the new messages
 	deferred   int    // messages from a selected shard that are left for the import of its own
@@ -50,8 +50,8 @@ func (q *target) takesSettings() bool { return q.isRestored() && !q.keeps }
 
 // queueState is a queue as the cluster has it.
 type queueState struct {
-	shard      node.ShardID // serves the name
-	attributes wire.Pairs   // nil if the queue does not exist
+	shard      topology.ShardID // serves the name
+	attributes wire.Pairs       // nil if the queue does not exist
 }
 
 func (s queueState) exists() bool { return s.attributes != nil }
@@ -120,7 +120,7 @@ func (r *restorer) locate(q *target) (err error) {
 	route := r.route(q.Name)
 	q.located = true
 	q.keeps = r.keepsSettings(q)
-	q.waits = slices.ContainsFunc(route, func(shard node.ShardID) bool { return shard <= q.current.shard && r.waits(shard) })
+	q.waits = slices.ContainsFunc(route, func(shard topology.ShardID) bool { return shard <= q.current.shard && r.waits(shard) })
 
 	switch hasMoved := q.current.shard != route[0]; {
 	case !q.waits:

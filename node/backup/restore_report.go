@@ -7,7 +7,7 @@ import (
 
 	"github.com/dustin/go-humanize/english"
 
-	"sqsd/node"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -27,13 +27,13 @@ type Restored struct {
 	// Granted are the queues that keep their settings, except that their policies allow some restored topics again.
 	Granted []Subscriber `json:"granted,omitempty"`
 	// Replaced are the shards whose unfinished imports were discarded.
-	Replaced []node.ShardID `json:"replaced,omitempty"`
+	Replaced []topology.ShardID `json:"replaced,omitempty"`
 	// Problems are reasons not to run the import. Warnings are results that the operator may not expect.
 	Problems []string `json:"problems,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
 	// Resumed are the shards whose wait the import has ended, and Waiting those that still wait.
-	Resumed []node.ShardID `json:"resumed,omitempty"`
-	Waiting []node.ShardID `json:"waiting,omitempty"`
+	Resumed []topology.ShardID `json:"resumed,omitempty"`
+	Waiting []topology.ShardID `json:"waiting,omitempty"`
 	// Complete means that the backup omits no shard or message, and has all selected queues and topics.
 	Complete bool `json:"complete,omitzero"`
 	// Partial means that the import leaves out something that the backup has, and that the selection asks for.
@@ -123,7 +123,7 @@ func (r *restorer) leavesOutData() bool {
 		return true
 	}
 
-	stillWaits := func(shard node.ShardID) bool { return slices.Contains(report.Waiting, shard) }
+	stillWaits := func(shard topology.ShardID) bool { return slices.Contains(report.Waiting, shard) }
 	if !s.isByName() && slices.ContainsFunc(s.Shards, stillWaits) {
 		return true
 	}

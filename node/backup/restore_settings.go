@@ -3,7 +3,7 @@ package backup
 import (
 	"slices"
 
-	"sqsd/node"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -27,7 +27,7 @@ type Difference struct {
 
 // overwrites reports whether the existing queues and topics of a shard get the backup's settings. The new shard of an unfinished split may
 // hold surviving queues although it waits.
-func (r *restorer) overwrites(shard node.ShardID) bool {
+func (r *restorer) overwrites(shard topology.ShardID) bool {
 	isEmptied := int(shard) < r.Settled && r.waits(shard)
 	return r.selection.OverwriteSettings || isEmptied
 }

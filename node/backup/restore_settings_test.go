@@ -10,7 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/node"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -163,7 +164,7 @@ func TestWaitingShardGetsTheSettingsOfTheLastBackup(t *testing.T) {
 func TestQueueOrTopicCreatedDuringImportKeepsItsSettings(t *testing.T) {
 	c := newTestCluster(t, 2)
 	target, file := c.cluster(), configured(t).backup(Options{}, 0, 1)
-	target.Execute = func(ctx context.Context, req wire.Request) node.Result {
+	target.Execute = func(ctx context.Context, req wire.Request) replica.Result {
 		switch req := req.(type) {
 		case *wire.CreateQueueRequest:
 			c.execute(ctx, &wire.CreateQueueRequest{QueueName: req.QueueName})
@@ -208,7 +209,7 @@ func TestDeletedSubscriberIsAProblemUnlessRequestedOrLost(t *testing.T) {
 			t.Errorf("%+v: got %q", s, got.Problems)
 		}
 	}
-	c.lose(node.ShardOf(failed, initialShards))
+	c.lose(topology.ShardOf(failed, initialShards))
 	if got := c.restore(file, Selection{}); got.Problems != nil || got.Waiting != nil {
 		t.Errorf("in a waiting shard: got %+v", got)
 	}

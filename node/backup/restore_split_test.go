@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -25,17 +25,17 @@ func splitShards(t *testing.T) (before, during *testCluster) {
 }
 
 // loseDuringSplit restarts a shard of splitShards empty.
-func (c *testCluster) loseDuringSplit(shard node.ShardID) {
+func (c *testCluster) loseDuringSplit(shard topology.ShardID) {
 	c.open(shard)
 	c.apply(shard, &queue.SplitCommand{Shards: 3, Migrate: true})
 	c.apply(shard, &queue.RecoverCommand{Empty: true})
 }
 
 func TestImportSkipsQueuesThatSurvivedASplit(t *testing.T) {
-	for lost, want := range map[node.ShardID]int{0: 7, 2: 5} {
+	for lost, want := range map[topology.ShardID]int{0: 7, 2: 5} {
 		before, c := splitShards(t)
 		c.loseDuringSplit(lost)
-		file, s := before.backup(Options{}, 0, 1), Selection{Shards: []node.ShardID{lost}}
+		file, s := before.backup(Options{}, 0, 1), Selection{Shards: []topology.ShardID{lost}}
 		got, again := c.restore(file, s), c.restore(file, Selection{})
 		if got.Messages != want || got.Stored != 12 || len(got.Waiting) > 0 || again.Messages > 0 {
 			t.Errorf("shard %d lost: got %+v and then %+v, want %d new messages", lost, got, again, want)
@@ -61,7 +61,7 @@ func TestPendingCopyReachesAMovedQueueBeforeItsTopicResumes(t *testing.T) {
 		var e wire.PublishEntry
 		e.MessageBody = "pending"
 		before.do(&wire.PublishRequest{TopicRef: topic, Entries: []wire.PublishEntry{e}})
-		file, s := before.backup(Options{}, 0, 1), Selection{Shards: []node.ShardID{lost}}
+		file, s := before.backup(Options{}, 0, 1), Selection{Shards: []topology.ShardID{lost}}
 		for failing, err := 1, errIncomplete; err != nil; failing++ {
 			_, c := splitShards(t)
 			c.loseDuringSplit(lost)
@@ -78,11 +78,11 @@ func TestPendingCopyReachesAMovedQueueBeforeItsTopicResumes(t *testing.T) {
 }
 
 func TestPartlyRestoredQueueIsNotMistakenForSplitSurvivor(t *testing.T) {
-	for lost, name := range map[node.ShardID]string{0: staying, 2: moved} {
+	for lost, name := range map[topology.ShardID]string{0: staying, 2: moved} {
 		before, c := splitShards(t)
 		c.loseDuringSplit(lost)
 		c.restore(before.backup(Options{}, 0, 1), Selection{Queues: []string{name}})
-		plan := c.restore(before.backup(Options{}, 0, 1), Selection{Shards: []node.ShardID{lost}, DryRun: true})
+		plan := c.restore(before.backup(Options{}, 0, 1), Selection{Shards: []topology.ShardID{lost}, DryRun: true})
 		wantNote(t, plan.Problems, name+" waits with")
 	}
 }
@@ -93,7 +93,7 @@ func TestPartialBackupDoesNotResumeNewShardOfMissingQueue(t *testing.T) {
 	file := c.backup(Options{Origin: Origin{Shards: 3}, Missing: missing}, 1, 2)
 	c.apply(0, &wire.DeleteQueueRequest{QueueRef: wire.QueueRef{Name: staying}})
 	c.loseDuringSplit(2)
-	got := c.restore(file, Selection{Shards: []node.ShardID{2}})
+	got := c.restore(file, Selection{Shards: []topology.ShardID{2}})
 	if wantNote(t, got.Problems, "partial"); !slices.Contains(got.Waiting, 2) {
 		t.Errorf("the shard does not wait: %+v", got)
 	}
@@ -144,12 +144,12 @@ func TestImportSkipsTheOldShardOfASettledSplit(t *testing.T) {
 
 // An operator repeats an import whose last response was lost, although the shard has resumed.
 func TestRetriedImportDoesNotModifyQueueThatSurvivedSplit(t *testing.T) {
-	for lost, name := range map[node.ShardID]string{0: moved, 2: staying} {
+	for lost, name := range map[topology.ShardID]string{0: moved, 2: staying} {
 		before, c := splitShards(t)
 		q := wire.QueueRef{Name: name}
 		before.do(&wire.TagQueueRequest{QueueRef: q, Tags: wire.Pairs{{Name: "outdated"}}})
 		c.loseDuringSplit(lost)
-		file, s := before.backup(Options{}, 0, 1), Selection{Shards: []node.ShardID{lost}}
+		file, s := before.backup(Options{}, 0, 1), Selection{Shards: []topology.ShardID{lost}}
 		c.restore(file, s)
 		for _, s := range []Selection{s, {}, {Again: "again"}} {
 			s.OverwriteSettings = true

@@ -6,9 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/node/task"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -19,9 +20,9 @@ type stream struct {
 	index  uint32 // among the streams of the backup, from 1
 	length uint64 // the number of the next message that is read
 
-	session uint32       // the source route of its transfers; 0 until the stream is open
-	shard   node.ShardID // stores its progress
-	next    uint64       // earlier imports have sent the transfers before this number
+	session uint32           // the source route of its transfers; 0 until the stream is open
+	shard   topology.ShardID // stores its progress
+	next    uint64           // earlier imports have sent the transfers before this number
 }
 
 // A filler is a transfer without a message. Each stream starts with two, which take its progress to these values.
@@ -65,7 +66,7 @@ func (r *restorer) open(q *target, s *stream) (err error) {
 	if q.waits {
 		s.session = r.session(s, "")
 	} else if q.isRestored() {
-		s.shard = max(q.entry, node.ShardOf(q.Name, r.Shards)) // on another route it could overtake the queue's first stream
+		s.shard = max(q.entry, topology.ShardOf(q.Name, r.Shards)) // on another route it could overtake the queue's first stream
 	}
 
 	if r.selection.DryRun && !r.known {
@@ -92,7 +93,7 @@ func (r *restorer) open(q *target, s *stream) (err error) {
 
 // startInChain begins a stream in the first shard of its queue's chain that has it already or does not decline it.
 func (r *restorer) startInChain(name string, s *stream) error {
-	for ; ; s.shard = node.NextShard(name, r.Shards, s.shard) {
+	for ; ; s.shard = topology.NextShard(name, r.Shards, s.shard) {
 		fillers := []queue.Transfer{filler, queue.BeginStream(name)}
 		resp, err := r.callIn(s.shard, &queue.AcceptCommand{From: s.session, To: uint32(s.shard), Transfers: fillers})
 		if err != nil {
@@ -108,7 +109,7 @@ func (r *restorer) startInChain(name string, s *stream) error {
 }
 
 // start begins a session, except in a dry run, and returns its progress.
-func (r *restorer) start(session uint32, shard node.ShardID) (next uint64, err error) {
+func (r *restorer) start(session uint32, shard topology.ShardID) (next uint64, err error) {
 	switch {
 	case r.assumesEmpty(shard):
 		return probed, nil
@@ -125,7 +126,7 @@ func (r *restorer) backupSession() uint32 { return r.session(&stream{}, "") }
 // run asks about the streams only if an import has begun this one.
 func (r *restorer) announce() error {
 	progress := make([]uint64, len(r.shards))
-	err := forEach(r.Runtime, r.shards, func(s node.Status) (err error) {
+	err := forEach(r.Runtime, r.shards, func(s replica.Status) (err error) {
 		if int(s.Shard) < r.Shards || s.AwaitsImport {
 			progress[s.Shard], err = r.start(r.backupSession(), s.Shard)
 		}
@@ -153,12 +154,12 @@ func (r *restorer) survivorSession(q *target) uint32 {
 // isMarkedAsSurvivor reports whether an earlier run of the same command has spared a queue. It asks only if a split and a recovery have
 // affected the queue, because shards keep every session.
 func (r *restorer) isMarkedAsSurvivor(q *target) (bool, error) {
-	chain := r.lineage(node.OwnerOf(q.Name, r.Shards, len(r.shards)))
-	if !r.known || len(chain) == 1 || !slices.ContainsFunc(chain, func(shard node.ShardID) bool { return r.shards[shard].Epoch > 0 }) {
+	chain := r.lineage(topology.OwnerOf(q.Name, r.Shards, len(r.shards)))
+	if !r.known || len(chain) == 1 || !slices.ContainsFunc(chain, func(shard topology.ShardID) bool { return r.shards[shard].Epoch > 0 }) {
 		return false, nil
 	}
 
-	next, err := r.fill(r.survivorSession(q), node.ShardOf(q.Name, r.Shards), probed)
+	next, err := r.fill(r.survivorSession(q), topology.ShardOf(q.Name, r.Shards), probed)
 	return next >= begun, err
 }
 
@@ -167,14 +168,14 @@ func (r *restorer) markRestored(q *target) (err error) {
 	changesSession := q.waits && r.selection.Again != ""
 	for _, s := range q.streams {
 		if s.length > begun && (q.survived || changesSession) {
-			if _, err := r.fill(r.session(s, r.selection.Again), node.ShardOf(q.Name, r.Shards), s.length); err != nil {
+			if _, err := r.fill(r.session(s, r.selection.Again), topology.ShardOf(q.Name, r.Shards), s.length); err != nil {
 				return err
 			}
 		}
 	}
 
 	if q.survived && q.selected {
-		_, err = r.fill(r.survivorSession(q), node.ShardOf(q.Name, r.Shards), begun)
+		_, err = r.fill(r.survivorSession(q), topology.ShardOf(q.Name, r.Shards), begun)
 	}
 	return err
 }
@@ -194,7 +195,7 @@ func (r *restorer) readLegacyProgress() error {
 	}
 
 	session := uint32(queue.ImportRoute(id.Sum32()))
-	return forEach(r.Runtime, r.shards[:r.Shards], func(s node.Status) error {
+	return forEach(r.Runtime, r.shards[:r.Shards], func(s replica.Status) error {
 		next, err := r.fill(session, s.Shard, probed)
 		r.legacy[s.Shard] = next - probed
 		return err
@@ -202,7 +203,7 @@ func (r *restorer) readLegacyProgress() error {
 }
 
 // fill sends fillers until a session's progress has reached a number, and returns the progress.
-func (r *restorer) fill(session uint32, shard node.ShardID, until uint64) (next uint64, err error) {
+func (r *restorer) fill(session uint32, shard topology.ShardID, until uint64) (next uint64, err error) {
 	for next < until {
 		fillers := slices.Repeat([]queue.Transfer{filler}, int(min(until-next, queue.ImportBatch)))
 		got, err := r.accept(&queue.AcceptCommand{From: session, To: uint32(shard), First: next, Transfers: fillers})
@@ -221,7 +222,7 @@ const cutoverPause = 10 * time.Millisecond
 func (r *restorer) accept(cmd *queue.AcceptCommand) (got *queue.AcceptResponse, err error) {
 	for ; err == nil; err = task.Sleep(r.ctx, r.Runtime, cutoverPause) {
 		var resp wire.Response
-		resp, err = r.callIn(node.ShardID(cmd.To), cmd)
+		resp, err = r.callIn(topology.ShardID(cmd.To), cmd)
 		got, _ = resp.(*queue.AcceptResponse)
 		if err != nil || got.First+uint64(len(got.Outcomes)) >= cmd.First+uint64(len(cmd.Transfers)) {
 			break

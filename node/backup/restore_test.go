@@ -10,19 +10,19 @@ import (
 	"regexp"
 	"slices"
 	"sqsd/node/queue"
+	"sqsd/node/topology"
 	"strings"
 	"testing"
 	"time"
 
-	"sqsd/node"
-	"sqsd/node/cluster"
+	"sqsd/node/topology/cluster"
 	"sqsd/wire"
 )
 
 var (
 	jobs, failed, news = nameIn(0, "jobs%d"), nameIn(1, "failed%d"), nameIn(0, "~news%d.fifo")
 
-	first, allLost = []node.ShardID{0}, []node.ShardID{0, 1}
+	first, allLost = []topology.ShardID{0}, []topology.ShardID{0, 1}
 )
 
 // linkedShards returns a cluster with a queue and a topic in shard 0, whose dead-letter queue and subscriber is in shard 1.
@@ -236,7 +236,7 @@ func TestPartialBackupKeepsPendingCopies(t *testing.T) {
 }
 
 func TestRestoreOrdersPendingDeliveriesAfterOlderMessages(t *testing.T) {
-	for _, lost := range [][]node.ShardID{first, allLost} {
+	for _, lost := range [][]topology.ShardID{first, allLost} {
 		c := linkedShards(t)
 		c.publish("pending")
 		file, older := c.backup(Options{}, 0, 1), c.content(1)
@@ -244,7 +244,7 @@ func TestRestoreOrdersPendingDeliveriesAfterOlderMessages(t *testing.T) {
 			c.lose(shard)
 		}
 		for _, shard := range append(lost, 0) {
-			c.restore(file, Selection{Shards: []node.ShardID{shard}})
+			c.restore(file, Selection{Shards: []topology.ShardID{shard}})
 		}
 		if rest, ok := strings.CutPrefix(c.content(1), older); !ok || strings.Count(rest, `"pending"`) != 1 {
 			t.Errorf("shards %v lost: the subscriber has %s", lost, rest)

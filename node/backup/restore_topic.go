@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -42,8 +42,8 @@ type restoredTopic struct {
 
 func (t *restoredTopic) ref() wire.TopicRef { return wire.TopicRef{Name: t.Name} }
 
-func (r *restorer) shardOf(t *restoredTopic) node.ShardID {
-	return node.ShardOf(wire.Topic(t.Name).Key(), r.Shards)
+func (r *restorer) shardOf(t *restoredTopic) topology.ShardID {
+	return topology.ShardOf(wire.Topic(t.Name).Key(), r.Shards)
 }
 
 // A topic and its subscriptions take several requests, so a retry must tell a subscription that was never restored from one that was

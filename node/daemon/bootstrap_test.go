@@ -5,12 +5,12 @@ import (
 	"errors"
 	"testing"
 
-	"sqsd/node"
-	"sqsd/node/cluster"
 	"sqsd/node/disk"
 	"sqsd/node/disk/memdisk"
 	"sqsd/node/peers"
 	"sqsd/node/task/goroutine"
+	"sqsd/node/topology"
+	"sqsd/node/topology/cluster"
 )
 
 type emptyDisk struct{ Disk }
@@ -27,7 +27,7 @@ func (writableDirectory) UpdateMarker(Marker) error { return nil }
 func TestSoleBootstrapMemberRemembersExistingClusterAfterRestart(t *testing.T) {
 	d := New(Config{Address: "a:1", Runtime: goroutine.Runtime{}})
 	d.dir = writableDirectory{}
-	d.Marker = Marker{Node: 1, BootstrapMembers: []node.NodeID{1}, Cluster: cluster.ID{1, 15: 1}}
+	d.Marker = Marker{Node: 1, BootstrapMembers: []topology.NodeID{1}, Cluster: cluster.ID{1, 15: 1}}
 	d.Marker.Existing = &peers.Existing{Cluster: cluster.ID{2, 15: 1}}
 	if err := d.OpenPeers(emptyDisk{}); !errors.Is(err, peers.ErrClusterExists) || d.Peers.Admitted() {
 		t.Errorf("error %v, admitted %t", err, d.Peers.Admitted())

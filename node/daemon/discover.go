@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sqsd/node"
 	"sqsd/node/peers"
 	"sqsd/node/task"
+	"sqsd/node/topology"
 )
 
 // A node keeps probing those addresses in its settings and its marker at which it has no connected peer. It thereby finds peers that have
@@ -39,7 +39,7 @@ func (d *Daemon) discover(ctx context.Context) {
 		connected, all := d.connectedAddresses()
 		for _, s := range seeds {
 			// For example, a load balancer. Once the node behind an address has left, a rebuilt machine may appear there.
-			isAlias := all && d.isConnected(node.NodeID(s.reached.Load()))
+			isAlias := all && d.isConnected(topology.NodeID(s.reached.Load()))
 			if !isAlias && !slices.Contains(connected, s.address) && !s.probing.Swap(true) {
 				d.rt.Go(func() {
 					defer s.probing.Store(false)
@@ -77,13 +77,13 @@ func (d *Daemon) connectedAddresses() (connected []string, all bool) {
 	return connected, len(connected) == len(known)
 }
 
-func (d *Daemon) isConnected(id node.NodeID) bool {
+func (d *Daemon) isConnected(id topology.NodeID) bool {
 	return id == d.Marker.Node || d.network.Reaches(id)
 }
 
 // probeSeed returns the connected node of this cluster that is at a seed, or 0. An address that the settings no longer name may have
 // passed to an unrelated cluster, which neither side should report.
-func (d *Daemon) probeSeed(ctx context.Context, s *seed) node.NodeID {
+func (d *Daemon) probeSeed(ctx context.Context, s *seed) topology.NodeID {
 	if !s.configured {
 		if reply, err := d.cfg.Probe(ctx, s.address, peers.Anonymous()); err != nil || !reply.Cluster.SameSettings(d.Peers.Cluster()) {
 			return 0

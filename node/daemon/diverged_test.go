@@ -8,19 +8,20 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"sqsd/node"
-	"sqsd/node/internal/survey"
-	"sqsd/node/membership"
+	"sqsd/node/control/membership"
+	"sqsd/node/control/survey"
+	"sqsd/node/replica"
 	"sqsd/node/task/goroutine"
+	"sqsd/node/topology"
 )
 
 // savedReplicas is a directory that records which replicas it was asked to save.
 type savedReplicas struct {
 	Directory
-	shards []node.ShardID
+	shards []topology.ShardID
 }
 
-func (s *savedReplicas) KeepDiverged(shard node.ShardID, _ uint64, _ func(io.Writer) error) error {
+func (s *savedReplicas) KeepDiverged(shard topology.ShardID, _ uint64, _ func(io.Writer) error) error {
 	s.shards = append(s.shards, shard)
 	return nil
 }
@@ -35,10 +36,10 @@ func TestWaitingRemovalDelaysNoOtherDivergedReplica(t *testing.T) {
 		d.dir = dir
 		d.Members = membership.New(membership.Config{Self: 1, Runtime: d.rt, Parts: &survey.Parts{}})
 
-		shards := []node.ShardID{0, 1}
+		shards := []topology.ShardID{0, 1}
 		go func() {
 			for _, shard := range shards {
-				_ = d.rebuild(ctx, node.Status{Shard: shard, Member: 1, Diverged: true})
+				_ = d.rebuild(ctx, replica.Status{Shard: shard, Member: 1, Diverged: true})
 			}
 		}()
 

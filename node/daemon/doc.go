@@ -14,12 +14,12 @@
 //
 // The methods that take a context block, and must run in a task (package task). The parts of a node are:
 //
-//	node/peers       which nodes are accepted as peers, and their addresses
-//	node/host        the replicas, and the routing of requests
-//	node/gather      queries over all shards
-//	node/membership  the controller, joins, removals and splits
-//	node/recovery    recovery of shards that have lost their quorum
-//	node/health      the verdicts "healthy" and "safe to stop"; docs/internals/verdicts.md lists the others
-//	node/users       replication of the user database
-//	node/backup      backups and imports
+//	node/peers               which nodes are accepted as peers, and their addresses
+//	node/host                the replicas, and the routing of requests
+//	node/control/gather      queries over all shards
+//	node/control/membership  the controller, joins, removals and splits
+//	node/control/recovery    recovery of shards that have lost their quorum
+//	node/control/health      the verdicts "healthy" and "safe to stop"; docs/internals/verdicts.md lists the others
+//	node/access/users        replication of the user database
+//	node/backup              backups and imports
 package daemon

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"sqsd/node"
+	"sqsd/node/topology"
 )
 
 // contactWithin is how long a starting node needs to reach a running peer.
@@ -17,7 +17,7 @@ func (d *Daemon) mayBeFenced() bool {
 		return false
 	}
 	lost := d.Peers.Lost()
-	return slices.ContainsFunc(d.Peers.Known().IDs(), func(id node.NodeID) bool {
+	return slices.ContainsFunc(d.Peers.Known().IDs(), func(id topology.NodeID) bool {
 		return id != d.Marker.Node && !slices.Contains(lost, id) && !d.network.Reaches(id)
 	})
 }

@@ -5,17 +5,17 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/node"
-	"sqsd/node/cluster"
 	"sqsd/node/task/goroutine"
+	"sqsd/node/topology"
+	"sqsd/node/topology/cluster"
 )
 
 type reaching struct {
 	Network
-	peers []node.NodeID
+	peers []topology.NodeID
 }
 
-func (r reaching) Reaches(id node.NodeID) bool { return slices.Contains(r.peers, id) }
+func (r reaching) Reaches(id topology.NodeID) bool { return slices.Contains(r.peers, id) }
 
 type stoppedClock struct {
 	goroutine.Runtime
@@ -26,10 +26,10 @@ func (c stoppedClock) Elapsed() time.Duration { return c.now }
 
 func TestStartingNodeMayBeFencedUntilAllPeersConnectOrTimeOut(t *testing.T) {
 	for _, c := range []struct {
-		reached []node.NodeID
+		reached []topology.NodeID
 		uptime  time.Duration
 		want    bool
-	}{{nil, 0, true}, {[]node.NodeID{2}, time.Second, true}, {[]node.NodeID{2, 3}, 0, false}, {nil, contactWithin, false}} {
+	}{{nil, 0, true}, {[]topology.NodeID{2}, time.Second, true}, {[]topology.NodeID{2, 3}, 0, false}, {nil, contactWithin, false}} {
 		d := New(Config{Address: "d:4", Runtime: stoppedClock{now: c.uptime}})
 		d.Marker = Marker{Node: 4, Cluster: cluster.ID{1, 15: 1}, Peers: cluster.Peers{2: "b:2", 3: "c:3"}}
 		d.dir = writableDirectory{}

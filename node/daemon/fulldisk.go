@@ -8,7 +8,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"sqsd/node"
+	"sqsd/node/replica"
 	"sqsd/node/task"
 	"sqsd/node/topology"
 )
@@ -83,15 +83,15 @@ func (d *Daemon) mayRejoinForSpace() bool {
 
 // rejoinMayHelp reports whether the disk is full. With more space than that, makeRoomForSnapshots replaces single replicas. A forked
 // replica rules out the rejoin, which would free nothing: the peers lack some of its messages.
-func rejoinMayHelp(space node.Space, replicas []node.Status) bool {
-	return space == node.SpaceFull && !slices.ContainsFunc(replicas, func(s node.Status) bool { return s.Forked })
+func rejoinMayHelp(space replica.Space, replicas []replica.Status) bool {
+	return space == replica.SpaceFull && !slices.ContainsFunc(replicas, func(s replica.Status) bool { return s.Forked })
 }
 
-func (d *Daemon) isLowOnDisk() bool { return d.disk.Space() != node.SpaceOK }
+func (d *Daemon) isLowOnDisk() bool { return d.disk.Space() != replica.SpaceOK }
 
 // DiskUsage describes a node's disk. Sizes are in bytes.
 type DiskUsage struct {
-	Space                node.Space
+	Space                replica.Space
 	State, Free, Reserve uint64
 }
 

@@ -3,7 +3,7 @@ package daemon
 import (
 	"testing"
 
-	"sqsd/node"
+	"sqsd/node/replica"
 )
 
 func TestFullNodeRejoinsOnlyIfDroppingLocalStateFreesEnoughSpace(t *testing.T) {
@@ -38,7 +38,7 @@ func TestFullNodeRejoinsOnlyIfDroppingLocalStateFreesEnoughSpace(t *testing.T) {
 
 func TestForkedReplicaPreventsRejoinForSpace(t *testing.T) {
 	for _, forked := range []bool{false, true} {
-		if got := rejoinMayHelp(node.SpaceFull, []node.Status{{}, {Forked: forked}}); got == forked {
+		if got := rejoinMayHelp(replica.SpaceFull, []replica.Status{{}, {Forked: forked}}); got == forked {
 			t.Errorf("forked %t: may rejoin: %t", forked, got)
 		}
 	}

@@ -8,9 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sqsd/node"
+	"sqsd/node/control/verdict"
 	"sqsd/node/host"
-	"sqsd/node/internal/verdict"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
 )
 
 // healthChecks is the state behind the health checks.
@@ -67,7 +68,7 @@ func (d *Daemon) checkReady() (err error) {
 }
 
 // readiness returns why peers should not leave their clients to an open node with these groups, or nil.
-func (d *Daemon) readiness(groups []node.Status) error {
+func (d *Daemon) readiness(groups []replica.Status) error {
 	isLastResort, err := d.serve(groups)
 	if isLastResort {
 		return verdict.ErrForwardsOnly
@@ -76,7 +77,7 @@ func (d *Daemon) readiness(groups []node.Status) error {
 }
 
 // serve applies [verdict.Serve] to an open node with these groups.
-func (d *Daemon) serve(groups []node.Status) (isLastResort bool, reason error) {
+func (d *Daemon) serve(groups []replica.Status) (isLastResort bool, reason error) {
 	all, control := host.SplitControl(groups)
 	informed := d.isInformed(all, control) // read first, so that the other facts include what the node was told
 	v := d.Members.LatestView()
@@ -93,9 +94,9 @@ func (d *Daemon) serve(groups []node.Status) (isLastResort bool, reason error) {
 
 // isInformed reports whether the node need not wait for a peer's node registry. The only voter of the registry's home has the latest
 // version, and may have no peer left to ask. That of another shard stops waiting for its peers, because no other node can serve the shard.
-func (d *Daemon) isInformed(all []node.Status, control *node.Status) bool {
+func (d *Daemon) isInformed(all []replica.Status, control *replica.Status) bool {
 	home := cmp.Or(control, &all[0])
-	leadsAlone := func(s node.Status) bool { return s.Leading && s.Members.IsOnly(d.Marker.Node) }
+	leadsAlone := func(s replica.Status) bool { return s.Leading && s.Members.IsOnly(d.Marker.Node) }
 	if d.Members.IsInformed() || leadsAlone(*home) {
 		return true
 	}
@@ -146,9 +147,9 @@ func (d *Daemon) transferLeadership(ctx context.Context) {
 
 // othersVote reports whether a shard has a voter other than this node. A node without a replica does not know the voters, but forwards
 // requests to them. The control group may not exist yet.
-func (d *Daemon) othersVote(s node.Status) bool {
+func (d *Daemon) othersVote(s replica.Status) bool {
 	if s.Members.IsEmpty() {
-		return s.Shard != node.ControlShard
+		return s.Shard != topology.ControlShard
 	}
-	return slices.ContainsFunc(s.Members.Voters, func(id node.NodeID) bool { return id != d.Marker.Node })
+	return slices.ContainsFunc(s.Members.Voters, func(id topology.NodeID) bool { return id != d.Marker.Node })
 }

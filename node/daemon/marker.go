@@ -7,12 +7,12 @@ import (
 	"io"
 	"sync"
 
-	"sqsd/node"
-	"sqsd/node/cluster"
 	"sqsd/node/disk"
 	"sqsd/node/peers"
 	"sqsd/node/store"
 	"sqsd/node/task"
+	"sqsd/node/topology"
+	"sqsd/node/topology/cluster"
 )
 
 // Marker identifies the owner of a data directory. It is the content of sqsd.json.
@@ -34,9 +34,9 @@ import (
 //	HandedOver       once running replicas have its committed entries
 //	none of them     once every shard has also had a quorum without it; see quarantine.go
 type Marker struct {
-	Format int         `json:"format"`
-	Node   node.NodeID `json:"node"`
-	Shards int         `json:"shards"`
+	Format int             `json:"format"`
+	Node   topology.NodeID `json:"node"`
+	Shards int             `json:"shards"`
 	// Cluster is absent for a single-node server.
 	Cluster cluster.ID `json:"cluster,omitzero"`
 	// Server stands for Cluster in the backups of a single-node server; see [cluster.NewServer].
@@ -46,18 +46,18 @@ type Marker struct {
 	// Existing is the cluster that this bootstrap member has found running, and has to join.
 	Existing *peers.Existing `json:"existing,omitzero"`
 	// BootstrapMembers are the nodes that bootstrapped the cluster or single-node server. It is empty if this node joined later.
-	BootstrapMembers []node.NodeID `json:"founders,omitempty"`
+	BootstrapMembers []topology.NodeID `json:"founders,omitempty"`
 	// Peers are the peer addresses that were known when the marker was written.
 	Peers cluster.Peers `json:"peers,omitempty"`
 	// Contacts are the addresses of current peers that Peers lacks. A node whose log is unreadable needs them to rejoin.
 	Contacts []string `json:"contacts,omitempty"`
 	// FormerIDs are the IDs that this node had before it lost its data.
-	FormerIDs []node.NodeID `json:"was,omitempty"`
+	FormerIDs []topology.NodeID `json:"was,omitempty"`
 	// Predecessors are the members that had this node's address when it joined.
-	Predecessors []node.NodeID `json:"before,omitempty"`
+	Predecessors []topology.NodeID `json:"before,omitempty"`
 	// QuarantineOf is the ID under which the node wrote its quarantined data. It is 0 if that is unknown: the old marker was corrupt, or a
 	// release up to 0.3.0 quarantined the data.
-	QuarantineOf node.NodeID `json:"setAsideOf,omitzero"`
+	QuarantineOf topology.NodeID `json:"setAsideOf,omitzero"`
 	// HandedOver means that the node had left all its shards before the quarantine, so that their other replicas had all of the data.
 	HandedOver bool `json:"handedOver,omitzero"`
 	// EmptyQuarantine means that the quarantined directory never took part in a cluster, and holds no data.
@@ -72,8 +72,8 @@ type Marker struct {
 func (m Marker) Joined() bool { return len(m.BootstrapMembers) == 0 }
 
 // BootstrapMarker returns the marker of a bootstrap member, or of a single-node server if there are no peers.
-func BootstrapMarker(id node.NodeID, shards int, bootstrap cluster.Peers) Marker {
-	m := Marker{Format: firstMarkerFormat, Node: id, Shards: shards, Peers: bootstrap, BootstrapMembers: []node.NodeID{id}}
+func BootstrapMarker(id topology.NodeID, shards int, bootstrap cluster.Peers) Marker {
+	m := Marker{Format: firstMarkerFormat, Node: id, Shards: shards, Peers: bootstrap, BootstrapMembers: []topology.NodeID{id}}
 	if len(bootstrap) > 0 {
 		m.BootstrapMembers = bootstrap.IDs()
 		m.Cluster = cluster.New(bootstrap, shards)
@@ -146,7 +146,7 @@ type Directory interface {
 	// DropQuarantine deletes the data that the latest rejoin has quarantined.
 	DropQuarantine() error
 	// KeepDiverged saves a diverged replica, as write produces it, until an operator deletes it.
-	KeepDiverged(shard node.ShardID, index uint64, write func(io.Writer) error) error
+	KeepDiverged(shard topology.ShardID, index uint64, write func(io.Writer) error) error
 	// Kept names corrupt, diverged and quarantined data. It includes that of the latest rejoin only if withLatest is set.
 	Kept(withLatest bool) []string
 	// Inspect calls visit, unless the directory is new. The stores must be closed.

@@ -9,7 +9,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"sqsd/node/cluster"
+	"sqsd/node/topology/cluster"
 )
 
 // The formats of a marker version the layout of its data directory.

@@ -7,11 +7,12 @@ import (
 	"fmt"
 	"slices"
 
-	"sqsd/node"
-	"sqsd/node/cluster"
+	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/salvage"
 	"sqsd/node/store"
+	"sqsd/node/topology"
+	"sqsd/node/topology/cluster"
 )
 
 // The log store holds a copy of the marker, which cannot be lost or rolled back apart from the data that it describes. The copy is
@@ -106,8 +107,8 @@ func (e MarkerEvidence) HasAllShards() bool {
 	if e.Log == nil || e.LogErr != nil {
 		return false
 	}
-	for shard := node.ShardID(0); store.HasShard(e.Log, shard); shard++ { // a cluster node may have entries of only some
-		if l, _, err := store.OpenLog(shard, e.Log, 0, node.NextFormat); err == nil && l.Last() > 1 {
+	for shard := topology.ShardID(0); store.HasShard(e.Log, shard); shard++ { // a cluster node may have entries of only some
+		if l, _, err := store.OpenLog(shard, e.Log, 0, codec.NextFormat); err == nil && l.Last() > 1 {
 			return true
 		}
 	}
@@ -128,7 +129,9 @@ func (e MarkerEvidence) InitialShards(alone bool) salvage.ShardRange {
 
 func (m Marker) equal(other Marker) bool { return bytes.Equal(m.Encode(), other.Encode()) }
 
-func (m Marker) hasBeen(id node.NodeID) bool { return id == m.Node || slices.Contains(m.FormerIDs, id) }
+func (m Marker) hasBeen(id topology.NodeID) bool {
+	return id == m.Node || slices.Contains(m.FormerIDs, id)
+}
 
 func (m Marker) hasFinalCluster() bool { return m.Cluster != cluster.ID{} && !m.Provisional }
 

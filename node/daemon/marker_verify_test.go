@@ -6,11 +6,11 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"sqsd/node"
-	"sqsd/node/cluster"
 	"sqsd/node/disk"
 	"sqsd/node/disk/memdisk"
 	"sqsd/node/store"
+	"sqsd/node/topology"
+	"sqsd/node/topology/cluster"
 )
 
 func evidenceOf(file []byte, copied Marker) MarkerEvidence {
@@ -22,7 +22,7 @@ func evidenceOf(file []byte, copied Marker) MarkerEvidence {
 }
 
 func rejoinedMarker() Marker {
-	return Marker{Format: 2, Node: 5, Shards: 8, Cluster: cluster.ID{1}, Peers: cluster.Peers{1: "a:1"}, FormerIDs: []node.NodeID{4}}
+	return Marker{Format: 2, Node: 5, Shards: 8, Cluster: cluster.ID{1}, Peers: cluster.Peers{1: "a:1"}, FormerIDs: []topology.NodeID{4}}
 }
 
 func TestMarkerSurvivesEveryBitFlip(t *testing.T) {
@@ -73,7 +73,7 @@ func TestMarkerOfAnotherNodeOrClusterIsRejected(t *testing.T) {
 }
 
 func TestStagedMarkerIsCommittedOnlyOnce(t *testing.T) {
-	for id, usable := range map[node.NodeID]bool{4: false, 5: false, 6: true} {
+	for id, usable := range map[topology.NodeID]bool{4: false, 5: false, 6: true} {
 		staged := rejoinedMarker()
 		staged.Node = id
 		if err := evidenceOf(nil, rejoinedMarker()).CheckStaged(staged.Encode()); (err == nil) != usable {

@@ -7,12 +7,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sqsd/node"
-	"sqsd/node/controller"
+	"sqsd/node/control/controller"
+	"sqsd/node/control/recovery"
 	"sqsd/node/disk"
 	"sqsd/node/host"
-	"sqsd/node/recovery"
+	"sqsd/node/replica"
 	"sqsd/node/task"
+	"sqsd/node/topology"
 )
 
 // Quarantined data may be the last copy of a shard: a new node ID proves only that the registry's home has a quorum.
@@ -38,9 +39,9 @@ const (
 
 // quarantineFacts are the inputs of the decision about quarantined data.
 type quarantineFacts struct {
-	self, owner node.NodeID   // owner is Marker.QuarantineOf
-	handedOver  bool          // Marker.HandedOver: the node left all its shards before the quarantine, to free space
-	lost        []node.NodeID // the nodes that this node knows to be declared lost
+	self, owner topology.NodeID   // owner is Marker.QuarantineOf
+	handedOver  bool              // Marker.HandedOver: the node left all its shards before the quarantine, to free space
+	lost        []topology.NodeID // the nodes that this node knows to be declared lost
 	registry    *controller.Registry
 	shards      []host.Total // of all shards in registry, or nil unless each has confirmed its quorum
 }
@@ -78,7 +79,7 @@ func (d *Daemon) reviewQuarantine(ctx context.Context, joined *atomic.Bool) {
 	var old lineages
 	for warned := false; task.Pause(ctx, d.rt, quarantineInterval); {
 		f := quarantineFacts{self: d.Marker.Node, owner: d.Marker.QuarantineOf, handedOver: d.Marker.HandedOver, registry: d.Members.Registry()}
-		if !f.handedOver && (joined.Load() || d.disk.Space() != node.SpaceOK) {
+		if !f.handedOver && (joined.Load() || d.disk.Space() != replica.SpaceOK) {
 			f.shards = d.confirmShards(ctx)
 		}
 

@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"sqsd/node"
 	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/host"
@@ -10,18 +9,19 @@ import (
 )
 
 // A quorum does not prove that a shard has its committed entries if a node has voted on an older copy of its disk (see
-// node/agreement_fork.go). A quarantined replica gets no appends that would reveal this, so the node compares it with a running one.
+// node/replica/agreement_fork.go). A quarantined replica gets no appends that would reveal this, so the node compares it with a running
+// one.
 
 // lineages has the lineage of each quarantined replica that holds entries.
-type lineages map[node.ShardID]*store.Lineage
+type lineages map[topology.ShardID]*store.Lineage
 
 // readQuarantine reads the lineages of the quarantined data. It returns nil only with an error.
 func (d *Daemon) readQuarantine() (lineages, error) {
 	all := lineages{}
 	err := d.dir.ReadQuarantine(func(log, state disk.Reader) error {
-		for shard := range node.ShardID(topology.MaxShards) {
+		for shard := range topology.ShardID(topology.MaxShards) {
 			// A node that left for space has run beside its leaders. It gives up its tail like any follower, or its disk would stay full.
-			l, err := store.ReadLineage(log, state, shard, node.NewestFormat, !d.Marker.HandedOver)
+			l, err := store.ReadLineage(log, state, shard, codec.NewestFormat, !d.Marker.HandedOver)
 			if err != nil {
 				return err
 			}

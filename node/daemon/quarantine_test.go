@@ -4,13 +4,14 @@ import (
 	"errors"
 	"testing"
 
-	"sqsd/node"
 	"sqsd/node/codec"
-	"sqsd/node/controller"
+	"sqsd/node/control/controller"
 	"sqsd/node/disk"
 	"sqsd/node/host"
 	"sqsd/node/identity"
+	"sqsd/node/replica"
 	"sqsd/node/store"
+	"sqsd/node/topology"
 )
 
 func TestQuarantineDecision(t *testing.T) {
@@ -23,16 +24,16 @@ func TestQuarantineDecision(t *testing.T) {
 		"healthy cluster":          {change: func(*facts) {}, drop: true},
 		"shard without a quorum":   {change: func(f *facts) { f.shards = nil }},
 		"handed over":              {change: func(f *facts) { f.shards, f.handedOver = nil, true }, drop: true},
-		"handed over, then lost":   {change: func(f *facts) { f.shards, f.handedOver, f.lost = nil, true, []node.NodeID{3} }, keep: true},
+		"handed over, then lost":   {change: func(f *facts) { f.shards, f.handedOver, f.lost = nil, true, []topology.NodeID{3} }, keep: true},
 		"stale registry":           {change: func(f *facts) { f.registry.Nodes = nil }},
 		"unfinished recovery":      {change: func(f *facts) { f.shards[1].Term = recoveredTerm }},
-		"owner survived recovery":  {change: func(f *facts) { f.shards[1].Term, f.lost = recoveredTerm, []node.NodeID{1, 2} }, drop: true},
-		"owner declared lost":      {change: func(f *facts) { f.shards[1].Term, f.lost = recoveredTerm, []node.NodeID{2, 3} }, keep: true},
+		"owner survived recovery":  {change: func(f *facts) { f.shards[1].Term, f.lost = recoveredTerm, []topology.NodeID{1, 2} }, drop: true},
+		"owner declared lost":      {change: func(f *facts) { f.shards[1].Term, f.lost = recoveredTerm, []topology.NodeID{2, 3} }, keep: true},
 		"unknown owner":            {change: func(f *facts) { f.owner = 0 }, drop: true},
-		"unknown owner, recovered": {change: func(f *facts) { f.owner, f.lost = 0, []node.NodeID{1} }, keep: true},
+		"unknown owner, recovered": {change: func(f *facts) { f.owner, f.lost = 0, []topology.NodeID{1} }, keep: true},
 		"shard restarted empty":    {change: func(f *facts) { f.shards[1].AwaitsImport = true }, keep: true},
 	} {
-		shard := host.Total{Status: node.Status{Term: 5, Format: node.NewestFormat}}
+		shard := host.Total{Status: replica.Status{Term: 5, Format: codec.NewestFormat}}
 		f := facts{self: 7, owner: 3, registry: &controller.Registry{Nodes: []controller.Node{{ID: 7}}}, shards: []host.Total{shard, shard}}
 		c.change(&f)
 		if keep, drop := f.isBypassed(), f.isRedundant(); keep != c.keep || drop != c.drop {
@@ -42,9 +43,9 @@ func TestQuarantineDecision(t *testing.T) {
 }
 
 func TestQuarantineWaitsForReplicaWithItsEntries(t *testing.T) {
-	at := func(shard node.ShardID, term, index uint64) host.Total {
+	at := func(shard topology.ShardID, term, index uint64) host.Total {
 		lineage := codec.Append(nil, &store.Lineage{Term: term, Index: index})
-		return host.Total{Status: node.Status{Shard: shard, Applied: index}, Lineage: lineage}
+		return host.Total{Status: replica.Status{Shard: shard, Applied: index}, Lineage: lineage}
 	}
 	for name, c := range map[string]struct {
 		running host.Total
@@ -64,7 +65,7 @@ func TestQuarantineWaitsForReplicaWithItsEntries(t *testing.T) {
 }
 
 func TestQuarantineKeptAtRejoin(t *testing.T) {
-	member, next := Marker{Node: 3, BootstrapMembers: []node.NodeID{1, 2, 3}}, Marker{Node: 4, Predecessors: []node.NodeID{3}}
+	member, next := Marker{Node: 3, BootstrapMembers: []topology.NodeID{1, 2, 3}}, Marker{Node: 4, Predecessors: []topology.NodeID{3}}
 	for name, c := range map[string]struct {
 		failure   error
 		old, next Marker

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"sqsd/node"
-	"sqsd/node/cluster"
+	"sqsd/node/control/membership"
 	"sqsd/node/disk"
 	"sqsd/node/identity"
-	"sqsd/node/membership"
 	"sqsd/node/peers"
+	"sqsd/node/topology"
+	"sqsd/node/topology/cluster"
 )
 
 // A cluster node whose data is corrupt, lost or rolled back must not take part in raft: it may have forgotten its votes and acknowledged
@@ -115,8 +115,10 @@ func (m Marker) clusterToRejoin(reason error) cluster.ID {
 // ErrSoleSurvivor means that no cluster is left to rejoin. The node's data is the only copy, and stays in place.
 var ErrSoleSurvivor = errors.New("this node cannot rejoin, because a recovery has declared all its peers lost")
 
-func isSoleSurvivor(self node.NodeID, known cluster.Peers, lost []node.NodeID) bool {
-	return len(lost) > 0 && !slices.ContainsFunc(known.IDs(), func(id node.NodeID) bool { return id != self && !slices.Contains(lost, id) })
+func isSoleSurvivor(self topology.NodeID, known cluster.Peers, lost []topology.NodeID) bool {
+	return len(lost) > 0 && !slices.ContainsFunc(known.IDs(), func(id topology.NodeID) bool {
+		return id != self && !slices.Contains(lost, id)
+	})
 }
 
 // reasonToKeep returns why a rejoining node must keep its old data whatever the state of the shards, or "". old is zero if the marker was
@@ -141,7 +143,7 @@ func (d *Daemon) join(ctx context.Context, of cluster.ID) (Marker, error) {
 		return Marker{}, errors.New("no peer address is known: pass one with --join")
 	}
 
-	for _, id := range []node.NodeID{d.Marker.Node, d.cfg.Node} {
+	for _, id := range []topology.NodeID{d.Marker.Node, d.cfg.Node} {
 		if id != 0 {
 			former = append(former, id)
 		}
@@ -151,7 +153,7 @@ func (d *Daemon) join(ctx context.Context, of cluster.ID) (Marker, error) {
 	got, err := membership.Join(ctx, d.rt, membership.ExplainJoin(d.cfg.Ask, d.cfg.OnJoinWait), others, membership.JoinRequest{
 		Address: d.cfg.Address, Cluster: of, Account: own.Account, Region: own.Region, Shards: d.cfg.Shards, FormerIDs: former,
 	}, d.cfg.Logger)
-	former = slices.DeleteFunc(former, func(id node.NodeID) bool { return id == got.Node }) // --id may name an ID that was unused
+	former = slices.DeleteFunc(former, func(id topology.NodeID) bool { return id == got.Node }) // --id may name an ID that was unused
 	return Marker{
 		Node: got.Node, Shards: got.Shards, Cluster: got.Cluster, Peers: got.Peers, FormerIDs: former, Predecessors: got.Predecessors,
 	}, err

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"sqsd/node"
+	"sqsd/node/replica"
 	"sqsd/node/task"
 )
 
@@ -19,7 +19,7 @@ func (d *Daemon) makeRoomForSnapshots(ctx context.Context) {
 		}
 
 		for _, s := range d.blockingReplicas() {
-			isSame := func(b node.Status) bool { return b.Shard == s.Shard }
+			isSame := func(b replica.Status) bool { return b.Shard == s.Shard }
 			if !slices.ContainsFunc(before, isSame) {
 				continue
 			}
@@ -35,7 +35,7 @@ func (d *Daemon) makeRoomForSnapshots(ctx context.Context) {
 	}
 }
 
-func (d *Daemon) blockingReplicas() []node.Status {
+func (d *Daemon) blockingReplicas() []replica.Status {
 	all, _ := d.Host.Status() // the replica signals again
-	return slices.DeleteFunc(all, func(s node.Status) bool { return !s.BlocksSnapshot || s.Diverged })
+	return slices.DeleteFunc(all, func(s replica.Status) bool { return !s.BlocksSnapshot || s.Diverged })
 }

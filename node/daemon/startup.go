@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sqsd/node/internal/survey"
-	"sqsd/node/internal/verdict"
+	"sqsd/node/control/survey"
+	"sqsd/node/control/verdict"
 	"sqsd/node/task"
 )
 

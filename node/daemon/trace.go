@@ -4,17 +4,18 @@ import (
 	"cmp"
 	"fmt"
 
-	"sqsd/node"
+	"sqsd/node/control/survey"
+	"sqsd/node/control/verdict"
 	"sqsd/node/host"
-	"sqsd/node/internal/survey"
-	"sqsd/node/internal/verdict"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
 )
 
 // These functions report the decisions about readiness to Config.Tracer. An input that another function computes has that function's name.
 // Those that take a pointer to the result must be deferred, so that the stack shows which return statement has decided.
 
 func (d *Daemon) traceDecision(format string, args ...any) {
-	d.cfg.Tracer.Step(nil, node.StepDecision, fmt.Sprintf(format, args...))
+	d.cfg.Tracer.Step(nil, replica.StepDecision, fmt.Sprintf(format, args...))
 }
 
 func readinessText(err error) string {
@@ -33,7 +34,7 @@ func (d *Daemon) traceServe(v *survey.View, n verdict.Node, err error) {
 	if d.cfg.Tracer == nil {
 		return
 	}
-	leaders := map[node.ShardID]node.NodeID{}
+	leaders := map[topology.ShardID]topology.NodeID{}
 	for _, s := range n.Groups {
 		if host.IsMember(s) {
 			leaders[s.Shard] = s.Leader

@@ -4,14 +4,14 @@ import (
 	"cmp"
 	"slices"
 
-	"sqsd/node"
+	"sqsd/node/topology"
 )
 
 // zoneOf returns a node's zone, or "" if it has none or that is not known yet. It does not block.
 //
 // The registry decides, so that all nodes agree. But it reaches them seconds apart, and a node that did not know its own zone meanwhile
 // would hand back the leadership that it has just been given.
-func (d *Daemon) zoneOf(id node.NodeID) string {
+func (d *Daemon) zoneOf(id topology.NodeID) string {
 	registered := ""
 	if d.openedAt.Load() != nil { // the first replicas open before the reconciler exists
 		registered = d.Members.ZoneOf(id)
@@ -22,8 +22,8 @@ func (d *Daemon) zoneOf(id node.NodeID) string {
 	return registered
 }
 
-// leaderZoneOf implements node.Config.LeaderZoneOf.
-func (d *Daemon) leaderZoneOf(id node.NodeID) string {
+// leaderZoneOf implements replica.Config.LeaderZoneOf.
+func (d *Daemon) leaderZoneOf(id topology.NodeID) string {
 	zone := d.zoneOf(id)
 	if !slices.Contains(d.Settings.View().LeaderZones, zone) {
 		return ""
@@ -31,4 +31,4 @@ func (d *Daemon) leaderZoneOf(id node.NodeID) string {
 	return zone
 }
 
-func (d *Daemon) inLeaderZone(id node.NodeID) bool { return d.leaderZoneOf(id) != "" }
+func (d *Daemon) inLeaderZone(id topology.NodeID) bool { return d.leaderZoneOf(id) != "" }

@@ -6,46 +6,47 @@ import (
 	"errors"
 	"sync"
 
-	"sqsd/node"
 	"sqsd/node/disk"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
 )
 
 // BarrierView holds the state of some local replicas at a backup barrier. It must be closed.
 type BarrierView struct {
 	host    *Host
-	shards  []node.ShardID
+	shards  []topology.ShardID
 	pending *countdown
 
 	mu     sync.Mutex
-	views  []*node.View // views[i] belongs to shards[i]
-	err    error        // the first failure
+	views  []*replica.View // views[i] belongs to shards[i]
+	err    error           // the first failure
 	closed bool
 }
 
 // ViewAt requests the state of some shards at the barrier with the given number. It does not block; the caller then commits the barrier to
 // the shards.
-func (h *Host) ViewAt(number uint64, shards []node.ShardID) *BarrierView {
-	return h.view(shards, func(r *node.Replica, done func(*node.View, error)) { r.ViewAt(number, done) })
+func (h *Host) ViewAt(number uint64, shards []topology.ShardID) *BarrierView {
+	return h.view(shards, func(r *replica.Replica, done func(*replica.View, error)) { r.ViewAt(number, done) })
 }
 
 // ViewNow requests the current state of one shard.
-func (h *Host) ViewNow(shard node.ShardID) *BarrierView {
-	return h.view([]node.ShardID{shard}, func(r *node.Replica, done func(*node.View, error)) { done(r.View()) })
+func (h *Host) ViewNow(shard topology.ShardID) *BarrierView {
+	return h.view([]topology.ShardID{shard}, func(r *replica.Replica, done func(*replica.View, error)) { done(r.View()) })
 }
 
-func (h *Host) view(shards []node.ShardID, request func(r *node.Replica, done func(*node.View, error))) *BarrierView {
-	b := &BarrierView{host: h, shards: shards, pending: h.newCountdown(len(shards)), views: make([]*node.View, len(shards))}
+func (h *Host) view(shards []topology.ShardID, request func(r *replica.Replica, done func(*replica.View, error))) *BarrierView {
+	b := &BarrierView{host: h, shards: shards, pending: h.newCountdown(len(shards)), views: make([]*replica.View, len(shards))}
 	for i, shard := range shards {
-		h.cfg.Loops.Run(shard, func(r *node.Replica) {
-			request(r, func(v *node.View, err error) { b.take(i, v, err) })
+		h.cfg.Loops.Run(shard, func(r *replica.Replica) {
+			request(r, func(v *replica.View, err error) { b.take(i, v, err) })
 		})
 	}
 	return b
 }
 
 // take records the view or the error for shards[i]. It runs on that shard's event loop, and releases a view that arrives after Close.
-func (b *BarrierView) take(i int, v *node.View, err error) {
+func (b *BarrierView) take(i int, v *replica.View, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	switch {
@@ -104,6 +105,6 @@ func (b *BarrierView) ReportCorruption(all []*queue.Machine) {
 
 func (b *BarrierView) failIfCorrupt(i int, err error) {
 	if errors.Is(err, disk.ErrCorrupt) {
-		b.host.cfg.Loops.Run(b.shards[i], func(r *node.Replica) { r.Fail(err) })
+		b.host.cfg.Loops.Run(b.shards[i], func(r *replica.Replica) { r.Fail(err) })
 	}
 }

@@ -6,12 +6,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsd/node"
-	"sqsd/node/fanout"
-	"sqsd/node/flow"
+	"sqsd/node/admission/flow"
+	"sqsd/node/host/fanout"
+	"sqsd/node/host/retry"
 	"sqsd/node/queue"
-	"sqsd/node/retry"
+	"sqsd/node/replica"
 	"sqsd/node/task/goroutine"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -29,9 +30,9 @@ type waitRecorder struct {
 	waited time.Duration
 }
 
-func (l *waitRecorder) Submit(_ node.ShardID, c *node.Call) {
+func (l *waitRecorder) Submit(_ topology.ShardID, c *replica.Call) {
 	l.waited = c.Waited
-	c.Done(node.Result{Response: wire.Empty{}})
+	c.Done(replica.Result{Response: wire.Empty{}})
 }
 
 type idleConn struct{}
@@ -44,7 +45,7 @@ func TestCallWaitTimeIncludesAdmissionDelays(t *testing.T) {
 		const size = 1 << 20 // fills each pool
 		rt, loops := bubbleRuntime{start: time.Now()}, &waitRecorder{}
 		control := flow.New(flow.Config{Budget: size, CallTimeout: 5 * time.Second, Runtime: rt, Logger: slog.New(slog.DiscardHandler)})
-		h := &Host{cfg: Config{Loops: loops, Replica: node.Config{Shards: 1, Flow: control}}, rt: rt, running: t.Context()}
+		h := &Host{cfg: Config{Loops: loops, Replica: replica.Config{Shards: 1, Flow: control}}, rt: rt, running: t.Context()}
 		h.settled.Store(&settlement{shards: 1})
 		send := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "q"}, NewMessage: wire.NewMessage{MessageBody: string(make([]byte, size))}}
 		other, client := control.NewClient(idleConn{}), control.NewClient(idleConn{})
@@ -64,16 +65,16 @@ func TestCallWaitTimeIncludesAdmissionDelays(t *testing.T) {
 // scriptedLoops completes each call with the result of a function.
 type scriptedLoops struct {
 	Loops
-	result func(node.ShardID, *node.Call) wire.Response
+	result func(topology.ShardID, *replica.Call) wire.Response
 }
 
-func (l scriptedLoops) Submit(shard node.ShardID, c *node.Call) {
-	c.Done(node.Result{Response: l.result(shard, c)})
+func (l scriptedLoops) Submit(shard topology.ShardID, c *replica.Call) {
+	c.Done(replica.Result{Response: l.result(shard, c)})
 }
 
 // newScriptedHost returns a host whose only shard is splitting into two. It must run in a synctest bubble.
-func newScriptedHost(t *testing.T, result func(node.ShardID, *node.Call) wire.Response) *Host {
-	rt, cfg := bubbleRuntime{start: time.Now()}, node.DefaultConfig()
+func newScriptedHost(t *testing.T, result func(topology.ShardID, *replica.Call) wire.Response) *Host {
+	rt, cfg := bubbleRuntime{start: time.Now()}, replica.DefaultConfig()
 	cfg.Shards = 1
 	cfg.Flow = flow.New(flow.Config{Budget: 1 << 20, CallTimeout: cfg.CallTimeout, Runtime: rt, Logger: slog.New(slog.DiscardHandler)})
 	h := &Host{cfg: Config{Loops: scriptedLoops{result: result}, Replica: cfg}, rt: rt, running: t.Context()}
@@ -85,14 +86,14 @@ func newScriptedHost(t *testing.T, result func(node.ShardID, *node.Call) wire.Re
 func TestRedirectedSendMovesToTheWindowOfItsNewLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var waited time.Duration
-		h := newScriptedHost(t, func(shard node.ShardID, c *node.Call) wire.Response {
+		h := newScriptedHost(t, func(shard topology.ShardID, c *replica.Call) wire.Response {
 			if waited = c.Waited; shard == 0 {
 				return &queue.Redirect{}
 			}
 			return wire.Empty{}
 		})
 		control, send := h.cfg.Replica.Flow, &wire.SendMessageRequest{NewMessage: wire.NewMessage{MessageBody: string(make([]byte, 1<<20))}}
-		for send.Name = "q"; node.NextShard(send.Name, 1, 0) != 1; {
+		for send.Name = "q"; topology.NextShard(send.Name, 1, 0) != 1; {
 			send.Name += "-"
 		}
 		control.SetLeader(0, 1)
@@ -118,7 +119,7 @@ func TestWaitForAnUnknownShardCountsAgainstTheRequest(t *testing.T) {
 	}{{earlier: 4 * time.Second, want: 6 * time.Second}, {earlier: 9 * time.Second, want: 9 * time.Second, reason: wire.ReasonUnknownShard}} {
 		synctest.Test(t, func(t *testing.T) {
 			var waited time.Duration
-			h := newScriptedHost(t, func(shard node.ShardID, c *node.Call) wire.Response {
+			h := newScriptedHost(t, func(shard topology.ShardID, c *replica.Call) wire.Response {
 				if waited = c.Waited; shard == 0 {
 					return &queue.Redirect{}
 				}
@@ -127,7 +128,7 @@ func TestWaitForAnUnknownShardCountsAgainstTheRequest(t *testing.T) {
 			h.shards.Store(1)
 			defer time.AfterFunc(2*time.Second-time.Millisecond, func() { h.shards.Store(2) }).Stop()
 			send := &wire.SendMessageRequest{}
-			for send.Name, send.Waited = "q", c.earlier; node.NextShard(send.Name, 1, 0) != 1; {
+			for send.Name, send.Waited = "q", c.earlier; topology.NextShard(send.Name, 1, 0) != 1; {
 				send.Name += "-"
 			}
 			if _, err := h.Do(t.Context(), send); err.Reason() != c.reason || waited != c.want {
@@ -140,7 +141,7 @@ func TestWaitForAnUnknownShardCountsAgainstTheRequest(t *testing.T) {
 func TestPublishWithSlowRoundTripsEndsWithinMaxRequestDuration(t *testing.T) {
 	for round := time.Second; round <= 7500*time.Millisecond; round += time.Second / 2 {
 		synctest.Test(t, func(t *testing.T) {
-			h := newScriptedHost(t, func(node.ShardID, *node.Call) wire.Response {
+			h := newScriptedHost(t, func(topology.ShardID, *replica.Call) wire.Response {
 				<-time.After(round)
 				return &wire.FiltersResponse{}
 			})

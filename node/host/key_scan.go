@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/node/task"
 )
 
@@ -22,7 +22,7 @@ func (h *Host) KeysInUse(ctx context.Context, sample bool) (all []queue.KeyUse, 
 
 	for _, shard := range shards {
 		scan := &queue.KeyScan{Sample: sample}
-		step := func(r *node.Replica, done func(error)) { r.StartKeyScan(scan, func() { done(nil) }) }
+		step := func(r *replica.Replica, done func(error)) { r.StartKeyScan(scan, func() { done(nil) }) }
 		for {
 			if err := h.await(ctx, shard, step); err != nil {
 				return nil, err

@@ -7,10 +7,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sqsd/node"
-	"sqsd/node/flow"
+	"sqsd/node/admission/flow"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/node/task"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -21,7 +22,7 @@ func (h *Host) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.E
 }
 
 // Execute submits a request to the local replica of its queue's shard, which executes or forwards it.
-func (h *Host) Execute(ctx context.Context, req wire.Request) (r node.Result) {
+func (h *Host) Execute(ctx context.Context, req wire.Request) (r replica.Result) {
 	return h.execute(ctx, h.route(req), req, h.cfg.Replica.Flow)
 }
 
@@ -89,7 +90,7 @@ func (h *Host) forRetries(s *settlement) int {
 
 // route returns the first shard to try. Only the shard that stored a send can deduplicate its retry, so retries keep the old route for
 // one retry window after a split. A proxy's replay of a first attempt looks like the original, so both count as retries.
-func (h *Host) route(req wire.Request) (first node.ShardID) {
+func (h *Host) route(req wire.Request) (first topology.ShardID) {
 	settled := h.settled.Load()
 	if h.cfg.Tracer != nil {
 		defer h.traceRoute(req, settled, &first)
@@ -98,24 +99,24 @@ func (h *Host) route(req wire.Request) (first node.ShardID) {
 	by := req.By()
 	mayBeReplay := by.Attempt.Number == 1 && (by.Proxied || by.Resubmitted) && !wire.IsFIFO(req.Resource().Name)
 	if by.Attempt.Number > 1 || mayBeReplay {
-		return node.Route(req, h.InitialShards(), h.forRetries(settled))
+		return replica.Route(req, h.InitialShards(), h.forRetries(settled))
 	}
-	return node.Route(req, h.InitialShards(), settled.shards)
+	return replica.Route(req, h.InitialShards(), settled.shards)
 }
 
 // call is a request that a task waits for.
 type call struct {
-	node.Call
+	replica.Call
 	host      *Host
-	shard     node.ShardID
+	shard     topology.ShardID
 	ticket    *flow.Ticket // of a send, in the window of the shard's leader
-	result    node.Result
+	result    replica.Result
 	responded task.Signal
 	// ended is set when the replica responds, and when the task stops waiting. If both happen, the later one disposes of the response.
 	ended atomic.Bool
 }
 
-func (c *call) done(r node.Result) {
+func (c *call) done(r replica.Result) {
 	c.result = r
 	if c.ended.Swap(true) {
 		c.discard()
@@ -132,12 +133,12 @@ func (c *call) discard() {
 // undeliver makes the messages of the call's response visible again.
 func (c *call) undeliver() {
 	if c.result.Response != nil {
-		c.host.cfg.Loops.Run(c.shard, func(r *node.Replica) { r.Release(c.Request, c.result.Response) })
+		c.host.cfg.Loops.Run(c.shard, func(r *replica.Replica) { r.Release(c.Request, c.result.Response) })
 	}
 }
 
 // handOver returns the call's result, and leaves its memory to the client.
-func (c *call) handOver(ctx context.Context) node.Result {
+func (c *call) handOver(ctx context.Context) replica.Result {
 	if c.Memory == nil {
 		return c.result
 	}
@@ -166,7 +167,7 @@ func (c *call) admit(ctx context.Context, control *flow.Controller, arrived time
 }
 
 // execute submits a request to a shard, and follows its queue to later shards. control is nil if the request bypasses flow control.
-func (h *Host) execute(ctx context.Context, shard node.ShardID, req wire.Request, control *flow.Controller) node.Result {
+func (h *Host) execute(ctx context.Context, shard topology.ShardID, req wire.Request, control *flow.Controller) replica.Result {
 	c := &call{host: h, shard: shard, responded: h.rt.NewSignal()}
 	c.Request = req
 	c.Waited = req.By().Waited
@@ -180,7 +181,7 @@ func (h *Host) execute(ctx context.Context, shard node.ShardID, req wire.Request
 	for {
 		switch waited, err := c.admit(ctx, control, arrived); {
 		case err != nil:
-			return node.Result{Err: err}
+			return replica.Result{Err: err}
 		case waited: // a cancellation would free the congested window while the send still occupies the link
 			attempt = context.Background()
 		}
@@ -195,16 +196,16 @@ func (h *Host) execute(ctx context.Context, shard node.ShardID, req wire.Request
 		if !h.awaitResponse(attempt, c) {
 			return h.cancel(attempt, c)
 		}
-		if !node.IsRedirect(c.result) {
+		if !replica.IsRedirect(c.result) {
 			break
 		}
 
-		c.shard = node.NextShard(req.Resource().Key(), h.InitialShards(), c.shard)
+		c.shard = topology.NextShard(req.Resource().Key(), h.InitialShards(), c.shard)
 		if h.isOpen(c.shard) {
 			continue
 		}
 		if !h.awaitShard(ctx, c.shard, arrived+h.cfg.Replica.WaitLimit(req)) {
-			return node.Result{Err: wire.ReasonUnknownShard.Err()}
+			return replica.Result{Err: wire.ReasonUnknownShard.Err()}
 		}
 		c.Waited = h.rt.Elapsed() - arrived
 	}
@@ -220,7 +221,7 @@ func (h *Host) execute(ctx context.Context, shard node.ShardID, req wire.Request
 }
 
 // awaitShard waits until this node has opened an added shard. A node that has just started learns of it from its peers.
-func (h *Host) awaitShard(ctx context.Context, shard node.ShardID, deadline time.Duration) bool {
+func (h *Host) awaitShard(ctx context.Context, shard topology.ShardID, deadline time.Duration) bool {
 	const pause, timeout = 10 * time.Millisecond, 3 * time.Second
 	for end := min(h.rt.Elapsed()+timeout, deadline); int(shard) >= h.Shards(); {
 		if h.cfg.OnUnknownShard != nil {
@@ -233,8 +234,8 @@ func (h *Host) awaitShard(ctx context.Context, shard node.ShardID, deadline time
 	return true
 }
 
-// awaitShardInTask implements node.Config.AwaitShard.
-func (h *Host) awaitShardInTask(shard node.ShardID, opened func()) (waits bool) {
+// awaitShardInTask implements replica.Config.AwaitShard.
+func (h *Host) awaitShardInTask(shard topology.ShardID, opened func()) (waits bool) {
 	if h.isOpen(shard) {
 		return false
 	}
@@ -286,7 +287,7 @@ func (h *Host) hasWaitTime(ctx context.Context, queueName string) bool {
 func (h *Host) EndPolls() { h.endPolls(nil) }
 
 // cancel aborts a call after its client has given up or the node has begun to shut down.
-func (h *Host) cancel(ctx context.Context, c *call) node.Result {
+func (h *Host) cancel(ctx context.Context, c *call) replica.Result {
 	h.cfg.Loops.Cancel(c.shard, &c.Call)
 	cause := context.Cause(ctx)
 	if cause != nil && c.ended.Swap(true) {
@@ -295,19 +296,19 @@ func (h *Host) cancel(ctx context.Context, c *call) node.Result {
 
 	switch {
 	case errors.Is(cause, context.DeadlineExceeded):
-		return node.Result{Err: wire.ReasonRequestTimeout.Err()}
+		return replica.Result{Err: wire.ReasonRequestTimeout.Err()}
 	case cause != nil:
-		return node.Result{Err: wire.ReasonDisconnected.Err()}
+		return replica.Result{Err: wire.ReasonDisconnected.Err()}
 	case h.running.Err() != nil, h.wait(h.running, c.responded) != nil: // only a long poll is canceled while the node still runs
-		return node.Result{Err: wire.ReasonNodeStopped.Err()}
-	case node.IsRedirect(c.result), c.result.Err != nil && c.result.Err.Code == wire.ServiceUnavailable:
-		return node.Result{Response: &wire.ReceiveMessageResponse{}} // EndPolls interrupted the long poll
+		return replica.Result{Err: wire.ReasonNodeStopped.Err()}
+	case replica.IsRedirect(c.result), c.result.Err != nil && c.result.Err.Code == wire.ServiceUnavailable:
+		return replica.Result{Response: &wire.ReceiveMessageResponse{}} // EndPolls interrupted the long poll
 	}
 	return c.handOver(ctx) // the call completed before the cancellation
 }
 
 // DoIn executes a command in a shard or in the control group.
-func (h *Host) DoIn(ctx context.Context, shard node.ShardID, cmd wire.Request) (wire.Response, *wire.Error) {
+func (h *Host) DoIn(ctx context.Context, shard topology.ShardID, cmd wire.Request) (wire.Response, *wire.Error) {
 	if !h.isOpen(shard) {
 		return nil, wire.ReasonNoReplica.Err(shard.Name())
 	}
@@ -319,7 +320,7 @@ func (h *Host) DoIn(ctx context.Context, shard node.ShardID, cmd wire.Request) (
 const retryPause = 100 * time.Millisecond
 
 // DoWithRetry executes an idempotent command on a shard. It retries while the shard is unavailable, until ctx ends.
-func (h *Host) DoWithRetry(ctx context.Context, shard node.ShardID, cmd wire.Request) (wire.Response, *wire.Error) {
+func (h *Host) DoWithRetry(ctx context.Context, shard topology.ShardID, cmd wire.Request) (wire.Response, *wire.Error) {
 	return retryUnavailable(ctx, h.rt, func() (wire.Response, *wire.Error) { return h.DoIn(ctx, shard, cmd) })
 }
 
@@ -341,7 +342,7 @@ func retryUnavailable(ctx context.Context, rt task.Runtime, attempt func() (wire
 }
 
 // ReadIndex returns a log index of a shard at which every command that completed before the call has been applied.
-func (h *Host) ReadIndex(ctx context.Context, shard node.ShardID) (uint64, *wire.Error) {
+func (h *Host) ReadIndex(ctx context.Context, shard topology.ShardID) (uint64, *wire.Error) {
 	r := h.execute(ctx, shard, &queue.GetUsersCommand{After: math.MaxUint64}, nil) // the cheapest read
 	return r.At.Index, r.Err
 }

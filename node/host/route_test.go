@@ -7,45 +7,48 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sqsd/node"
 	"sqsd/node/disk/memdisk"
+	"sqsd/node/replica"
 	"sqsd/node/task/goroutine"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
 // inlineLoop runs the replica of a single-node server in the caller's goroutine, and is its environment. Its clock is frozen.
 type inlineLoop struct {
 	Loops
-	node.Network
+	replica.Network
 	t       *testing.T
-	replica *node.Replica
+	replica *replica.Replica
 }
 
-func (*inlineLoop) Now() wire.Time                      { return 1_000_000 }
-func (*inlineLoop) Elapsed() time.Duration              { return time.Hour }
-func (*inlineLoop) WakeAt(time.Duration)                {}
-func (*inlineLoop) Warnf(node.ShardID, string, ...any)  {}
-func (*inlineLoop) Logf(node.ShardID, string, ...any)   {}
-func (*inlineLoop) Debugf(node.ShardID, string, ...any) {}
-func (*inlineLoop) Probe(string)                        {}
-func (l *inlineLoop) Fail(_ node.ShardID, err error)    { l.t.Fatal(err) }
-func (*inlineLoop) Cancel(node.ShardID, *node.Call)     {}
+func (*inlineLoop) Now() wire.Time                          { return 1_000_000 }
+func (*inlineLoop) Elapsed() time.Duration                  { return time.Hour }
+func (*inlineLoop) WakeAt(time.Duration)                    {}
+func (*inlineLoop) Warnf(topology.ShardID, string, ...any)  {}
+func (*inlineLoop) Logf(topology.ShardID, string, ...any)   {}
+func (*inlineLoop) Debugf(topology.ShardID, string, ...any) {}
+func (*inlineLoop) Probe(string)                            {}
+func (l *inlineLoop) Fail(_ topology.ShardID, err error)    { l.t.Fatal(err) }
+func (*inlineLoop) Cancel(topology.ShardID, *replica.Call)  {}
 
-func (l *inlineLoop) Run(_ node.ShardID, f func(*node.Replica)) {
+func (l *inlineLoop) Run(_ topology.ShardID, f func(*replica.Replica)) {
 	f(l.replica)
 	l.replica.Advance()
 }
 
-func (l *inlineLoop) do(req wire.Request) (res node.Result) {
-	l.Run(0, func(r *node.Replica) { r.Submit(&node.Call{Request: req, Done: func(got node.Result) { res = got }}) })
+func (l *inlineLoop) do(req wire.Request) (res replica.Result) {
+	l.Run(0, func(r *replica.Replica) {
+		r.Submit(&replica.Call{Request: req, Done: func(got replica.Result) { res = got }})
+	})
 	return res
 }
 
 func newInlineLoop(t *testing.T) *inlineLoop {
-	l, c := &inlineLoop{t: t}, node.DefaultConfig()
-	c.Node, c.Incarnation, c.Shards, c.Peers, c.Account, c.Region = 1, 1, 1, []node.NodeID{1}, wire.DefaultAccount, "r"
+	l, c := &inlineLoop{t: t}, replica.DefaultConfig()
+	c.Node, c.Incarnation, c.Shards, c.Peers, c.Account, c.Region = 1, 1, 1, []topology.NodeID{1}, wire.DefaultAccount, "r"
 	d := memdisk.Open(func(done func()) { done() })
-	r, err := node.Open(c, node.Env{Clock: l, Network: l, Random: rand.NewChaCha8([32]byte{}), Host: l, Disk: d})
+	r, err := replica.Open(c, replica.Env{Clock: l, Network: l, Random: rand.NewChaCha8([32]byte{}), Host: l, Disk: d})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,16 +101,17 @@ func TestRejectedRetryDoesNotHideAnUnknownOutcome(t *testing.T) {
 // backloggedLoops rejects each call at once.
 type backloggedLoops struct{ Loops }
 
-func (backloggedLoops) Submit(_ node.ShardID, c *node.Call) {
-	c.Done(node.Result{Err: wire.ReasonLogBacklog.Err()})
+func (backloggedLoops) Submit(_ topology.ShardID, c *replica.Call) {
+	c.Done(replica.Result{Err: wire.ReasonLogBacklog.Err()})
 }
 
-func (backloggedLoops) Cancel(node.ShardID, *node.Call) {}
+func (backloggedLoops) Cancel(topology.ShardID, *replica.Call) {}
 
 func TestRejectedSendFailsWhileItsNodeStops(t *testing.T) {
 	running, stop := context.WithCancel(t.Context())
 	stop()
-	h := &Host{cfg: Config{Loops: backloggedLoops{}, Replica: node.Config{Shards: 1}}, rt: bubbleRuntime{start: time.Now()}, running: running}
+	h := &Host{cfg: Config{Loops: backloggedLoops{}, Replica: replica.Config{Shards: 1}}, rt: bubbleRuntime{start: time.Now()},
+		running: running}
 	h.settled.Store(&settlement{shards: 1})
 
 	for range 100 { // a wait chooses at random between a signal and an ended context

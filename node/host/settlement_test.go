@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/node/task"
 	"sqsd/wire"
 )
@@ -64,7 +64,7 @@ func TestRetryRoutingUsesRegistryForAtMostOneWindowAfterStartup(t *testing.T) {
 }
 
 func TestResubmittedSendKeepsItsRouteAfterASplit(t *testing.T) {
-	h := &Host{rt: &manualClock{}, hasRegistry: true, cfg: Config{Replica: node.Config{Shards: 1}}}
+	h := &Host{rt: &manualClock{}, hasRegistry: true, cfg: Config{Replica: replica.Config{Shards: 1}}}
 	h.shards.Store(2)
 	h.settled.Store(&settlement{shards: 1})
 	h.Settle(2)

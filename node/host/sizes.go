@@ -4,8 +4,8 @@ import (
 	"sync"
 	"time"
 
-	"sqsd/node"
 	"sqsd/node/store"
+	"sqsd/node/topology"
 )
 
 // sizeMaxAge is how long a shard's size is cached. Estimating it costs disk reads.
@@ -14,7 +14,7 @@ const sizeMaxAge = time.Minute
 // sizes caches the sizes of shards on disk.
 type sizes struct {
 	mu      sync.Mutex
-	known   map[node.ShardID]size
+	known   map[topology.ShardID]size
 	stopped bool
 }
 
@@ -25,7 +25,7 @@ type size struct {
 
 // sizeOf estimates a shard's size. Each term gets a new estimate, because the controller rebalances by the leader's: an older one, perhaps
 // of an incomplete copy, would make it undo the move that has just changed the leader.
-func (h *Host) sizeOf(shard node.ShardID, term uint64) uint64 {
+func (h *Host) sizeOf(shard topology.ShardID, term uint64) uint64 {
 	s := &h.sizes
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -8,9 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/node/task"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -19,13 +20,13 @@ const statusTimeout = 2 * time.Second
 
 // Inspect runs query on the replicas of the given shards, each on its event loop. It returns the results in the order of shards, or an
 // error if a loop does not respond in time.
-func Inspect[T any](h *Host, shards []node.ShardID, query func(*node.Replica) T) ([]T, error) {
+func Inspect[T any](h *Host, shards []topology.ShardID, query func(*replica.Replica) T) ([]T, error) {
 	ctx, cancel := h.rt.WithTimeout(context.Background(), statusTimeout, errLoopStuck)
 	defer cancel()
 
 	all := make([]T, len(shards))
 	responded := h.rt.NewSignal()
-	h.cfg.Loops.Inspect(shards, func(i int, r *node.Replica) { all[i] = query(r) }, responded.Notify)
+	h.cfg.Loops.Inspect(shards, func(i int, r *replica.Replica) { all[i] = query(r) }, responded.Notify)
 	if err := h.wait(ctx, responded); err != nil {
 		return nil, err
 	}
@@ -33,29 +34,29 @@ func Inspect[T any](h *Host, shards []node.ShardID, query func(*node.Replica) T)
 }
 
 // Status returns the status of all replicas, indexed by shard, or an error if an event loop does not respond in time.
-func (h *Host) Status() ([]node.Status, error) {
-	return Inspect(h, h.ShardIDs(), (*node.Replica).Status)
+func (h *Host) Status() ([]replica.Status, error) {
+	return Inspect(h, h.ShardIDs(), (*replica.Replica).Status)
 }
 
 // GroupStatus is like Status, but ends with the status of the control group if that is open.
-func (h *Host) GroupStatus() ([]node.Status, error) {
-	return Inspect(h, h.Groups(), (*node.Replica).Status)
+func (h *Host) GroupStatus() ([]replica.Status, error) {
+	return Inspect(h, h.Groups(), (*replica.Replica).Status)
 }
 
 // SplitControl splits a result of [Host.GroupStatus] into the shards and the control group, which is nil if it is not open.
-func SplitControl(groups []node.Status) (shards []node.Status, control *node.Status) {
-	if last := len(groups) - 1; groups[last].Shard == node.ControlShard {
+func SplitControl(groups []replica.Status) (shards []replica.Status, control *replica.Status) {
+	if last := len(groups) - 1; groups[last].Shard == topology.ControlShard {
 		return groups[:last], &groups[last]
 	}
 	return groups, nil
 }
 
 // Registry returns the node registry from the local replica of shard 0 or of the control group. It is empty if that is not open.
-func (h *Host) Registry(shard node.ShardID) (*queue.Nodes, error) {
+func (h *Host) Registry(shard topology.ShardID) (*queue.Nodes, error) {
 	if !h.isOpen(shard) {
 		return &queue.Nodes{}, nil
 	}
-	got, err := Inspect(h, []node.ShardID{shard}, (*node.Replica).Nodes)
+	got, err := Inspect(h, []topology.ShardID{shard}, (*replica.Replica).Nodes)
 	if err != nil {
 		return nil, err
 	}
@@ -63,18 +64,18 @@ func (h *Host) Registry(shard node.ShardID) (*queue.Nodes, error) {
 }
 
 // IsLeader reports whether a replica leads its shard. Only the leader knows about long polls, empty receives and follower lag.
-func IsLeader(s node.Status) bool { return s.Leading }
+func IsLeader(s replica.Status) bool { return s.Leading }
 
 // IsActiveVoter reports whether a replica is a voter that knows its leader, so that its state is at most slightly stale.
-func IsActiveVoter(s node.Status) bool {
+func IsActiveVoter(s replica.Status) bool {
 	return IsMember(s) && s.Leader != 0 && !s.Diverged && slices.Contains(s.Members.Voters, s.Member.Node())
 }
 
 // IsMember reports whether a replica is a member of its shard.
-func IsMember(s node.Status) bool { return !s.Removed && s.Members.Has(s.Member) }
+func IsMember(s replica.Status) bool { return !s.Removed && s.Members.Has(s.Member) }
 
 // ShardsWhere returns the shards whose local replica has a role, such as [IsLeader].
-func (h *Host) ShardsWhere(role func(node.Status) bool) (found []node.ShardID, err error) {
+func (h *Host) ShardsWhere(role func(replica.Status) bool) (found []topology.ShardID, err error) {
 	all, err := h.Status()
 	for _, s := range all {
 		if role(s) {
@@ -88,14 +89,14 @@ func (h *Host) ShardsWhere(role func(node.Status) bool) (found []node.ShardID, e
 
 // Total is a shard's status and the sum over its queues. Nodes exchange it as gob, so its field names must not change.
 type Total struct {
-	node.Status
+	replica.Status
 	Cut                      uint64 // number of the latest backup barrier
 	Queues                   int
 	ToMove                   int    // queues that a split has yet to move
 	BytesToMove, BytesCopied uint64 // see node.Replica.BytesToMove
 	Split                    int    // see node.Replica.SplitDone
 	Bytes                    uint64 // recent size on the reporting node's disk
-	Sum                      node.QueueStatus
+	Sum                      replica.QueueStatus
 	Lineage                  []byte `json:"-"` // an encoded store.Lineage; set only by gather.Gatherer.Lineages
 }
 
@@ -103,8 +104,8 @@ type Total struct {
 func (t *Total) Messages() int { return t.Sum.Visible + t.Sum.InFlight + t.Sum.Delayed }
 
 // Totals returns the totals of some shards.
-func (h *Host) Totals(shards []node.ShardID) ([]Total, error) {
-	all, err := Inspect(h, shards, func(r *node.Replica) Total {
+func (h *Host) Totals(shards []topology.ShardID) ([]Total, error) {
+	all, err := Inspect(h, shards, func(r *replica.Replica) Total {
 		sum, queues := r.Total()
 		t := Total{Status: r.Status(), Cut: r.Barrier(), Queues: queues, ToMove: r.QueuesToMove(), Split: r.SplitDone(), Sum: sum}
 		t.BytesToMove, t.BytesCopied = r.BytesToMove()
@@ -118,7 +119,7 @@ func (h *Host) Totals(shards []node.ShardID) ([]Total, error) {
 }
 
 // TotalsWhere returns the totals of the shards whose local replica has a role.
-func (h *Host) TotalsWhere(role func(node.Status) bool) ([]Total, error) {
+func (h *Host) TotalsWhere(role func(replica.Status) bool) ([]Total, error) {
 	shards, err := h.ShardsWhere(role)
 	if err != nil {
 		return nil, err
@@ -133,10 +134,10 @@ const pageSize = 100
 // also finds each queue's oldest message, which is much more expensive.
 //
 // All shards advance by one page at a time, so the result may exceed limit, and need not include the first limit names overall.
-func (h *Host) Queues(shards []node.ShardID, limit int, withOldest bool) ([][]node.QueueStatus, error) {
-	collected := make([][][]node.QueueStatus, len(shards)) // pages by shard
-	reported := map[node.ShardID]string{}                  // the last name on each shard's previous page
-	namesOnPage := func(r *node.Replica) (names []string) {
+func (h *Host) Queues(shards []topology.ShardID, limit int, withOldest bool) ([][]replica.QueueStatus, error) {
+	collected := make([][][]replica.QueueStatus, len(shards)) // pages by shard
+	reported := map[topology.ShardID]string{}                 // the last name on each shard's previous page
+	namesOnPage := func(r *replica.Replica) (names []string) {
 		for _, q := range r.Queues(reported[r.BasicStatus().Shard], pageSize) {
 			names = append(names, q.Name)
 		}
@@ -150,7 +151,7 @@ func (h *Host) Queues(shards []node.ShardID, limit int, withOldest bool) ([][]no
 			}
 		}
 
-		pages, err := Inspect(h, shards, func(r *node.Replica) []node.QueueStatus {
+		pages, err := Inspect(h, shards, func(r *replica.Replica) []replica.QueueStatus {
 			page := r.Queues(reported[r.BasicStatus().Shard], pageSize)
 			for i := range page {
 				if withOldest {
@@ -174,7 +175,7 @@ func (h *Host) Queues(shards []node.ShardID, limit int, withOldest bool) ([][]no
 		}
 	}
 
-	all := make([][]node.QueueStatus, len(shards))
+	all := make([][]replica.QueueStatus, len(shards))
 	for i, pages := range collected {
 		all[i] = slices.Concat(pages...)
 	}
@@ -182,18 +183,18 @@ func (h *Host) Queues(shards []node.ShardID, limit int, withOldest bool) ([][]no
 }
 
 // MergeQueues merges per-shard lists that are sorted by name, and returns the first limit queues.
-func MergeQueues(byShard [][]node.QueueStatus, limit int) []node.QueueStatus {
+func MergeQueues(byShard [][]replica.QueueStatus, limit int) []replica.QueueStatus {
 	rest := slices.Clone(byShard)
 	total := 0
-	rest = slices.DeleteFunc(rest, func(queues []node.QueueStatus) bool { return len(queues) == 0 })
+	rest = slices.DeleteFunc(rest, func(queues []replica.QueueStatus) bool { return len(queues) == 0 })
 	for _, queues := range rest {
 		total += len(queues)
 	}
 
-	byFirst := func(a, b []node.QueueStatus) int { return cmp.Compare(a[0].Name, b[0].Name) }
+	byFirst := func(a, b []replica.QueueStatus) int { return cmp.Compare(a[0].Name, b[0].Name) }
 	slices.SortFunc(rest, byFirst)
 
-	all := make([]node.QueueStatus, min(total, limit))
+	all := make([]replica.QueueStatus, min(total, limit))
 	for i := range all {
 		queues := rest[0]
 		all[i] = queues[0]
@@ -209,11 +210,11 @@ func MergeQueues(byShard [][]node.QueueStatus, limit int) []node.QueueStatus {
 }
 
 // Topics returns each shard's topics in name order.
-func (h *Host) Topics(shards []node.ShardID) ([][]queue.TopicStatus, error) {
+func (h *Host) Topics(shards []topology.ShardID) ([][]queue.TopicStatus, error) {
 	all := make([][]queue.TopicStatus, len(shards))
 	for i, shard := range shards {
 		for after := ""; ; after = all[i][len(all[i])-1].Name {
-			pages, err := Inspect(h, []node.ShardID{shard}, func(r *node.Replica) []queue.TopicStatus { return r.Topics(after, pageSize) })
+			pages, err := Inspect(h, []topology.ShardID{shard}, func(r *replica.Replica) []queue.TopicStatus { return r.Topics(after, pageSize) })
 			if err != nil {
 				return nil, err
 			}
@@ -234,7 +235,7 @@ func MergeTopics(byShard [][]queue.TopicStatus) []queue.TopicStatus {
 }
 
 // Oldest returns the send time of the oldest message in each named queue. It omits queues that are empty or in other shards.
-func (h *Host) Oldest(shards []node.ShardID, names []string) ([]map[string]wire.Time, error) {
+func (h *Host) Oldest(shards []topology.ShardID, names []string) ([]map[string]wire.Time, error) {
 	all := make([]map[string]wire.Time, len(shards))
 	for i := range all {
 		all[i] = map[string]wire.Time{}
@@ -242,11 +243,11 @@ func (h *Host) Oldest(shards []node.ShardID, names []string) ([]map[string]wire.
 
 	for ; len(names) > 0; names = names[min(len(names), pageSize):] {
 		chunk := names[:min(len(names), pageSize)]
-		if err := h.prefetchOldest(shards, func(*node.Replica) []string { return chunk }); err != nil {
+		if err := h.prefetchOldest(shards, func(*replica.Replica) []string { return chunk }); err != nil {
 			return nil, err
 		}
 
-		pages, err := Inspect(h, shards, func(r *node.Replica) map[string]wire.Time {
+		pages, err := Inspect(h, shards, func(r *replica.Replica) map[string]wire.Time {
 			found := map[string]wire.Time{}
 			for _, name := range chunk {
 				if sent := r.Oldest(name); sent != 0 {
@@ -267,8 +268,8 @@ func (h *Host) Oldest(shards []node.ShardID, names []string) ([]map[string]wire.
 }
 
 // MoveTasks returns the latest move tasks of the shards' queues.
-func (h *Host) MoveTasks(shards []node.ShardID) ([][]wire.MoveTaskResult, error) {
-	return Inspect(h, shards, (*node.Replica).MoveTasks)
+func (h *Host) MoveTasks(shards []topology.ShardID) ([][]wire.MoveTaskResult, error) {
+	return Inspect(h, shards, (*replica.Replica).MoveTasks)
 }
 
 // Namespaces returns the distinct namespaces of some shards.
@@ -285,8 +286,8 @@ func Namespaces(totals []Total) (all []queue.Namespace) {
 const prefetchTimeout = 30 * time.Second
 
 // prefetchOldest caches the oldest messages of some queues, so that no event loop waits for them.
-func (h *Host) prefetchOldest(shards []node.ShardID, names func(*node.Replica) []string) error {
-	cached, err := Inspect(h, shards, func(r *node.Replica) task.Signal {
+func (h *Host) prefetchOldest(shards []topology.ShardID, names func(*replica.Replica) []string) error {
+	cached, err := Inspect(h, shards, func(r *replica.Replica) task.Signal {
 		done := h.rt.NewSignal()
 		r.PrefetchOldest(names(r), done.Notify)
 		return done

@@ -7,8 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sqsd/node"
+	"sqsd/node/replica"
 	"sqsd/node/task"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -26,7 +27,7 @@ type tracer struct {
 // Traced is a sampled request with the times of its stages.
 type Traced struct {
 	Action string
-	Steps  node.Trace // the last step marks the end of the request
+	Steps  replica.Trace // the last step marks the end of the request
 
 	tracer *tracer
 }
@@ -49,7 +50,7 @@ func (h *Host) Trace(ctx context.Context, every uint64, note func(*Traced)) erro
 }
 
 // startTrace starts to trace a call if it is sampled, and otherwise returns nil.
-func (h *Host) startTrace(c *node.Call) *Traced {
+func (h *Host) startTrace(c *replica.Call) *Traced {
 	t := h.tracer.Load()
 	if t == nil || t.calls.Add(1)%t.every != 0 {
 		return nil
@@ -57,7 +58,7 @@ func (h *Host) startTrace(c *node.Call) *Traced {
 
 	traced := &Traced{Action: c.Request.Action(), tracer: t}
 	if c.Waited > 0 {
-		traced.Steps = node.Trace{{Stage: "waits for admission", At: t.now() - c.Waited}}
+		traced.Steps = replica.Trace{{Stage: "waits for admission", At: t.now() - c.Waited}}
 	}
 	traced.enter("waits for the event loop")
 	c.Trace = &traced.Steps
@@ -65,7 +66,7 @@ func (h *Host) startTrace(c *node.Call) *Traced {
 }
 
 func (c *Traced) enter(stage string) {
-	c.Steps = append(c.Steps, node.Step{Stage: stage, At: c.tracer.now()})
+	c.Steps = append(c.Steps, replica.Step{Stage: stage, At: c.tracer.now()})
 }
 
 // end records the response.
@@ -77,9 +78,9 @@ func (c *Traced) end() {
 }
 
 // traceRoute must be deferred, so that the stack shows which return statement has decided. Only a split leaves a choice.
-func (h *Host) traceRoute(req wire.Request, s *settlement, first *node.ShardID) {
+func (h *Host) traceRoute(req wire.Request, s *settlement, first *topology.ShardID) {
 	if by := req.By(); h.Shards() > h.InitialShards() {
-		h.cfg.Tracer.Step(req, node.StepDecision, fmt.Sprintf(
+		h.cfg.Tracer.Step(req, replica.StepDecision, fmt.Sprintf(
 			"is routed to shard %d (attempt %d, proxied: %t, resubmitted: %t; shards: %d initial, %d open, %d settled, %d for retries)",
 			*first, by.Attempt.Number, by.Proxied, by.Resubmitted, h.InitialShards(), h.Shards(), s.shards, h.forRetries(s)))
 	}
@@ -87,7 +88,7 @@ func (h *Host) traceRoute(req wire.Request, s *settlement, first *node.ShardID) 
 
 func (h *Host) traceSettlement(s *settlement, isInformed bool) {
 	if h.cfg.Tracer != nil {
-		h.cfg.Tracer.Step(nil, node.StepDecision, fmt.Sprintf(
+		h.cfg.Tracer.Step(nil, replica.StepDecision, fmt.Sprintf(
 			"routing: %d shards are settled; opens a full retry window: %t (first registry since the start: %t, has asked its peers: %t)",
 			s.shards, s.before != nil, !h.hasRegistry, isInformed))
 	}

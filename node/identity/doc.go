@@ -5,7 +5,7 @@
 // Peers exchange them in every connection handshake and record them durably; see [Identity] for the protocol. The handshake also spreads
 // the nodes' addresses ([AddressBook]).
 //
-// A rollback within one incarnation is invisible here. Package node detects it per shard, by comparing a restarted peer's log with what
+// A rollback within one incarnation is invisible here. Package replica detects it per shard, by comparing a restarted peer's log with what
 // that peer had acknowledged.
 //
 // Like a replica, an Identity is passive and deterministic: the server and the simulator supply its store and carry its messages.

@@ -3,9 +3,9 @@ package peers
 import (
 	"slices"
 
-	"sqsd/node"
-	"sqsd/node/cluster"
 	"sqsd/node/identity"
+	"sqsd/node/topology"
+	"sqsd/node/topology/cluster"
 )
 
 // OnChange sets the function to call whenever Candidates or Cluster may have changed. It may be called concurrently, and must not block.
@@ -24,15 +24,15 @@ func (t *Table) Addresses() identity.AddressBook {
 
 // Candidates returns the addresses to dial for each peer: first the one that the peer announced, then its hints. It omits this node's own
 // address, which a former member may have had.
-func (t *Table) Candidates() map[node.NodeID][]string {
+func (t *Table) Candidates() map[topology.NodeID][]string {
 	t.mu.Lock()
 	defer t.unlock()
 	return t.candidates()
 }
 
-func (t *Table) candidates() map[node.NodeID][]string {
-	all := map[node.NodeID][]string{}
-	add := func(id node.NodeID, address string) {
+func (t *Table) candidates() map[topology.NodeID][]string {
+	all := map[topology.NodeID][]string{}
+	add := func(id topology.NodeID, address string) {
 		if t.isOther(id, address) && !slices.Contains(all[id], address) {
 			all[id] = append(all[id], address)
 		}
@@ -46,7 +46,7 @@ func (t *Table) candidates() map[node.NodeID][]string {
 }
 
 // eachHint calls f with the addresses that do not come from an announcement, each node's best first.
-func (t *Table) eachHint(f func(id node.NodeID, address string)) {
+func (t *Table) eachHint(f func(id topology.NodeID, address string)) {
 	for _, hints := range []cluster.Peers{t.discovered, t.cfg.Hints, t.cfg.Recorded} {
 		for id, address := range hints { // order: any
 			if !t.forgotten[id] {
@@ -66,7 +66,7 @@ func (t *Table) Known() cluster.Peers {
 		all[p.Node] = p.Address
 	}
 
-	t.eachHint(func(id node.NodeID, address string) {
+	t.eachHint(func(id topology.NodeID, address string) {
 		if _, ok := all[id]; !ok && t.isOther(id, address) {
 			all[id] = address
 		}
@@ -74,12 +74,12 @@ func (t *Table) Known() cluster.Peers {
 	return all
 }
 
-func (t *Table) isOther(id node.NodeID, address string) bool {
+func (t *Table) isOther(id topology.NodeID, address string) bool {
 	return id != t.cfg.Identity.Node && address != t.cfg.Identity.Address
 }
 
 // Forget drops the addresses of a node that is no longer a member. The table learns its address again if a peer still announces it.
-func (t *Table) Forget(id node.NodeID) {
+func (t *Table) Forget(id topology.NodeID) {
 	t.mu.Lock()
 	defer t.unlock()
 	if addresses := t.candidates()[id]; addresses != nil {
@@ -93,7 +93,7 @@ func (t *Table) Forget(id node.NodeID) {
 
 // Recall resumes dialing a forgotten node that is still running. Such a node does not announce its address again while its own connection
 // to this node stays open.
-func (t *Table) Recall(id node.NodeID) {
+func (t *Table) Recall(id topology.NodeID) {
 	t.mu.Lock()
 	defer t.unlock()
 	if t.forgotten[id] && t.candidates()[id] == nil {

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"sqsd/node/cluster"
 	"sqsd/node/identity"
+	"sqsd/node/topology/cluster"
 )
 
 // A bootstrap member starts with a provisional cluster ID, and completes no handshake until it has the final one. The member with the

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"sqsd/node/cluster"
 	"sqsd/node/identity"
+	"sqsd/node/topology/cluster"
 )
 
 var (

@@ -4,15 +4,15 @@ import (
 	"errors"
 	"fmt"
 
-	"sqsd/node"
-	"sqsd/node/cluster"
 	"sqsd/node/identity"
+	"sqsd/node/topology"
+	"sqsd/node/topology/cluster"
 )
 
 // Hello is the message that each side of a connection sends first.
 type Hello struct {
 	Cluster  cluster.ID
-	From, To node.NodeID
+	From, To topology.NodeID
 	identity.Hello
 }
 
@@ -23,7 +23,7 @@ var (
 )
 
 // Hello returns this node's hello for a peer.
-func (t *Table) Hello(to node.NodeID) Hello {
+func (t *Table) Hello(to topology.NodeID) Hello {
 	t.mu.Lock()
 	defer t.unlock()
 	return Hello{t.cluster, t.cfg.Identity.Node, to, t.identity.Hello(to)}
@@ -48,7 +48,7 @@ func (t *Table) CheckHello(h Hello) (respond bool, err error) {
 }
 
 // CheckReply verifies at the dialer that a reply comes from the node that it dialed. Accept verifies that node's data.
-func (t *Table) CheckReply(to node.NodeID, h Hello) error {
+func (t *Table) CheckReply(to topology.NodeID, h Hello) error {
 	t.mu.Lock()
 	defer t.unlock()
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"sqsd/node"
-	"sqsd/node/cluster"
 	"sqsd/node/identity"
+	"sqsd/node/topology"
+	"sqsd/node/topology/cluster"
 )
 
 // Probe sends a hello to an address, and returns the reply without completing the handshake. A hello for node 0 asks which node is there:
@@ -68,7 +68,7 @@ func (h Hello) address() string {
 }
 
 // noteAddress adds a candidate address for a peer. It stays a hint, because only a complete handshake verifies the peer.
-func (t *Table) noteAddress(id node.NodeID, address string) {
+func (t *Table) noteAddress(id topology.NodeID, address string) {
 	if address != "" && t.isOther(id, address) && !slices.Contains(t.candidates()[id], address) {
 		t.discovered[id] = address
 		t.callbacks = append(t.callbacks, t.onChange)

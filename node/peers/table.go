@@ -19,11 +19,11 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"sqsd/node"
-	"sqsd/node/cluster"
 	"sqsd/node/disk"
 	"sqsd/node/identity"
 	"sqsd/node/task"
+	"sqsd/node/topology"
+	"sqsd/node/topology/cluster"
 )
 
 // Config configures a [Table]. Provisional, Hints, Recorded and OnOtherCluster are optional.
@@ -49,16 +49,16 @@ type Config struct {
 // Callbacks run without its lock.
 type Table struct {
 	cfg      Config
-	admitted atomic.Bool                   // a copy of identity.Admitted, because the transport reads it for every batch of frames
-	lost     atomic.Pointer[[]node.NodeID] // a copy of identity.Lost, for the same reason
+	admitted atomic.Bool                       // a copy of identity.Admitted, because the transport reads it for every batch of frames
+	lost     atomic.Pointer[[]topology.NodeID] // a copy of identity.Lost, for the same reason
 	progress task.Signal
 
 	mu         sync.Mutex
 	identity   *identity.Identity
-	forgotten  map[node.NodeID]bool // nodes whose hints no longer apply
-	discovered cluster.Peers        // hints from rejected handshakes, and the last addresses of forgotten nodes
+	forgotten  map[topology.NodeID]bool // nodes whose hints no longer apply
+	discovered cluster.Peers            // hints from rejected handshakes, and the last addresses of forgotten nodes
 	cluster    cluster.ID
-	announced  map[node.NodeID]cluster.ID // by the other bootstrap members, while this node is new
+	announced  map[topology.NodeID]cluster.ID // by the other bootstrap members, while this node is new
 	existing   *Existing
 	contacts   []contact
 	onChange   func()
@@ -68,8 +68,8 @@ type Table struct {
 // Open starts the node's next incarnation, and waits until it is durable.
 func Open(ctx context.Context, c Config) (*Table, error) {
 	t := &Table{
-		cfg: c, progress: c.Runtime.NewSignal(), forgotten: map[node.NodeID]bool{}, discovered: cluster.Peers{}, cluster: c.Cluster,
-		announced: map[node.NodeID]cluster.ID{}, onChange: func() {},
+		cfg: c, progress: c.Runtime.NewSignal(), forgotten: map[topology.NodeID]bool{}, discovered: cluster.Peers{}, cluster: c.Cluster,
+		announced: map[topology.NodeID]cluster.ID{}, onChange: func() {},
 	}
 
 	opened := task.NewMailbox[error](c.Runtime)
@@ -134,7 +134,7 @@ func (t *Table) Incarnation() identity.Incarnation { return t.identity.Incarnati
 func (t *Table) Admitted() bool { return t.admitted.Load() }
 
 // Missing returns the bootstrap members that a new node must connect to before it is admitted.
-func (t *Table) Missing() []node.NodeID {
+func (t *Table) Missing() []topology.NodeID {
 	t.mu.Lock()
 	defer t.unlock()
 	return t.identity.Missing()
@@ -148,7 +148,7 @@ func (t *Table) Fence(err error) {
 }
 
 // DeclareLost rejects some peers permanently, and calls done once that is durable; see [identity.Identity.DeclareLost].
-func (t *Table) DeclareLost(nodes []node.NodeID, done func(error)) {
+func (t *Table) DeclareLost(nodes []topology.NodeID, done func(error)) {
 	t.mu.Lock()
 	defer t.unlock()
 	t.identity.DeclareLost(nodes, func(err error) { t.callbacks = append(t.callbacks, func() { done(err) }) })
@@ -156,10 +156,10 @@ func (t *Table) DeclareLost(nodes []node.NodeID, done func(error)) {
 }
 
 // IsLost reports whether a peer was declared lost. The transport must then end the connections that it has accepted from that peer.
-func (t *Table) IsLost(id node.NodeID) bool { return slices.Contains(*t.lost.Load(), id) }
+func (t *Table) IsLost(id topology.NodeID) bool { return slices.Contains(*t.lost.Load(), id) }
 
 // Lost returns the peers that were declared lost, in order.
-func (t *Table) Lost() []node.NodeID {
+func (t *Table) Lost() []topology.NodeID {
 	t.mu.Lock()
 	defer t.unlock()
 	return t.identity.Lost()

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"testing"
 
-	"sqsd/node"
-	"sqsd/node/cluster"
 	"sqsd/node/disk"
 	"sqsd/node/disk/memdisk"
 	"sqsd/node/identity"
 	"sqsd/node/task/goroutine"
+	"sqsd/node/topology"
+	"sqsd/node/topology/cluster"
 )
 
 var (
@@ -43,7 +43,7 @@ func (n *testNode) start(hints cluster.Peers) {
 	}
 	var err error
 	n.Table, err = Open(n.t.Context(), Config{
-		Identity: identity.Config{Node: 1, Peers: []node.NodeID{1, 2}, Address: "a:1", Fail: fail},
+		Identity: identity.Config{Node: 1, Peers: []topology.NodeID{1, 2}, Address: "a:1", Fail: fail},
 		Cluster:  ours, Hints: hints, Runtime: goroutine.Runtime{},
 		Log: func(post func(func())) disk.Store {
 			go func() { post(<-n.completions) }() // the write that Open waits for
@@ -142,7 +142,7 @@ func TestCandidatesPreferAnnounced(t *testing.T) {
 	n.accept(identity.Hello{Self: second, Addresses: identity.AddressBook{
 		{Node: 2, Address: "b:1", Incarnation: 3}, {Node: 4, Address: "a:1", Incarnation: 1}, // node 4 had this node's address
 	}})
-	if got := n.Candidates(); !reflect.DeepEqual(got, map[node.NodeID][]string{2: {"b:1", "hint:2"}, 3: {"hint:3"}}) {
+	if got := n.Candidates(); !reflect.DeepEqual(got, map[topology.NodeID][]string{2: {"b:1", "hint:2"}, 3: {"hint:3"}}) {
 		t.Errorf("candidates %v", got)
 	}
 	if got := n.Known(); !maps.Equal(got, cluster.Peers{1: "a:1", 2: "b:1", 3: "hint:3", 4: "a:1"}) {

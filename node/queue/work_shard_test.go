@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/node/iam"
+	"sqsd/node/access/iam"
 	"sqsd/wire"
 )
 

@@ -5,20 +5,20 @@ import (
 	"errors"
 	"fmt"
 
-	"sqsd/node"
 	"sqsd/node/disk"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/node/store"
 )
 
 // CheckLog returns an error if the log of shard cfg.Shard is corrupt or newer than cfg.Format.
-func CheckLog(cfg node.Config, log disk.Reader) error {
+func CheckLog(cfg replica.Config, log disk.Reader) error {
 	_, _, err := store.OpenLog(cfg.Shard, log, 0, cfg.Format)
 	return err
 }
 
 // CheckState returns the corrupt queues of shard cfg.Shard. The shard's log must be intact.
-func CheckState(cfg node.Config, log, state disk.Reader) ([]queue.Corruption, error) {
+func CheckState(cfg replica.Config, log, state disk.Reader) ([]queue.Corruption, error) {
 	l, found, err := store.OpenLog(cfg.Shard, log, 0, cfg.Format)
 	if err != nil || !found {
 		return nil, err

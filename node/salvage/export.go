@@ -7,25 +7,26 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"sqsd/node"
-	"sqsd/node/cluster"
 	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/node/store"
+	"sqsd/node/topology"
+	"sqsd/node/topology/cluster"
 	"sqsd/wire"
 )
 
 // Copy is what is left of the stores of a stopped node. Unreadable keys are absent.
 type Copy struct {
-	Node       node.NodeID
+	Node       topology.NodeID
 	Log, State disk.Reader
 	// LogErr is corruption of the log store's files. Any shard may then lack entries, even if its log has no gap.
 	LogErr error
 }
 
 // hasData does not trust a corrupt log that says that the shard's first snapshot is incomplete.
-func (c Copy) hasData(cfg node.Config) bool {
+func (c Copy) hasData(cfg replica.Config) bool {
 	if HasData(cfg, c.Log, c.State) {
 		return true
 	}
@@ -56,7 +57,7 @@ type Shard struct {
 
 	newest   *view
 	views    []*view
-	replicas []*replica
+	replicas []*remnant
 }
 
 // Machines returns the machines of all shards that were found.
@@ -73,7 +74,7 @@ func (e *Exported) Machines() (all []*queue.Machine) {
 //
 // It omits a readable message only if an intact history proves that the message was removed. The newest state of each shard is therefore
 // completed from the other states, where they may have forked from it or where it is corrupt, and from the entries that none has applied.
-func Export(cfg node.Config, copies []Copy) (*Exported, error) {
+func Export(cfg replica.Config, copies []Copy) (*Exported, error) {
 	e := &Exported{}
 	shards := countShards(cfg, copies)
 	for cfg.Shard = 0; cfg.Shard < shards; cfg.Shard++ {
@@ -84,8 +85,8 @@ func Export(cfg node.Config, copies []Copy) (*Exported, error) {
 
 		e.Shards = append(e.Shards, s)
 		for _, v := range s.views {
-			shards = max(shards, node.ShardID(v.machine.Summary().Shards)) // the copies may hold none of the shards that splits have added
-			_, saved, _ := v.replica.checkpoint()                          // zero if it is unreadable
+			shards = max(shards, topology.ShardID(v.machine.Summary().Shards)) // the copies may hold none of the shards that splits have added
+			_, saved, _ := v.remnant.checkpoint()                              // zero if it is unreadable
 			e.Format = max(e.Format, saved.Format)
 		}
 	}
@@ -94,7 +95,7 @@ func Export(cfg node.Config, copies []Copy) (*Exported, error) {
 }
 
 // countShards returns the number of shards, including those added by splits. A corrupt node may have no trace of some of them.
-func countShards(cfg node.Config, copies []Copy) node.ShardID {
+func countShards(cfg replica.Config, copies []Copy) topology.ShardID {
 	exists := func(c Copy) bool { return store.HasShard(c.Log, cfg.Shard) || HasData(cfg, c.Log, c.State) }
 	cfg.Shard = cluster.MaxShards - 1
 	for int(cfg.Shard) >= cfg.Shards && !slices.ContainsFunc(copies, exists) {
@@ -103,7 +104,7 @@ func countShards(cfg node.Config, copies []Copy) node.ShardID {
 	return cfg.Shard + 1
 }
 
-func readShard(cfg node.Config, copies []Copy, hasShard func(Copy) bool) (s Shard, err error) {
+func readShard(cfg replica.Config, copies []Copy, hasShard func(Copy) bool) (s Shard, err error) {
 	for i, c := range copies {
 		if hasShard(c) {
 			r, err := openReplica(cfg, copies, i)
@@ -131,14 +132,14 @@ func readShard(cfg node.Config, copies []Copy, hasShard func(Copy) bool) (s Shar
 		s.IsStale = v.isStale()
 	}
 	for _, v := range s.views {
-		if v.replica.entries.Last() > s.newest.history.Last() {
+		if v.remnant.entries.Last() > s.newest.history.Last() {
 			s.Err = cmp.Or(s.Err, v.err)
 		}
 	}
 	return s, nil
 }
 
-func (v *view) isStale() bool { return HasLeft(v.replica.cfg, v.replica.Log, v.replica.State) }
+func (v *view) isStale() bool { return HasLeft(v.remnant.cfg, v.remnant.Log, v.remnant.State) }
 
 // compareViews orders views by age and then by quality, the best last.
 func compareViews(a, b *view) int {
@@ -162,7 +163,7 @@ func (e *Exported) rescue() (err error) {
 		if s.Machine != nil {
 			lost := s.newest.losses(s.Machine)
 			s.rescueStates(r, lost)
-			from := queue.Source{Number: s.newest.replica.number, Shard: s.Machine, Lost: lost}
+			from := queue.Source{Number: s.newest.remnant.number, Shard: s.Machine, Lost: lost}
 			s.newest.EachUnproven(s.Machine, e.Machines(), func(stray queue.Stray) { r.AddStray(from, stray) })
 			err = cmp.Or(err, s.rescueEntries(r, lost))
 		}
@@ -178,7 +179,7 @@ func (e *Exported) rescue() (err error) {
 
 func (s *Shard) rescueStates(r *queue.Rescue, lost func(string) bool) {
 	for _, v := range s.views {
-		from := queue.Source{Number: v.replica.number, Shard: s.Machine, Lost: lost}
+		from := queue.Source{Number: v.remnant.number, Shard: s.Machine, Lost: lost}
 		if v != s.newest {
 			from.Since = v.history.divergesAt(s.newest.history)
 			own, _ := v.state.History() // unreadable records prove nothing
@@ -202,9 +203,9 @@ func (s *Shard) rescueEntries(r *queue.Rescue, lost func(string) bool) error {
 	var all history
 	since := map[entry]wire.Time{}
 
-	for _, replica := range s.replicas {
-		unapplied := replica.entries
-		uncertain := replica.entries
+	for _, remnant := range s.replicas {
+		unapplied := remnant.entries
+		uncertain := remnant.entries
 		for _, v := range s.views {
 			if v == s.newest || !v.isLossy() {
 				unapplied = unapplied.after(v.history)

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"sqsd/node"
 	"sqsd/node/backup"
+	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/queue"
 	"sqsd/node/store"
@@ -202,7 +202,7 @@ func migrating(t *testing.T, commands ...wire.Request) *queue.Machine {
 	if err != nil {
 		t.Fatal(err)
 	}
-	parent.Begin(queue.Stamp{Time: 1_000_000, Limits: queue.DefaultLimits(), Format: byte(node.NewestFormat)})
+	parent.Begin(queue.Stamp{Time: 1_000_000, Limits: queue.DefaultLimits(), Format: byte(codec.NewestFormat)})
 	freeze := []wire.Request{&queue.SplitCommand{Shards: 1 << 16, Migrate: true}, &queue.CopyCommand{QueueName: "q"}, &queue.FreezeCommand{}}
 	for _, cmd := range append(commands, freeze...) {
 		parent.Apply(cmd, false)

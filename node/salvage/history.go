@@ -9,8 +9,8 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"sqsd/node"
 	"sqsd/node/disk"
+	"sqsd/node/replica"
 	"sqsd/node/store"
 	"sqsd/wire"
 )
@@ -19,7 +19,7 @@ import (
 type entry struct {
 	index, term uint64
 	// The other fields are zero if the entry itself is not readable, as for a checkpoint's position.
-	log  *replica
+	log  *remnant
 	sum  uint32    // of the data, because nodes that have lost their votes can reuse a term
 	time wire.Time // 0 for raft's own entries
 	boot uint64    // of the leader that proposed it
@@ -109,21 +109,21 @@ func (e entry) read() (found *raftpb.Entry, err error) {
 	return found, err
 }
 
-// replica is what is left of one node's copy of a shard.
-type replica struct {
+// remnant is what is left of one node's copy of a shard.
+type remnant struct {
 	Copy
 	number  int    // of the copy
 	copies  []Copy // of all nodes, which may have other shards
-	cfg     node.Config
+	cfg     replica.Config
 	meta    store.LogMeta // zero if it is lost
 	entries history       // the position before the log, if it is known, and all readable entries
 	err     error         // why the log is incomplete
 }
 
-func openReplica(cfg node.Config, copies []Copy, number int) (*replica, error) {
+func openReplica(cfg replica.Config, copies []Copy, number int) (*remnant, error) {
 	c := copies[number]
 	cfg.Node = c.Node
-	r := &replica{Copy: c, number: number, copies: copies, cfg: cfg}
+	r := &remnant{Copy: c, number: number, copies: copies, cfg: cfg}
 
 	_, found, err := store.OpenLog(cfg.Shard, c.Log, 0, cfg.Format)
 	if isFatal(err) {
@@ -157,7 +157,7 @@ func openReplica(cfg node.Config, copies []Copy, number int) (*replica, error) {
 }
 
 // successor returns the entry that follows a position in this log. isOwn says that the position is known to be from this replica.
-func (r *replica) successor(at entry, isOwn bool) (next entry, ok bool) {
+func (r *remnant) successor(at entry, isOwn bool) (next entry, ok bool) {
 	rest := r.entries.from(at.index + 1)
 	if len(rest) == 0 || rest[0].index != at.index+1 || rest[0].log == nil || rest[0].term < at.term {
 		return next, false
@@ -172,7 +172,7 @@ func (r *replica) successor(at entry, isOwn bool) (next entry, ok bool) {
 }
 
 // extend continues the history of one of r's states as far as the logs of all replicas reach without a gap.
-func (r *replica) extend(h history, all []*replica) history {
+func (r *remnant) extend(h history, all []*remnant) history {
 	for isOwn := true; ; isOwn = false {
 		next, ok := r.successor(h.last(), isOwn)
 		for _, other := range all {

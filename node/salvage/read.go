@@ -7,11 +7,12 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"sqsd/node"
 	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/node/store"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -21,7 +22,7 @@ import (
 //
 // It is [Export] for one shard of one node: affected lists the queues that have lost records, and an error that comes with a machine
 // explains why changes may be missing.
-func Read(cfg node.Config, log, state disk.Reader) (m *queue.Machine, affected []queue.Corruption, err error) {
+func Read(cfg replica.Config, log, state disk.Reader) (m *queue.Machine, affected []queue.Corruption, err error) {
 	s, err := readShard(cfg, []Copy{{Node: cfg.Node, Log: log, State: state}}, func(Copy) bool { return true })
 	if err != nil {
 		return nil, nil, err
@@ -43,7 +44,7 @@ func (Unreadable) Get([]byte) ([]byte, error) { return nil, disk.ErrNotFound }
 func (Unreadable) Scan(_, _ []byte, _ func(key, value []byte) bool) error { return nil }
 
 // HasData reports whether the node may hold data of shard cfg.Shard, even if it has left the shard or lost its log.
-func HasData(cfg node.Config, log, state disk.Reader) (found bool) {
+func HasData(cfg replica.Config, log, state disk.Reader) (found bool) {
 	meta, err := store.ReadLogMeta(log, cfg.Shard, cfg.Format)
 	failed := store.ScanReadable(log, cfg.Shard, 0, math.MaxUint64, cfg.Format, func(*raftpb.Entry) bool { found = true; return false })
 	if found || failed != nil {
@@ -61,7 +62,7 @@ func HasData(cfg node.Config, log, state disk.Reader) (found bool) {
 
 // HasLeft reports whether the node never received a shard, or knew that it had been removed from it. Its copy is then stale. It uses cfg's
 // Node, Shard and Format.
-func HasLeft(cfg node.Config, log, state disk.Reader) bool {
+func HasLeft(cfg replica.Config, log, state disk.Reader) bool {
 	meta, err := store.ReadLogMeta(log, cfg.Shard, cfg.Format)
 	if err != nil {
 		return false
@@ -72,7 +73,7 @@ func HasLeft(cfg node.Config, log, state disk.Reader) bool {
 
 	members, err := store.NewReadOnlyState(state, cfg.Shard, meta.Generation).LoadMembers(meta.Voters, cfg.Format)
 	// Only an older member ID proves a removal. A newer one comes from a recovery that no checkpoint includes yet.
-	return err == nil && max(meta.Member, node.MemberID(cfg.Node)) < members.ID(cfg.Node)
+	return err == nil && max(meta.Member, topology.MemberID(cfg.Node)) < members.ID(cfg.Node)
 }
 
 // CompareCopies orders two copies of a shard, the one to export last. A recovery supersedes what the lost nodes held, even if their clock

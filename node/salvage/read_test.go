@@ -7,11 +7,11 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"sqsd/node"
 	"sqsd/node/backup"
 	"sqsd/node/disk"
 	"sqsd/node/queue"
 	"sqsd/node/store"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -63,7 +63,7 @@ func TestRecoveredReplicaIsNotTreatedAsRemoved(t *testing.T) {
 		t.Fatal(err)
 	}
 	var b disk.Batch
-	l.Recover(&b, node.MemberID(1).Next(), 2, 9, []*raftpb.Entry{{}})
+	l.Recover(&b, topology.MemberID(1).Next(), 2, 9, []*raftpb.Entry{{}})
 	if err := d.Log.Apply(&b); err != nil || HasLeft(cfg, d.Log, d.State) {
 		t.Errorf("the replica counts as removed (error: %v)", err)
 	}
@@ -72,7 +72,7 @@ func TestRecoveredReplicaIsNotTreatedAsRemoved(t *testing.T) {
 func TestRemovedReplicaHasData(t *testing.T) {
 	cfg, d := singleNodeConfig(), saved(t)
 	s := store.NewState(d.State, 0, 1)
-	s.SetMembers(node.Members{Voters: []node.NodeID{2}, Removed: []node.MemberID{1}})
+	s.SetMembers(topology.Members{Voters: []topology.NodeID{2}, Removed: []topology.MemberID{1}})
 	if err := s.Commit(store.Applied{Index: 1, Term: 1, Format: cfg.Format}); err != nil {
 		t.Fatal(err)
 	}

@@ -7,10 +7,11 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"sqsd/node"
 	"sqsd/node/codec"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/node/store"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -20,7 +21,7 @@ type redo struct {
 	skipped      map[uint64]bool // by index; nil for an intact machine
 	unconfirmed  map[uint64]bool // by index; their term may have ended before the leader could record a skip
 	doubtfulTerm uint64
-	at           node.Position // of the command being replayed
+	at           replica.Position // of the command being replayed
 }
 
 func (r *redo) apply(machine *queue.Machine, at queue.Stamp, cmd wire.Request) {
@@ -67,7 +68,7 @@ func (r *redo) apply(machine *queue.Machine, at queue.Stamp, cmd wire.Request) {
 func acceptsIn(copies []Copy, newest codec.Format) func(uint32, func(*queue.AcceptCommand)) {
 	return func(shard uint32, visit func(*queue.AcceptCommand)) {
 		for _, c := range copies {
-			_ = store.ScanReadable(c.Log, node.ShardID(shard), 0, math.MaxUint64, newest, func(e *raftpb.Entry) bool {
+			_ = store.ScanReadable(c.Log, topology.ShardID(shard), 0, math.MaxUint64, newest, func(e *raftpb.Entry) bool {
 				_, commands := decode(e, newest)
 				for _, cmd := range commands {
 					if accept, ok := cmd.(*queue.AcceptCommand); ok {
@@ -82,7 +83,7 @@ func acceptsIn(copies []Copy, newest codec.Format) func(uint32, func(*queue.Acce
 
 // noteLostNames completes the report for a state with unreadable keys. If they are queue records, or belong to no known queue, a queue
 // may be lost without a trace, and with it the messages that the log sends to it.
-func (r *redo) noteLostNames(from CorruptStore, shard node.ShardID, generation uint64) {
+func (r *redo) noteLostNames(from CorruptStore, shard topology.ShardID, generation uint64) {
 	gaps := from.Gaps()
 	lo, hi := queue.CatalogBounds()
 	err := store.NewReadOnlyState(from, shard, generation).Scan(lo, hi, func(_, _ []byte) bool { return true })

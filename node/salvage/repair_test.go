@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"sqsd/node"
 	"sqsd/node/disk"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/wire"
 )
 
@@ -239,7 +239,7 @@ func repairAfter(t *testing.T, before func(*workload), lose func(key, value stri
 // corruptAfter runs before, takes a checkpoint and makes the keys selected by lose unreadable. It then runs after, whose commands survive
 // only in the log.
 func corruptAfter(t *testing.T, before func(*workload), lose func(key, value string) bool, after func(*workload)) (
-	w *workload, c node.Config, log disk.Store, corrupt *lossyStore) {
+	w *workload, c replica.Config, log disk.Store, corrupt *lossyStore) {
 	log, state := newStore(), newStore()
 	c = singleNodeConfig()
 	c.KeepEntries, c.CheckpointBytes = 0, 1000

@@ -7,11 +7,13 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"sqsd/node"
-	"sqsd/node/controller"
+	"sqsd/node/codec"
+	"sqsd/node/control/controller"
 	"sqsd/node/disk"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/node/store"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -30,7 +32,7 @@ func (r ShardRange) String() string {
 // added. alone means that they belong to a single-node server. Unless the log is intact, the result is only an estimate. It is zero if the
 // stores have no shard.
 func InitialShards(c Copy, alone bool) ShardRange {
-	cfg := node.Config{Shards: 1, Format: node.NextFormat}
+	cfg := replica.Config{Shards: 1, Format: codec.NextFormat}
 	cfg.Shards = int(countShards(cfg, []Copy{c}))
 	if cfg.Shards == 1 && !HasData(cfg, c.Log, c.State) {
 		return ShardRange{}
@@ -40,7 +42,7 @@ func InitialShards(c Copy, alone bool) ShardRange {
 	// A cluster node learns of new shards from its peers, so its own copy of the registry may lack some.
 	r := initialRange(cfg.Shards, registry, alone && complete)
 
-	for cfg.Shard = node.ShardID(r.Max - 1); int(cfg.Shard) >= r.Min; cfg.Shard-- {
+	for cfg.Shard = topology.ShardID(r.Max - 1); int(cfg.Shard) >= r.Min; cfg.Shard-- {
 		if isInitial(cfg, c) {
 			r.Min = int(cfg.Shard) + 1
 		}
@@ -64,7 +66,7 @@ func initialRange(stored int, registry controller.Registry, isLatest bool) Shard
 }
 
 // readRegistry returns the newest readable version of the registry, and whether all places that may hold one were readable.
-func readRegistry(cfg node.Config, c Copy) (registry controller.Registry, complete bool) {
+func readRegistry(cfg replica.Config, c Copy) (registry controller.Registry, complete bool) {
 	complete = true
 	note := func(n *queue.Nodes) { // the versions of records in different groups are not comparable, unlike those of their documents
 		if n == nil {
@@ -77,7 +79,7 @@ func readRegistry(cfg node.Config, c Copy) (registry controller.Registry, comple
 		}
 	}
 
-	for _, cfg.Shard = range []node.ShardID{0, node.ControlShard} {
+	for _, cfg.Shard = range []topology.ShardID{0, topology.ControlShard} {
 		complete = visitShard(cfg, c, func(m *queue.Machine) {
 			saved, _ := m.Read(&queue.GetNodesCommand{}).Response.(*queue.Nodes)
 			note(saved)
@@ -91,7 +93,7 @@ func readRegistry(cfg node.Config, c Copy) (registry controller.Registry, comple
 }
 
 // isInitial reports whether a shard is known not to come from a split, which announces the shard count to it before it gets a queue.
-func isInitial(cfg node.Config, c Copy) bool {
+func isInitial(cfg replica.Config, c Copy) bool {
 	var s queue.ShardSummary
 	complete := visitShard(cfg, c, func(m *queue.Machine) { s = m.Summary() }, nil)
 	return complete && len(s.Queues) > 0 && s.Shards == 0 && s.Ingested == 0 && !s.Recovered
@@ -103,7 +105,7 @@ func isInitial(cfg node.Config, c Copy) bool {
 // The result is false if a read of the checkpoint or the scan of the log has failed, the state store has skipped corrupt keys, or the log
 // was truncated beyond the checkpoint. True does not prove that the log is intact: missing or invalid entries and commands are skipped,
 // and an unreadable meta record is tolerated.
-func visitShard(cfg node.Config, c Copy, saved func(*queue.Machine), logged func(cmd wire.Request)) bool {
+func visitShard(cfg replica.Config, c Copy, saved func(*queue.Machine), logged func(cmd wire.Request)) bool {
 	from, countsGaps := c.State.(CorruptStore)
 	if !countsGaps {
 		from = Unreadable{} // its count is always 0
@@ -111,7 +113,7 @@ func visitShard(cfg node.Config, c Copy, saved func(*queue.Machine), logged func
 	gaps := from.Gaps()
 
 	// checkpoint does not return r.err. It only takes it as a reason to look for a generation that the meta record does not name.
-	r := replica{Copy: c, cfg: cfg}
+	r := remnant{Copy: c, cfg: cfg}
 	r.meta, r.err = store.ReadLogMeta(c.Log, cfg.Shard, cfg.Format)
 	generation, applied, err := r.checkpoint()
 	if err == nil {

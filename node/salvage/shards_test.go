@@ -3,10 +3,10 @@ package salvage
 import (
 	"testing"
 
-	"sqsd/node"
-	"sqsd/node/controller"
+	"sqsd/node/control/controller"
 	"sqsd/node/disk"
 	"sqsd/node/queue"
+	"sqsd/node/topology"
 )
 
 func TestInitialShardRangeContainsActualCountDuringScaleOut(t *testing.T) {
@@ -14,7 +14,7 @@ func TestInitialShardRangeContainsActualCountDuringScaleOut(t *testing.T) {
 	for added := range target - initial + 1 {
 		for stored := initial; stored <= target; stored++ {
 			for _, settled := range []int{0, initial + added} {
-				registry := controller.Registry{Shards: target, Settled: settled, AddedShards: make([][]node.NodeID, added)}
+				registry := controller.Registry{Shards: target, Settled: settled, AddedShards: make([][]topology.NodeID, added)}
 				isLatest := stored == initial+added || stored == initial+added-1
 				got := initialRange(stored, registry, isLatest)
 				wantExact := settled == target || (isLatest && (added == 0 || stored == target))
@@ -28,9 +28,9 @@ func TestInitialShardRangeContainsActualCountDuringScaleOut(t *testing.T) {
 
 func TestControlGroupSupersedesShard0DespiteALowerRecordVersion(t *testing.T) {
 	cfg, d := singleNodeConfig(), disk.Disk{Log: newStore(), State: newStore()}
-	for shard, record := range map[node.ShardID]queue.Nodes{
-		0:                 {Version: 5, Document: `{"version":5,"control":[1]}`},
-		node.ControlShard: {Version: 1, Document: `{"version":6,"control":[1]}`},
+	for shard, record := range map[topology.ShardID]queue.Nodes{
+		0:                     {Version: 5, Document: `{"version":5,"control":[1]}`},
+		topology.ControlShard: {Version: 1, Document: `{"version":6,"control":[1]}`},
 	} {
 		cfg.Shard = shard
 		w := &workload{server: &server{t: t}}

@@ -11,11 +11,12 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"pgregory.net/rapid"
 
-	"sqsd/node"
 	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/node/store"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -23,7 +24,7 @@ import (
 // queue that has migrated from the old shard to the new one. A test runs each step of a transfer itself.
 type splitNode struct {
 	t          rapid.TB
-	cfg        node.Config
+	cfg        replica.Config
 	log, state disk.Store
 	synced     disk.Store // the state that survives a crash
 	shards     [4]loggedShard
@@ -48,9 +49,9 @@ var (
 )
 
 // nameIn returns a name whose key belongs to a shard of a splitNode.
-func nameIn(shard node.ShardID, name, keyPrefix string) string {
+func nameIn(shard topology.ShardID, name, keyPrefix string) string {
 	for i := 0; ; i++ {
-		if numbered := fmt.Sprint(name, i); node.OwnerOf(keyPrefix+numbered, 2, 4) == shard {
+		if numbered := fmt.Sprint(name, i); topology.OwnerOf(keyPrefix+numbered, 2, 4) == shard {
 			return numbered
 		}
 	}
@@ -58,7 +59,7 @@ func nameIn(shard node.ShardID, name, keyPrefix string) string {
 
 func newSplitNode(t rapid.TB) *splitNode {
 	n := &splitNode{t: t, cfg: singleNodeConfig(), log: newStore(), now: 1_000_000, limits: queue.DefaultLimits()}
-	n.cfg.Shards, n.cfg.Format = 2, node.NewestFormat
+	n.cfg.Shards, n.cfg.Format = 2, codec.NewestFormat
 	n.open(newStore())
 	n.apply(oldShard, &queue.SplitCommand{Shards: 4, Migrate: true})
 	n.apply(newShard, &wire.CreateQueueRequest{QueueName: farQueue})
@@ -82,7 +83,7 @@ func (n *splitNode) check(err error) {
 // open starts all shards on a state that has applied their logs.
 func (n *splitNode) open(state disk.Store) {
 	n.state = state
-	for shard := range node.ShardID(len(n.shards)) {
+	for shard := range topology.ShardID(len(n.shards)) {
 		cfg, s := n.cfg, &n.shards[shard]
 		cfg.Shard = shard
 		l, found, err := store.OpenLog(shard, n.log, cfg.LogCacheBytes, cfg.Format)
@@ -161,8 +162,10 @@ func (n *splitNode) copyOf(from disk.Reader, keep func(key []byte) bool) disk.St
 }
 
 // replicasOf returns the stores of a crashed cluster node that holds only some shards.
-func (n *splitNode) replicasOf(shards ...node.ShardID) Copy {
-	keep := func(key []byte) bool { return slices.Contains(shards, node.ShardID(binary.BigEndian.Uint32(key[1:]))) }
+func (n *splitNode) replicasOf(shards ...topology.ShardID) Copy {
+	keep := func(key []byte) bool {
+		return slices.Contains(shards, topology.ShardID(binary.BigEndian.Uint32(key[1:])))
+	}
 	return Copy{Log: n.copyOf(n.log, keep), State: n.copyOf(n.synced, keep)}
 }
 

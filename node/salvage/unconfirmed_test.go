@@ -7,7 +7,6 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"sqsd/node"
 	"sqsd/node/codec"
 	"sqsd/node/store"
 	"sqsd/wire"
@@ -23,7 +22,7 @@ func (l entryList) Read(lo, hi, _ uint64) ([]*raftpb.Entry, error) { return l[lo
 // A replay may ignore the deletes that follow an unconfirmed entry. A checkpoint that has lost its clock makes every pipelined entry look
 // skipped, so an entry that cannot have been skipped must never count as unconfirmed.
 func TestOnlyTrailingEntriesThatMayHaveBeenSkippedAreUnconfirmed(t *testing.T) {
-	const old, current = codec.FormatDueSteps - 1, node.NewestFormat
+	const old, current = codec.FormatDueSteps - 1, codec.NewestFormat
 	terms := []uint64{1, 1, 1, 2}
 	after := []wire.Time{0, 0, 1000, 0} // only the third entry is pipelined
 
@@ -44,7 +43,7 @@ func TestOnlyTrailingEntriesThatMayHaveBeenSkippedAreUnconfirmed(t *testing.T) {
 		}
 
 		var r redo
-		err := r.findSkipped(log, 0, node.NewestFormat)
+		err := r.findSkipped(log, 0, codec.NewestFormat)
 		if got := slices.Sorted(maps.Keys(r.unconfirmed)); err != nil || !slices.Equal(got, c.want) {
 			t.Errorf("formats %d: got the entries %d, %v, want %d", c.formats, got, err, c.want)
 		}

@@ -13,7 +13,7 @@ import (
 
 // view is a state of a shard in memory: one replica's checkpoint, and the entries that follow it without a gap.
 type view struct {
-	replica *replica
+	remnant *remnant
 	state   *store.State
 	machine *queue.Machine
 	history history // what the machine has applied; empty if that is unknown
@@ -29,7 +29,7 @@ var origin = entry{index: 1, term: 1}
 func isFatal(err error) bool { return errors.Is(err, codec.ErrNewerFormat) }
 
 // views returns the states that a replica can reach with the logs of all replicas. There is at least one.
-func (r *replica) views(all []*replica) ([]*view, error) {
+func (r *remnant) views(all []*remnant) ([]*view, error) {
 	generation, applied, err := r.checkpoint()
 	if isFatal(err) {
 		return nil, err
@@ -75,7 +75,7 @@ func (r *replica) views(all []*replica) ([]*view, error) {
 
 // checkpoint finds the replica's saved state. A corrupt log may name no generation, or one that a snapshot has replaced. r.err
 // enables the search for another generation, and is never returned.
-func (r *replica) checkpoint() (generation uint64, applied store.Applied, err error) {
+func (r *remnant) checkpoint() (generation uint64, applied store.Applied, err error) {
 	load := func(generation uint64) (store.Applied, error) {
 		return store.NewReadOnlyState(r.State, r.cfg.Shard, generation).LoadApplied(r.cfg.Format)
 	}
@@ -93,7 +93,7 @@ func (r *replica) checkpoint() (generation uint64, applied store.Applied, err er
 }
 
 // load repairs a checkpoint in memory, and applies the entries of h that follow it.
-func (r *replica) load(state disk.Reader, generation uint64, h history, applied uint64) (*view, error) {
+func (r *remnant) load(state disk.Reader, generation uint64, h history, applied uint64) (*view, error) {
 	v, err := r.loadWithLosses(state, generation, h, applied)
 	if errors.Is(err, queue.ErrCorruptIngest) {
 		return r.loadWithLosses(state, generation, h, applied, queue.Corruption{Lost: queue.Unknown})
@@ -102,10 +102,10 @@ func (r *replica) load(state disk.Reader, generation uint64, h history, applied 
 }
 
 // loadWithLosses is load for a checkpoint that has the known losses, besides those that its repair finds.
-func (r *replica) loadWithLosses(state disk.Reader, generation uint64, h history, applied uint64, known ...queue.Corruption) (
+func (r *remnant) loadWithLosses(state disk.Reader, generation uint64, h history, applied uint64, known ...queue.Corruption) (
 	v *view, err error,
 ) {
-	v = &view{replica: r, history: h, err: r.shortfall(h, applied)}
+	v = &view{remnant: r, history: h, err: r.shortfall(h, applied)}
 	v.SetAside = func(s queue.Stray) { v.aside = append(v.aside, s) }
 	s := store.NewReadOnlyState(state, r.cfg.Shard, generation)
 	v.state = s
@@ -162,7 +162,7 @@ func (v *view) applyAll(entries history) error {
 	for _, next := range entries {
 		e, err := next.read()
 		if err == nil {
-			err = v.replay(v.machine, e, v.replica.cfg.Format)
+			err = v.replay(v.machine, e, v.remnant.cfg.Format)
 		}
 		if err != nil {
 			return err
@@ -174,7 +174,7 @@ func (v *view) applyAll(entries history) error {
 }
 
 // shortfall explains why a state with the given history may lack changes that the replica had.
-func (r *replica) shortfall(h history, applied uint64) error {
+func (r *remnant) shortfall(h history, applied uint64) error {
 	rest := r.entries.from(h.Last() + 1)
 	switch {
 	case len(h) == 0:

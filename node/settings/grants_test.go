@@ -10,7 +10,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"sqsd/node/iam"
+	"sqsd/node/access/iam"
 	"sqsd/node/topology"
 	"sqsd/wire"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"sqsd/node/iam"
+	"sqsd/node/access/iam"
 	"sqsd/node/task"
 	"sqsd/wire"
 )
@@ -177,7 +177,7 @@ func Unavailable(why error) *wire.Error {
 	return wire.ReasonNodeSettings.Err(why)
 }
 
-// AllowsDelivery implements node.Config.AuthorizeDelivery.
+// AllowsDelivery implements replica.Config.AuthorizeDelivery.
 func (a *Agreement) AllowsDelivery(topic, queue, policy string) bool {
 	return a.View().Policies.AllowsDelivery(topic, queue, policy, a.rt.Now())
 }

@@ -1,6 +1,6 @@
 // Package topology defines how nodes, shards and raft members are identified, which nodes are the members of a shard, and what a quorum is.
 //
-// It holds plain values and sits below the raft loop, storage and identity, which all use it. Package node re-exports its types.
+// It holds plain values and sits below the raft loop, storage and identity, which all use it.
 package topology
 
 import (

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/node"
-	"sqsd/sim"
+	"sqsd/node/topology"
+	"sqsd/sim/world"
 )
 
 // before is how long before the failing request the background begins, and maxEvents the most that it lists.
@@ -18,13 +18,13 @@ const before, maxEvents = 5 * time.Second, 24
 func (f *failure) background() []ClusterEvent {
 	var all []ClusterEvent
 	from := f.began() - before
-	started := map[node.NodeID]bool{}
+	started := map[topology.NodeID]bool{}
 	hooksFrom := f.latestHooks()
 
 	for i := range f.events {
 		e := &f.events[i]
-		started[e.Node] = started[e.Node] || e.Kind == sim.EventStart
-		if e.At < from || e.At > f.brokenAt || (e.Kind == sim.EventHealth && !started[e.Node]) {
+		started[e.Node] = started[e.Node] || e.Kind == world.EventStart
+		if e.At < from || e.At > f.brokenAt || (e.Kind == world.EventHealth && !started[e.Node]) {
 			continue
 		}
 
@@ -40,14 +40,14 @@ func (f *failure) background() []ClusterEvent {
 		switch {
 		case e.Node > 0:
 			who = nodeName(int(e.Node))
-		case e.Kind == sim.EventLinks:
+		case e.Kind == world.EventLinks:
 			who = "network"
-		case e.Kind == sim.EventPhase:
+		case e.Kind == world.EventPhase:
 			who = "run"
 		}
 
 		row := ClusterEvent{since(e.At), who, f.words.plain(what)}
-		if e.Kind == sim.EventCommand { // retries would crowd out the faults
+		if e.Kind == world.EventCommand { // retries would crowd out the faults
 			all = slices.DeleteFunc(all, func(old ClusterEvent) bool { return old.Who == row.Who && old.What == row.What })
 		}
 		all = append(all, row)
@@ -67,56 +67,56 @@ func (f *failure) latestHooks() int {
 	return i
 }
 
-func (f *failure) isHook(e *sim.Event) bool {
-	return e.Kind == sim.EventHold || (e.Kind == sim.EventHook && f.concerns(e.Shard))
+func (f *failure) isHook(e *world.Event) bool {
+	return e.Kind == world.EventHold || (e.Kind == world.EventHook && f.concerns(e.Shard))
 }
 
-func hookText(e *sim.Event) string {
-	if e.Kind == sim.EventHold {
+func hookText(e *world.Event) string {
+	if e.Kind == world.EventHold {
 		return e.Text
 	}
 	return fmt.Sprintf("shard %d: hook %s forces a rare branch", e.Shard, e.Text)
 }
 
 // eventText describes a background event, or returns "" if the event should not be listed.
-func (f *failure) eventText(e *sim.Event) string {
+func (f *failure) eventText(e *world.Event) string {
 	switch e.Kind {
-	case sim.EventPhase:
+	case world.EventPhase:
 		if e.At > 0 {
 			return "phase " + e.Text
 		}
-	case sim.EventStart:
+	case world.EventStart:
 		if e.At == 0 {
 			return ""
 		}
 		return fmt.Sprintf("starts, boot %d", e.Number)
-	case sim.EventCrash:
+	case world.EventCrash:
 		return "crashes: " + e.Text
-	case sim.EventPause:
+	case world.EventPause:
 		if e.Until > f.end {
 			return "pauses until all faults end"
 		}
 		return "pauses until " + since(e.Until)
-	case sim.EventResume:
+	case world.EventResume:
 		return "resumes"
-	case sim.EventFault:
-		if sim.FaultDescription(e.Text) != "" { // the others are the links of a fault that is listed
+	case world.EventFault:
+		if world.FaultDescription(e.Text) != "" { // the others are the links of a fault that is listed
 			return faultText(e)
 		}
-	case sim.EventHealth:
+	case world.EventHealth:
 		return "is " + healthText(e)
-	case sim.EventAssigned:
+	case world.EventAssigned:
 		return fmt.Sprintf("is assigned node ID %d", e.Number)
-	case sim.EventCommand:
+	case world.EventCommand:
 		return "admin command " + e.Text
-	case sim.EventManaged:
+	case world.EventManaged:
 		return "the command to " + e.Text + " this node is acknowledged"
-	case sim.EventLinks:
+	case world.EventLinks:
 		if e.Text == "" {
 			return "no link is blocked"
 		}
 		return "blocked: " + e.Text
-	case sim.EventFail:
+	case world.EventFail:
 		return fmt.Sprintf("shard %d fails: %s", e.Shard, e.Text)
 	}
 
@@ -124,21 +124,21 @@ func (f *failure) eventText(e *sim.Event) string {
 		return ""
 	}
 	switch e.Kind {
-	case sim.EventRestore:
+	case world.EventRestore:
 		return fmt.Sprintf("shard %d: installs a snapshot at entry %d", e.Shard, e.Number)
-	case sim.EventMembers, sim.EventSplit:
+	case world.EventMembers, world.EventSplit:
 		return fmt.Sprintf("shard %d: %s", e.Shard, e.Text)
-	case sim.EventLeads:
+	case world.EventLeads:
 		return fmt.Sprintf("leads shard %d in term %d", e.Shard, e.Number)
-	case sim.EventFollows:
+	case world.EventFollows:
 		return fmt.Sprintf("steps down as leader of shard %d", e.Shard)
 	}
 	return ""
 }
 
-func faultText(e *sim.Event) string {
+func faultText(e *world.Event) string {
 	text := cmp.Or(e.Step, "fault "+e.Text)
-	if about := sim.FaultDescription(e.Text); about != "" {
+	if about := world.FaultDescription(e.Text); about != "" {
 		return text + ": " + about
 	}
 	return text
@@ -167,7 +167,7 @@ func (f *failure) began() time.Duration {
 	}
 
 	for i := 0; f.isStall() && i < len(f.events) && f.events[i].At < f.brokenAt; i++ {
-		if e := &f.events[i]; e.Kind != sim.EventCommand && f.eventText(e) != "" {
+		if e := &f.events[i]; e.Kind != world.EventCommand && f.eventText(e) != "" {
 			at = e.At
 		}
 	}

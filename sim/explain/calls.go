@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"sqsd/model/lists"
-	"sqsd/sim"
 	"sqsd/sim/calls"
+	"sqsd/sim/world"
 )
 
 // CallQuery selects the calls that [Calls] lists. It is passed to another process, so it has only plain data.
@@ -38,14 +38,14 @@ const (
 
 // Calls runs a plan twice, and returns the latest calls of the selected functions and the run's trace hash. The binary must be
 // [calls.Instrumented].
-func Calls(plan func() sim.Plan, q CallQuery) (lines []TraceLine, hash uint64, err error) {
+func Calls(plan func() world.Plan, q CallQuery) (lines []TraceLine, hash uint64, err error) {
 	pattern, err := regexp.Compile("(?i)" + q.Pattern)
 	if err != nil {
 		return nil, 0, err
 	}
 
 	r := &calls.Recorder{From: q.From, To: q.To, Focus: slices.Sorted(slices.Values(q.Events))}
-	run := func() { hash = sim.Run(plan(), sim.Options{Calls: r}).Hash }
+	run := func() { hash = world.Run(plan(), world.Options{Calls: r}).Hash }
 	r.Record(run)
 	all := slices.DeleteFunc(slices.Collect(maps.Values(r.Outcomes)), func(o *calls.Outcome) bool { return o.Count == 0 })
 	slices.SortFunc(all, calls.LatestFirst)

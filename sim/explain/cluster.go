@@ -7,55 +7,55 @@ import (
 	"strings"
 	"time"
 
-	"sqsd/node"
-	"sqsd/sim"
+	"sqsd/node/topology"
+	"sqsd/sim/world"
 )
 
 // clusterState is the state of the cluster at one instant, derived from the earlier events.
 type clusterState struct {
-	process, health, assigned map[node.NodeID]*sim.Event  // the latest of each kind
-	members, splits           map[node.ShardID]*sim.Event // the latest of each kind
-	links                     *sim.Event
-	leading, faults           []*sim.Event
+	process, health, assigned map[topology.NodeID]*world.Event  // the latest of each kind
+	members, splits           map[topology.ShardID]*world.Event // the latest of each kind
+	links                     *world.Event
+	leading, faults           []*world.Event
 }
 
 func (f *failure) stateAt(at time.Duration) *clusterState {
 	s := &clusterState{
-		process: map[node.NodeID]*sim.Event{}, health: map[node.NodeID]*sim.Event{}, assigned: map[node.NodeID]*sim.Event{},
-		members: map[node.ShardID]*sim.Event{}, splits: map[node.ShardID]*sim.Event{}, links: &sim.Event{},
+		process: map[topology.NodeID]*world.Event{}, health: map[topology.NodeID]*world.Event{}, assigned: map[topology.NodeID]*world.Event{},
+		members: map[topology.ShardID]*world.Event{}, splits: map[topology.ShardID]*world.Event{}, links: &world.Event{},
 	}
 
 	for i := 0; i < len(f.events) && f.events[i].At <= at; i++ {
 		s.take(&f.events[i])
 	}
-	s.faults = slices.DeleteFunc(s.faults, func(e *sim.Event) bool { return e.Until <= at })
+	s.faults = slices.DeleteFunc(s.faults, func(e *world.Event) bool { return e.Until <= at })
 	return s
 }
 
-func (s *clusterState) take(e *sim.Event) {
+func (s *clusterState) take(e *world.Event) {
 	switch e.Kind {
-	case sim.EventCrash:
-		s.leading = slices.DeleteFunc(s.leading, func(l *sim.Event) bool { return l.Node == e.Node })
+	case world.EventCrash:
+		s.leading = slices.DeleteFunc(s.leading, func(l *world.Event) bool { return l.Node == e.Node })
 		s.process[e.Node] = e
-	case sim.EventStart, sim.EventPause, sim.EventResume:
+	case world.EventStart, world.EventPause, world.EventResume:
 		s.process[e.Node] = e
-	case sim.EventHealth:
+	case world.EventHealth:
 		s.health[e.Node] = e
-	case sim.EventAssigned:
+	case world.EventAssigned:
 		s.assigned[e.Node] = e
-	case sim.EventMembers:
+	case world.EventMembers:
 		s.members[e.Shard] = e
-	case sim.EventSplit:
+	case world.EventSplit:
 		s.splits[e.Shard] = e
-	case sim.EventLinks:
+	case world.EventLinks:
 		s.links = e
-	case sim.EventLeads:
+	case world.EventLeads:
 		s.leading = append(s.leading, e)
-	case sim.EventFollows:
-		s.leading = slices.DeleteFunc(s.leading, func(l *sim.Event) bool { return l.Node == e.Node && l.Shard == e.Shard })
-	case sim.EventFault:
+	case world.EventFollows:
+		s.leading = slices.DeleteFunc(s.leading, func(l *world.Event) bool { return l.Node == e.Node && l.Shard == e.Shard })
+	case world.EventFault:
 		s.faults = append(s.faults, e)
-	case sim.EventPhase:
+	case world.EventPhase:
 		if e.Text == "heal" {
 			s.faults = nil
 		}
@@ -63,7 +63,7 @@ func (s *clusterState) take(e *sim.Event) {
 }
 
 // leaders names the leader of a shard, or all nodes that believe they lead it.
-func (s *clusterState) leaders(shard node.ShardID) string {
+func (s *clusterState) leaders(shard topology.ShardID) string {
 	var all []string
 	for _, e := range s.leading {
 		if e.Shard == shard {
@@ -88,9 +88,9 @@ func (f *failure) cluster() (rows []ClusterRow) {
 		if zone := f.report.Plan.Zone(id); zone != "" {
 			row.Name += " in zone " + zone
 		}
-		if e := s.health[id]; e != nil && s.process[id].Kind != sim.EventCrash {
+		if e := s.health[id]; e != nil && s.process[id].Kind != world.EventCrash {
 			row.Detail = healthText(e) + ", since " + since(e.At)
-			if start := s.process[id]; start.Kind == sim.EventStart && start.At > e.At {
+			if start := s.process[id]; start.Kind == world.EventStart && start.At > e.At {
 				row.Detail += " (the load balancer's view, from before this start)"
 			}
 		}
@@ -105,10 +105,10 @@ func (f *failure) cluster() (rows []ClusterRow) {
 	slices.Sort(shards)
 	for _, shard := range slices.Compact(shards) {
 		var details []string
-		if shard == node.ControlShard {
+		if shard == topology.ControlShard {
 			details = append(details, "the control group")
 		}
-		for _, e := range []*sim.Event{s.members[shard], s.splits[shard]} {
+		for _, e := range []*world.Event{s.members[shard], s.splits[shard]} {
 			if e != nil {
 				details = append(details, fmt.Sprintf("%s (%s)", e.Text, age(e)))
 			}
@@ -132,7 +132,7 @@ func (f *failure) activeFaults() []Fact {
 	}
 
 	// Skip the per-link events of network faults, which have no description, and pauses, which the process state shows.
-	s.faults = slices.DeleteFunc(s.faults, func(e *sim.Event) bool { return sim.FaultDescription(e.Text) == "" || e.Text == "pause" })
+	s.faults = slices.DeleteFunc(s.faults, func(e *world.Event) bool { return world.FaultDescription(e.Text) == "" || e.Text == "pause" })
 	for _, id := range slices.Sorted(maps.Keys(s.process)) {
 		if text := strings.TrimPrefix(s.processText(id), "up since "+since(s.process[id].At)); text != "" {
 			all = append(all, nodeName(int(id))+" "+strings.TrimPrefix(text, "; "))
@@ -145,13 +145,13 @@ func (f *failure) activeFaults() []Fact {
 	return []Fact{{"Faults in effect", clip(strings.Join(all, "; "), 240)}}
 }
 
-func (s *clusterState) processText(id node.NodeID) string {
+func (s *clusterState) processText(id topology.NodeID) string {
 	e := s.process[id]
 	text := "up since " + since(e.At)
 	switch e.Kind {
-	case sim.EventCrash:
+	case world.EventCrash:
 		return fmt.Sprintf("down since %s (%s)", since(e.At), e.Text)
-	case sim.EventPause:
+	case world.EventPause:
 		text = "paused since " + since(e.At)
 	}
 
@@ -163,7 +163,7 @@ func (s *clusterState) processText(id node.NodeID) string {
 	return text
 }
 
-func age(e *sim.Event) string {
+func age(e *world.Event) string {
 	if e.At < time.Millisecond {
 		return "from the start"
 	}
@@ -171,7 +171,7 @@ func age(e *sim.Event) string {
 }
 
 // healthText describes the result of a readiness check.
-func healthText(e *sim.Event) string {
+func healthText(e *world.Event) string {
 	if e.Number == 1 && e.Text != "ready" {
 		return e.Text + " (the load balancer still uses it)"
 	}

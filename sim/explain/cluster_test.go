@@ -10,23 +10,23 @@ import (
 
 	"sqsd/model"
 	"sqsd/model/spec"
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 // maintained records a run in which a request finds no ready node, a queue migrates to shard 2, and n5 joins with the ID 4.
-func maintained(t *testing.T) (report *sim.Report, recording *Recording, queue string) {
+func maintained(t *testing.T) (report *world.Report, recording *Recording, queue string) {
 	t.Helper()
 	for i := 0; (model.Sharding{Initial: 2}).Owner(queue, 3) != 2 || queue == ""; i++ {
 		queue = fmt.Sprint("jobs-", i)
 	}
-	golden, err := os.ReadFile("../testdata/admin.plan")
+	golden, err := os.ReadFile("../world/testdata/admin.plan")
 	if err != nil {
 		t.Fatal(err)
 	}
 	settings, _, _ := strings.Cut(string(golden), "\n\n")
 	settings = strings.NewReplacer("old n1\n", "", "\noutage 1", "", "queues q0", "queues "+queue).Replace(settings)
 	settings = strings.Replace(settings, "\nchaos 8s", "\nchaos 11s", 1) // the join follows the split, which rebalancing would delay
-	plan, err := sim.ParsePlan(settings + fmt.Sprintf(`
+	plan, err := world.ParsePlan(settings + fmt.Sprintf(`
 
 1ms #0 client 0 -> lb ListQueueTags {"QueueUrl":%[1]q}
 2s #1 client 0 -> n1 CreateQueue {"QueueName":%[1]q}
@@ -37,9 +37,9 @@ func maintained(t *testing.T) (report *sim.Report, recording *Recording, queue s
 		t.Fatal(err)
 	}
 	recording = &Recording{}
-	var options sim.Options
+	var options world.Options
 	recording.Watch(&options)
-	if report = sim.Run(plan, options); report.Violation != nil {
+	if report = world.Run(plan, options); report.Violation != nil {
 		t.Fatal(report.Violation)
 	}
 	return report, recording, queue
@@ -103,22 +103,23 @@ func TestPagesOfClusterFailures(t *testing.T) {
 }
 
 func TestClusterTableShowsZones(t *testing.T) {
-	plan, err := sim.ParsePlan("sqssim plan 3\nseed 1\nnodes 3\nzones 2\nclients 1\nqueues -\nchaos 1s\nelection-ticks 5")
+	plan, err := world.ParsePlan("sqssim plan 3\nseed 1\nnodes 3\nzones 2\nclients 1\nqueues -\nchaos 1s\nelection-ticks 5")
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := failure{report: &sim.Report{Plan: plan}, events: []sim.Event{{Kind: sim.EventStart, Node: 1}, {Kind: sim.EventCrash, Node: 2}}}
+	f := failure{report: &world.Report{Plan: plan},
+		events: []world.Event{{Kind: world.EventStart, Node: 1}, {Kind: world.EventCrash, Node: 2}}}
 	wantTexts(t, f.cluster(), "n1 in zone b up", "n2 in zone a down")
 }
 
 func TestPageSummaryListsActiveFaults(t *testing.T) {
-	report := &sim.Report{Virtual: 30 * time.Second, Violation: model.NewViolation(model.ByFinalCheck, model.Live, "", "", "stuck")}
-	page, err := New(report, &Recording{Events: []sim.Event{
-		{Kind: sim.EventStart, Node: 1}, {Kind: sim.EventStart, Node: 2}, {Kind: sim.EventStart, Node: 3},
-		{At: time.Second, Kind: sim.EventFault, Node: 3, Text: "slow", Until: 2 * time.Second},
-		{At: 2 * time.Second, Kind: sim.EventFault, Node: 1, Text: "stall", Until: time.Minute},
-		{At: 3 * time.Second, Kind: sim.EventCrash, Node: 2, Text: "power loss"},
-		{At: 10 * time.Second, Kind: sim.EventLinks, Text: "n1>n3"},
+	report := &world.Report{Virtual: 30 * time.Second, Violation: model.NewViolation(model.ByFinalCheck, model.Live, "", "", "stuck")}
+	page, err := New(report, &Recording{Events: []world.Event{
+		{Kind: world.EventStart, Node: 1}, {Kind: world.EventStart, Node: 2}, {Kind: world.EventStart, Node: 3},
+		{At: time.Second, Kind: world.EventFault, Node: 3, Text: "slow", Until: 2 * time.Second},
+		{At: 2 * time.Second, Kind: world.EventFault, Node: 1, Text: "stall", Until: time.Minute},
+		{At: 3 * time.Second, Kind: world.EventCrash, Node: 2, Text: "power loss"},
+		{At: 10 * time.Second, Kind: world.EventLinks, Text: "n1>n3"},
 	}})
 	if err != nil {
 		t.Fatal(err)

@@ -10,9 +10,10 @@ import (
 	"time"
 
 	"sqsd/model/lists"
-	"sqsd/node"
-	"sqsd/sim"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
 	"sqsd/sim/internal/follow"
+	"sqsd/sim/world"
 )
 
 // routing is the only topic of a node's decisions that is not about readiness.
@@ -37,14 +38,14 @@ func topicOf(s *follow.Step) string {
 }
 
 // decisionsOf returns the latest decision of a running node on each selected topic, up to an instant.
-func (r *Recording) decisionsOf(machine node.NodeID, at time.Duration, selects func(topic string) bool) []Fact {
+func (r *Recording) decisionsOf(machine topology.NodeID, at time.Duration, selects func(topic string) bool) []Fact {
 	var all []follow.Step
 	for _, step := range r.log.Steps {
 		switch {
 		case step.At > at || step.Machine != machine || step.Operation != NoOperation:
 		case topicOf(&step) == "crashes":
 			all = nil
-		case step.Kind == node.StepDecision && selects(topicOf(&step)):
+		case step.Kind == replica.StepDecision && selects(topicOf(&step)):
 			all = append(all, step)
 		}
 	}
@@ -55,7 +56,7 @@ func (r *Recording) decisionsOf(machine node.NodeID, at time.Duration, selects f
 // readiness returns the state and the decisions of the nodes that were not ready at the violation, and of those that it names.
 // If it names any, the others' decisions would only distract.
 func (f *failure) readiness(r *Recording) (facts []Fact) {
-	latest := map[node.NodeID]follow.Step{}
+	latest := map[topology.NodeID]follow.Step{}
 	for _, step := range r.log.Steps {
 		if step.At <= f.brokenAt && (step.Text == "is ready" || topicOf(&step) == "is not ready") {
 			latest[step.Machine] = step
@@ -67,7 +68,7 @@ func (f *failure) readiness(r *Recording) (facts []Fact) {
 		step := latest[id]
 		isNamed := slices.Contains(named, int(id))
 		isSpare := !slices.ContainsFunc(r.log.Steps, func(s follow.Step) bool { // it has never started
-			return s.Machine == id && s.At <= f.brokenAt && s.Kind == node.StepDecision
+			return s.Machine == id && s.At <= f.brokenAt && s.Kind == replica.StepDecision
 		}) && strings.HasSuffix(step.Text, "connection refused")
 
 		if isNamed || (step.Text != "is ready" && !isSpare) {
@@ -112,7 +113,7 @@ func (f *failure) evidence() []int {
 	}
 
 	for _, id := range f.violation.Operations {
-		ids = lists.AppendNew(ids, sim.ClientOperation(id))
+		ids = lists.AppendNew(ids, world.ClientOperation(id))
 	}
 	return ids
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"sqsd/model"
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 // decidingPlan has a split and a client that stalls.
@@ -31,14 +31,14 @@ chaos 25s
 `
 
 func TestPageSummaryShowsDecisionsAndInputs(t *testing.T) {
-	plan, err := sim.ParsePlan(decidingPlan)
+	plan, err := world.ParsePlan(decidingPlan)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, options := &Recording{}, sim.Options{}
+	r, options := &Recording{}, world.Options{}
 	r.Watch(&options)
-	report := sim.Run(plan, options)
-	if plain := sim.Run(plan, sim.Options{}); plain.Hash != report.Hash {
+	report := world.Run(plan, options)
+	if plain := world.Run(plan, world.Options{}); plain.Hash != report.Hash {
 		t.Errorf("the recording changes the trace hash from %x to %x", plain.Hash, report.Hash)
 	}
 	violation := func(words string, values ...any) *model.Violation {

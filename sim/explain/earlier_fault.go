@@ -5,14 +5,14 @@ import (
 	"slices"
 	"time"
 
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 // A check that waits for an outcome fails long after the event that decided it. Unless a request shows the way, the page therefore also
 // covers the last fault of the nodes that the violation names.
 
 // lastFault returns that fault if it is in the violation's phase, or nil. Any node counts if the violation names none.
-func (f *failure) lastFault() *sim.Event {
+func (f *failure) lastFault() *world.Event {
 	if len(f.violation.Operations) > 0 || f.violation.Message != "" {
 		return nil
 	}
@@ -23,9 +23,9 @@ func (f *failure) lastFault() *sim.Event {
 		isNamed := named == nil || slices.Contains(named, int(e.Node))
 		switch {
 		case e.At > f.brokenAt:
-		case e.Kind == sim.EventPhase:
+		case e.Kind == world.EventPhase:
 			return nil
-		case e.Kind != sim.EventFault && e.Kind != sim.EventCrash:
+		case e.Kind != world.EventFault && e.Kind != world.EventCrash:
 		case isNamed && f.eventText(e) != "":
 			return e
 		}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 // The excerpt of the trace has the lines around the violation, and those that name the message, the failing request or the failing entry.
@@ -87,7 +87,7 @@ func (f *failure) names() [][]byte {
 	}
 	for _, id := range v.Operations {
 		if v.Check != model.BySearch { // porcupine names all operations of its partition
-			id = sim.ClientOperation(id)
+			id = world.ClientOperation(id)
 			names = append(names, fmt.Appendf(nil, "operation %d:", id), fmt.Appendf(nil, "operation %d at ", id))
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/node"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -53,7 +53,7 @@ func (f *failure) where() string {
 		if at := f.violation.Location; at != nil && int(at.Shard) == shard && at.Index > 0 {
 			text = at.String()
 		}
-		parts = append(parts, text+", "+state.leaders(node.ShardID(shard)))
+		parts = append(parts, text+", "+state.leaders(topology.ShardID(shard)))
 	}
 	return strings.Join(parts, "; ")
 }

@@ -10,16 +10,16 @@ import (
 
 	"sqsd/model"
 	"sqsd/model/lists"
-	"sqsd/node"
-	"sqsd/sim"
+	"sqsd/node/topology"
+	"sqsd/sim/world"
 )
 
 // failure holds the data of a failed run from which the page is built.
 type failure struct {
-	report    *sim.Report
+	report    *world.Report
 	violation *model.Violation
 	history   *model.History
-	events    []sim.Event
+	events    []world.Event
 	index     *index
 	words     words
 	steps     []step // the history of the message or queue, in chronological order
@@ -38,7 +38,7 @@ type failure struct {
 }
 
 // New builds the page of a failed run. The report must have a violation.
-func New(report *sim.Report, recording *Recording) (*Page, error) {
+func New(report *world.Report, recording *Recording) (*Page, error) {
 	f := newFailure(report, recording.Events)
 	page := &Page{
 		Title: fmt.Sprintf("%s violated, seed %d", f.violation.Guarantee, report.Plan.Seed), Guarantee: string(f.violation.Guarantee),
@@ -65,7 +65,7 @@ func New(report *sim.Report, recording *Recording) (*Page, error) {
 	return page, err
 }
 
-func newFailure(report *sim.Report, events []sim.Event) *failure {
+func newFailure(report *world.Report, events []world.Event) *failure {
 	f := &failure{
 		report: report, violation: report.Violation, history: new(report.History), events: events,
 		index: newIndex(events), words: words{deliveries: map[string]delivery{}}, broken: -1, byID: map[int]int{},
@@ -126,7 +126,7 @@ func (f *failure) findShards() {
 }
 
 // concerns reports whether the page shows a shard in detail.
-func (f *failure) concerns(shard node.ShardID) bool {
+func (f *failure) concerns(shard topology.ShardID) bool {
 	return len(f.shards) == 0 || slices.Contains(f.shards, int(shard))
 }
 

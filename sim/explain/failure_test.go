@@ -8,18 +8,18 @@ import (
 
 	"sqsd/model"
 	"sqsd/model/check"
-	"sqsd/sim"
+	"sqsd/sim/world"
 	"sqsd/wire"
 )
 
 // recorded returns the report and recording of a passing run.
-func recorded(t *testing.T) (*sim.Report, *Recording) {
+func recorded(t *testing.T) (*world.Report, *Recording) {
 	t.Helper()
 	for seed := range uint64(50) {
 		recording := &Recording{}
-		var options sim.Options
+		var options world.Options
 		recording.Watch(&options)
-		report := sim.Run(sim.NewPlan(seed, sim.Lite), options)
+		report := world.Run(world.NewPlan(seed, world.Lite), options)
 		if report.Violation != nil {
 			t.Fatalf("the run of seed %d fails by itself: %v", seed, report.Violation)
 		}
@@ -38,7 +38,7 @@ func deletes(o model.Operation) bool {
 }
 
 // refuseDelete replaces the response to a delete with an error, and runs the checkers.
-func refuseDelete(t *testing.T, report *sim.Report) *model.Operation {
+func refuseDelete(t *testing.T, report *world.Report) *model.Operation {
 	t.Helper()
 	h := &report.History
 	for i := range h.Commits {
@@ -127,7 +127,7 @@ func TestCounterPageShowsChanges(t *testing.T) {
 }
 
 // damageRead corrupts a counter in the last GetQueueAttributes response for a queue that had messages.
-func damageRead(t *testing.T, report *sim.Report) {
+func damageRead(t *testing.T, report *world.Report) {
 	t.Helper()
 	h := &report.History
 	for i := len(h.Operations) - 1; i >= 0; i-- {
@@ -148,8 +148,8 @@ func TestStoppedRunPageHasNoLifecycle(t *testing.T) {
 	report.Violation = model.NewViolation(model.ByMonitor, model.NoSilentCorruption, "", "", "panic: %s\n%s", "out of luck",
 		"goroutine 1 [running]:")
 	last := recording.Events[len(recording.Events)-1]
-	recording.Events = append(recording.Events, sim.Event{
-		At: last.At, Kind: sim.EventViolation, Violation: report.Violation,
+	recording.Events = append(recording.Events, world.Event{
+		At: last.At, Kind: world.EventViolation, Violation: report.Violation,
 	})
 	page, err := New(report, recording)
 	if err != nil {

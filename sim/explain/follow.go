@@ -11,9 +11,10 @@ import (
 
 	"sqsd/model"
 	"sqsd/model/lists"
-	"sqsd/node"
-	"sqsd/sim"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
 	"sqsd/sim/internal/follow"
+	"sqsd/sim/world"
 )
 
 // NoOperation selects no operation.
@@ -136,14 +137,14 @@ func (r *Recording) selected(s Selection) (steps []follow.Step) {
 			continue
 		}
 
-		if step.Kind == node.StepWait && step.Operation != NoOperation {
+		if step.Kind == replica.StepWait && step.Operation != NoOperation {
 			if isSameWait(step, waiting) {
 				continue
 			}
 			waiting = step
 		}
 
-		if step.Frame == nil && (step.Operation == NoOperation || step.Kind == node.StepDecision) {
+		if step.Frame == nil && (step.Operation == NoOperation || step.Kind == replica.StepDecision) {
 			key := fmt.Sprint(step.Machine, step.Shard, step.Text)
 			counts[key]++
 			if counts[key] > 2 {
@@ -194,7 +195,7 @@ func (r *Recording) stepsOf(operation int) []follow.Step {
 
 // endedAt returns when the client of an operation stopped waiting, or else when the run ended.
 func (r *Recording) endedAt(operation int) time.Duration {
-	if i := slices.IndexFunc(r.Events, func(e sim.Event) bool { return e.Kind == sim.EventEnd && e.Operation == operation }); i >= 0 {
+	if i := slices.IndexFunc(r.Events, func(e world.Event) bool { return e.Kind == world.EventEnd && e.Operation == operation }); i >= 0 {
 		return r.Events[i].At
 	}
 	return r.log.Steps[len(r.log.Steps)-1].At
@@ -214,9 +215,9 @@ func (r *Recording) endOf(own []follow.Step) time.Duration {
 
 // nodeIDs maps the simulator's machines to the IDs that the nodes use.
 func (r *Recording) nodeIDs() string {
-	ids := map[node.NodeID]string{}
+	ids := map[topology.NodeID]string{}
 	for _, e := range r.Events {
-		if e.Kind == sim.EventAssigned {
+		if e.Kind == world.EventAssigned {
 			ids[e.Node] += fmt.Sprintf("; n%d is node %d from %s", e.Node, e.Number, since(e.At))
 		}
 	}
@@ -242,12 +243,12 @@ func (r *Recording) Waits(operation int) (facts []Fact) {
 		case step.Operation == NoOperation:
 		case step.Frame != nil:
 			frames = append(frames, step)
-		case step.Kind == node.StepWait && (failures == nil || step.Machine == failures[len(failures)-1].Machine): // only that node can retry
+		case step.Kind == replica.StepWait && (failures == nil || step.Machine == failures[len(failures)-1].Machine): // only that node can retry
 			waits = append(waits, step)
 			failures = nil
-		case step.Kind == node.StepDecision:
+		case step.Kind == replica.StepDecision:
 			decisions = append(decisions, step)
-		case step.Kind == node.StepFailure:
+		case step.Kind == replica.StepFailure:
 			failures = append(failures, step)
 		}
 	}
@@ -262,7 +263,7 @@ func (r *Recording) Waits(operation int) (facts []Fact) {
 
 	// A request frame that had not arrived by the end is a wait too.
 	for _, s := range frames {
-		if f := s.Frame; node.IsRequestFrame(f.Bytes) && s.At < end && (f.Arrived == 0 || f.Arrived > end) {
+		if f := s.Frame; replica.IsRequestFrame(f.Bytes) && s.At < end && (f.Arrived == 0 || f.Arrived > end) {
 			waits = append(waits, s)
 		}
 	}
@@ -305,10 +306,10 @@ func isSameWait(a, b follow.Step) bool {
 // followed returns the operation that exposed the violation, or NoOperation.
 func (f *failure) followed() int {
 	if f.broken >= 0 && f.steps[f.broken].operation != nil {
-		return sim.ClientOperation(f.steps[f.broken].operation.ID)
+		return world.ClientOperation(f.steps[f.broken].operation.ID)
 	}
 	if ids := f.violation.Operations; len(ids) > 0 {
-		return sim.ClientOperation(ids[len(ids)-1])
+		return world.ClientOperation(ids[len(ids)-1])
 	}
 	return NoOperation
 }

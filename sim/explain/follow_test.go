@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/node"
-	"sqsd/sim"
+	"sqsd/node/replica"
 	"sqsd/sim/internal/follow"
+	"sqsd/sim/world"
 )
 
 // followedPlan sends a request through two nodes, so that one is forwarded whichever node leads.
@@ -33,15 +33,15 @@ shards 2
 chaos 5s
 `
 
-func runFollowed(t *testing.T, r *Recording) *sim.Report {
+func runFollowed(t *testing.T, r *Recording) *world.Report {
 	t.Helper()
-	plan, err := sim.ParsePlan(followedPlan)
+	plan, err := world.ParsePlan(followedPlan)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var options sim.Options
+	var options world.Options
 	r.Watch(&options)
-	return sim.Run(plan, options)
+	return world.Run(plan, options)
 }
 
 func TestFollowListsSteps(t *testing.T) {
@@ -54,7 +54,7 @@ func TestFollowListsSteps(t *testing.T) {
 		anyOf       []Selection
 		want, never string
 	}{
-		{"forwarded send", sends, `arrives.*is forwarded to node.*@ forward \(node/call.go:\d+\).*is in the log.*MsgApp.*responds to`,
+		{"forwarded send", sends, `arrives.*is forwarded to node.*@ forward \(node/replica/call.go:\d+\).*is in the log.*MsgApp.*responds to`,
 			"MsgAppResp"},
 		{"first operation", []Selection{{Operation: 0}}, `\*[^\n]*CreateQueue.*succeeds`, `\*.*probe:`},
 		{"apply on every node", sends, `(is committed, and applied.*){3}`, "fails"},
@@ -149,24 +149,24 @@ func TestPageSummaryShowsCluesRelevantToViolation(t *testing.T) {
 func TestRepeatedStepsCountAsOneWait(t *testing.T) {
 	r := &Recording{}
 	for i, text := range []string{"waits for a leader; its deadline is in 3s", "waits for a leader; its deadline is in 2s", "fails"} {
-		r.log.Steps = append(r.log.Steps, follow.Step{At: time.Duration(i) * time.Second, Operation: 1, Kind: node.StepWait, Text: text})
+		r.log.Steps = append(r.log.Steps, follow.Step{At: time.Duration(i) * time.Second, Operation: 1, Kind: replica.StepWait, Text: text})
 	}
-	r.log.Steps[2].Kind = node.StepFailure
+	r.log.Steps[2].Kind = replica.StepFailure
 	if got := fmt.Sprint(r.Waits(1)); !regexp.MustCompile(`^\[\{Last wait [^}]*for 2s: [^}]*\} \{Failure `).MatchString(got) {
 		t.Errorf("the summary is %s, want one wait of 2s", got)
 	}
 }
 
 func TestPageReachesBackToTheLastFaultOfTheNamedNode(t *testing.T) {
-	r := &Recording{Events: []sim.Event{
-		{At: 20 * time.Second, Kind: sim.EventFault, Node: 2, Text: "stall"}, {At: 29 * time.Second, Kind: sim.EventCrash, Node: 1},
+	r := &Recording{Events: []world.Event{
+		{At: 20 * time.Second, Kind: world.EventFault, Node: 2, Text: "stall"}, {At: 29 * time.Second, Kind: world.EventCrash, Node: 1},
 	}}
 	r.log.Steps = []follow.Step{
 		{At: 19900 * time.Millisecond, Machine: 2, Operation: NoOperation, Text: "stores a chunk"},
 		{At: 29 * time.Second, Machine: 2, Operation: NoOperation, Text: "gives up"},
 	}
 	v := model.NewViolation(model.ByMonitor, model.Live, "", "", "node 2 filled its disk")
-	page, err := New(&sim.Report{Virtual: 30 * time.Second, Violation: v}, r)
+	page, err := New(&world.Report{Virtual: 30 * time.Second, Violation: v}, r)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/sim"
+	"sqsd/sim/world"
 	"sqsd/wire"
 )
 
@@ -15,7 +15,7 @@ func since(at time.Duration) string { return fmt.Sprintf("%.3f s", at.Seconds())
 
 // replicated converts replicated time to time since the start of the run. Replicated time follows the leaders' clocks, which may be
 // slightly off.
-func replicated(at wire.Time) time.Duration { return time.Duration(at-sim.Epoch) * time.Millisecond }
+func replicated(at wire.Time) time.Duration { return time.Duration(at-world.Epoch) * time.Millisecond }
 
 // short abbreviates a message ID for the page.
 func short(id string) string {

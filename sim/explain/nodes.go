@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"sqsd/node"
-	"sqsd/sim"
+	"sqsd/node/topology"
+	"sqsd/sim/world"
 )
 
 // nodeLane collects one node's activity over time. It has a row for the process, and one for each shard that the node leads.
@@ -51,7 +51,7 @@ func (f *failure) nodeLanes() []Lane {
 			lane.Rows = append(lane.Rows, n.unready)
 		}
 		for _, shard := range slices.Sorted(maps.Keys(n.shards)) {
-			if f.concerns(node.ShardID(shard)) {
+			if f.concerns(topology.ShardID(shard)) {
 				lane.Rows = append(lane.Rows, *n.shards[shard])
 			}
 		}
@@ -60,58 +60,58 @@ func (f *failure) nodeLanes() []Lane {
 	return lanes
 }
 
-func (f *failure) addToNode(n *nodeLane, e *sim.Event) {
+func (f *failure) addToNode(n *nodeLane, e *world.Event) {
 	at := seconds(e.At)
 	addMarker := func(class, label, title string) {
 		n.process.Markers = append(n.process.Markers, Marker{At: at, Class: class, Label: label, Title: title})
 	}
 	switch e.Kind {
-	case sim.EventStart:
+	case world.EventStart:
 		n.up = len(n.process.Bars)
 		if !n.used {
 			n.unready.Bars = append(n.unready.Bars, Bar{From: at, To: seconds(f.end), Class: "unready", Label: "not ready", Title: "not ready"})
 		}
 		label := fmt.Sprintf("up, boot %d", e.Number)
 		n.process.Bars = append(n.process.Bars, Bar{From: at, To: seconds(f.end), Class: "up", Label: label, Title: label})
-	case sim.EventCrash:
+	case world.EventCrash:
 		n.close(at)
 		n.endUnready(at, seconds(f.end))
 		addMarker("crash", "crash", "crashes: "+e.Text)
-	case sim.EventPause:
+	case world.EventPause:
 		n.paused = len(n.process.Bars)
 		n.process.Bars = append(n.process.Bars, Bar{From: at, To: seconds(min(e.Until, f.end)), Class: "paused",
 			Label: "paused", Title: "paused: the node handles no events, but its clock advances"})
-	case sim.EventResume:
+	case world.EventResume:
 		if n.paused >= 0 {
 			n.process.Bars[n.paused].To = at
 			n.paused = -1
 		}
-	case sim.EventLeads:
+	case world.EventLeads:
 		label := fmt.Sprintf("leads shard %d, term %d", e.Shard, e.Number)
 		n.lead(int(e.Shard), Bar{From: at, To: seconds(f.end), Class: "leads", Label: label, Title: label})
-	case sim.EventFollows:
+	case world.EventFollows:
 		n.unlead(int(e.Shard), at)
-	case sim.EventFault:
+	case world.EventFault:
 		f.addFault(n, e, addMarker)
-	case sim.EventManaged:
+	case world.EventManaged:
 		addMarker("restore", e.Text+" ok", f.eventText(e))
-	case sim.EventRestore:
+	case world.EventRestore:
 		if f.concerns(e.Shard) {
 			addMarker("restore", "snapshot", fmt.Sprintf("shard %d: state replaced by a snapshot at entry %d", e.Shard, e.Number))
 		}
-	case sim.EventHealth:
+	case world.EventHealth:
 		n.addHealth(e, seconds(f.end))
-	case sim.EventAssigned:
+	case world.EventAssigned:
 		if e.Number != uint64(e.Node) {
 			n.note = fmt.Sprintf("ID %d from %s", e.Number, since(e.At))
 		}
-	case sim.EventFail:
+	case world.EventFail:
 		addMarker("fail", "fails", fmt.Sprintf("shard %d: %s", e.Shard, e.Text))
 	}
 }
 
 // addFault draws a fault. Crashes, pauses and partitions have events of their own; a slow disk or node is drawn as a bar.
-func (f *failure) addFault(n *nodeLane, e *sim.Event, addMarker func(class, label, title string)) {
+func (f *failure) addFault(n *nodeLane, e *world.Event, addMarker func(class, label, title string)) {
 	switch e.Text {
 	case "crash", "power loss", "crash loop", "pause", "clog", "slow link":
 		return
@@ -128,7 +128,7 @@ func (f *failure) addFault(n *nodeLane, e *sim.Event, addMarker func(class, labe
 }
 
 // addHealth ends the bar of the previous readiness result, and begins one if the node is up but not ready.
-func (n *nodeLane) addHealth(e *sim.Event, end float64) {
+func (n *nodeLane) addHealth(e *world.Event, end float64) {
 	n.endUnready(seconds(e.At), end)
 	n.used = e.Number == 1
 	if !n.used && n.up >= 0 {
@@ -183,7 +183,7 @@ func (f *failure) addAppliedMarkers(nodes map[int]*nodeLane) {
 
 	for i := range f.events {
 		e := &f.events[i]
-		if e.Kind != sim.EventApply {
+		if e.Kind != world.EventApply {
 			continue
 		}
 		step, ok := steps[position{uint32(e.Shard), e.Sub, e.Number}]

@@ -7,7 +7,7 @@ import (
 	"sqsd/model"
 	"sqsd/model/linearize"
 	"sqsd/model/lists"
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 // addPorcupine draws the offending part of the history, or if porcupine found none, that of the message or queue.
@@ -62,7 +62,7 @@ func (f *failure) partition() *linearize.Partition {
 func (f *failure) notes(p *linearize.Partition) []linearize.Note {
 	from, to := p.Span()
 	var notes []linearize.Note
-	add := func(tag string, e *sim.Event, end int64, text string) {
+	add := func(tag string, e *world.Event, end int64, text string) {
 		if at := int64(e.At); at >= from && at <= to {
 			notes = append(notes, linearize.Note{Tag: tag, From: at, To: min(to, max(at, end)), Text: text})
 		}
@@ -71,13 +71,13 @@ func (f *failure) notes(p *linearize.Partition) []linearize.Note {
 	for i := range f.events {
 		e := &f.events[i]
 		switch e.Kind {
-		case sim.EventLeads, sim.EventFollows:
+		case world.EventLeads, world.EventFollows:
 			if text := f.eventText(e); text != "" {
 				add("leaders", e, 0, nodeName(int(e.Node))+" "+text)
 			}
-		case sim.EventStart, sim.EventCrash, sim.EventPause, sim.EventFail, sim.EventRestore:
+		case world.EventStart, world.EventCrash, world.EventPause, world.EventFail, world.EventRestore:
 			add("nodes", e, int64(e.Until), nodeName(int(e.Node))+" "+f.eventText(e))
-		case sim.EventLinks:
+		case world.EventLinks:
 			add("network", e, 0, f.eventText(e))
 		}
 	}

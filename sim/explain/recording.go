@@ -5,22 +5,22 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/sim"
 	"sqsd/sim/internal/follow"
+	"sqsd/sim/world"
 )
 
 // Recording holds the events and the trace of a run.
 type Recording struct {
-	Events []sim.Event
+	Events []world.Event
 	Trace  bytes.Buffer
 	log    follow.Log
 }
 
 // Watch sets options so that the run is recorded in r.
-func (r *Recording) Watch(options *sim.Options) {
+func (r *Recording) Watch(options *world.Options) {
 	options.Trace = &r.Trace
 	options.Follow = &r.log
-	options.Watch = func(e sim.Event) { r.Events = append(r.Events, e) }
+	options.Watch = func(e world.Event) { r.Events = append(r.Events, e) }
 }
 
 // BreakAt makes the run call stop before the event with a number that [Recording.Follow] has listed, and at each of its steps.
@@ -46,7 +46,7 @@ type call struct {
 }
 
 // call returns the route and timing of an operation in the history.
-func (x *index) call(o *model.Operation) call { return x.calls[sim.ClientOperation(o.ID)] }
+func (x *index) call(o *model.Operation) call { return x.calls[world.ClientOperation(o.ID)] }
 
 // via describes the route of a request, with a leading space.
 func (c call) via() string {
@@ -64,7 +64,7 @@ func (c call) via() string {
 // outcome describes what happened to an operation whose client does not know the result.
 func (x *index) outcome(o *model.Operation) string {
 	switch c := x.call(o); {
-	case sim.ClientOperation(o.ID) != o.ID:
+	case world.ClientOperation(o.ID) != o.ID:
 		return "the node retried it"
 	case c.ended == 0:
 		return "no response"
@@ -81,38 +81,38 @@ func (x *index) outcome(o *model.Operation) string {
 type index struct {
 	applied    map[position][]time.Duration // when nodes applied a command
 	calls      map[int]call                 // by operation ID
-	phases     []sim.Event
+	phases     []world.Event
 	violations map[*model.Violation]time.Duration // when each was detected during the run
 }
 
 // newIndex indexes events, which are in chronological order. A call has three kinds of event: the client sends it (EventRequest), the
 // node responds (EventResponse), and the client stops waiting (EventEnd), because the response has arrived or it has timed out.
-func newIndex(events []sim.Event) *index {
+func newIndex(events []world.Event) *index {
 	x := &index{applied: map[position][]time.Duration{}, calls: map[int]call{}, violations: map[*model.Violation]time.Duration{}}
 	for i := range events {
 		e := &events[i]
 		c := x.calls[e.Operation]
 		switch e.Kind {
-		case sim.EventApply:
+		case world.EventApply:
 			at := position{uint32(e.Shard), e.Sub, e.Number}
 			x.applied[at] = append(x.applied[at], e.At)
 			continue
-		case sim.EventPhase:
+		case world.EventPhase:
 			x.phases = append(x.phases, *e)
 			continue
-		case sim.EventViolation:
+		case world.EventViolation:
 			x.violations[e.Violation] = e.At
 			continue
-		case sim.EventRequest:
+		case world.EventRequest:
 			c.operation = e.Request
 			c.node = int(e.Node)
 			c.balanced = e.Node == 0
-		case sim.EventResponse:
+		case world.EventResponse:
 			if c.ended == 0 {
 				c.errorCode = e.Text
 				c.responded = e.At
 			}
-		case sim.EventEnd:
+		case world.EventEnd:
 			c.node = int(e.Node)
 			c.ended = e.At
 		default:

@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/sim"
+	"sqsd/sim/world"
 	"sqsd/wire"
 )
 
 // failureOf returns the failure of a run that consists of the given commands.
-func failureOf(v *model.Violation, events []sim.Event, commits ...model.Commit) *failure {
+func failureOf(v *model.Violation, events []world.Event, commits ...model.Commit) *failure {
 	return &failure{violation: v, history: &model.History{Commits: commits}, index: newIndex(events)}
 }
 
@@ -37,7 +37,7 @@ func TestCopyIsTracedFromItsPublish(t *testing.T) {
 }
 
 func TestRollbackSeparatesCommandsAtSamePosition(t *testing.T) {
-	f := failureOf(nil, []sim.Event{{Kind: sim.EventApply, Number: 7, At: 1}, {Kind: sim.EventApply, Number: 7, At: 3}},
+	f := failureOf(nil, []world.Event{{Kind: world.EventApply, Number: 7, At: 1}, {Kind: world.EventApply, Number: 7, At: 3}},
 		model.Commit{At: model.Position{Index: 7}},
 		model.Commit{At: model.Position{Era: 1, Index: 6}, Request: &model.Rollback{Kept: model.Position{Index: 6}, At: 2}},
 		model.Commit{At: model.Position{Era: 1, Index: 7}})
@@ -51,11 +51,12 @@ func TestRollbackSeparatesCommandsAtSamePosition(t *testing.T) {
 }
 
 func TestOverloadListsThePendingRequests(t *testing.T) {
-	var events []sim.Event
+	var events []world.Event
 	for id := range 3 {
-		events = append(events, sim.Event{Kind: sim.EventRequest, Operation: id, Request: &model.Operation{Request: &wire.SendMessageRequest{}}})
+		events = append(events, world.Event{Kind: world.EventRequest, Operation: id,
+			Request: &model.Operation{Request: &wire.SendMessageRequest{}}})
 	}
-	f := failureOf(&model.Violation{Guarantee: model.GracefulOverload}, append(events, sim.Event{Kind: sim.EventEnd, At: 1}))
+	f := failureOf(&model.Violation{Guarantee: model.GracefulOverload}, append(events, world.Event{Kind: world.EventEnd, At: 1}))
 	f.brokenAt = 2
 	if got := f.loadFacts(); len(got) != 1 || !strings.HasPrefix(got[0].Text, "2 × SendMessage") {
 		t.Errorf("got %v, want two pending sends", got)

@@ -9,7 +9,7 @@ import (
 	"sqsd/model"
 	"sqsd/model/lists"
 	"sqsd/model/spec"
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 // timeline draws the whole run. At first it shows the last steps before the violation.
@@ -147,7 +147,7 @@ func (f *failure) networkLane() Lane {
 	open := -1
 	for i := range f.events {
 		e := &f.events[i]
-		if e.Kind != sim.EventLinks {
+		if e.Kind != world.EventLinks {
 			continue
 		}
 

@@ -54,7 +54,7 @@ func fits(all []Mutant, compiled types.Importer) error {
 // compiledPackages returns an importer for the dependencies of mutated packages.
 func compiledPackages(t *testing.T) types.Importer {
 	list := exec.Command("go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}",
-		"sqsd/node/...", "sqsd/sim", "sqsd/sim/mutants")
+		"sqsd/node/...", "sqsd/sim/world", "sqsd/sim/mutants")
 	list.Stderr = os.Stderr
 	out, err := list.Output()
 	if err != nil {

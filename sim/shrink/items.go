@@ -5,14 +5,14 @@ import (
 	"slices"
 	"time"
 
-	"sqsd/sim"
+	"sqsd/sim/world"
 	"sqsd/wire"
 )
 
 // item is a step or a fault.
 type item struct {
-	step  *sim.Step
-	fault *sim.FaultEvent
+	step  *world.Step
+	fault *world.FaultEvent
 }
 
 func (i item) at() time.Duration {
@@ -23,7 +23,7 @@ func (i item) at() time.Duration {
 }
 
 // itemsOf returns the steps and faults of a plan in order of time.
-func itemsOf(p *sim.Plan) []item {
+func itemsOf(p *world.Plan) []item {
 	var list []item
 	for i := range p.Script.Faults {
 		list = append(list, item{fault: &p.Script.Faults[i]})
@@ -36,9 +36,9 @@ func itemsOf(p *sim.Plan) []item {
 }
 
 // keeping returns the plan with only the items that keep accepts. It also drops steps that refer to a dropped one.
-func keeping(p *sim.Plan, keep func(i int, it item) bool) sim.Plan {
+func keeping(p *world.Plan, keep func(i int, it item) bool) world.Plan {
 	kept := *p
-	kept.Script = &sim.Script{}
+	kept.Script = &world.Script{}
 	earlier := map[int]bool{}
 
 	for i, it := range itemsOf(p) {
@@ -56,11 +56,11 @@ func keeping(p *sim.Plan, keep func(i int, it item) bool) sim.Plan {
 	return kept
 }
 
-func clone(p *sim.Plan) sim.Plan { return keeping(p, func(int, item) bool { return true }) }
+func clone(p *world.Plan) world.Plan { return keeping(p, func(int, item) bool { return true }) }
 
 // neededSteps returns the numbers of the wanted steps, of those that they refer to, and of the first and the last creation of their
 // queues.
-func neededSteps(p *sim.Plan, wanted func(it item) bool) map[int]bool {
+func neededSteps(p *world.Plan, wanted func(it item) bool) map[int]bool {
 	needed := map[int]bool{}
 	creation := map[string]int{} // the number of the first creation step
 	for i := range p.Script.Steps {

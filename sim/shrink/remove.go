@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"sqsd/sim"
+	"sqsd/sim/world"
 	"sqsd/wire"
 )
 
@@ -16,7 +16,7 @@ func (s *shrinker) cut() {
 		return
 	}
 
-	s.try(1, 2, func(i int) sim.Plan {
+	s.try(1, 2, func(i int) world.Plan {
 		p := keeping(&s.Plan, func(_ int, it item) bool { return it.at() <= s.At })
 		if i == 0 { // this also moves the events that are spread over the phase
 			p.Chaos = s.At + time.Second
@@ -28,7 +28,7 @@ func (s *shrinker) cut() {
 // focus keeps only the steps just before the violation, and what they need.
 func (s *shrinker) focus() {
 	widths := []time.Duration{0, 300 * time.Millisecond, time.Second, 3 * time.Second}
-	var smaller []sim.Plan
+	var smaller []world.Plan
 	for _, width := range widths {
 		needed := neededSteps(&s.Plan, func(it item) bool { return s.exposes(it) || it.at() > s.At-width })
 		if len(needed) < len(s.Plan.Script.Steps) {
@@ -36,7 +36,7 @@ func (s *shrinker) focus() {
 		}
 	}
 
-	s.try(s.effort, len(smaller), func(i int) sim.Plan { return smaller[i] })
+	s.try(s.effort, len(smaller), func(i int) world.Plan { return smaller[i] })
 }
 
 func (s *shrinker) exposes(it item) bool { return slices.Contains(s.Operations, it.step.Number) }
@@ -45,12 +45,12 @@ func (s *shrinker) exposes(it item) bool { return slices.Contains(s.Operations, 
 type grouping func(item) string
 
 var (
-	byResource  = ofSteps(func(s *sim.Step) string { return s.Request.Resource().Key() })
-	byClient    = ofSteps(func(s *sim.Step) string { return strconv.Itoa(s.Client) })
-	byAction    = ofSteps(func(s *sim.Step) string { return s.Request.Action() })
-	byStep      = ofSteps(func(s *sim.Step) string { return strconv.Itoa(s.Number) })
-	byFaultKind = ofFaults((*sim.FaultEvent).Name)
-	byFault     = ofFaults(func(e *sim.FaultEvent) string { return fmt.Sprint(e.At, e.Name(), e.Node) })
+	byResource  = ofSteps(func(s *world.Step) string { return s.Request.Resource().Key() })
+	byClient    = ofSteps(func(s *world.Step) string { return strconv.Itoa(s.Client) })
+	byAction    = ofSteps(func(s *world.Step) string { return s.Request.Action() })
+	byStep      = ofSteps(func(s *world.Step) string { return strconv.Itoa(s.Number) })
+	byFaultKind = ofFaults((*world.FaultEvent).Name)
+	byFault     = ofFaults(func(e *world.FaultEvent) string { return fmt.Sprint(e.At, e.Name(), e.Node) })
 )
 
 func byWorkload(it item) string {
@@ -67,7 +67,7 @@ func byWorkload(it item) string {
 	return "queues"
 }
 
-func ofSteps(group func(*sim.Step) string) grouping {
+func ofSteps(group func(*world.Step) string) grouping {
 	return func(it item) string {
 		if it.step == nil {
 			return ""
@@ -76,7 +76,7 @@ func ofSteps(group func(*sim.Step) string) grouping {
 	}
 }
 
-func ofFaults(group func(*sim.FaultEvent) string) grouping {
+func ofFaults(group func(*world.FaultEvent) string) grouping {
 	return func(it item) string {
 		if it.fault == nil {
 			return ""
@@ -113,7 +113,7 @@ func (s *shrinker) remove(group grouping) {
 		return names
 	}
 
-	reduce(s, list, func(names []string) sim.Plan {
+	reduce(s, list, func(names []string) world.Plan {
 		names = slices.Sorted(slices.Values(names))
 		return keeping(&s.Plan, func(_ int, it item) bool {
 			_, removed := slices.BinarySearch(names, group(it))
@@ -137,7 +137,7 @@ func (s *shrinker) removePairs() {
 			}
 		}
 
-		i := s.try(1, len(pairs), func(i int) sim.Plan {
+		i := s.try(1, len(pairs), func(i int) world.Plan {
 			return keeping(&s.Plan, func(at int, _ item) bool { return at != pairs[i][0] && at != pairs[i][1] })
 		})
 		if i < 0 {

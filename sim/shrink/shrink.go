@@ -11,13 +11,13 @@ import (
 	"slices"
 	"time"
 
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 // Failing is a plan whose run violates a guarantee.
 type Failing struct {
 	// Plan is the plan from the run's report.
-	Plan sim.Plan
+	Plan world.Plan
 	// Operations are those that expose the violation, if known.
 	Operations []int
 	// At is the time of the violation, or 0 if it is unknown.
@@ -26,7 +26,7 @@ type Failing struct {
 
 // Attempt runs candidates until it finds the first one that fails in the same way, and returns its index, or -1. The result must not depend
 // on the number of parallel runs. Candidates recur, so it should cache rejections.
-type Attempt func(candidates int, candidate func(i int) sim.Plan) (first int, failing Failing)
+type Attempt func(candidates int, candidate func(i int) world.Plan) (first int, failing Failing)
 
 const (
 	smallPlan       = 50 // steps and faults; the runs of such a plan are cheap enough to try each one
@@ -44,7 +44,7 @@ type shrinker struct {
 }
 
 // Minimize returns the smallest plan that it finds. The given one must fail.
-func Minimize(failing Failing, attempt Attempt) sim.Plan {
+func Minimize(failing Failing, attempt Attempt) world.Plan {
 	s := &shrinker{Failing: failing, attempt: attempt, effort: 1}
 	for s.effort <= maxSmallEffort || (!s.isSmall() && s.effort <= maxEffort) {
 		before := s.size()
@@ -69,7 +69,7 @@ func Minimize(failing Failing, attempt Attempt) sim.Plan {
 func (s *shrinker) round() {
 	s.cut()
 	s.remove(byWorkload)
-	s.configure(sim.OptionalFeatures)
+	s.configure(world.OptionalFeatures)
 
 	if !s.isSmall() {
 		s.remove(byResource)
@@ -82,7 +82,7 @@ func (s *shrinker) round() {
 	s.remove(byFault)
 	s.remove(s.sparing(byStep))
 	s.closeGaps()
-	s.configure(sim.Simplifications)
+	s.configure(world.Simplifications)
 }
 
 func (s *shrinker) size() int {
@@ -93,8 +93,8 @@ func (s *shrinker) size() int {
 func (s *shrinker) isSmall() bool { return s.size() <= smallPlan }
 
 // try accepts the first candidate that fails in one of some variations. It returns the index of the candidate, or -1.
-func (s *shrinker) try(variations, candidates int, candidate func(i int) sim.Plan) int {
-	i, failing := s.attempt(candidates*variations, func(i int) sim.Plan {
+func (s *shrinker) try(variations, candidates int, candidate func(i int) world.Plan) int {
+	i, failing := s.attempt(candidates*variations, func(i int) world.Plan {
 		p := candidate(i / variations)
 		if v := uint64(i % variations); v%2 == 1 {
 			p.Timing += v
@@ -113,7 +113,7 @@ func (s *shrinker) try(variations, candidates int, candidate func(i int) sim.Pla
 
 // reduce makes as many changes as the failure allows: all at once, and then in ever smaller chunks. list returns the changes that
 // remain, and apply returns the plan with some of them. A change must keep its meaning when others are accepted.
-func reduce[T any](s *shrinker, list func() []T, apply func([]T) sim.Plan) {
+func reduce[T any](s *shrinker, list func() []T, apply func([]T) world.Plan) {
 	changes := list()
 	for size := len(changes); size > 0; size = min((size+1)/2, size-1, len(changes)) {
 		chunks := slices.Collect(slices.Chunk(changes, size))
@@ -126,7 +126,7 @@ func reduce[T any](s *shrinker, list func() []T, apply func([]T) sim.Plan) {
 		}
 
 		for len(chunks) > 0 {
-			i := s.try(variations, len(chunks), func(i int) sim.Plan { return apply(chunks[i]) })
+			i := s.try(variations, len(chunks), func(i int) world.Plan { return apply(chunks[i]) })
 			if i < 0 {
 				break
 			}

@@ -8,16 +8,16 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/sim"
+	"sqsd/sim/world"
 	"sqsd/wire"
 )
 
 // failsIf returns an Attempt whose failures a function decides.
-func failsIf(t *testing.T, fails func(p sim.Plan) (sim.Plan, bool)) Attempt {
-	return func(candidates int, candidate func(i int) sim.Plan) (int, Failing) {
+func failsIf(t *testing.T, fails func(p world.Plan) (world.Plan, bool)) Attempt {
+	return func(candidates int, candidate func(i int) world.Plan) (int, Failing) {
 		for i := range candidates {
 			text := new(candidate(i)).Text("")
-			p, err := sim.ParsePlan(text)
+			p, err := world.ParsePlan(text)
 			if err != nil {
 				t.Fatalf("a candidate is refused: %v\n%s", err, text)
 			}
@@ -30,10 +30,10 @@ func failsIf(t *testing.T, fails func(p sim.Plan) (sim.Plan, bool)) Attempt {
 }
 
 // hasCrashAfterDelete is a failure that needs a receive, a delete of its message, and a crash after that.
-func hasCrashAfterDelete(p sim.Plan) (sim.Plan, bool) {
+func hasCrashAfterDelete(p world.Plan) (world.Plan, bool) {
 	for _, s := range p.Script.Steps {
 		_, deletes := s.Request.(*wire.DeleteMessageRequest)
-		crash := func(e sim.FaultEvent) bool { return e.Name() == "crash" && e.At > s.At && e.At < s.At+5*time.Second }
+		crash := func(e world.FaultEvent) bool { return e.Name() == "crash" && e.At > s.At && e.At < s.At+5*time.Second }
 		if deletes && len(s.References()) > 0 && slices.ContainsFunc(p.Script.Faults, crash) {
 			return p, true
 		}
@@ -42,7 +42,7 @@ func hasCrashAfterDelete(p sim.Plan) (sim.Plan, bool) {
 }
 
 // busyPlan has 200 steps of four clients on two queues, and ten faults, in 20 seconds.
-func busyPlan(t *testing.T) sim.Plan {
+func busyPlan(t *testing.T) world.Plan {
 	text := "sqssim plan 3\nseed 1\nnodes 3\nclients 4\nqueues q0,q1\nchaos 21s\nelection-ticks 10\nsurveys 3\n"
 	for i := range 100 {
 		at, n, client, queue := 200*i, 2*i, i%4, i%2
@@ -53,7 +53,7 @@ func busyPlan(t *testing.T) sim.Plan {
 			text += fmt.Sprintf("%dms fault %s n1 for 1s\n", at+150, []string{"pause", "crash"}[i/10%2])
 		}
 	}
-	plan, err := sim.ParsePlan(text)
+	plan, err := world.ParsePlan(text)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,8 +68,8 @@ func TestShrinkingRemovesIrrelevantStepsAndFaults(t *testing.T) {
 }
 
 func TestShrinkingFirstTruncatesAtViolation(t *testing.T) {
-	var first *sim.Plan
-	Minimize(Failing{Plan: busyPlan(t), At: time.Second}, func(_ int, candidate func(int) sim.Plan) (int, Failing) {
+	var first *world.Plan
+	Minimize(Failing{Plan: busyPlan(t), At: time.Second}, func(_ int, candidate func(int) world.Plan) (int, Failing) {
 		if first == nil {
 			first = new(candidate(0))
 		}
@@ -81,7 +81,7 @@ func TestShrinkingFirstTruncatesAtViolation(t *testing.T) {
 }
 
 func TestShrinkingRetriesTimingDependentFailure(t *testing.T) {
-	small := Minimize(Failing{Plan: busyPlan(t)}, failsIf(t, func(p sim.Plan) (sim.Plan, bool) {
+	small := Minimize(Failing{Plan: busyPlan(t)}, failsIf(t, func(p world.Plan) (world.Plan, bool) {
 		_, fails := hasCrashAfterDelete(p)
 		return p, fails && p.Timing >= 5
 	}))
@@ -95,15 +95,15 @@ func TestShrinkingYieldsValidPlans(t *testing.T) {
 	if testing.Short() {
 		seeds = 1
 	}
-	for _, profile := range []sim.Profile{sim.Default, sim.Moves} {
+	for _, profile := range []world.Profile{world.Default, world.Moves} {
 		for seed := range seeds {
-			plan := sim.Run(sim.NewPlan(seed, profile), sim.Options{}).Plan
+			plan := world.Run(world.NewPlan(seed, profile), world.Options{}).Plan
 			left := 150 // the candidates to examine, of which every third fails
-			attempt := failsIf(t, func(p sim.Plan) (sim.Plan, bool) {
+			attempt := failsIf(t, func(p world.Plan) (world.Plan, bool) {
 				left--
 				return p, left%3 == 0
 			})
-			Minimize(Failing{Plan: plan}, func(candidates int, candidate func(int) sim.Plan) (int, Failing) {
+			Minimize(Failing{Plan: plan}, func(candidates int, candidate func(int) world.Plan) (int, Failing) {
 				return attempt(min(candidates, left), candidate)
 			})
 		}
@@ -115,11 +115,11 @@ func TestShrunkPlanReachesSameProbe(t *testing.T) {
 		t.Skip("runs every candidate")
 	}
 	const probe = "long poll: given messages"
-	reaches := func(p sim.Plan) (sim.Plan, bool) {
-		report := sim.Run(p, sim.Options{})
+	reaches := func(p world.Plan) (world.Plan, bool) {
+		report := world.Run(p, world.Options{})
 		return report.Plan, report.Probes[probe] > 0
 	}
-	plan, ok := reaches(sim.NewPlan(4, sim.Lite))
+	plan, ok := reaches(world.NewPlan(4, world.Lite))
 	if !ok {
 		t.Fatalf("the seed does not reach %q", probe)
 	}
@@ -134,10 +134,10 @@ func TestShrunkPlanReachesSameProbe(t *testing.T) {
 }
 
 func TestSplitFailureShrinksToOneAdminStep(t *testing.T) {
-	drawn := sim.NewPlan(1, sim.Placement)
-	drawn.Script = &sim.Script{}
+	drawn := world.NewPlan(1, world.Placement)
+	drawn.Script = &world.Script{}
 	settings := regexp.MustCompile(`(?m)^(shards|later-shards|fault-free) .*\n`).ReplaceAllString(drawn.Text(""), "")
-	plan, err := sim.ParsePlan(strings.Replace(settings, "\n\n", "\nshards 5\nlater-shards 3\nfault-free false\n\n", 1) + `
+	plan, err := world.ParsePlan(strings.Replace(settings, "\n\n", "\nshards 5\nlater-shards 3\nfault-free false\n\n", 1) + `
 1s admin backup n2
 2s admin add-shards n2 count 4
 3s fault crash n1 for 1s
@@ -146,8 +146,8 @@ func TestSplitFailureShrinksToOneAdminStep(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	small := Minimize(Failing{Plan: plan}, failsIf(t, func(p sim.Plan) (sim.Plan, bool) {
-		return p, slices.ContainsFunc(p.Script.Faults, func(e sim.FaultEvent) bool { return e.Name() == "add-shards" })
+	small := Minimize(Failing{Plan: plan}, failsIf(t, func(p world.Plan) (world.Plan, bool) {
+		return p, slices.ContainsFunc(p.Script.Faults, func(e world.FaultEvent) bool { return e.Name() == "add-shards" })
 	}))
 	if _, faults := small.Size(); faults != 1 || small.Script.Faults[0].Count != 3 {
 		t.Errorf("want one step that adds one shard:\n%s", small.Text(""))

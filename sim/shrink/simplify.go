@@ -4,12 +4,12 @@ import (
 	"slices"
 	"time"
 
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 // configure applies those of the simplifications after which the plan still fails.
-func (s *shrinker) configure(simplifications []func(*sim.Plan)) {
-	apply := func(changes []func(*sim.Plan)) sim.Plan {
+func (s *shrinker) configure(simplifications []func(*world.Plan)) {
+	apply := func(changes []func(*world.Plan)) world.Plan {
 		p := clone(&s.Plan)
 		for _, change := range changes {
 			change(&p)
@@ -17,12 +17,12 @@ func (s *shrinker) configure(simplifications []func(*sim.Plan)) {
 		return p
 	}
 
-	settings := func(p sim.Plan) string {
-		p.Script = &sim.Script{}
+	settings := func(p world.Plan) string {
+		p.Script = &world.Script{}
 		return p.Text("")
 	}
 
-	reduce(s, func() (effective []func(*sim.Plan)) {
+	reduce(s, func() (effective []func(*world.Plan)) {
 		before := settings(s.Plan)
 		for i, change := range simplifications {
 			if settings(apply(simplifications[i:i+1])) != before {
@@ -39,7 +39,7 @@ func (s *shrinker) simplifySteps() {
 		for from := 0; i < len(s.Plan.Script.Steps); {
 			simpler := s.Plan.Script.Steps[i].Simpler()
 			from = min(from, len(simpler))
-			chosen := s.try(1, len(simpler)-from, func(choice int) sim.Plan {
+			chosen := s.try(1, len(simpler)-from, func(choice int) world.Plan {
 				p := clone(&s.Plan)
 				p.Script.Steps[i] = simpler[from+choice]
 				// Also drop the steps that refer to a missing one.
@@ -70,7 +70,7 @@ func (s *shrinker) closeGaps() {
 		return gaps
 	}
 
-	reduce(s, list, func(gaps []gap) sim.Plan {
+	reduce(s, list, func(gaps []gap) world.Plan {
 		p := clone(&s.Plan)
 		for _, g := range gaps {
 			for _, it := range itemsOf(&p) {
@@ -87,11 +87,11 @@ func (s *shrinker) closeGaps() {
 // roundTimes makes the plan's times easier to read.
 func (s *shrinker) roundTimes() {
 	units := []time.Duration{10 * time.Millisecond, time.Millisecond, time.Microsecond}
-	s.try(maxSmallEffort, len(units), func(i int) sim.Plan { return rounded(&s.Plan, units[i]) })
+	s.try(maxSmallEffort, len(units), func(i int) world.Plan { return rounded(&s.Plan, units[i]) })
 }
 
 // rounded returns the plan with its times rounded to a unit.
-func rounded(p *sim.Plan, unit time.Duration) sim.Plan {
+func rounded(p *world.Plan, unit time.Duration) world.Plan {
 	r := clone(p)
 	for _, it := range itemsOf(&r) {
 		it.move(it.at().Round(unit))

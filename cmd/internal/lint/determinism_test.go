@@ -35,7 +35,7 @@ var restricted = map[string][]string{
 const seededReader = "sim/internal/engine/random.go"
 
 // simulatedRuntime is the one file that may derive contexts: it implements task.Runtime.
-const simulatedRuntime = "sim/node_runtime.go"
+const simulatedRuntime = "sim/world/node_runtime.go"
 
 // clocks are the functions of package time that read or wait for the wall clock.
 var clocks = []string{"Now", "Since", "Until", "Sleep", "After", "AfterFunc", "Tick", "NewTimer", "NewTicker"}

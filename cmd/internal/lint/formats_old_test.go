@@ -18,13 +18,13 @@ import (
 // runs only in served formats, so a release that raises codec.ServedFormat makes its branches for the older one dead.
 var knowOldFormats = []string{
 	// The state machine, and the part of a replica that applies entries.
-	"node/queue/", "node/replica_apply.go",
+	"node/queue/", "node/replica/replica_apply.go",
 	// The stores.
 	"node/store/", "node/disk/",
 	// Layouts of records and frames.
-	"node/codec/", "node/frame.go", "node/identity/record.go", "node/settings/record.go", "node/topology/members.go",
+	"node/codec/", "node/replica/frame.go", "node/identity/record.go", "node/settings/record.go", "node/topology/members.go",
 	// These read old replicas that have no quorum for their upgrade, to recover them.
-	"node/controller/registry.go", "node/recovery/recover.go",
+	"node/control/controller/registry.go", "node/control/recovery/recover.go",
 }
 
 func TestOnlyStoredDataHasOldFormats(t *testing.T) {

@@ -102,7 +102,7 @@ func (t *tree) finish(version string, format int, now time.Time) {
 	t.replace(formatFile, `// unreleased`, "// release "+version)
 	t.replace(changelog, `## Unreleased\n\nBuilds .*`,
 		fmt.Sprintf("## %s (%s)\n\nWrites data format %d.", version, now.UTC().Format(time.DateOnly), format))
-	t.record(logsDir, "./sim", "TestRecordLogs", "-record-logs", "../"+logsDir)
+	t.record(logsDir, "./sim/world", "TestRecordLogs", "-record-logs", "../../"+logsDir)
 	t.commit("Release "+version, fmt.Sprintf("Data format %d is final.", format))
 }
 

@@ -48,14 +48,14 @@ var choices = map[string][]ref{
 	},
 	"43": {"wire/httpapi TestQueueURLBase", "cmd/sqsd/e2e TestQueueURLsBeginWithThePublicURL"},
 	"48": {"cmd/sqsd/e2e TestErrorsWithoutALeader", "cmd/sqsd/e2e TestShutdownEndsLongPollsWithEmptyResponse"},
-	"49": {"cmd/sqsd/internal/eventloop TestFullDiskStopsTheNodeAndAcknowledgesNothing"},
+	"49": {"cmd/sqsd/internal/server/eventloop TestFullDiskStopsTheNodeAndAcknowledgesNothing"},
 	"50": {
 		script("attributes"), "wire TestQueueAttributeValues/KmsMasterKeyId",
 		"wire TestKMSKeyConflictsWithManagedSSE",
 	},
 	"51": {
-		script("permissions"), "wire TestPolicyIsStoredVerbatim", "node/iam TestDecisionsMatchAWSDocumentation",
-		"node/iam TestUnsupportedPolicyIsRejected", "cmd/sqsd/e2e TestQueuePolicyAppliesOnEveryNodeOnceAcknowledged",
+		script("permissions"), "wire TestPolicyIsStoredVerbatim", "node/access/iam TestDecisionsMatchAWSDocumentation",
+		"node/access/iam TestUnsupportedPolicyIsRejected", "cmd/sqsd/e2e TestQueuePolicyAppliesOnEveryNodeOnceAcknowledged",
 	},
 	"52": {
 		"wire TestPageTokenFormat", "wire/httpapi TestListQueuesPagination",

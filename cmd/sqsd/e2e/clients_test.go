@@ -14,7 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/go-json-experiment/json"
 
-	"sqsd/cmd/sqsd/internal/clients"
+	"sqsd/cmd/sqsd/internal/server/clients"
 )
 
 // addPrefixOwner adds a user who may do everything with the queues and topics whose names start with its own.

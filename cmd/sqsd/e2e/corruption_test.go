@@ -18,7 +18,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"sqsd/cmd/sqsd/internal/cli"
-	"sqsd/node"
+	"sqsd/node/replica"
 )
 
 // corruptFiles changes a byte in the middle of every matching file in a directory.
@@ -134,7 +134,7 @@ func stoppedNode(t *testing.T, program string) string {
 		for _, name := range tables {
 			total += size(t, name)
 		}
-		if total < int64(node.DefaultConfig().CheckpointBytes) {
+		if total < int64(replica.DefaultConfig().CheckpointBytes) {
 			return dir
 		}
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
-	"sqsd/node"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -19,7 +19,7 @@ func TestDeadLetterArrivesBeforeTheReceiveReturns(t *testing.T) {
 	apart := 0
 	for i := range times {
 		name, dead := fmt.Sprint("jobs-", i), fmt.Sprint("dead-", i)
-		if node.ShardOf(name, shards) != node.ShardOf(dead, shards) {
+		if topology.ShardOf(name, shards) != topology.ShardOf(dead, shards) {
 			apart++
 		}
 		deadURL := createQueue(t, c, dead)

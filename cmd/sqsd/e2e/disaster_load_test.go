@@ -16,7 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
-	"sqsd/node"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -29,12 +29,12 @@ const (
 // auditedQueue is a queue with one worker, which sends, receives and deletes messages, and records the fate of each.
 type auditedQueue struct {
 	name   string
-	shard  node.ShardID
+	shard  topology.ShardID
 	client *sqs.Client // its own, because an SDK client stops retrying after many failures
 
 	topic     *string // if set, the worker publishes instead of sending
 	topics    *sns.Client
-	sendShard node.ShardID // of the topic, or else of the queue
+	sendShard topology.ShardID // of the topic, or else of the queue
 
 	lastSend atomic.Pointer[time.Time] // when the latest acknowledged send began
 
@@ -57,7 +57,7 @@ type failedCall struct {
 func newAuditedQueue(t *testing.T, proxy *haproxy, format string, shard int) *auditedQueue {
 	t.Helper()
 	q := &auditedQueue{
-		name: nameInShard(format, queueKey, shard, disasterShards), shard: node.ShardID(shard), sendShard: node.ShardID(shard),
+		name: nameInShard(format, queueKey, shard, disasterShards), shard: topology.ShardID(shard), sendShard: topology.ShardID(shard),
 		client: proxy.client(), acked: map[string]time.Time{}, ids: map[string]string{}, deleted: map[string]time.Time{},
 	}
 	create := &sqs.CreateQueueInput{QueueName: &q.name}
@@ -193,7 +193,7 @@ func waitSends(t *testing.T, queues []*auditedQueue, after time.Time) {
 }
 
 // mayUndo reports whether the recovery may have undone a request that a shard acknowledged at a time.
-func (d *disaster) mayUndo(shard node.ShardID, at time.Time) bool {
+func (d *disaster) mayUndo(shard topology.ShardID, at time.Time) bool {
 	const responseTime = 4 * time.Second // a Publish waits up to three seconds for its copies
 	until, recovered := d.keptUntil[shard]
 	return recovered && !at.Before(until) && at.Before(d.lostAt.Add(responseTime))

@@ -16,9 +16,9 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
-	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/cmd/sqsd/internal/admin/doctor"
-	"sqsd/node"
+	"sqsd/cmd/sqsd/internal/server/admin"
+	"sqsd/cmd/sqsd/internal/server/admin/doctor"
+	"sqsd/node/topology"
 )
 
 // These tests lose nodes of a six-node cluster permanently, under load behind the shipped HAProxy. They take minutes: make disaster.
@@ -40,15 +40,15 @@ type disaster struct {
 	queues []*auditedQueue
 	drain  func()
 
-	lost      []node.NodeID
+	lost      []topology.NodeID
 	lostAt    time.Time
 	survivor  *child
-	keptUntil map[node.ShardID]time.Time // for the recovered shards
+	keptUntil map[topology.ShardID]time.Time // for the recovered shards
 }
 
 func startDisaster(t *testing.T) *disaster {
 	t.Helper()
-	d := &disaster{membership: newMembership(t, 6), keptUntil: map[node.ShardID]time.Time{}}
+	d := &disaster{membership: newMembership(t, 6), keptUntil: map[topology.ShardID]time.Time{}}
 	// Nodes join one by one, which mixes the placement. Six bootstrap members can form two disjoint sets, with nothing to repair.
 	d.nodes = d.start(t, disasterShards, disasterSettings...)
 	for id := 4; id <= 6; id++ {
@@ -61,19 +61,19 @@ func startDisaster(t *testing.T) *disaster {
 	d.nodes[0].wantOutput(t, "status --wait 1m", exitOK)
 	d.shards = d.nodes[0].shardList(t, "--list")
 	// Tests lose the first queue's shard. Rebuilt bootstrap members are the hard case, because they could form a second cluster.
-	voters := func(q *auditedQueue) []node.NodeID { return slices.Sorted(slices.Values(d.shards[q.shard].Voters)) }
+	voters := func(q *auditedQueue) []topology.NodeID { return slices.Sorted(slices.Values(d.shards[q.shard].Voters)) }
 	slices.SortStableFunc(d.queues, func(a, b *auditedQueue) int { return slices.Compare(voters(a), voters(b)) })
 	return d
 }
 
 // lose kills nodes permanently.
-func (d *disaster) lose(t *testing.T, ids ...node.NodeID) {
+func (d *disaster) lose(t *testing.T, ids ...topology.NodeID) {
 	t.Helper()
 	for _, id := range ids {
 		must(t, d.nodes[id-1].Signal(os.Kill))
 	}
 	for i, c := range d.nodes {
-		if slices.Contains(ids, node.NodeID(i+1)) {
+		if slices.Contains(ids, topology.NodeID(i+1)) {
 			c.end(t)
 		} else if c.Signal(syscall.Signal(0)) == nil {
 			d.survivor = c
@@ -83,15 +83,15 @@ func (d *disaster) lose(t *testing.T, ids ...node.NodeID) {
 }
 
 // surviving returns the voters that are not lost.
-func (d *disaster) surviving(voters []node.NodeID) []node.NodeID {
-	return slices.DeleteFunc(slices.Clone(voters), func(id node.NodeID) bool { return slices.Contains(d.lost, id) })
+func (d *disaster) surviving(voters []topology.NodeID) []topology.NodeID {
+	return slices.DeleteFunc(slices.Clone(voters), func(id topology.NodeID) bool { return slices.Contains(d.lost, id) })
 }
 
-func (d *disaster) keptQuorum(shard node.ShardID) bool {
+func (d *disaster) keptQuorum(shard topology.ShardID) bool {
 	return len(d.surviving(d.shards[shard].Voters)) >= 2
 }
 
-func anyShard(node.ShardID) bool { return true }
+func anyShard(topology.ShardID) bool { return true }
 
 func hasLeader(d *disaster, s admin.ShardStatus) bool {
 	return s.Leader != 0 && !slices.Contains(d.lost, s.Leader)
@@ -102,7 +102,7 @@ func isReplicated(d *disaster, s admin.ShardStatus) bool {
 }
 
 // waitShards waits until the selected shards are in a state.
-func (d *disaster) waitShards(t *testing.T, selected func(node.ShardID) bool, is func(*disaster, admin.ShardStatus) bool) time.Time {
+func (d *disaster) waitShards(t *testing.T, selected func(topology.ShardID) bool, is func(*disaster, admin.ShardStatus) bool) time.Time {
 	t.Helper()
 	eventually(t, func() bool {
 		return !slices.ContainsFunc(d.survivor.shardList(t, "--list"), func(s admin.ShardStatus) bool { return selected(s.ID) && !is(d, s) })
@@ -159,7 +159,7 @@ func (d *disaster) finish(t *testing.T) (lost int) {
 func elapsed(since time.Time) time.Duration { return time.Since(since).Round(10 * time.Millisecond) }
 
 // loseTwo loses two voters of a shard, and checks that only the shards that they share are affected.
-func (d *disaster) loseTwo(t *testing.T, ids []node.NodeID) {
+func (d *disaster) loseTwo(t *testing.T, ids []topology.NodeID) {
 	t.Helper()
 	d.lose(t, ids...)
 	killed := time.Now()
@@ -200,7 +200,7 @@ func TestDisasterWithQuorumLossInShard0(t *testing.T) {
 func TestDisasterThatSparesShard0(t *testing.T) {
 	d := startDisaster(t)
 	for _, s := range d.shards {
-		others := slices.DeleteFunc(slices.Clone(s.Voters), func(id node.NodeID) bool { return slices.Contains(d.shards[0].Voters, id) })
+		others := slices.DeleteFunc(slices.Clone(s.Voters), func(id topology.NodeID) bool { return slices.Contains(d.shards[0].Voters, id) })
 		if len(others) >= 2 {
 			d.loseTwo(t, others[:2])
 			return
@@ -249,7 +249,7 @@ func (d *disaster) wantWaiting(t *testing.T) {
 }
 
 // interruptImport uploads a backup up to the first queue's last message, as a client does that loses its connection.
-func (d *disaster) interruptImport(t *testing.T, file string, shards []node.ShardID) {
+func (d *disaster) interruptImport(t *testing.T, file string, shards []topology.ShardID) {
 	t.Helper()
 	data, err := os.ReadFile(file)
 	must(t, err)
@@ -309,7 +309,7 @@ func TestDisasterRunbook(t *testing.T) {
 	d.waitRepaired(t, began)
 
 	d.rebuild(t)
-	members := slices.DeleteFunc([]int{1, 2, 3, 4, 5, 6, 7, 8, 9}, func(id int) bool { return slices.Contains(d.lost, node.NodeID(id)) })
+	members := slices.DeleteFunc([]int{1, 2, 3, 4, 5, 6, 7, 8, 9}, func(id int) bool { return slices.Contains(d.lost, topology.NodeID(id)) })
 	d.waitPlaced(t, members[0], disasterShards, members...)
 	d.waitSilentDoctors(t)
 	t.Logf("nodes %v were rebuilt, and the cluster was healthy %v after the start of the recovery", d.lost, elapsed(began))

@@ -12,12 +12,13 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"sqsd/cmd/sqsd/internal/cluster/transport"
-	"sqsd/cmd/sqsd/internal/eventloop"
-	"sqsd/node"
+	"sqsd/cmd/sqsd/internal/server/eventloop"
+	"sqsd/cmd/sqsd/internal/server/transport"
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/host"
+	"sqsd/node/replica"
 	"sqsd/node/task/goroutine"
+	"sqsd/node/topology"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
 	"sqsd/wire/wiretest"
@@ -109,8 +110,8 @@ func startWithInFlightLimit(t *testing.T, limit int) *process {
 	t.Helper()
 	d, err := pebbledisk.OpenDisk(pebbledisk.Settings{Dir: "disk", FS: vfs.NewMem(), CacheBytes: 1 << 20})
 	must(t, err)
-	c := node.DefaultConfig()
-	c.Node, c.Incarnation, c.Shards, c.Peers, c.Account, c.Region = 1, 1, 1, []node.NodeID{1}, wire.DefaultAccount, "us-east-1"
+	c := replica.DefaultConfig()
+	c.Node, c.Incarnation, c.Shards, c.Peers, c.Account, c.Region = 1, 1, 1, []topology.NodeID{1}, wire.DefaultAccount, "us-east-1"
 	c.Limits.MaxInFlight = limit
 	loops := eventloop.New(eventloop.Config{
 		Count: 1, Disk: d.Shard, Peers: noPeers{}, OnFail: func(err error) { t.Error(err) }, Logger: slog.New(slog.DiscardHandler),
@@ -134,7 +135,7 @@ func startWithInFlightLimit(t *testing.T, limit int) *process {
 // noPeers stands in for the peers of a single-node server.
 type noPeers struct{}
 
-func (noPeers) Send(node.NodeID, []transport.Frame) {}
+func (noPeers) Send(topology.NodeID, []transport.Frame) {}
 
 // answer is the response to a request in one protocol.
 type answer struct {

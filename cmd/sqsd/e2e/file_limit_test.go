@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/cmd/sqsd/internal/api/limit"
+	"sqsd/cmd/sqsd/internal/server/admin"
+	"sqsd/cmd/sqsd/internal/server/api/limit"
 )
 
 func TestLeakedConnectionsDoNotExhaustFileDescriptors(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 
 	"github.com/dustin/go-humanize/english"
 
-	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/cli"
+	"sqsd/cmd/sqsd/internal/server/admin"
 )
 
 // runCLI runs a command of this version, and returns its combined output and exit code.

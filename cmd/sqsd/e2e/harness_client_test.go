@@ -14,7 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"sqsd/cmd/sqsd/internal/sdkfix"
-	"sqsd/node"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -166,7 +166,7 @@ func topicKey(name string) string { return wire.Topic(name).Key() }
 // nameInShard formats numbers until the name's key hashes to a shard.
 func nameInShard(format string, key func(string) string, shard, shards int) string {
 	for i := 0; ; i++ {
-		if name := fmt.Sprintf(format, i); int(node.ShardOf(key(name), shards)) == shard {
+		if name := fmt.Sprintf(format, i); int(topology.ShardOf(key(name), shards)) == shard {
 			return name
 		}
 	}

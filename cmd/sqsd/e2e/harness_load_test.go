@@ -15,7 +15,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
-	"sqsd/node"
+	"sqsd/node/topology"
 )
 
 // load is a set of clients that send to a queue, half of the messages with a delay, and receive with long polls while nodes stop and start.
@@ -183,7 +183,7 @@ func startLoadOn(t *testing.T, nodes []*sqs.Client, queue string, workers int, w
 func (l *load) addTopic(t *testing.T, p *process, shards int) {
 	t.Helper()
 	c := p.topics("any")
-	topic := createTopic(t, c, nameInShard("events%d", topicKey, (int(node.ShardOf("load", shards))+1)%shards, shards))
+	topic := createTopic(t, c, nameInShard("events%d", topicKey, (int(topology.ShardOf("load", shards))+1)%shards, shards))
 	subscribe(t, c, topic, "load", rawDelivery)
 	var published atomic.Bool
 	l.mu.Lock()

@@ -13,7 +13,7 @@ import (
 	"github.com/gofrs/flock"
 
 	"sqsd/jepsen/harness"
-	"sqsd/node"
+	"sqsd/node/codec"
 )
 
 var otherReleases = flag.Bool("other-releases", false, "also run the tests that build a release other than the previous one")
@@ -95,5 +95,5 @@ func (r *release) do(t *testing.T, words ...string) string {
 // waitUpgraded waits until a node announces that its data has the newest format.
 func (p *process) waitUpgraded(t *testing.T) {
 	t.Helper()
-	p.waitLog(t, fmt.Sprintf("to %d; binaries without", node.NewestFormat))
+	p.waitLog(t, fmt.Sprintf("to %d; binaries without", codec.NewestFormat))
 }

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/cli"
+	"sqsd/cmd/sqsd/internal/server/admin"
 	"sqsd/jepsen/harness"
 )
 

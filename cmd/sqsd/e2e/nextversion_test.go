@@ -11,7 +11,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
-	"sqsd/node"
+	"sqsd/node/codec"
 	"sqsd/sim/mutants"
 )
 
@@ -33,9 +33,9 @@ var buildNextVersion = sync.OnceValues(func() (string, error) {
 	}
 	overlay := map[string]string{}
 	for target, source := range map[string]string{
-		"node/agreement_format.go": "../../../node/agreement_format.go",
-		"wire/zz_next.go":          "testdata/next/wire.go", // the name makes its init run last
-		"node/queue/zz_next.go":    "testdata/next/queue.go",
+		"node/codec/format.go":  "../../../node/codec/format.go",
+		"wire/zz_next.go":       "testdata/next/wire.go", // the name makes its init run last
+		"node/queue/zz_next.go": "testdata/next/queue.go",
 	} {
 		text, err := os.ReadFile(source)
 		if err != nil {
@@ -69,7 +69,7 @@ func (p *process) waitTouch(t *testing.T, queue string) {
 }
 
 // formatUpgradeLog is what a node logs when a shard upgrades its format.
-var formatUpgradeLog = fmt.Sprintf("to %d; binaries without that format can no longer open this data", node.NextFormat)
+var formatUpgradeLog = fmt.Sprintf("to %d; binaries without that format can no longer open this data", codec.NextFormat)
 
 // waitFormatUpgrade waits until a node has upgraded the format of all shards, and returns how often it has announced that to operators. The
 // node must log at debug level.
@@ -136,7 +136,7 @@ func TestNextVersionRollsBackUntilTheFormatAdvances(t *testing.T) {
 	send(t, p.client(), url, "a")
 	p.stop(t)
 
-	held := startProgram(t, next, "--data-dir", dir, "--max-format", fmt.Sprint(node.NextFormat-1))
+	held := startProgram(t, next, "--data-dir", dir, "--max-format", fmt.Sprint(codec.NextFormat-1))
 	send(t, held.client(), url, "b")
 	held.wantStop(t)
 	if held.hasLogged(formatUpgradeLog) {
@@ -156,7 +156,7 @@ func TestNextVersionRollsBackUntilTheFormatAdvances(t *testing.T) {
 	for range 2 {
 		code, stderr := try(t, "--data-dir", dir, "--listen", "127.0.0.1:0")
 		for _, part := range []string{
-			"written by a newer version", fmt.Sprint("format ", node.NextFormat), fmt.Sprint("up to ", node.NextFormat-1), "is intact", dir,
+			"written by a newer version", fmt.Sprint("format ", codec.NextFormat), fmt.Sprint("up to ", codec.NextFormat-1), "is intact", dir,
 		} {
 			if code != exitUsage || !strings.Contains(stderr, part) {
 				t.Errorf("exit code %d, and the message does not say %q: %s", code, part, stderr)

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"sqsd/cmd/internal/system"
-	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/cli"
+	"sqsd/cmd/sqsd/internal/server/admin"
 )
 
 func TestAuthenticationExemptsOnlyTheNodesOSUser(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsd/cmd/sqsd/internal/datadir"
+	"sqsd/cmd/sqsd/internal/server/datadir"
 )
 
 // corruptState makes a stopped node's state store unusable. Its log still has every entry, so an export finds all messages.

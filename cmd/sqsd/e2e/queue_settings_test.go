@@ -13,7 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
-	"sqsd/node"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -31,7 +31,7 @@ func queueFor(s wire.QueueSetting) string {
 	}
 
 	name := s.Flag() + suffix
-	for i := 0; node.ShardOf(name, 2) == 0; i++ {
+	for i := 0; topology.ShardOf(name, 2) == 0; i++ {
 		name = fmt.Sprint(s.Flag(), i, suffix)
 	}
 	return name

@@ -27,7 +27,7 @@ func adminRoutes(t *testing.T) map[string]string {
 
 // A ServeMux cannot list its patterns, so this test finds them in the source.
 func TestReferenceListsEveryAdminRoute(t *testing.T) {
-	files, err := filepath.Glob("../internal/admin/*.go")
+	files, err := filepath.Glob("../internal/server/admin/*.go")
 	must(t, err)
 	pattern := regexp.MustCompile(`"([A-Z]+ /[^" ]*)"`)
 	registered := map[string]bool{}

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"sqsd/cmd/sqsd/internal/datadir"
-	"sqsd/cmd/sqsd/internal/datadir/repair"
+	"sqsd/cmd/sqsd/internal/server/datadir"
+	"sqsd/cmd/sqsd/internal/server/datadir/repair"
 )
 
 func TestSingleNodeWithCorruptLogIsRestoredFromItsExport(t *testing.T) {

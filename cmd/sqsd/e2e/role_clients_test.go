@@ -13,7 +13,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4/jwt"
 
-	"sqsd/cmd/sqsd/internal/auth/oidc/oidctest"
+	"sqsd/cmd/sqsd/internal/server/auth/oidc/oidctest"
 )
 
 // tokenFile is the token of a pod with the role shop.

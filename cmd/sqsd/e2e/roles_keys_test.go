@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsd/cmd/sqsd/internal/auth/oidc/oidctest"
+	"sqsd/cmd/sqsd/internal/server/auth/oidc/oidctest"
 )
 
 // supplyKeys returns the command that gives the issuer of addRole a key set from a file.

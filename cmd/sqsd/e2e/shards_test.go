@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"sqsd/node"
+	"sqsd/node/topology"
 )
 
 func TestSingleNodeServerSplitsShards(t *testing.T) {
@@ -43,8 +43,8 @@ func TestClusterSplitsShardsUnderLoad(t *testing.T) {
 	nodes := m.start(t, 1)
 	l := startLoad(t, nodes[:2])
 	l.wantProgress(t)
-	before := node.ShardID(0)
-	for next := before; next < wanted; next = node.NextShard("load", 1, before) {
+	before := topology.ShardID(0)
+	for next := before; next < wanted; next = topology.NextShard("load", 1, before) {
 		before = next
 	}
 	if before == 0 {

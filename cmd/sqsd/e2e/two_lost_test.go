@@ -10,7 +10,7 @@ import (
 
 	"github.com/dustin/go-humanize/english"
 
-	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/server/admin"
 )
 
 func TestLossOfTwoNodesStopsOnlyTheShardsThatTheyShare(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 	"github.com/go-json-experiment/json"
 
-	"sqsd/cmd/sqsd/internal/admin/triage"
+	"sqsd/cmd/sqsd/internal/server/admin/triage"
 )
 
 // consumeAll receives and deletes all visible messages, each batch backwards, and returns them in the order of their receive.

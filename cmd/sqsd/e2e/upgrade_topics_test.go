@@ -11,7 +11,7 @@ import (
 	snstypes "github.com/aws/aws-sdk-go-v2/service/sns/types"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
-	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/server/admin"
 )
 
 // subscribeFIFO creates a FIFO topic in shard 0 of two, with a filtered subscription of a queue in shard 1.

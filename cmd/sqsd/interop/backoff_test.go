@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/server/admin"
 	"sqsd/cmd/sqsd/interop/install"
 	"sqsd/jepsen/harness"
-	"sqsd/node"
+	"sqsd/node/topology"
 )
 
 // TestBackoffAndPause has boto3 poll a queue with a failing message and a paused one, through a failover, a split and an import.
@@ -61,7 +61,7 @@ func TestBackoffAndPause(t *testing.T) {
 // movedBySplit returns a queue name that a split of a single shard moves to the new one.
 func movedBySplit(prefix string) string {
 	for i := 0; ; i++ {
-		if name := fmt.Sprint(prefix, i); node.OwnerOf(name, 1, 2) == 1 {
+		if name := fmt.Sprint(prefix, i); topology.OwnerOf(name, 1, 2) == 1 {
 			return name
 		}
 	}

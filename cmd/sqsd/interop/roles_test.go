@@ -18,7 +18,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4/jwt"
 
-	"sqsd/cmd/sqsd/internal/auth/oidc/oidctest"
+	"sqsd/cmd/sqsd/internal/server/auth/oidc/oidctest"
 	"sqsd/cmd/sqsd/interop/install"
 	"sqsd/jepsen/harness"
 )

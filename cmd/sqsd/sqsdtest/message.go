@@ -3,7 +3,7 @@ package sqsdtest
 import (
 	"time"
 
-	"sqsd/cmd/sqsd/internal/admin/triage"
+	"sqsd/cmd/sqsd/internal/server/admin/triage"
 	"sqsd/wire"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"sqsd/jepsen/internal/traffic"
-	"sqsd/node"
+	"sqsd/node/topology"
 )
 
 // batchSize is the most messages that SQS accepts in one call.
@@ -82,7 +82,7 @@ func (c *cluster) createQueues(ctx context.Context, prefix string, visibilitySec
 
 func (c *cluster) nameIn(shard int, prefix string) string {
 	for i := 0; ; i++ {
-		if name := fmt.Sprintf("%s-%d", prefix, i); int(node.ShardOf(name, c.shards)) == shard {
+		if name := fmt.Sprintf("%s-%d", prefix, i); int(topology.ShardOf(name, c.shards)) == shard {
 			return name
 		}
 	}

@@ -17,7 +17,7 @@ import (
 
 	"sqsd/node/backup"
 	"sqsd/node/backup/internal/delta"
-	"sqsd/node/cluster"
+	"sqsd/node/topology/cluster"
 )
 
 // Options controls [Add].

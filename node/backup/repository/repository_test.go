@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"sqsd/node/backup"
-	"sqsd/node/cluster"
 	"sqsd/node/queue"
+	"sqsd/node/topology/cluster"
 	"sqsd/wire"
 )
 

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/node"
 	"sqsd/node/backup"
+	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/disk/memdisk"
 	"sqsd/node/queue"
@@ -80,7 +80,7 @@ func (s *shard) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 
 func (s *shard) do(req wire.Request) wire.Response {
 	s.t.Helper()
-	stamp := queue.Stamp{Time: s.now, Limits: queue.DefaultLimits(), Format: byte(node.NewestFormat)}
+	stamp := queue.Stamp{Time: s.now, Limits: queue.DefaultLimits(), Format: byte(codec.NewestFormat)}
 	s.random.Read(stamp.Seed[:])
 	s.m.Begin(stamp)
 	result := s.m.Apply(req, true)

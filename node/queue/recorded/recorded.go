@@ -9,11 +9,12 @@ import (
 	"hash/crc32"
 	"io"
 
-	"sqsd/node"
 	"sqsd/node/codec"
 	"sqsd/node/disk/memdisk"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/node/store"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -26,9 +27,9 @@ const reopenEvery = 50
 // Log is the beginning of one shard's log, without raft's own entries.
 type Log struct {
 	Version int
-	// These are the settings of the node that applied the log; see [node.Config].
+	// These are the settings of the node that applied the log; see [replica.Config].
 	Account, Region string
-	Shard           node.ShardID
+	Shard           topology.ShardID
 	Shards          int
 
 	Entries [][]byte
@@ -85,7 +86,7 @@ type Replay struct {
 // Replay returns an empty shard with the log's settings.
 func (l *Log) Replay() *Replay {
 	r := &Replay{Reached: map[string]bool{}, state: store.NewReadOnlyState(memdisk.New(), l.Shard, 0)}
-	settings := node.Config{Account: l.Account, Region: l.Region, Shard: l.Shard, Shards: l.Shards}
+	settings := replica.Config{Account: l.Account, Region: l.Region, Shard: l.Shard, Shards: l.Shards}
 	r.config = settings.Machine(func(probe string) { r.Reached[probe] = true })
 	return r
 }
@@ -99,7 +100,7 @@ func (r *Replay) Apply(entry []byte) (digest uint32, err error) {
 	}
 	r.applied++
 
-	header, commands, err := store.ReadEntry(entry, node.NewestFormat)
+	header, commands, err := store.ReadEntry(entry, codec.NewestFormat)
 	if err != nil {
 		return 0, err
 	}

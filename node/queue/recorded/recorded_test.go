@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"testing"
 
-	"sqsd/node"
 	"sqsd/node/codec"
 	"sqsd/node/queue"
 	"sqsd/node/store"
@@ -23,7 +22,7 @@ import (
 // The code of release 0.8.0 recorded formats 1 to 9, with this package. A file with a seed in its name is the beginning of a shard's log in
 // a run that passed the checks of that release's simulator, whose specification had the rules of all those formats. Its nodes began with
 // the format in the name. The commands of the other files were written to reach the rules that those runs missed. Each later release
-// records its own format with TestRecordLogs in package sim. TestEveryOldRuleIsPinned in sim/mutants/auto checks that no rule is missed.
+// records its own format with TestRecordLogs in package world. TestEveryOldRuleIsPinned in sim/mutants/auto checks that no rule is missed.
 func TestRecordedLogs(t *testing.T) {
 	paths, _ := filepath.Glob("../testdata/logs/*.gz") // the pattern is valid
 	isRecorded := map[codec.Format]bool{}
@@ -68,7 +67,7 @@ func readLog(t *testing.T, path string) *Log {
 
 // describe names an entry's format and commands.
 func describe(entry []byte) string {
-	header, raw, _ := store.ReadEntry(entry, node.NewestFormat)
+	header, raw, _ := store.ReadEntry(entry, codec.NewestFormat)
 	commands, _ := store.DecodeCommands(raw)
 	text := "format " + strconv.Itoa(int(header.Format))
 	for _, cmd := range commands {
@@ -88,7 +87,7 @@ type shard struct {
 func (s *shard) begin(after wire.Time) {
 	s.Flush()
 	s.entries++
-	stamp := queue.Stamp{Time: s.Now() + after, Limits: queue.DefaultLimits(), Format: byte(node.NewestFormat)}
+	stamp := queue.Stamp{Time: s.Now() + after, Limits: queue.DefaultLimits(), Format: byte(codec.NewestFormat)}
 	binary.BigEndian.PutUint64(stamp.Seed[:], s.entries)
 	s.Begin(stamp)
 }

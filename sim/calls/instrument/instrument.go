@@ -20,7 +20,7 @@ import (
 
 var (
 	// skipped matches the packages that only encode, schedule or store, of which pebbledisk has goroutines.
-	skipped = regexp.MustCompile(`^node/(codec|hook|plural|task|disk/(mem|pebble)disk)/|_test\.go$`)
+	skipped = regexp.MustCompile(`^node/(codec|task|disk/(mem|pebble)disk)/|_test\.go$`)
 	muted   = regexp.MustCompile(`^(trace[A-Zf]|(String|Error|probe|reached)$)`)
 	// field matches the targets of assignments that can be read again without a side effect.
 	field = regexp.MustCompile(`^\w+(\.\w+)+$`)

@@ -62,8 +62,8 @@ func TestInstrumentedProductTypeChecks(t *testing.T) {
 			}
 		}
 	}
-	if sources["sqsd/node"] == nil {
-		t.Fatal("package node is not instrumented")
+	if sources["sqsd/node/replica"] == nil {
+		t.Fatal("package replica is not instrumented")
 	}
 	for path, files := range sources {
 		_, _ = config.Check(path, positions, files, nil) // config.Error has reported each error

@@ -12,16 +12,17 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/node"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
 	"sqsd/sim/internal/event"
 	"sqsd/wire"
 )
 
 // Groups is the length of a table that is indexed by raft group: the shards and the control group.
-const Groups = int(node.ControlShard) + 1
+const Groups = int(topology.ControlShard) + 1
 
 // Probes lists the coverage probes of this package.
-var Probes = []node.Probe{
+var Probes = []replica.Probe{
 	ProbeRefusedCopy, ProbeLostWrites, ProbeLostArrival, ProbeLostMigration, ProbeRecoveredEmpty, ProbeRecoveredParent, ProbeRecoveredGroup,
 	ProbeQuarantineDeleted, ProbeLateCopy, ProbeAllowedCopy, ProbeDeniedCopy, ProbeRefusedForwarded,
 	ProbeRefusedTwice, ProbeStoredOverflow, ProbeJudgedAgain, ProbeRecoveredTarget,
@@ -45,9 +46,9 @@ type Config struct {
 type Cluster interface {
 	Now() time.Duration
 	// MachineOf returns the machine that has or had a node ID.
-	MachineOf(id node.NodeID) node.NodeID
+	MachineOf(id topology.NodeID) topology.NodeID
 	// HasLostData reports whether a fault has made a machine forget synced writes, or a recovery has declared it lost.
-	HasLostData(machine node.NodeID) bool
+	HasLostData(machine topology.NodeID) bool
 	// HasForked reports whether a replica has committed entries that the simulator has made its peers forget.
 	HasForked(r event.Replica) bool
 	// IsRecovering reports whether the operator is running sqsd recover.
@@ -55,7 +56,7 @@ type Cluster interface {
 	// ClockError bounds how wrong a leader's clock may be now.
 	ClockError() time.Duration
 	// Probe counts a hit of a coverage probe.
-	Probe(node.Probe)
+	Probe(replica.Probe)
 }
 
 // env is given to every check.
@@ -106,7 +107,7 @@ func Start(config Config, cluster Cluster, on *event.Bus, findings *Findings) *R
 type byReplica[T any] []*T
 
 // row returns the states of a machine's replicas.
-func (m *byReplica[T]) row(machine node.NodeID) []*T {
+func (m *byReplica[T]) row(machine topology.NodeID) []*T {
 	first := int(machine) * Groups
 	if missing := first + Groups - len(*m); missing > 0 {
 		*m = append(*m, make([]*T, missing)...)
@@ -125,7 +126,7 @@ func (m *byReplica[T]) of(r event.Replica) *T {
 
 func (m *byReplica[T]) reset(r event.Replica) { m.row(r.Machine)[r.Shard] = nil }
 
-func (m *byReplica[T]) resetMachine(machine node.NodeID) { clear(m.row(machine)) }
+func (m *byReplica[T]) resetMachine(machine topology.NodeID) { clear(m.row(machine)) }
 
 // Quorum returns the size of a majority. The oracle does not use the product's arithmetic, whose bugs it would share.
 func Quorum(voters int) int { return voters/2 + 1 }

@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/node"
+	"sqsd/node/codec"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 	"sqsd/sim/internal/inspect"
@@ -24,15 +26,15 @@ type testRun struct {
 	now      time.Duration
 }
 
-var voters = []node.NodeID{1, 2, 3}
+var voters = []topology.NodeID{1, 2, 3}
 
-func (r *testRun) Now() time.Duration                 { return r.now }
-func (*testRun) MachineOf(id node.NodeID) node.NodeID { return id }
-func (*testRun) HasLostData(node.NodeID) bool         { return false }
-func (*testRun) HasForked(event.Replica) bool         { return false }
-func (*testRun) IsRecovering() bool                   { return false }
-func (*testRun) ClockError() time.Duration            { return 0 }
-func (*testRun) Probe(node.Probe)                     {}
+func (r *testRun) Now() time.Duration                         { return r.now }
+func (*testRun) MachineOf(id topology.NodeID) topology.NodeID { return id }
+func (*testRun) HasLostData(topology.NodeID) bool             { return false }
+func (*testRun) HasForked(event.Replica) bool                 { return false }
+func (*testRun) IsRecovering() bool                           { return false }
+func (*testRun) ClockError() time.Duration                    { return 0 }
+func (*testRun) Probe(replica.Probe)                          {}
 
 var testConfig = Config{
 	Config: model.Config{DueBatch: 4, MaxInFlight: 100, Sharding: model.Sharding{Initial: 1}},
@@ -56,21 +58,21 @@ func expect(t *testing.T, name string, want model.Guarantee, events func(r *test
 	})
 }
 
-func replica(machine node.NodeID) event.Replica { return event.Replica{Machine: machine} }
+func replicaOn(machine topology.NodeID) event.Replica { return event.Replica{Machine: machine} }
 
-func place(index uint64, sub uint32, seq uint64) node.Position {
-	return node.Position{Index: index, Sub: sub, Time: epoch + wire.Time(index), Proposer: 1, Boot: 7, Seq: seq}
+func place(index uint64, sub uint32, seq uint64) replica.Position {
+	return replica.Position{Index: index, Sub: sub, Time: epoch + wire.Time(index), Proposer: 1, Boot: 7, Seq: seq}
 }
 
 var ok = queue.Result{Response: wire.Empty{}}
 
-func command(machine node.NodeID, at node.Position, req wire.Request, result queue.Result) event.Command {
-	return event.Command{Replica: replica(machine), At: at, Request: req, Result: result, Commit: &model.Commit{
-		At: inspect.ModelPosition(at), Format: byte(node.NewestFormat), Request: inspect.ModelCommand(req, nil),
+func command(machine topology.NodeID, at replica.Position, req wire.Request, result queue.Result) event.Command {
+	return event.Command{Replica: replicaOn(machine), At: at, Request: req, Result: result, Commit: &model.Commit{
+		At: inspect.ModelPosition(at), Format: byte(codec.NewestFormat), Request: inspect.ModelCommand(req, nil),
 		Response: inspect.ModelResponse(result.Response), Err: result.Err,
 	}}
 }
 
-func (r *testRun) apply(machine node.NodeID, at node.Position, req wire.Request, result queue.Result) {
+func (r *testRun) apply(machine topology.NodeID, at replica.Position, req wire.Request, result queue.Result) {
 	r.Applied.Publish(command(machine, at, req, result))
 }

@@ -16,11 +16,11 @@ func TestEntryWorkSeparatesCommandsFromCallbacks(t *testing.T) {
 				c.Reads = reads
 				r.Applied.Publish(c)
 			}
-			r.Applying.Publish(event.Entry{Replica: replica(1), Index: 1, Term: 1})
+			r.Applying.Publish(event.Entry{Replica: replicaOn(1), Index: 1, Term: 1})
 			apply(0, first)
-			r.CallbacksRan.Publish(event.Callbacks{Replica: replica(1), Reads: first + callback})
+			r.CallbacksRan.Publish(event.Callbacks{Replica: replicaOn(1), Reads: first + callback})
 			apply(1, first+callback+second)
-			r.StateSaved.Publish(event.StateWrite{Replica: replica(1)})
+			r.StateSaved.Publish(event.StateWrite{Replica: replicaOn(1)})
 		}
 	}
 	expect(t, "a callback reads a batch", "", entry(1, 100, 1))

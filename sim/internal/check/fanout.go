@@ -5,8 +5,9 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 	"sqsd/sim/internal/inspect"
@@ -21,13 +22,13 @@ type FanOut struct {
 
 	arrived        map[route]uint64 // the number of the next copy
 	outboxes       byReplica[outboxRecord]
-	responded      map[string]publish             // by message ID: publishes whose response should have waited for all copies
-	overflowed     map[string][]string            // by message ID: the queues whose size limit has refused it
-	fullAt         map[node.ShardID]time.Duration // when the shard last had as many pending copies as the plan allows
-	pendingAt      map[node.ShardID]time.Duration // when it last had any
-	outrunAt       map[node.ShardID]time.Duration // when it last settled copies and still had a long backlog
-	changes        []time.Duration                // when subscriptions changed
-	deadLetterARNs map[string][]string            // by topic: the dead-letter queues that clients have requested for its subscriptions
+	responded      map[string]publish                 // by message ID: publishes whose response should have waited for all copies
+	overflowed     map[string][]string                // by message ID: the queues whose size limit has refused it
+	fullAt         map[topology.ShardID]time.Duration // when the shard last had as many pending copies as the plan allows
+	pendingAt      map[topology.ShardID]time.Duration // when it last had any
+	outrunAt       map[topology.ShardID]time.Duration // when it last settled copies and still had a long backlog
+	changes        []time.Duration                    // when subscriptions changed
+	deadLetterARNs map[string][]string                // by topic: the dead-letter queues that clients have requested for its subscriptions
 }
 
 // publish is a response to a Publish.
@@ -52,8 +53,8 @@ type outboxStep struct {
 func checkFanOut(env *env, log *Log, leaders *Leaders) *FanOut {
 	f := &FanOut{
 		env: env, log: log, leaders: leaders, arrived: map[route]uint64{}, outboxes: byReplica[outboxRecord]{},
-		responded: map[string]publish{}, fullAt: map[node.ShardID]time.Duration{}, pendingAt: map[node.ShardID]time.Duration{},
-		deadLetterARNs: map[string][]string{}, outrunAt: map[node.ShardID]time.Duration{}, overflowed: map[string][]string{},
+		responded: map[string]publish{}, fullAt: map[topology.ShardID]time.Duration{}, pendingAt: map[topology.ShardID]time.Duration{},
+		deadLetterARNs: map[string][]string{}, outrunAt: map[topology.ShardID]time.Duration{}, overflowed: map[string][]string{},
 	}
 
 	env.on.Sent.Subscribe(f.noteRequest)
@@ -168,7 +169,7 @@ func (f *FanOut) noteResponse(e event.Response) {
 }
 
 // isOriginal reports whether no command before a position has returned a message ID.
-func (f *FanOut) isOriginal(at node.Position, id string) bool {
+func (f *FanOut) isOriginal(at replica.Position, id string) bool {
 	for _, c := range f.log.Commands[at.Shard] {
 		if returns(c.Response, id) {
 			return inspect.ComparePositions(c.At, inspect.ModelPosition(at)) == 0
@@ -225,7 +226,7 @@ func (f *FanOut) PendingBytes(since time.Duration) (bytes int) {
 }
 
 // WasFull reports whether a shard has had as many pending copies as the plan allows since an instant.
-func (f *FanOut) WasFull(shard node.ShardID, since time.Duration) bool {
+func (f *FanOut) WasFull(shard topology.ShardID, since time.Duration) bool {
 	return f.fullAt[shard] > since
 }
 
@@ -235,7 +236,7 @@ const longBacklog = 64
 // WasOutrun reports whether a topic's shard has been working off a long backlog of copies since an instant. A stalled backlog does not
 // count, because a subscriber's shard that is down must not slow publishers.
 func (f *FanOut) WasOutrun(topic wire.Resource, since time.Duration) bool {
-	return f.outrunAt[node.ShardID(f.env.Sharding.First(topic.Key()))] > since
+	return f.outrunAt[topology.ShardID(f.env.Sharding.First(topic.Key()))] > since
 }
 
 // Changes returns how often subscriptions have changed since an instant.

@@ -4,8 +4,10 @@ import (
 	"testing"
 
 	"sqsd/model"
-	"sqsd/node"
-	"sqsd/node/recovery"
+	"sqsd/node/codec"
+	"sqsd/node/control/recovery"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 )
@@ -14,10 +16,10 @@ func TestRollbackResetsAFormatOnlyIfItUndoesTheUpgrade(t *testing.T) {
 	for kept, wantReset := range map[uint64]bool{9: true, 10: false} {
 		r := newTestRun()
 		for _, m := range voters {
-			r.Started.Publish(event.Start{Machine: m, Format: node.NewestFormat})
+			r.Started.Publish(event.Start{Machine: m, Format: codec.NewestFormat})
 		}
-		status := node.Status{Format: node.NewestFormat, Applied: 10, Members: node.Members{Voters: voters}}
-		r.Advanced.Publish(event.Progress{Replica: replica(1), Status: &status})
+		status := replica.Status{Format: codec.NewestFormat, Applied: 10, Members: topology.Members{Voters: voters}}
+		r.Advanced.Publish(event.Progress{Replica: replicaOn(1), Status: &status})
 		r.RecoveryConfirmed.Publish(&recovery.Plan{Shards: []recovery.ShardPlan{{}}})
 		r.RolledBack.Publish(event.Rollback{Kept: kept})
 		if isReset := r.record.Formats.UpgradedAt[0] == engine.Forever; isReset != wantReset {
@@ -28,15 +30,15 @@ func TestRollbackResetsAFormatOnlyIfItUndoesTheUpgrade(t *testing.T) {
 
 func TestFormats(t *testing.T) {
 	const old = ServedFormat
-	at := func(machine node.NodeID, format node.Format, applied uint64) event.Progress {
-		status := node.Status{Format: format, Applied: applied, Members: node.Members{Voters: voters}}
-		return event.Progress{Replica: replica(machine), Status: &status}
+	at := func(machine topology.NodeID, format codec.Format, applied uint64) event.Progress {
+		status := replica.Status{Format: format, Applied: applied, Members: topology.Members{Voters: voters}}
+		return event.Progress{Replica: replicaOn(machine), Status: &status}
 	}
-	upgrade := func(r *testRun, machines ...node.NodeID) {
+	upgrade := func(r *testRun, machines ...topology.NodeID) {
 		for _, m := range machines {
-			r.Started.Publish(event.Start{Machine: m, Format: node.NewestFormat})
+			r.Started.Publish(event.Start{Machine: m, Format: codec.NewestFormat})
 		}
-		r.Advanced.Publish(at(1, node.NewestFormat, 10))
+		r.Advanced.Publish(at(1, codec.NewestFormat, 10))
 	}
 	downgrade := func(r *testRun) {
 		r.Started.Publish(event.Start{Machine: 1, Format: old})

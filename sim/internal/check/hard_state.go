@@ -4,7 +4,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"sqsd/model"
-	"sqsd/node"
+	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 )
@@ -12,9 +12,9 @@ import (
 // hardState is the term and the vote that a member has disclosed in its responses. Raft responds only once both are on stable storage,
 // so a crash must not change them.
 type hardState struct {
-	member node.MemberID
+	member topology.MemberID
 	term   uint64
-	vote   node.MemberID // 0 if it has not voted in that term
+	vote   topology.MemberID // 0 if it has not voted in that term
 }
 
 func checkHardState(env *env) {
@@ -35,7 +35,7 @@ func checkHardState(env *env) {
 }
 
 // as resets the state if the node has returned to the group as a later member.
-func (s *hardState) as(id node.MemberID) *hardState {
+func (s *hardState) as(id topology.MemberID) *hardState {
 	if id > s.member {
 		*s = hardState{member: id}
 	}

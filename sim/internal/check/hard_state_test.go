@@ -35,7 +35,7 @@ func TestHardState(t *testing.T) {
 	} {
 		expect(t, c.name, c.want, func(r *testRun) {
 			for _, f := range c.frames {
-				if m, ok := event.ReadRaftMessage(replica(1), f); ok {
+				if m, ok := event.ReadRaftMessage(replicaOn(1), f); ok {
 					r.RaftSent.Publish(m)
 				}
 			}

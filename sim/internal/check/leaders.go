@@ -5,36 +5,37 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/node"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 )
 
 // Leaders checks that a term has one leader, and that a leader leaves no receive waiting that it could serve.
 type Leaders struct {
-	Latest    [Groups]node.NodeID // the machine that was last elected; 0 if none was
-	Elections int                 // the number of terms that had a leader
+	Latest    [Groups]topology.NodeID // the machine that was last elected; 0 if none was
+	Elections int                     // the number of terms that had a leader
 
-	terms     map[term]node.NodeID
+	terms     map[term]topology.NodeID
 	deposedAt [Groups]time.Duration // when a leader was last deposed
 }
 
 type term struct {
-	shard  node.ShardID
+	shard  topology.ShardID
 	number uint64
 }
 
 func checkLeaders(env *env) *Leaders {
-	l := &Leaders{terms: map[term]node.NodeID{}}
+	l := &Leaders{terms: map[term]topology.NodeID{}}
 	env.on.Advanced.Subscribe(l.check)
 	env.on.Probed.Subscribe(func(e event.Probe) {
-		if e.Name == node.ProbeLeaderDeposed {
+		if e.Name == replica.ProbeLeaderDeposed {
 			l.deposedAt[e.Shard] = env.Now()
 		}
 	})
 	env.on.RolledBack.Subscribe(func(e event.Rollback) {
 		if e.Forgotten || e.Kept == 0 { // no replica is left that remembers a term, so the group may use it again
-			maps.DeleteFunc(l.terms, func(t term, _ node.NodeID) bool { return t.shard == e.Shard })
+			maps.DeleteFunc(l.terms, func(t term, _ topology.NodeID) bool { return t.shard == e.Shard })
 		}
 	})
 	return l

@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/node"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 	"sqsd/sim/internal/inspect"
@@ -32,8 +33,8 @@ type Log struct {
 
 // origin identifies a proposed command.
 type origin struct {
-	shard          node.ShardID
-	proposer       node.NodeID
+	shard          topology.ShardID
+	proposer       topology.NodeID
 	boot, sequence uint64
 }
 
@@ -59,7 +60,7 @@ func checkLog(env *env, findings *Findings) *Log {
 func (l *Log) WasRecovered() bool { return l.Rollbacks > 0 }
 
 // Position translates a position in a group's current log for package model.
-func (l *Log) Position(at node.Position) model.Position {
+func (l *Log) Position(at replica.Position) model.Position {
 	p := inspect.ModelPosition(at)
 	for era, kept := range l.kept[at.Shard] {
 		if at.Index > kept {
@@ -140,7 +141,7 @@ func (l *Log) extend(c model.Commit) {
 	}
 
 	if c.At.Proposer != 0 {
-		id := origin{node.ShardID(shard), node.NodeID(c.At.Proposer), c.At.Boot, c.At.Seq}
+		id := origin{topology.ShardID(shard), topology.NodeID(c.At.Proposer), c.At.Boot, c.At.Seq}
 		if first, twice := l.origins[id]; twice {
 			engine.Violate(model.AtMostOnce, c.Request.Resource().Key(), "one proposal of %s was applied twice, at %d.%d and at %v",
 				c.Request.Action(), first.Index, first.Sub, c.At.Location())
@@ -149,14 +150,14 @@ func (l *Log) extend(c model.Commit) {
 	}
 
 	l.Commands[shard] = append(log, c)
-	if node.ShardID(shard) != node.ControlShard { // the specification has only queues
+	if topology.ShardID(shard) != topology.ControlShard { // the specification has only queues
 		l.All = append(l.All, c)
 		l.AppliedAt = append(l.AppliedAt, l.env.Now())
 	}
 }
 
 // compare compares what a replica has applied with the canonical log.
-func (l *Log) compare(who node.NodeID, want, got model.Commit) {
+func (l *Log) compare(who topology.NodeID, want, got model.Commit) {
 	at := got.At
 	at.Time = want.At.Time
 	if want.At != at || !reflect.DeepEqual(want.Request, got.Request) {
@@ -183,7 +184,7 @@ func (l *Log) skipTo(e event.Snapshot) {
 func (l *Log) rollBack(e event.Rollback) {
 	terms := l.Terms[e.Shard]
 	log := l.Commands[e.Shard]
-	kept := l.Position(node.Position{Shard: e.Shard, Index: min(e.Kept, uint64(max(1, len(terms))-1))})
+	kept := l.Position(replica.Position{Shard: e.Shard, Index: min(e.Kept, uint64(max(1, len(terms))-1))})
 	end := search(log, model.Position{Index: kept.Index + 1})
 
 	for _, c := range log[end:] {
@@ -195,7 +196,7 @@ func (l *Log) rollBack(e event.Rollback) {
 	l.kept[e.Shard] = append(l.kept[e.Shard], kept.Index)
 
 	l.Rollbacks++
-	if e.Shard != node.ControlShard {
+	if e.Shard != topology.ControlShard {
 		now := l.env.Now()
 		l.AppliedAt = append(l.AppliedAt, now)
 		l.All = append(l.All, model.Commit{

@@ -4,16 +4,17 @@ import (
 	"testing"
 
 	"sqsd/model"
-	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
 	"sqsd/sim/internal/event"
 	"sqsd/wire"
 )
 
 // step is one command that a replica applies.
 type step struct {
-	node   node.NodeID
-	at     node.Position
+	node   topology.NodeID
+	at     replica.Position
 	cmd    wire.Request
 	result queue.Result
 }
@@ -50,7 +51,7 @@ func TestLogCommands(t *testing.T) {
 			{1, place(2, 0, 1), purge("a"), ok}, {2, late, purge("a"), ok},
 		}, model.Linearizable},
 		{"time stops within an entry on one replica", []step{
-			{1, node.Position{Index: 2, Time: epoch}, &queue.TickCommand{}, ok}, {2, place(2, 0, 1), purge("a"), ok}, {2, place(9, 0, 7),
+			{1, replica.Position{Index: 2, Time: epoch}, &queue.TickCommand{}, ok}, {2, place(2, 0, 1), purge("a"), ok}, {2, place(9, 0, 7),
 				purge("b"), ok},
 		}, model.Linearizable},
 		{"one proposal at two positions", []step{
@@ -74,9 +75,9 @@ func TestLogSkips(t *testing.T) {
 		skip func(r *testRun)
 		want model.Guarantee
 	}{
-		{"after a snapshot", func(r *testRun) { r.SnapshotInstalled.Publish(event.Snapshot{Replica: replica(2), Index: 4}) }, ""},
-		{"beyond a snapshot", func(r *testRun) { r.SnapshotInstalled.Publish(event.Snapshot{Replica: replica(2), Index: 3}) }, model.Durable},
-		{"after a restart", func(r *testRun) { r.ReplicaOpening.Publish(replica(2)) }, ""},
+		{"after a snapshot", func(r *testRun) { r.SnapshotInstalled.Publish(event.Snapshot{Replica: replicaOn(2), Index: 4}) }, ""},
+		{"beyond a snapshot", func(r *testRun) { r.SnapshotInstalled.Publish(event.Snapshot{Replica: replicaOn(2), Index: 3}) }, model.Durable},
+		{"after a restart", func(r *testRun) { r.ReplicaOpening.Publish(replicaOn(2)) }, ""},
 	} {
 		expect(t, c.name, c.want, func(r *testRun) {
 			for i := range uint64(5) {
@@ -92,8 +93,8 @@ func TestLogSkips(t *testing.T) {
 func TestLogTerms(t *testing.T) {
 	secondApplies := func(term uint64) func(*testRun) {
 		return func(r *testRun) {
-			r.Applying.Publish(event.Entry{Replica: replica(1), Index: 7, Term: 2})
-			r.Applying.Publish(event.Entry{Replica: replica(2), Index: 7, Term: term})
+			r.Applying.Publish(event.Entry{Replica: replicaOn(1), Index: 7, Term: 2})
+			r.Applying.Publish(event.Entry{Replica: replicaOn(2), Index: 7, Term: term})
 		}
 	}
 	expect(t, "the same entry", "", secondApplies(2))

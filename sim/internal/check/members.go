@@ -3,15 +3,15 @@ package check
 import (
 	"slices"
 
-	"sqsd/node"
+	"sqsd/node/topology"
 	"sqsd/sim/internal/event"
 )
 
 // Members follows the membership of each group.
 type Members struct {
-	Applied [Groups]uint64       // the latest entry that an intact replica has applied
-	Of      [Groups]node.Members // the members at that entry
-	Removed []node.NodeID        // the node IDs whose removal the operator has seen complete
+	Applied [Groups]uint64           // the latest entry that an intact replica has applied
+	Of      [Groups]topology.Members // the members at that entry
+	Removed []topology.NodeID        // the node IDs whose removal the operator has seen complete
 
 	env *env
 }
@@ -20,11 +20,11 @@ func checkMembers(env *env) *Members {
 	m := &Members{env: env}
 
 	env.on.Advanced.Subscribe(m.follow)
-	env.on.NodeRemoved.Subscribe(func(id node.NodeID) { m.Removed = append(m.Removed, id) })
+	env.on.NodeRemoved.Subscribe(func(id topology.NodeID) { m.Removed = append(m.Removed, id) })
 
 	env.on.RolledBack.Subscribe(func(e event.Rollback) {
 		m.Applied[e.Shard] = min(m.Applied[e.Shard], e.Kept)
-		m.Of[e.Shard] = node.Members{}
+		m.Of[e.Shard] = topology.Members{}
 	})
 	return m
 }

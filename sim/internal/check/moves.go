@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 	"sqsd/wire"
@@ -16,8 +16,8 @@ import (
 type Moves struct {
 	env     *env
 	leaders *Leaders
-	sent    map[node.Position]queue.OutboxPosition // by the receive that moved them
-	arrived map[route]uint64                       // the number of the next transfer
+	sent    map[replica.Position]queue.OutboxPosition // by the receive that moved them
+	arrived map[route]uint64                          // the number of the next transfer
 	held    map[*model.Operation]bool
 }
 
@@ -25,7 +25,7 @@ type Moves struct {
 type route struct{ from, to uint32 }
 
 func checkMoves(env *env, leaders *Leaders) *Moves {
-	m := &Moves{env, leaders, map[node.Position]queue.OutboxPosition{}, map[route]uint64{}, map[*model.Operation]bool{}}
+	m := &Moves{env, leaders, map[replica.Position]queue.OutboxPosition{}, map[route]uint64{}, map[*model.Operation]bool{}}
 	env.on.Applied.Subscribe(m.follow)
 	env.on.Responded.Subscribe(m.check)
 	return m

@@ -2,7 +2,8 @@ package check
 
 import (
 	"sqsd/model"
-	"sqsd/node"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 )
@@ -11,12 +12,12 @@ import (
 // depend on a node that the operator is about to stop.
 func checkPromotions(env *env) {
 	type promotion struct {
-		shard  node.ShardID
-		member node.MemberID
+		shard  topology.ShardID
+		member topology.MemberID
 	}
 	requested := map[promotion]bool{}
 	env.on.ChangeRequested.Subscribe(func(e event.Change) {
-		if e.Kind == node.PromoteMember {
+		if e.Kind == replica.PromoteMember {
 			requested[promotion{e.Shard, e.Member}] = true
 		}
 	})

@@ -2,13 +2,14 @@ package check
 
 import (
 	"sqsd/model"
-	"sqsd/node"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 )
 
 // ProbeQuarantineDeleted is hit when a node deletes quarantined data that the cluster does not need.
-const ProbeQuarantineDeleted node.Probe = "data loss: quarantined data deleted"
+const ProbeQuarantineDeleted replica.Probe = "data loss: quarantined data deleted"
 
 // initialIndex is the applied index of a replica that has just been bootstrapped. No entry has that index.
 const initialIndex = 1
@@ -25,8 +26,8 @@ func checkQuarantine(env *env) {
 	inUse, quarantined := copies[:env.Machines], copies[env.Machines:]
 
 	env.on.Advanced.Subscribe(func(e event.Progress) { inUse[e.Machine-1].applied[e.Shard] = e.Status.Applied })
-	env.on.Quarantined.Subscribe(func(machine node.NodeID) { quarantined[machine-1] = inUse[machine-1] })
-	env.on.Wiped.Subscribe(func(machine node.NodeID) { inUse[machine-1] = dataCopy{} })
+	env.on.Quarantined.Subscribe(func(machine topology.NodeID) { quarantined[machine-1] = inUse[machine-1] })
+	env.on.Wiped.Subscribe(func(machine topology.NodeID) { inUse[machine-1] = dataCopy{} })
 
 	env.on.RolledBack.Subscribe(func(e event.Rollback) {
 		for i := range copies {
@@ -36,7 +37,7 @@ func checkQuarantine(env *env) {
 		}
 	})
 
-	env.on.QuarantineDeleted.Subscribe(func(machine node.NodeID) {
+	env.on.QuarantineDeleted.Subscribe(func(machine topology.NodeID) {
 		if shards := quarantined[machine-1].lastOf; len(shards) > 0 {
 			engine.Violate(model.Durable, "", "node %d deleted its quarantined data, which has entries that the recovery of %v discarded",
 				machine, shards[0])

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"sqsd/model"
-	"sqsd/node"
-	"sqsd/node/recovery"
+	"sqsd/node/control/recovery"
+	"sqsd/node/replica"
 	"sqsd/sim/internal/event"
 )
 
@@ -23,12 +23,12 @@ func TestQuarantineDeletion(t *testing.T) {
 	rebuildAndApply := func(index uint64) func(*testRun) {
 		return func(r *testRun) {
 			r.Wiped.Publish(1)
-			r.Advanced.Publish(event.Progress{Replica: replica(1), Status: &node.Status{Applied: index}})
+			r.Advanced.Publish(event.Progress{Replica: replicaOn(1), Status: &replica.Status{Applied: index}})
 		}
 	}
 	deleteAfter := func(steps ...func(*testRun)) func(*testRun) {
 		return func(r *testRun) {
-			r.Advanced.Publish(event.Progress{Replica: replica(1), Status: &node.Status{Applied: 9}})
+			r.Advanced.Publish(event.Progress{Replica: replicaOn(1), Status: &replica.Status{Applied: 9}})
 			for _, step := range steps {
 				step(r)
 			}

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 	"sqsd/wire"
@@ -13,14 +13,14 @@ import (
 
 // These probes count the admission decisions on topics' copies.
 const (
-	ProbeRefusedCopy      node.Probe = "publish: copy refused by its queue's size limit"
-	ProbeLateCopy         node.Probe = "publish: late copy exceeds its queue's size limit"
-	ProbeStoredOverflow   node.Probe = "publish: copy without a dead-letter queue exceeds a size limit"
-	ProbeAllowedCopy      node.Probe = "publish: copy allowed by its queue's policy"
-	ProbeDeniedCopy       node.Probe = "publish: copy refused by its queue's policy"
-	ProbeRefusedForwarded node.Probe = "publish: leader refuses a copy that was forwarded after a split"
-	ProbeRefusedTwice     node.Probe = "publish: dead-letter queue refuses a copy"
-	ProbeJudgedAgain      node.Probe = "publish: leader judges a resent copy differently"
+	ProbeRefusedCopy      replica.Probe = "publish: copy refused by its queue's size limit"
+	ProbeLateCopy         replica.Probe = "publish: late copy exceeds its queue's size limit"
+	ProbeStoredOverflow   replica.Probe = "publish: copy without a dead-letter queue exceeds a size limit"
+	ProbeAllowedCopy      replica.Probe = "publish: copy allowed by its queue's policy"
+	ProbeDeniedCopy       replica.Probe = "publish: copy refused by its queue's policy"
+	ProbeRefusedForwarded replica.Probe = "publish: leader refuses a copy that was forwarded after a split"
+	ProbeRefusedTwice     replica.Probe = "publish: dead-letter queue refuses a copy"
+	ProbeJudgedAgain      replica.Probe = "publish: leader judges a resent copy differently"
 )
 
 // refusals checks that a size limit rejects a copy only if replicas have reported its queue as full. The specification checks each decision
@@ -94,7 +94,7 @@ func (r *refusals) check(t *queue.Transfer, why queue.Cause, at model.Position) 
 	r.probeIf(t.IsRefused() && at.Shard != r.env.Sharding.First(t.Target), ProbeRefusedForwarded)
 }
 
-func (r *refusals) probeIf(isReached bool, p node.Probe) {
+func (r *refusals) probeIf(isReached bool, p replica.Probe) {
 	if isReached {
 		r.env.Probe(p)
 	}

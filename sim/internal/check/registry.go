@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/node"
-	"sqsd/node/controller"
+	"sqsd/node/control/controller"
 	"sqsd/node/queue"
+	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 )
@@ -34,7 +34,7 @@ func checkRegistry(env *env, log *Log) *Registry {
 func (r *Registry) HasControlGroup() bool { return len(r.Latest.Control) > 0 }
 
 // HasStarted reports whether the registry has a node as started. Until then a join from its address counts as a retry, and gets its ID.
-func (r *Registry) HasStarted(id node.NodeID) bool {
+func (r *Registry) HasStarted(id topology.NodeID) bool {
 	n := r.Latest.Node(id)
 	return n != nil && n.Started
 }
@@ -52,11 +52,11 @@ func (r *Registry) check(e event.Command) {
 	}
 
 	switch {
-	case r.log.WasRecovered() && r.env.IsRecovering() && e.Shard == 0 && r.records[node.ControlShard] > 0:
+	case r.log.WasRecovered() && r.env.IsRecovering() && e.Shard == 0 && r.records[topology.ControlShard] > 0:
 		return // the recovered shard 0 has an old copy, which the control group's supersedes
 	case r.log.WasRecovered() && r.env.IsRecovering(): // the recovery may roll it back
 		r.Latest = &controller.Registry{}
-	case r.HasControlGroup() != (e.Shard == node.ControlShard):
+	case r.HasControlGroup() != (e.Shard == topology.ControlShard):
 		engine.Violate(model.NoSilentCorruption, "", "%v stored version %d of the node registry, but is not its home",
 			model.Shard(e.Shard), now.Version)
 	case now.Version <= r.Latest.Version:

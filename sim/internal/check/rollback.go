@@ -2,9 +2,10 @@ package check
 
 import (
 	"sqsd/model"
-	"sqsd/node"
+	"sqsd/node/control/recovery"
 	"sqsd/node/queue"
-	"sqsd/node/recovery"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 	"sqsd/wire"
@@ -12,18 +13,18 @@ import (
 
 // These probes record what recoveries lose.
 const (
-	ProbeLostWrites      node.Probe = "recovery: acknowledged writes discarded"
-	ProbeLostArrival     node.Probe = "recovery: arrival of a transfer discarded"
-	ProbeRecoveredTarget node.Probe = "recovery: a source that was spared continues transfers that their target has lost"
-	ProbeLostMigration   node.Probe = "recovery: migration of a queue discarded"
-	ProbeRecoveredEmpty  node.Probe = "recovery: backup imported into an empty shard"
-	ProbeRecoveredParent node.Probe = "recovery: parent recovered in the middle of a split"
-	ProbeRecoveredGroup  node.Probe = "recovery: control group recovered"
+	ProbeLostWrites      replica.Probe = "recovery: acknowledged writes discarded"
+	ProbeLostArrival     replica.Probe = "recovery: arrival of a transfer discarded"
+	ProbeRecoveredTarget replica.Probe = "recovery: a source that was spared continues transfers that their target has lost"
+	ProbeLostMigration   replica.Probe = "recovery: migration of a queue discarded"
+	ProbeRecoveredEmpty  replica.Probe = "recovery: backup imported into an empty shard"
+	ProbeRecoveredParent replica.Probe = "recovery: parent recovered in the middle of a split"
+	ProbeRecoveredGroup  replica.Probe = "recovery: control group recovered"
 )
 
 // checkRollbacks checks that a recovery discards only what the plan that the operator has confirmed announces.
 func checkRollbacks(env *env) {
-	announced := map[node.ShardID]recovery.ShardPlan{}
+	announced := map[topology.ShardID]recovery.ShardPlan{}
 	env.on.RecoveryConfirmed.Subscribe(func(plan *recovery.Plan) {
 		for _, s := range plan.Shards {
 			announced[s.Shard] = s
@@ -33,7 +34,7 @@ func checkRollbacks(env *env) {
 	env.on.RolledBack.Subscribe(func(e event.Rollback) {
 		switch _, isAnnounced := announced[e.Shard]; {
 		case e.Forgotten:
-		case e.Shard == node.ControlShard:
+		case e.Shard == topology.ControlShard:
 			env.Probe(ProbeRecoveredGroup)
 		case !isAnnounced:
 			engine.Violate(model.Durable, "", "%v was recovered, but no plan has announced that", model.Shard(e.Shard))
@@ -41,7 +42,7 @@ func checkRollbacks(env *env) {
 	})
 
 	env.on.Discarded.Subscribe(func(c model.Commit) {
-		if until := announced[node.ShardID(c.At.Shard)].Until; c.Err == nil && c.At.Time < until {
+		if until := announced[topology.ShardID(c.At.Shard)].Until; c.Err == nil && c.At.Time < until {
 			engine.Violate(model.Durable, c.Request.Resource().Key(),
 				"the recovery of %v undid %s at %d (%v), although its plan keeps everything before %d",
 				model.Shard(c.At.Shard), c.Request.Action(), c.At.Time, c.At.Location(), until)

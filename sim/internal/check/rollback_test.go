@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"sqsd/model"
+	"sqsd/node/control/recovery"
 	"sqsd/node/queue"
-	"sqsd/node/recovery"
 	"sqsd/sim/internal/event"
 	"sqsd/wire"
 )

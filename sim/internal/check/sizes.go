@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/node"
+	"sqsd/node/replica"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 	"sqsd/wire"
@@ -33,7 +33,7 @@ type sizeAt struct {
 
 // room is a period in which a queue is below its size limit.
 type room struct {
-	from         node.Position
+	from         replica.Position
 	acknowledged time.Duration // when a client first had the response to a command in it, or engine.Forever
 }
 
@@ -78,7 +78,7 @@ func (s *Sizes) follow(e event.Progress) {
 			last = all[len(all)-1]
 		}
 
-		i := slices.IndexFunc(queues, func(q node.QueueStatus) bool { return q.Name == name })
+		i := slices.IndexFunc(queues, func(q replica.QueueStatus) bool { return q.Name == name })
 		if i >= 0 {
 			limit, _ := wire.SizeLimit(queues[i].SizeLimit, uint64(s.env.MaxQueueBytes))
 			now.bytes = int(queues[i].Bytes)
@@ -91,7 +91,7 @@ func (s *Sizes) follow(e event.Progress) {
 		if (i >= 0 || last.shard == shard) && now != last {
 			s.history[name] = append(s.history[name], now)
 			if now.full || last.full || last.shard != shard {
-				s.room[name] = room{node.Position{Shard: e.Shard, Index: e.Status.Applied}, engine.Forever}
+				s.room[name] = room{replica.Position{Shard: e.Shard, Index: e.Status.Applied}, engine.Forever}
 			}
 		}
 	}

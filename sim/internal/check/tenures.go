@@ -7,7 +7,8 @@ import (
 
 	"sqsd/model"
 	"sqsd/model/lists"
-	"sqsd/node"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 )
@@ -21,7 +22,7 @@ type Tenures struct {
 
 // tenure lasts from when a leader applies an entry of its own term until it notices that it no longer leads.
 type tenure struct {
-	machine      node.NodeID
+	machine      topology.NodeID
 	term         uint64
 	steps        []tenureStep
 	acknowledged map[string][]tenureStep // by queue: the entries whose responses any node has sent
@@ -37,9 +38,9 @@ func followTenures(env *env, log *Log) *Tenures {
 	t := &Tenures{env: env, log: log}
 	env.on.Advanced.Subscribe(t.follow)
 	env.on.Responded.Subscribe(t.noteResponse)
-	env.on.Crashed.Subscribe(func(machine node.NodeID) {
+	env.on.Crashed.Subscribe(func(machine topology.NodeID) {
 		for shard := range t.all {
-			if open := t.open(event.Replica{Machine: machine, Shard: node.ShardID(shard)}); open != nil {
+			if open := t.open(event.Replica{Machine: machine, Shard: topology.ShardID(shard)}); open != nil {
 				open.end = env.Now()
 			}
 		}
@@ -89,8 +90,8 @@ func (t *Tenures) noteResponse(e event.Response) {
 	}
 }
 
-func (t *Tenures) stepTo(shard node.ShardID, index uint64) tenureStep {
-	return tenureStep{t.env.Now(), t.log.Position(node.Position{Shard: shard, Index: index}).Entry()}
+func (t *Tenures) stepTo(shard topology.ShardID, index uint64) tenureStep {
+	return tenureStep{t.env.Now(), t.log.Position(replica.Position{Shard: shard, Index: index}).Entry()}
 }
 
 func withStep(steps []tenureStep, step tenureStep) []tenureStep {
@@ -114,7 +115,7 @@ func (t *Tenures) LeaderEntry(shard uint32, id uint64, queue string, during mode
 	least := uint64(math.MaxUint64)
 	from := time.Duration(during.From)
 	for _, l := range t.all[shard] {
-		if l.end >= from && l.steps[0].at <= time.Duration(during.To) && (id == 0 || l.machine == t.env.MachineOf(node.NodeID(id))) {
+		if l.end >= from && l.steps[0].at <= time.Duration(during.To) && (id == 0 || l.machine == t.env.MachineOf(topology.NodeID(id))) {
 			least = min(least, max(l.steps[0].entry, entryBefore(l.steps, from), entryBefore(l.acknowledged[queue], from)))
 		}
 	}

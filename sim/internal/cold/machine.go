@@ -7,10 +7,11 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/node"
+	"sqsd/node/admission/flow"
 	"sqsd/node/disk"
-	"sqsd/node/flow"
+	"sqsd/node/replica"
 	"sqsd/node/task"
+	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/simdisk"
 	"sqsd/wire"
@@ -26,17 +27,17 @@ const (
 // machine is a node with production settings, whose replicas share one event loop.
 type machine struct {
 	trial     *trial
-	id        node.NodeID
+	id        topology.NodeID
 	disk      *simdisk.Disk
-	replicas  []*node.Replica
+	replicas  []*replica.Replica
 	scheduled bool
 	busyUntil time.Duration
 	timers    map[time.Duration]bool
 }
 
-func (t *trial) newMachine(disks *simdisk.Env, id node.NodeID, peers []node.NodeID) *machine {
+func (t *trial) newMachine(disks *simdisk.Env, id topology.NodeID, peers []topology.NodeID) *machine {
 	m := &machine{trial: t, id: id, disk: simdisk.New(disks, id, disks.Device.Latency), timers: map[time.Duration]bool{}}
-	m.replicas = make([]*node.Replica, t.shards)
+	m.replicas = make([]*replica.Replica, t.shards)
 
 	c := t.config
 	c.Node = id
@@ -46,19 +47,19 @@ func (t *trial) newMachine(disks *simdisk.Env, id node.NodeID, peers []node.Node
 	c.Account = namespace.Account
 	c.Region = namespace.Region
 	c.Flow = flow.New(flow.Config{CallTimeout: c.CallTimeout, Runtime: poolClock{engine: t.Engine}, Logger: slog.New(slog.DiscardHandler)})
-	c.Budget = &node.Budget{
-		PendingBytes: flow.DefaultBudget / 2, CheckpointBytes: 1 << 30, KeepBytes: 1 << 30, DueBatch: node.DefaultDueBudget,
+	c.Budget = &replica.Budget{
+		PendingBytes: flow.DefaultBudget / 2, CheckpointBytes: 1 << 30, KeepBytes: 1 << 30, DueBatch: replica.DefaultDueBudget,
 	}
-	c.Post = func(shard node.ShardID, f func(*node.Replica)) { m.post(0, func() { f(m.replicas[shard]) }) }
+	c.Post = func(shard topology.ShardID, f func(*replica.Replica)) { m.post(0, func() { f(m.replicas[shard]) }) }
 
-	clocks := node.ClockTable{}
-	for c.Shard = range node.ShardID(t.shards) {
-		env := node.Env{
+	clocks := replica.ClockTable{}
+	for c.Shard = range topology.ShardID(t.shards) {
+		env := replica.Env{
 			Clock: m, Network: m, Host: m, Clocks: clocks, Random: engine.NewByteStream(t.random.Uint64(), "replica"),
 			Disk: disk.Disk{Log: m.disk.Log.Open(m), State: m.disk.State.Open(m)},
 		}
 		var err error
-		if m.replicas[c.Shard], err = node.Open(c, env); err != nil {
+		if m.replicas[c.Shard], err = replica.Open(c, env); err != nil {
 			m.Fail(c.Shard, err)
 		}
 	}
@@ -94,7 +95,7 @@ func (m *machine) advance() {
 
 func (m *machine) leads() bool { return m.replicas[0].BasicStatus().Leading }
 
-// The methods below implement node.Clock, node.Network, node.Host and simdisk.Owner.
+// The methods below implement replica.Clock, replica.Network, replica.Host and simdisk.Owner.
 
 func (m *machine) Now() wire.Time         { return epoch + wire.Time(m.trial.Now().Milliseconds()) }
 func (m *machine) Elapsed() time.Duration { return m.trial.Now() }
@@ -106,24 +107,24 @@ func (m *machine) WakeAt(at time.Duration) {
 	}
 }
 
-func (m *machine) Send(to node.NodeID, shard node.ShardID, frame []byte) {
+func (m *machine) Send(to topology.NodeID, shard topology.ShardID, frame []byte) {
 	peer := m.trial.machines[to-1]
 	peer.post(linkLatency, func() { peer.replicas[shard].Deliver(m.id, frame) })
 }
 
-func (m *machine) Fail(_ node.ShardID, err error) {
+func (m *machine) Fail(_ topology.ShardID, err error) {
 	m.trial.violate(model.NoSilentCorruption, "a replica failed with %q", err)
 }
 
-func (m *machine) Logf(shard node.ShardID, format string, args ...any) {
+func (m *machine) Logf(shard topology.ShardID, format string, args ...any) {
 	m.trial.runTrace.Printf(0, "cold backlog at %v: node %d, %v: %s", m.trial.Now(), m.id, model.Shard(shard), fmt.Sprintf(format, args...))
 }
 
-func (m *machine) Warnf(shard node.ShardID, format string, args ...any) {
+func (m *machine) Warnf(shard topology.ShardID, format string, args ...any) {
 	m.Logf(shard, format, args...)
 }
-func (*machine) Debugf(node.ShardID, string, ...any) {}
-func (*machine) Probe(string)                        {}
+func (*machine) Debugf(topology.ShardID, string, ...any) {}
+func (*machine) Probe(string)                            {}
 
 func (*machine) Crashed() bool                          { return false }
 func (*machine) Restarted() bool                        { return false }

@@ -14,7 +14,8 @@ import (
 
 	"sqsd/model"
 	"sqsd/model/lists"
-	"sqsd/node"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/simdisk"
 	"sqsd/wire"
@@ -69,7 +70,7 @@ type trial struct {
 	*engine.Engine
 	runTrace *engine.Trace
 	random   engine.Random
-	config   node.Config
+	config   replica.Config
 	machines []*machine
 	stored   map[string]bool // the bodies of the backlog that are not deleted yet
 }
@@ -77,7 +78,7 @@ type trial struct {
 // Run executes the trial, and adds it to a run's trace. It reports a violation with [engine.Violate].
 func (p Plan) Run(trace *engine.Trace) {
 	t := &trial{
-		Plan: p, Engine: engine.New(nil), runTrace: trace, random: engine.NewRandom(p.Seed, "cold backlog"), config: node.DefaultConfig(),
+		Plan: p, Engine: engine.New(nil), runTrace: trace, random: engine.NewRandom(p.Seed, "cold backlog"), config: replica.DefaultConfig(),
 		stored: map[string]bool{}, size: oneBacklog,
 	}
 	if p.ManyShards {
@@ -111,8 +112,8 @@ func (t *trial) start() {
 	disks := &simdisk.Env{
 		Engine: t.Engine, Seed: t.Seed, Device: t.Device, Misused: func(err error) { t.violate(model.NoSilentCorruption, "%v", err) },
 	}
-	peers := []node.NodeID{1, 2, 3}
-	t.machines = lists.Map(peers, func(id node.NodeID) *machine { return t.newMachine(disks, id, peers) })
+	peers := []topology.NodeID{1, 2, 3}
+	t.machines = lists.Map(peers, func(id topology.NodeID) *machine { return t.newMachine(disks, id, peers) })
 	t.sleep(2 * electionTime) // the preferred leaders take over, and upgrade the format
 }
 
@@ -155,8 +156,8 @@ func (t *trial) useNeighbour(ref wire.QueueRef) {
 // call sends a request to any node, and retries it while it is rejected for overload.
 func (t *trial) call(req wire.Request, then func(wire.Response)) {
 	m := engine.OneOf(t.random, t.machines...)
-	c := &node.Call{Request: req}
-	c.Done = func(r node.Result) {
+	c := &replica.Call{Request: req}
+	c.Done = func(r replica.Result) {
 		c.Memory.Release()
 		switch {
 		case r.Err == nil:

@@ -5,23 +5,25 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/node"
-	"sqsd/node/controller"
+	"sqsd/node/codec"
+	"sqsd/node/control/controller"
+	"sqsd/node/control/recovery"
 	"sqsd/node/queue"
-	"sqsd/node/recovery"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
 // Bus has a feed for each kind of event.
 type Bus struct {
 	// Machines.
-	Started Feed[Start]       // a process has started, and is about to open its data
-	Opened  Feed[node.NodeID] // a machine's node serves peers and clients
-	Ready   Feed[node.NodeID] // it has passed its first readiness check since the start
-	Leaving Feed[node.NodeID] // it has transferred its leaderships, and drains its connections
-	Crashed Feed[node.NodeID] // its process has ended, gracefully or not
-	Wiped   Feed[node.NodeID] // its data is gone, and it continues under a new ID
-	Healed  Feed[node.NodeID] // all its faults must end now
+	Started Feed[Start]           // a process has started, and is about to open its data
+	Opened  Feed[topology.NodeID] // a machine's node serves peers and clients
+	Ready   Feed[topology.NodeID] // it has passed its first readiness check since the start
+	Leaving Feed[topology.NodeID] // it has transferred its leaderships, and drains its connections
+	Crashed Feed[topology.NodeID] // its process has ended, gracefully or not
+	Wiped   Feed[topology.NodeID] // its data is gone, and it continues under a new ID
+	Healed  Feed[topology.NodeID] // all its faults must end now
 
 	// Replicas. One that a recovery has fenced reports neither entries nor commands.
 	ReplicaOpening    Feed[Replica] // precedes all other events of the replica in this boot
@@ -53,8 +55,8 @@ type Bus struct {
 	ChangeRequested Feed[Change]
 	ChangeAccepted  Feed[Change] // the replica has advanced without rejecting the request
 	ChangeFinished  Feed[Change]
-	ReplicaRemoved  Feed[Replica]     // a replica that knows of its removal has advanced
-	NodeRemoved     Feed[node.NodeID] // the operator was told that the removal of this node ID is complete
+	ReplicaRemoved  Feed[Replica]         // a replica that knows of its removal has advanced
+	NodeRemoved     Feed[topology.NodeID] // the operator was told that the removal of this node ID is complete
 
 	// Recovery.
 	RecoveryConfirmed Feed[*recovery.Plan]
@@ -62,8 +64,8 @@ type Bus struct {
 	RolledBack        Feed[Rollback]
 	Discarded         Feed[model.Commit] // a command that the rollback undoes
 	ShardsImported    Feed[Import]
-	Quarantined       Feed[node.NodeID] // a machine sets its data aside to rejoin; Wiped follows
-	QuarantineDeleted Feed[node.NodeID]
+	Quarantined       Feed[topology.NodeID] // a machine sets its data aside to rejoin; Wiped follows
+	QuarantineDeleted Feed[topology.NodeID]
 
 	// Clients.
 	Sent      Feed[*model.Operation]
@@ -73,27 +75,27 @@ type Bus struct {
 
 // Start is the start of a node's process.
 type Start struct {
-	Machine node.NodeID
-	Format  node.Format // the newest that its binary supports
+	Machine topology.NodeID
+	Format  codec.Format // the newest that its binary supports
 }
 
 // Replica identifies a machine's replica of a shard or of the control group.
 type Replica struct {
-	Machine node.NodeID
-	Shard   node.ShardID
+	Machine topology.NodeID
+	Shard   topology.ShardID
 }
 
 // Progress is a replica between two rounds of work. Its pointers are valid only during the event.
 type Progress struct {
 	Replica
-	Status *node.Status
-	State  *node.Replica // for read-only queries
+	Status *replica.Status
+	State  *replica.Replica // for read-only queries
 }
 
 // Probe is a coverage probe that a replica has hit. Its Shard is that of the advancing replica, or 0 if none is advancing.
 type Probe struct {
 	Replica
-	Name node.Probe
+	Name replica.Probe
 }
 
 // Entry is a committed log entry.
@@ -106,7 +108,7 @@ type Entry struct {
 // Command is a command that a replica has applied.
 type Command struct {
 	Replica
-	At      node.Position
+	At      replica.Position
 	Request wire.Request
 	Result  queue.Result
 	Commit  *model.Commit // the same command in the terms of package model
@@ -128,13 +130,13 @@ type StateWrite struct {
 // Transfer is a leadership transfer that has begun.
 type Transfer struct {
 	Replica
-	To node.NodeID
+	To topology.NodeID
 }
 
 // SnapshotStart is a snapshot that a leader has begun to send.
 type SnapshotStart struct {
 	Replica
-	To node.MemberID
+	To topology.MemberID
 }
 
 // Snapshot is a snapshot that has replaced a replica's state.
@@ -145,31 +147,31 @@ type Snapshot struct {
 
 // View is a replica's state at a backup barrier.
 type View struct {
-	At      node.Position
+	At      replica.Position
 	Barrier uint64
 }
 
 // Members is a change of a group's voters or learners.
 type Members struct {
-	Shard         node.ShardID
-	Before, After node.Members
+	Shard         topology.ShardID
+	Before, After topology.Members
 }
 
 // Change is a membership change that a replica was asked for.
 type Change struct {
 	Replica
-	node.MemberChange
+	replica.MemberChange
 	Err error // the outcome, once it has finished
 }
 
 // IsRemoved reports whether a finished change confirms the removal of its member.
 func (c Change) IsRemoved() bool {
-	return c.Kind == node.RemoveMember && (c.Err == nil || errors.Is(c.Err, node.ErrWasRemoved))
+	return c.Kind == replica.RemoveMember && (c.Err == nil || errors.Is(c.Err, replica.ErrWasRemoved))
 }
 
 // Rollback is the loss of a group's entries after Kept, by a recovery.
 type Rollback struct {
-	Shard     node.ShardID
+	Shard     topology.ShardID
 	Kept      uint64
 	Forgotten bool // no survivor knew the group, so the recovery undoes its creation
 }
@@ -182,7 +184,7 @@ type Import struct {
 // Request is a client's operation at a machine.
 type Request struct {
 	Op      *model.Operation
-	Machine node.NodeID
+	Machine topology.NodeID
 }
 
 // Since returns when the client sent the request.
@@ -191,6 +193,6 @@ func (r Request) Since() time.Duration { return time.Duration(r.Op.Call) }
 // Response is a node's response to a request.
 type Response struct {
 	Request
-	Result     node.Result
+	Result     replica.Result
 	ByShutdown bool // a stopping node has ended a receive without messages, and without asking a shard
 }

@@ -4,14 +4,15 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"sqsd/node"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
 )
 
 // RaftMessage has the scalar fields of a raft message that a replica sends.
 type RaftMessage struct {
 	Replica
 	Kind                raftpb.MessageType
-	To, From            node.MemberID
+	To, From            topology.MemberID
 	Term, Index, Commit uint64
 	Reject              bool
 	Transfer            bool // it requests a vote because of a leadership transfer
@@ -23,7 +24,7 @@ func ReadRaftMessage(sender Replica, frame []byte) (m RaftMessage, ok bool) {
 	var fields [11]uint64 // by their numbers in raft.proto
 	const contextField = 12
 	var context []byte
-	b := node.RaftPayload(frame)
+	b := replica.RaftPayload(frame)
 
 	for ok = b != nil; len(b) > 0; {
 		number, kind, size := protowire.ConsumeField(b)
@@ -39,7 +40,7 @@ func ReadRaftMessage(sender Replica, frame []byte) (m RaftMessage, ok bool) {
 	}
 
 	return RaftMessage{
-		Replica: sender, Kind: raftpb.MessageType(fields[1]), To: node.MemberID(fields[2]), From: node.MemberID(fields[3]),
+		Replica: sender, Kind: raftpb.MessageType(fields[1]), To: topology.MemberID(fields[2]), From: topology.MemberID(fields[3]),
 		Term: fields[4], Index: fields[6], Commit: fields[8], Reject: fields[10] != 0, Transfer: string(context) == "CampaignTransfer",
 	}, ok
 }

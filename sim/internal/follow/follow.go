@@ -11,7 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"sqsd/node"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
 )
 
@@ -24,11 +25,11 @@ const NoOperation = -1
 // Step is a step of an operation, a line of the trace, or a frame.
 type Step struct {
 	At        time.Duration
-	Event     uint64      // the number of the scheduler's event
-	Machine   node.NodeID // 0 for a client
+	Event     uint64          // the number of the scheduler's event
+	Machine   topology.NodeID // 0 for a client
 	Shard     int
 	Operation int
-	Kind      node.StepKind
+	Kind      replica.StepKind
 	Text      string
 	Frame     *Frame
 	stack     []uintptr
@@ -37,8 +38,8 @@ type Step struct {
 // Frame records a frame's transit. The frame is decoded only if it is shown.
 type Frame struct {
 	Bytes         []byte
-	To            node.NodeID   // a machine; 0 if none has the addressed node ID
-	Left, Arrived time.Duration // 0 if it never left the sender's outbox, or never arrived
+	To            topology.NodeID // a machine; 0 if none has the addressed node ID
+	Left, Arrived time.Duration   // 0 if it never left the sender's outbox, or never arrived
 }
 
 // Log is the record of one run.
@@ -96,7 +97,7 @@ func (l *Log) addLine(machine uint64, text string) {
 		return
 	}
 
-	s := Step{Machine: node.NodeID(machine), Shard: NoShard, Operation: NoOperation, Text: text}
+	s := Step{Machine: topology.NodeID(machine), Shard: NoShard, Operation: NoOperation, Text: text}
 	if m := namesOperation.FindStringSubmatch(text); m != nil {
 		s.Operation, _ = strconv.Atoi(m[1]) // digits
 	}
@@ -108,10 +109,10 @@ func (l *Log) addLine(machine uint64, text string) {
 }
 
 // Bind records that a call serves an operation.
-func (l *Log) Bind(c *node.Call, operation int) { l.operations[c] = operation }
+func (l *Log) Bind(c *replica.Call, operation int) { l.operations[c] = operation }
 
 // Tracer returns the tracer of a replica, or nil if l is nil.
-func (l *Log) Tracer(machine node.NodeID, shard int) node.Tracer {
+func (l *Log) Tracer(machine topology.NodeID, shard int) replica.Tracer {
 	if l == nil {
 		return nil
 	}
@@ -120,7 +121,7 @@ func (l *Log) Tracer(machine node.NodeID, shard int) node.Tracer {
 
 type tracer struct {
 	log     *Log
-	machine node.NodeID
+	machine topology.NodeID
 	shard   int
 }
 
@@ -130,12 +131,12 @@ func (t tracer) Link(call, next any) {
 	}
 }
 
-func (t tracer) Step(call any, kind node.StepKind, text string) {
+func (t tracer) Step(call any, kind replica.StepKind, text string) {
 	id, ok := t.log.operations[call]
 	if !ok {
 		id = NoOperation
 	}
-	if (call != nil && !ok) || (kind == node.StepWait && t.log.latest[call] == text) {
+	if (call != nil && !ok) || (kind == replica.StepWait && t.log.latest[call] == text) {
 		return
 	}
 
@@ -144,7 +145,7 @@ func (t tracer) Step(call any, kind node.StepKind, text string) {
 }
 
 // Sent records a frame that a replica has passed to its transport.
-func (l *Log) Sent(from, to node.NodeID, shard node.ShardID, frame []byte) {
+func (l *Log) Sent(from, to topology.NodeID, shard topology.ShardID, frame []byte) {
 	f := &Frame{Bytes: frame, To: to}
 	l.frames[&frame[0]] = f
 	l.Add(Step{Machine: from, Shard: int(shard), Operation: NoOperation, Frame: f})
@@ -167,7 +168,7 @@ func (l *Log) Arrived(frame []byte) {
 
 // Decode describes a frame, and returns the operations that it carries.
 func (l *Log) Decode(f *Frame) (text string, operations []int) {
-	text, calls := node.DescribeFrame(f.Bytes)
+	text, calls := replica.DescribeFrame(f.Bytes)
 	for _, c := range calls {
 		if id, ok := l.operations[c]; ok {
 			operations = append(operations, id)

@@ -7,13 +7,13 @@ import (
 
 	"sqsd/model"
 	"sqsd/model/lists"
-	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/wire"
 )
 
 // ModelPosition translates a position for package model.
-func ModelPosition(at node.Position) model.Position {
+func ModelPosition(at replica.Position) model.Position {
 	return model.Position{
 		Shard: uint32(at.Shard), Index: at.Index, Sub: at.Sub, Read: at.Read, Time: at.Time,
 		Proposer: uint64(at.Proposer), Boot: at.Boot, Seq: at.Seq,

@@ -15,9 +15,9 @@ import (
 
 	"sqsd/model"
 	"sqsd/model/lists"
-	"sqsd/node"
 	"sqsd/node/disk/memdisk"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/node/store"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/inspect"
@@ -137,7 +137,7 @@ func peekAll(m *queue.Machine, req *wire.PeekRequest) (all []wire.PeekedMessage)
 const interruptPercent = 50
 
 // CheckCheckpoint removes records from copies of a checkpoint, and repairs them. Each call of open returns a new copy.
-func CheckCheckpoint(run Run, config node.Config, open func() *store.State, r, moves engine.Random) {
+func CheckCheckpoint(run Run, config replica.Config, open func() *store.State, r, moves engine.Random) {
 	intact, err := queue.Open(open(), config.Machine(nil))
 	if err != nil {
 		engine.Violate(model.NoSilentCorruption, "", "cannot open a checkpoint of %v: %v", model.Shard(config.Shard), err)
@@ -170,7 +170,7 @@ func CheckCheckpoint(run Run, config node.Config, open func() *store.State, r, m
 
 // checkLosses removes some of the records, and compares the repairs with an intact copy, which it changes.
 func checkLosses(
-	run Run, config node.Config, open func() *store.State, intact *queue.Machine, want shardContent, records map[byte][]memdisk.Record,
+	run Run, config replica.Config, open func() *store.State, intact *queue.Machine, want shardContent, records map[byte][]memdisk.Record,
 	r engine.Random,
 ) {
 	returning := rejectTransfers(intact)
@@ -192,7 +192,7 @@ func checkLosses(
 }
 
 // continueCopy opens a copy of an intact checkpoint, and begins an entry in it.
-func continueCopy(config node.Config, s *store.State) *queue.Machine {
+func continueCopy(config replica.Config, s *store.State) *queue.Machine {
 	m, _ := queue.Open(s, config.Machine(nil))
 	beginEntry(m, 0)
 	return m
@@ -200,7 +200,7 @@ func continueCopy(config node.Config, s *store.State) *queue.Machine {
 
 // checkChecksum checks that replicas whose writes differ in one byte get different checksums. Injected divergences change the checksum
 // itself.
-func checkChecksum(config node.Config, open func() *store.State) {
+func checkChecksum(config replica.Config, open func() *store.State) {
 	after := func(document string) uint64 {
 		m := continueCopy(config, open())
 		m.Apply(&queue.PutUsersCommand{Users: queue.Users{Version: 1 << 62, Document: document}}, false)

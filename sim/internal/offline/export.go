@@ -11,19 +11,20 @@ import (
 
 	"sqsd/model"
 	"sqsd/model/lists"
-	"sqsd/node"
 	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/disk/memdisk"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/node/salvage"
 	"sqsd/node/store"
+	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
 // CheckLostStores checks that the offline tools report the loss of a log entry, of the log or of the state, and still find the rest.
-func CheckLostStores(config node.Config, log, state *memdisk.Content) {
+func CheckLostStores(config replica.Config, log, state *memdisk.Content) {
 	require := func(holds bool, what string) {
 		if !holds {
 			engine.Violate(model.NoSilentCorruption, "", "sqsd check or export mishandles the loss of %s in %v", what, model.Shard(config.Shard))
@@ -57,11 +58,11 @@ type Repaired struct {
 
 // CheckCorruptExport checks that an export of a corrupt state has the same content as its repair, if both report the same losses. They need
 // not, because only a repair knows where keys are unreadable. commits are the commands of the run, by shard.
-func CheckCorruptExport(config node.Config, log, state disk.Reader, repaired Repaired, commits [][]model.Commit) {
+func CheckCorruptExport(config replica.Config, log, state disk.Reader, repaired Repaired, commits [][]model.Commit) {
 	var all []*queue.Machine
 	var affected []queue.Corruption
 	for shard := range repaired.Shards {
-		config.Shard = node.ShardID(shard)
+		config.Shard = topology.ShardID(shard)
 		m, some, err := salvage.Read(config, log, state)
 		if err != nil {
 			return
@@ -82,7 +83,7 @@ func CheckCorruptExport(config node.Config, log, state disk.Reader, repaired Rep
 func compareExport(initialShards, shard int, exported []*queue.Machine, repaired Repaired, commits [][]model.Commit) {
 	got, want := contentOf(exported[shard]).messages, contentOf(repaired.Shards[shard]).messages
 	for later := max(shard+1, initialShards); later < len(exported); later++ {
-		isOwner := func(name string) bool { return int(node.OwnerOf(name, initialShards, later+1)) == later }
+		isOwner := func(name string) bool { return int(topology.OwnerOf(name, initialShards, later+1)) == later }
 		for _, name := range exported[later].Summary().Queues {
 			if isOwner(name) { // an export omits a queue that a split has moved
 				delete(got, name)
@@ -116,7 +117,7 @@ func dropSetAside(messages map[string][]wire.PeekedMessage, name string, aside [
 
 // exportCopies derives damaged copies from one intact replica, and compares their export with that of the replica.
 type exportCopies struct {
-	config     node.Config
+	config     replica.Config
 	r          engine.Random
 	log, state *memdisk.Content // only the shard's keys
 	raft       *store.Log
@@ -137,7 +138,7 @@ func (e exported) has(body string) bool {
 }
 
 // CheckExportOfCopies damages copies of a replica, and checks their export. It needs a log that is well ahead of the state.
-func CheckExportOfCopies(config node.Config, log, state *memdisk.Content, r engine.Random) {
+func CheckExportOfCopies(config replica.Config, log, state *memdisk.Content, r engine.Random) {
 	shard := config.Shard
 	lo, hi := store.StateRange(shard)
 	c := exportCopies{config: config, r: r, log: copyRange(log, logPrefix(shard), logPrefix(shard+1)), state: copyRange(state, lo, hi)}
@@ -158,11 +159,11 @@ func CheckExportOfCopies(config node.Config, log, state *memdisk.Content, r engi
 }
 
 // logPrefix and entryKey follow node/store/records.go.
-func logPrefix(shard node.ShardID) []byte {
+func logPrefix(shard topology.ShardID) []byte {
 	return binary.BigEndian.AppendUint32([]byte{'l'}, uint32(shard))
 }
 
-func entryKey(shard node.ShardID, index uint64) []byte {
+func entryKey(shard topology.ShardID, index uint64) []byte {
 	return binary.BigEndian.AppendUint64(append(logPrefix(shard), 'e'), index)
 }
 
@@ -237,7 +238,7 @@ func (c *exportCopies) checkRedundantGaps() {
 // the end of that split, so its export has them, under a placeholder name.
 func (c *exportCopies) withoutIncomingQueue(e exported) exported {
 	e.stored = lists.Filter(e.stored, func(m queue.BackupMessage) bool {
-		var shard node.ShardID
+		var shard topology.ShardID
 		var migration uint64
 		_, err := fmt.Sscanf(m.Queue, "recovered-split-%d-%d", &shard, &migration)
 		return err != nil || shard != c.config.Shard || migration <= c.want.ingested
@@ -269,7 +270,7 @@ func (c *exportCopies) checkFork() {
 	}
 
 	election := &raftpb.Entry{Index: &index, Term: new(term + 1)}
-	tick := store.EntryHeader{Format: node.NewestFormat, Stamp: queue.Stamp{Time: c.want.now + 1, Limits: queue.DefaultLimits()}}
+	tick := store.EntryHeader{Format: codec.NewestFormat, Stamp: queue.Stamp{Time: c.want.now + 1, Limits: queue.DefaultLimits()}}
 	later := fork(election, &raftpb.Entry{Index: new(index + 1), Term: election.Term, Data: codec.Append(nil, &tick)})
 
 	common := c.export(fork(election))

@@ -4,17 +4,18 @@ import (
 	"testing"
 
 	"sqsd/model"
-	"sqsd/node"
 	"sqsd/node/disk/memdisk"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/node/store"
+	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
 // machineWith returns a machine that has the given queues.
 func machineWith(queues ...string) *queue.Machine {
-	m := continueCopy(node.Config{Shards: 1, PageKeys: 64}, store.NewState(Store{memdisk.New()}, 0, 0))
+	m := continueCopy(replica.Config{Shards: 1, PageKeys: 64}, store.NewState(Store{memdisk.New()}, 0, 0))
 	for _, name := range queues {
 		m.Apply(&wire.CreateQueueRequest{QueueName: name}, false)
 	}
@@ -24,12 +25,12 @@ func machineWith(queues ...string) *queue.Machine {
 
 // In each case the export of shard 0 has a queue with one message, and the repair has removed that queue.
 func TestExportMayKeepStaleCopyQuarantinedByRepair(t *testing.T) {
-	names := map[node.ShardID]string{} // by their owner after the split
+	names := map[topology.ShardID]string{} // by their owner after the split
 	for name := "q"; len(names) < 2; name += "q" {
-		names[node.OwnerOf(name, 1, 2)] = name
+		names[topology.OwnerOf(name, 1, 2)] = name
 	}
 	for what, c := range map[string]struct {
-		owner                        node.ShardID
+		owner                        topology.ShardID
 		deletedLater, setAside, pass bool
 	}{
 		"the new shard has deleted the queue": {owner: 1, deletedLater: true, setAside: true, pass: true},

@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"slices"
 
-	"sqsd/node"
+	"sqsd/node/codec"
 	"sqsd/node/disk/memdisk"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/node/store"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/inspect"
@@ -20,12 +21,12 @@ import (
 
 // beginEntry begins an entry some time after the previous one.
 func beginEntry(m *queue.Machine, after wire.Time) {
-	m.Begin(queue.Stamp{Time: max(m.Now(), engine.Epoch) + after, Limits: queue.DefaultLimits(), Format: byte(node.NewestFormat)})
+	m.Begin(queue.Stamp{Time: max(m.Now(), engine.Epoch) + after, Limits: queue.DefaultLimits(), Format: byte(codec.NewestFormat)})
 }
 
 // interruptMoves returns a later checkpoint in which move tasks have messages in transfer. Some tasks are failing or being cancelled, and
 // some queues are purged. A cluster passes through these states too quickly to save them.
-func interruptMoves(run Run, config node.Config, s *store.State, c shardContent, r engine.Random) (open func() *store.State) {
+func interruptMoves(run Run, config replica.Config, s *store.State, c shardContent, r engine.Random) (open func() *store.State) {
 	const (
 		cancelPercent = 30 // of started tasks
 		purgePercent  = 50 // of queues
@@ -63,7 +64,7 @@ func interruptMoves(run Run, config node.Config, s *store.State, c shardContent,
 		copied.Set(key, value)
 		return true
 	})
-	_ = copied.Commit(store.Applied{Format: node.NewestFormat})
+	_ = copied.Commit(store.Applied{Format: codec.NewestFormat})
 	return func() *store.State { return store.NewReadOnlyState(saved, config.Shard, 0) }
 }
 

@@ -21,8 +21,9 @@ import (
 	"fmt"
 	"time"
 
-	"sqsd/node"
 	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
 )
 
@@ -57,11 +58,11 @@ type Disk struct {
 	RepairTime     time.Duration // the downtime of a node that stops because of Failing
 
 	// From LowSince to LowUntil the disk reports Low as its free space. That alone fails no write.
-	Low                node.Space
+	Low                replica.Space
 	LowSince, LowUntil time.Duration
 
 	env     *Env
-	machine node.NodeID
+	machine topology.NodeID
 	latency time.Duration
 
 	snapshots map[*countedSnapshot]bool // the open ones
@@ -71,7 +72,7 @@ type Disk struct {
 }
 
 // New returns an empty disk whose syncs take latency on average.
-func New(env *Env, machine node.NodeID, latency time.Duration) *Disk {
+func New(env *Env, machine topology.NodeID, latency time.Duration) *Disk {
 	d := &Disk{env: env, machine: machine, latency: latency}
 	d.Log = d.newVolume("log", pebbledisk.Log)
 	d.State = d.newVolume("state", pebbledisk.State)
@@ -84,9 +85,9 @@ func New(env *Env, machine node.NodeID, latency time.Duration) *Disk {
 func (d *Disk) volumes() []*Volume { return []*Volume{d.Log, d.State} }
 
 // Space returns the free space that the disk reports now.
-func (d *Disk) Space() node.Space {
+func (d *Disk) Space() replica.Space {
 	if d.LowUntil <= d.env.Now() {
-		return node.SpaceOK
+		return replica.SpaceOK
 	}
 	return d.Low
 }

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/node"
-	"sqsd/node/iam"
+	"sqsd/node/access/iam"
+	"sqsd/node/replica"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
@@ -22,8 +22,8 @@ import (
 
 // The coverage probes of the trial of access.
 const (
-	ProbeAllowed node.Probe = "access: only the queue policy allows a request"
-	ProbeDenied  node.Probe = "access: the queue policy overrules a user's policies"
+	ProbeAllowed replica.Probe = "access: only the queue policy allows a request"
+	ProbeDenied  replica.Probe = "access: the queue policy overrules a user's policies"
 )
 
 const (

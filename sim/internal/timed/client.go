@@ -8,7 +8,8 @@ import (
 
 	"sqsd/model"
 	"sqsd/model/lists"
-	"sqsd/node"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
@@ -109,15 +110,15 @@ func (c *client) begin(req wire.Request, first *call) *call {
 	c.calls = append(c.calls, o)
 	c.open = append(c.open, o)
 
-	n := c.replica(engine.OneOf(c.random, c.nodes...), c.shardOf(req))
+	n := c.member(engine.OneOf(c.random, c.nodes...), c.shardOf(req))
 	if c.Trace.Writing() {
 		c.printf("request %d to node %d: %s", o.ID, n.config.Node, inspect.Request(req))
 	}
-	n.post(func() { n.Submit(&node.Call{Request: req, Done: func(r node.Result) { c.finish(o, r) }}) })
+	n.post(func() { n.Submit(&replica.Call{Request: req, Done: func(r replica.Result) { c.finish(o, r) }}) })
 	return o
 }
 
-func (c *client) finish(o *call, r node.Result) {
+func (c *client) finish(o *call, r replica.Result) {
 	text := inspect.Result(r.Response, r.Err)
 	c.printf("response %d: %s", o.ID, text)
 	c.Trace.Hash(engine.KindResponse, uint64(c.now), xxhash.Sum64String(text))
@@ -134,7 +135,7 @@ func (c *client) finish(o *call, r node.Result) {
 	o.Return = int64(elapsed(c.now))
 	o.Response = r.Response
 	o.Err = r.Err
-	if r.At != (node.Position{}) {
+	if r.At != (replica.Position{}) {
 		o.At = new(inspect.ModelPosition(r.At))
 	}
 
@@ -215,7 +216,7 @@ func (c *client) setTime(at wire.Time) {
 func (c *client) restart() {
 	c.awaitPolls()
 
-	nodes := engine.OneOf(c.random, c.nodes, []node.NodeID{engine.OneOf(c.random, c.nodes...)})
+	nodes := engine.OneOf(c.random, c.nodes, []topology.NodeID{engine.OneOf(c.random, c.nodes...)})
 	isGraceful := c.random.Chance(gracefulPercent)
 	c.printf("nodes %v restart, gracefully: %t", nodes, isGraceful)
 	if !isGraceful {

@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/node"
+	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/disk/memdisk"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
@@ -21,8 +23,8 @@ type cluster struct {
 	Trial
 	name     string // of the trial
 	now      wire.Time
-	nodes    []node.NodeID
-	replicas []*replica // by shard, then node
+	nodes    []topology.NodeID
+	replicas []*member // by shard, then node
 	events   []func()
 
 	history model.History
@@ -30,19 +32,19 @@ type cluster struct {
 	latest  []model.Position       // by shard
 }
 
-// replica is a replica and its environment.
-type replica struct {
-	*node.Replica
+// member is a member and its environment.
+type member struct {
+	*replica.Replica
 	cluster   *cluster
-	config    node.Config
+	config    replica.Config
 	disk      disk.Disk
 	wakeAt    wire.Time
 	hasEvents bool
 }
 
 func newCluster(t Trial, name string, r engine.Random, nodes int) *cluster {
-	config := node.DefaultConfig()
-	config.Peers = []node.NodeID{1, 2, 3}[:nodes]
+	config := replica.DefaultConfig()
+	config.Peers = []topology.NodeID{1, 2, 3}[:nodes]
 	config.Shards = r.Between(1, 2)
 	config.Account = wire.DefaultAccount
 	config.Region = region
@@ -67,9 +69,9 @@ func newCluster(t Trial, name string, r engine.Random, nodes int) *cluster {
 		return exact, exact
 	}
 
-	for config.Shard = range node.ShardID(config.Shards) {
+	for config.Shard = range topology.ShardID(config.Shards) {
 		for _, config.Node = range c.nodes {
-			n := &replica{cluster: c, config: config}
+			n := &member{cluster: c, config: config}
 			n.disk = memdisk.Open(n.post)
 			c.replicas = append(c.replicas, n)
 		}
@@ -85,12 +87,12 @@ func (c *cluster) printf(format string, args ...any) {
 	}
 }
 
-func (c *cluster) replica(id node.NodeID, shard node.ShardID) *replica {
+func (c *cluster) member(id topology.NodeID, shard topology.ShardID) *member {
 	return c.replicas[int(shard)*len(c.nodes)+int(id)-1]
 }
 
-func (c *cluster) shardOf(req wire.Request) node.ShardID {
-	return node.ShardID(c.history.Config.Sharding.First(req.Resource().Key()))
+func (c *cluster) shardOf(req wire.Request) topology.ShardID {
+	return topology.ShardID(c.history.Config.Sharding.First(req.Resource().Key()))
 }
 
 // settle does all work that is due now.
@@ -126,51 +128,52 @@ func (c *cluster) nextWake() wire.Time {
 
 // isServing reports whether every replica knows its leader and has the newest format.
 func (c *cluster) isServing() bool {
-	return !slices.ContainsFunc(c.replicas, func(n *replica) bool {
+	return !slices.ContainsFunc(c.replicas, func(n *member) bool {
 		s := n.BasicStatus()
-		return s.Leader == 0 || s.Format < node.NewestFormat || !c.replica(s.Leader, n.config.Shard).BasicStatus().Leading
+		return s.Leader == 0 || s.Format < codec.NewestFormat || !c.member(s.Leader, n.config.Shard).BasicStatus().Leading
 	})
 }
 
-func (n *replica) open() {
+func (n *member) open() {
 	n.config.Incarnation++
 	random := engine.NewByteStream(n.cluster.Seed, fmt.Sprint("timed", n.config.Node, n.config.Shard, n.config.Incarnation))
 	var err error
-	if n.Replica, err = node.Open(n.config, node.Env{Clock: n, Network: n, Host: n, Observer: n, Disk: n.disk, Random: random}); err != nil {
+	if n.Replica, err = replica.Open(n.config,
+		replica.Env{Clock: n, Network: n, Host: n, Observer: n, Disk: n.disk, Random: random}); err != nil {
 		n.Fail(0, err)
 	}
 }
 
-func (n *replica) post(run func()) {
+func (n *member) post(run func()) {
 	n.cluster.events = append(n.cluster.events, func() {
 		n.hasEvents = true
 		run()
 	})
 }
 
-func (n *replica) Now() wire.Time         { return n.cluster.now }
-func (n *replica) Elapsed() time.Duration { return elapsed(n.cluster.now) }
+func (n *member) Now() wire.Time         { return n.cluster.now }
+func (n *member) Elapsed() time.Duration { return elapsed(n.cluster.now) }
 
-func (n *replica) WakeAt(t time.Duration) {
+func (n *member) WakeAt(t time.Duration) {
 	n.wakeAt = engine.Epoch + wire.Time((t + time.Millisecond - 1).Milliseconds())
 }
 
-func (n *replica) Send(to node.NodeID, shard node.ShardID, frame []byte) {
-	peer := n.cluster.replica(to, shard)
+func (n *member) Send(to topology.NodeID, shard topology.ShardID, frame []byte) {
+	peer := n.cluster.member(to, shard)
 	peer.post(func() { peer.Deliver(n.config.Node, frame) })
 }
 
-func (n *replica) Fail(_ node.ShardID, err error) {
+func (n *member) Fail(_ topology.ShardID, err error) {
 	engine.Violate(model.NoSilentCorruption, "", "node %d stopped although its disk had not failed: %v", n.config.Node, err)
 }
 
-func (n *replica) Committed(shard node.ShardID, index, _ uint64) {
+func (n *member) Committed(shard topology.ShardID, index, _ uint64) {
 	latest := &n.cluster.latest[shard]
 	latest.Index = max(latest.Index, index)
 }
 
 // Applied adds a command to the history, or compares it with that of the first replica.
-func (n *replica) Applied(at node.Position, format node.Format, cmd wire.Request, result queue.Result) {
+func (n *member) Applied(at replica.Position, format codec.Format, cmd wire.Request, result queue.Result) {
 	c := n.cluster
 	got := model.Commit{
 		At: inspect.ModelPosition(at), Format: byte(format), Response: inspect.ModelResponse(result.Response), Err: result.Err,
@@ -188,22 +191,22 @@ func (n *replica) Applied(at node.Position, format node.Format, cmd wire.Request
 	}
 }
 
-func (n *replica) Logf(shard node.ShardID, format string, args ...any) {
+func (n *member) Logf(shard topology.ShardID, format string, args ...any) {
 	n.cluster.printf("node %d, shard %d: %s", n.config.Node, shard, fmt.Sprintf(format, args...))
 }
 
-func (n *replica) Warnf(shard node.ShardID, format string, args ...any) {
+func (n *member) Warnf(shard topology.ShardID, format string, args ...any) {
 	n.Logf(shard, format, args...)
 }
 
 // Probe counts nothing, or the trial would hide that the run's own workload has become too weak.
-func (*replica) Probe(string) {}
+func (*member) Probe(string) {}
 
-func (*replica) Debugf(node.ShardID, string, ...any) {}
-func (*replica) Restored(node.ShardID, uint64)       {}
-func (*replica) Viewed(node.Position, uint64)        {}
-func (*replica) Recovering(node.ShardID)             {}
+func (*member) Debugf(topology.ShardID, string, ...any) {}
+func (*member) Restored(topology.ShardID, uint64)       {}
+func (*member) Viewed(replica.Position, uint64)         {}
+func (*member) Recovering(topology.ShardID)             {}
 
-func (*replica) Requested(_ node.ShardID, _ node.MemberChange, done func(error)) func(error) {
+func (*member) Requested(_ topology.ShardID, _ replica.MemberChange, done func(error)) func(error) {
 	return done
 }

@@ -6,7 +6,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/model/lists"
-	"sqsd/node"
+	"sqsd/node/replica"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
@@ -33,8 +33,8 @@ const (
 
 var retryKinds = []retryKind{byInvocationID, byDeduplicationID, byAttemptID, byHandle}
 
-func (k retryKind) probe(feature string) node.Probe {
-	return node.Probe("retry: " + string(k) + " after " + feature)
+func (k retryKind) probe(feature string) replica.Probe {
+	return replica.Probe("retry: " + string(k) + " after " + feature)
 }
 
 // retryKind returns "" if a retry of the call would simply be another request.

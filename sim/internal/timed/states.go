@@ -6,7 +6,7 @@ import (
 
 	"sqsd/model/lists"
 	"sqsd/model/spec"
-	"sqsd/node"
+	"sqsd/node/replica"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
@@ -49,8 +49,8 @@ type instant struct {
 
 var instants = []instant{{"just before", -1}, {"exactly at", 0}, {"just after", 1}}
 
-func (s state) probe(i instant) node.Probe {
-	return node.Probe("timed: " + s.name + ", " + i.name + " its end")
+func (s state) probe(i instant) replica.Probe {
+	return replica.Probe("timed: " + s.name + ", " + i.name + " its end")
 }
 
 // The chances of what the client does while it aims at the end of a state.

@@ -6,7 +6,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/model/invariants"
-	"sqsd/node"
+	"sqsd/node/replica"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
@@ -17,7 +17,7 @@ import (
 // In half of the trials, an operator keeps changing what the tenants share.
 
 // ProbeSlowTenant is the coverage probe of the trial of tenants.
-const ProbeSlowTenant node.Probe = "trial: a slow tenant beside quiet ones"
+const ProbeSlowTenant replica.Probe = "trial: a slow tenant beside quiet ones"
 
 type tenantTrial struct {
 	*client
@@ -56,7 +56,7 @@ func (t Trial) CheckTenants() *model.Violation {
 }
 
 func (c *tenantTrial) createQueue() {
-	limits := node.DefaultConfig().Limits
+	limits := replica.DefaultConfig().Limits
 	c.history.Config.MaxInFlight = limits.MaxInFlight
 	c.history.Config.DueBatch = limits.DueBatch
 	for _, n := range c.replicas {

@@ -22,7 +22,7 @@ import (
 	"sqsd/model"
 	"sqsd/model/lists"
 	"sqsd/model/spec"
-	"sqsd/node"
+	"sqsd/node/replica"
 	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
@@ -35,7 +35,7 @@ type Trial struct {
 	// LongDelays adds delays of over 15 minutes.
 	LongDelays bool
 	Trace      *engine.Trace
-	Probe      func(node.Probe)
+	Probe      func(replica.Probe)
 }
 
 // Run executes the trial and returns its first violation, or nil. It requires [engine.SeedRaft].
@@ -77,7 +77,7 @@ func (c *client) verdict(stopped *model.Violation) *model.Violation {
 }
 
 // Probes lists the coverage probes: each instant around the end of each state, and each kind of retry after each feature.
-func Probes() (all []node.Probe) {
+func Probes() (all []replica.Probe) {
 	for _, s := range states {
 		all = append(all, lists.Map(instants, s.probe)...)
 	}

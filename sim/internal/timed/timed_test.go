@@ -5,14 +5,16 @@ import (
 	"strings"
 	"testing"
 
-	"sqsd/node"
+	"sqsd/node/replica"
 	"sqsd/sim/internal/engine"
 )
 
 func TestTrialsPassAndReachEveryProbe(t *testing.T) {
 	defer engine.SeedRaft(0)()
 	missing := Probes()
-	reach := func(p node.Probe) { missing = slices.DeleteFunc(missing, func(q node.Probe) bool { return q == p }) }
+	reach := func(p replica.Probe) {
+		missing = slices.DeleteFunc(missing, func(q replica.Probe) bool { return q == p })
+	}
 	for seed := uint64(1); seed <= 100 && len(missing) > 0; seed++ {
 		if v := (Trial{Seed: seed, Ends: 25, Trace: engine.New(nil).Trace, Probe: reach}).Run(); v != nil {
 			t.Fatalf("seed %d: %v", seed, v)
@@ -27,7 +29,7 @@ func TestTrialDependsOnlyOnItsSeed(t *testing.T) {
 	text := func(seed, raftSeed uint64) string {
 		defer engine.SeedRaft(raftSeed)()
 		var b strings.Builder
-		Trial{Seed: seed, Ends: 10, Trace: engine.New(&b).Trace, Probe: func(node.Probe) {}}.Run()
+		Trial{Seed: seed, Ends: 10, Trace: engine.New(&b).Trace, Probe: func(replica.Probe) {}}.Run()
 		return b.String()
 	}
 	for seed := range uint64(6) {
@@ -39,8 +41,8 @@ func TestTrialDependsOnlyOnItsSeed(t *testing.T) {
 
 func TestPoliciesDecideRequestsThroughEveryNode(t *testing.T) {
 	defer engine.SeedRaft(0)()
-	hits := map[node.Probe]int{}
-	trial := Trial{Seed: 1, Trace: engine.New(nil).Trace, Probe: func(p node.Probe) { hits[p]++ }}
+	hits := map[replica.Probe]int{}
+	trial := Trial{Seed: 1, Trace: engine.New(nil).Trace, Probe: func(p replica.Probe) { hits[p]++ }}
 	if v := engine.Catch(func() { trial.CheckAccess(200) }); v != nil || hits[ProbeAllowed] == 0 || hits[ProbeDenied] == 0 {
 		t.Errorf("got the violation %v and the probes %v", v, hits)
 	}
@@ -49,7 +51,7 @@ func TestPoliciesDecideRequestsThroughEveryNode(t *testing.T) {
 func TestSlowTenantSharesConsumers(t *testing.T) {
 	defer engine.SeedRaft(0)()
 	for seed := range uint64(4) {
-		if v := (Trial{Seed: seed, Trace: engine.New(nil).Trace, Probe: func(node.Probe) {}}).CheckTenants(); v != nil {
+		if v := (Trial{Seed: seed, Trace: engine.New(nil).Trace, Probe: func(replica.Probe) {}}).CheckTenants(); v != nil {
 			t.Errorf("seed %d: %v", seed, v)
 		}
 	}
@@ -58,7 +60,7 @@ func TestSlowTenantSharesConsumers(t *testing.T) {
 func TestTrialsWithLongDelaysPass(t *testing.T) {
 	defer engine.SeedRaft(0)()
 	for seed := range uint64(20) {
-		if v := (Trial{Seed: seed, Ends: 25, LongDelays: true, Trace: engine.New(nil).Trace, Probe: func(node.Probe) {}}).Run(); v != nil {
+		if v := (Trial{Seed: seed, Ends: 25, LongDelays: true, Trace: engine.New(nil).Trace, Probe: func(replica.Probe) {}}).Run(); v != nil {
 			t.Errorf("seed %d: %v", seed, v)
 		}
 	}

@@ -53,7 +53,7 @@ func IsID(name string) bool { return strings.Contains(name, ".") }
 
 // Packages returns the directories of the product packages that the simulator links, except skippedPackage.
 func Packages(root string) (dirs []string, err error) {
-	out, err := output(root, "go", "list", "-deps", "./sim")
+	out, err := output(root, "go", "list", "-deps", "./sim/world")
 	for name := range strings.FieldsSeq(out) {
 		dir := strings.TrimPrefix(name, "sqsd/")
 		if strings.HasPrefix(name+"/", "sqsd/node/") && !skippedPackage.MatchString(dir) {

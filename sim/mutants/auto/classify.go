@@ -12,7 +12,7 @@ import (
 // These patterns name the code that is not mutated. Logs, metrics, request traces and error texts cannot break a guarantee. Mutants of
 // locks, assertions and the simulator's own instrumentation would either change nothing or inflate the score.
 var (
-	skippedPackage   = regexp.MustCompile(`^node/(disk/.*|hook|plural)$`)
+	skippedPackage   = regexp.MustCompile(`^node/(disk/.*|task/hook)$`)
 	skippedFile      = regexp.MustCompile(`/(trace|call_trace|frame_trace|stats)\.go$`)
 	skippedFunction  = regexp.MustCompile(`^(panic$|errors\.New$|fmt\.Sprint|log/slog\.|sync\.)|\b(raftLogger|Observer|Trace.)\.|\.Errorf?$`)
 	skippedProcedure = regexp.MustCompile(`(^|\.)([pP]robe|[lL]ogf|tracef|(log|trace)[A-Z]\w*|reached)$`)
@@ -53,7 +53,7 @@ func (f *finder) diagnostic(n ast.Node) bool {
 func (f *finder) simulatorOnly(e ast.Expr) bool {
 	switch e := e.(type) {
 	case *ast.CallExpr:
-		return strings.HasPrefix(f.callee(e), "sqsd/node/hook.")
+		return strings.HasPrefix(f.callee(e), "sqsd/node/task/hook.")
 	case *ast.BinaryExpr:
 		return (e.Op == token.LAND && (f.simulatorOnly(e.X) || f.simulatorOnly(e.Y))) ||
 			(e.Op == token.NEQ && strings.HasSuffix(types.ExprString(e.X), ".Observer"))

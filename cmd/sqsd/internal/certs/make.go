@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"sqsd/cmd/internal/text"
-	"sqsd/node/cluster"
+	"sqsd/node/topology/cluster"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"sqsd/cmd/internal/text"
-	"sqsd/node/cluster"
+	"sqsd/node/topology/cluster"
 )
 
 // maxCABytes limits the size of a CA file. A system bundle has about 200 KB.

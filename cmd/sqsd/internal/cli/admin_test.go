@@ -13,8 +13,8 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/spf13/cobra"
 
-	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/cmd/sqsd/internal/cli/admincmd"
+	"sqsd/cmd/sqsd/internal/server/auth/users"
 )
 
 func TestFailedChangeReportsWhetherItMayHaveTakenEffect(t *testing.T) {

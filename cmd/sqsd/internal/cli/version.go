@@ -5,10 +5,11 @@ import (
 	"runtime"
 
 	"sqsd/cmd/internal/version"
-	"sqsd/node"
+	"sqsd/node/codec"
 )
 
 // versionLine is the output of --version. docs/deploy/package.sh takes the version from its second word.
 func versionLine() string {
-	return fmt.Sprintf("sqsd %s, %s; writes data format %d, reads formats 1 to %[3]d", version.Current(), runtime.Version(), node.NewestFormat)
+	return fmt.Sprintf("sqsd %s, %s; writes data format %d, reads formats 1 to %[3]d", version.Current(), runtime.Version(),
+		codec.NewestFormat)
 }

@@ -10,15 +10,15 @@ import (
 	"github.com/spf13/pflag"
 
 	"sqsd/cmd/internal/text"
-	"sqsd/cmd/sqsd/internal/admin/console"
-	"sqsd/cmd/sqsd/internal/api"
-	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/cmd/sqsd/internal/config/value"
-	"sqsd/cmd/sqsd/internal/datadir"
-	"sqsd/cmd/sqsd/internal/encrypt"
 	"sqsd/cmd/sqsd/internal/server"
-	"sqsd/node"
-	"sqsd/node/cluster"
+	"sqsd/cmd/sqsd/internal/server/admin/console"
+	"sqsd/cmd/sqsd/internal/server/api"
+	"sqsd/cmd/sqsd/internal/server/auth"
+	"sqsd/cmd/sqsd/internal/server/datadir"
+	"sqsd/cmd/sqsd/internal/server/encrypt"
+	"sqsd/node/codec"
+	"sqsd/node/topology/cluster"
 	"sqsd/wire"
 )
 
@@ -67,7 +67,7 @@ func (s *Settings) addServerSettings() {
 	s.add("memory-budget", s.setMemoryBudget, "",
 		"`bytes` of memory for requests and responses in progress, beyond which requests wait; give the node four times as much "+
 			"(default: a quarter of the container's memory limit, from 32MiB to 1GiB; 256MiB without a limit)")
-	s.add("max-format", count(&s.MaxFormat, node.NewestFormat), fmt.Sprint(node.NewestFormat),
+	s.add("max-format", count(&s.MaxFormat, codec.NewestFormat), fmt.Sprint(codec.NewestFormat),
 		"newest data `format` to read and write; keep the previous release's during an upgrade to allow a rollback")
 }
 

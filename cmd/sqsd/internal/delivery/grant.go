@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"sqsd/node/iam"
+	"sqsd/node/access/iam"
 	"sqsd/wire"
 )
 

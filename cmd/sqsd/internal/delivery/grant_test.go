@@ -6,7 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"sqsd/node/iam"
+	"sqsd/node/access/iam"
 	"sqsd/wire"
 )
 

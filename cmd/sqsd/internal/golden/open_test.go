@@ -18,17 +18,16 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/cli"
 	"sqsd/cmd/sqsd/internal/config"
 	"sqsd/cmd/sqsd/internal/logbuffer"
 	"sqsd/cmd/sqsd/internal/server"
+	"sqsd/cmd/sqsd/internal/server/admin"
 	"sqsd/jepsen/harness"
-	"sqsd/node"
 	"sqsd/node/codec"
 )
 
-const newestFormat = int(node.NewestFormat)
+const newestFormat = int(codec.NewestFormat)
 
 func TestEveryReleaseHasASet(t *testing.T) {
 	for _, r := range harness.Releases {

@@ -11,8 +11,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/go-json-experiment/json"
 
-	"sqsd/cmd/sqsd/internal/auth/oidc/oidctest"
-	"sqsd/node"
+	"sqsd/cmd/sqsd/internal/server/auth/oidc/oidctest"
+	"sqsd/node/topology"
 )
 
 // settingTags are the queue settings that SQS lacks.
@@ -79,7 +79,7 @@ func (w *writer) createQueues() {
 // createLargeQueue creates a queue that the first split moves. Its bodies compress well, because they are not encrypted.
 func (w *writer) createLargeQueue() {
 	name := "large"
-	for node.OwnerOf(name, initialShards, initialShards+1) != initialShards {
+	for topology.OwnerOf(name, initialShards, initialShards+1) != initialShards {
 		name += "r"
 	}
 	q := w.createQueue(name, nil)

@@ -5,7 +5,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/cmd/sqsd/internal/queuefile/tree"
-	"sqsd/node/iam"
+	"sqsd/node/access/iam"
 	"sqsd/wire"
 	"sqsd/wire/filter"
 )

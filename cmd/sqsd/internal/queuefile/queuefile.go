@@ -11,7 +11,7 @@ import (
 	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/cmd/sqsd/internal/queuefile/tree"
-	"sqsd/node/iam"
+	"sqsd/node/access/iam"
 )
 
 // File is a parsed queue file.

@@ -3,8 +3,8 @@ package server
 import (
 	"context"
 
-	"sqsd/cmd/sqsd/internal/auth"
-	"sqsd/node"
+	"sqsd/cmd/sqsd/internal/server/auth"
+	"sqsd/node/topology"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
 )
@@ -17,7 +17,7 @@ func (v *Server) listClients(ctx context.Context, req *httpapi.ClientsRequest) (
 }
 
 // otherNodes returns the cluster's other nodes, including those that are down.
-func (v *Server) otherNodes() (others []node.NodeID) {
+func (v *Server) otherNodes() (others []topology.NodeID) {
 	for id := range v.daemon.Peers.Known() {
 		if id != v.dir.Node {
 			others = append(others, id)

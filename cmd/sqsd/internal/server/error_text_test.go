@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/auth"
-	"sqsd/node"
+	"sqsd/cmd/sqsd/internal/server/auth"
+	"sqsd/node/codec"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
 )
@@ -34,7 +34,7 @@ const (
 // newQueryClient starts a server with the topic t and the queues q, dead and q.fifo.
 func newQueryClient(t *testing.T) queryClient {
 	cfg := Config{
-		DataDir: t.TempDir(), Listen: "127.0.0.1:0", AdminListen: "127.0.0.1:0", MaxConnections: 1, MaxFormat: node.NewestFormat,
+		DataDir: t.TempDir(), Listen: "127.0.0.1:0", AdminListen: "127.0.0.1:0", MaxConnections: 1, MaxFormat: codec.NewestFormat,
 		Access: auth.Off, DeletedWindow: time.Minute, PurgeWindow: time.Minute,
 		SQS: httpapi.Config{Account: wire.DefaultAccount, Region: "us-east-1"},
 	}

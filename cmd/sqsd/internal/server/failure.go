@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"sqsd/cmd/internal/text"
-	"sqsd/cmd/sqsd/internal/datadir"
-	"sqsd/node"
+	"sqsd/cmd/sqsd/internal/server/datadir"
+	"sqsd/node/codec"
 	"sqsd/node/daemon"
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
@@ -99,7 +99,7 @@ func (v *Server) explain(err error) error {
 	switch {
 	case errors.Is(err, pebbledisk.ErrLocked):
 		return fmt.Errorf("data directory %q is in use: %w", v.cfg.DataDir, err)
-	case errors.Is(err, node.ErrNewerFormat):
+	case errors.Is(err, codec.ErrNewerFormat):
 		return fmt.Errorf("data directory %q is intact but needs a newer sqsd: start the version that last used it, without a lower "+
 			"--max-format: %w", v.cfg.DataDir, err)
 	case errors.Is(err, peers.ErrClusterExists):

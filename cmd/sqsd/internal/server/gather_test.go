@@ -17,21 +17,22 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"sqsd/cmd/sqsd/internal/cluster/transport"
-	"sqsd/cmd/sqsd/internal/eventloop"
+	"sqsd/cmd/sqsd/internal/server/eventloop"
+	"sqsd/cmd/sqsd/internal/server/transport"
 	"sqsd/jepsen/harness"
-	"sqsd/node"
 	"sqsd/node/backup"
-	"sqsd/node/cluster"
+	"sqsd/node/control/gather"
 	"sqsd/node/daemon"
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
-	"sqsd/node/gather"
 	"sqsd/node/host"
 	"sqsd/node/identity"
 	"sqsd/node/peers"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/node/task/goroutine"
+	"sqsd/node/topology"
+	"sqsd/node/topology/cluster"
 	"sqsd/wire"
 )
 
@@ -47,7 +48,7 @@ const (
 // testNode is one of five nodes, each of which has six of ten shards.
 type testNode struct {
 	*gather.Gatherer
-	self  node.NodeID
+	self  topology.NodeID
 	host  *host.Host
 	stop  func()
 	hangs atomic.Bool // the node does not respond to queries
@@ -55,24 +56,24 @@ type testNode struct {
 
 func startNodes(t *testing.T) (all []*testNode) {
 	t.Helper()
-	at, listeners := cluster.Peers{}, map[node.NodeID]net.Listener{}
-	for id := node.NodeID(1); id <= testNodes; id++ {
+	at, listeners := cluster.Peers{}, map[topology.NodeID]net.Listener{}
+	for id := topology.NodeID(1); id <= testNodes; id++ {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		must(t, err)
 		at[id], listeners[id] = l.Addr().String(), l
 	}
-	for id := node.NodeID(1); id <= testNodes; id++ {
+	for id := topology.NodeID(1); id <= testNodes; id++ {
 		all = append(all, startNode(t, id, at, listeners[id]))
 	}
-	for shard := range node.ShardID(testShards) {
-		for away := range node.NodeID(2) {
-			removeFrom(t, all, shard, (node.NodeID(shard)+away)%testNodes+1)
+	for shard := range topology.ShardID(testShards) {
+		for away := range topology.NodeID(2) {
+			removeFrom(t, all, shard, (topology.NodeID(shard)+away)%testNodes+1)
 		}
 	}
 	return all
 }
 
-func startNode(t *testing.T, id node.NodeID, at cluster.Peers, l net.Listener) *testNode {
+func startNode(t *testing.T, id topology.NodeID, at cluster.Peers, l net.Listener) *testNode {
 	t.Helper()
 	fail := func(err error) { t.Errorf("node %d: %v", id, err) }
 	d, err := pebbledisk.OpenDisk(pebbledisk.Settings{Dir: "disk", FS: vfs.NewMem(), CacheBytes: 1 << 20})
@@ -87,7 +88,7 @@ func startNode(t *testing.T, id node.NodeID, at cluster.Peers, l net.Listener) *
 	logger := slog.New(slog.DiscardHandler)
 	v.peers = transport.New(transport.Config{
 		Table: table, Logger: logger,
-		Deliver: func(ctx context.Context, from node.NodeID, frames []transport.Frame) {
+		Deliver: func(ctx context.Context, from topology.NodeID, frames []transport.Frame) {
 			v.loops.Deliver(ctx, from, frames)
 		},
 		HTTP: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -96,9 +97,9 @@ func startNode(t *testing.T, id node.NodeID, at cluster.Peers, l net.Listener) *
 			}
 			v.servePeer(w, r)
 		}),
-		OnPeerDown: func(id node.NodeID) { n.host.PeerDown(id) },
+		OnPeerDown: func(id topology.NodeID) { n.host.PeerDown(id) },
 	})
-	c := node.DefaultConfig()
+	c := replica.DefaultConfig()
 	c.Node, c.Incarnation, c.Shards, c.Peers, c.Account, c.Region = id, 1, testShards, at.IDs(), "000000000000", "us-east-1"
 	v.loops = eventloop.New(eventloop.Config{Count: 1, Disk: d.Shard, Peers: v.peers, OnFail: fail, Logger: logger})
 	running, stop := context.WithCancel(t.Context())
@@ -144,18 +145,18 @@ func eventually(t *testing.T, what string, is func() error) {
 }
 
 // removeFrom removes a node from a shard, and waits until it knows that.
-func removeFrom(t *testing.T, all []*testNode, shard node.ShardID, id node.NodeID) {
+func removeFrom(t *testing.T, all []*testNode, shard topology.ShardID, id topology.NodeID) {
 	t.Helper()
 	eventually(t, "removal", func() error {
-		err := node.ErrBusy
+		err := replica.ErrBusy
 		for _, n := range all {
 			if led, _ := n.host.ShardsWhere(host.IsLeader); slices.Contains(led, shard) {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 				defer cancel()
-				err = n.host.ChangeMembers(ctx, shard, node.MemberChange{Kind: node.RemoveMember, Member: node.MemberID(id)})
+				err = n.host.ChangeMembers(ctx, shard, replica.MemberChange{Kind: replica.RemoveMember, Member: topology.MemberID(id)})
 			}
 		}
-		if errors.Is(err, node.ErrWasRemoved) {
+		if errors.Is(err, replica.ErrWasRemoved) {
 			return nil
 		}
 		return err
@@ -192,15 +193,15 @@ func TestUnreachableShardsAreReported(t *testing.T) {
 	for _, n := range nodes[2:] {
 		n.stop()
 	}
-	var lost []node.ShardID
+	var lost []topology.ShardID
 	there := 0
-	for shard := range node.ShardID(testShards) {
+	for shard := range topology.ShardID(testShards) {
 		if shard%testNodes == 0 {
 			lost = append(lost, shard)
 		}
 	}
 	for i := range testQueues {
-		if !slices.Contains(lost, node.ShardOf(queueName(i), testShards)) {
+		if !slices.Contains(lost, topology.ShardOf(queueName(i), testShards)) {
 			there++
 		}
 	}

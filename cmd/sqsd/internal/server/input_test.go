@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsd/cmd/sqsd/internal/admin/console"
+	"sqsd/cmd/sqsd/internal/server/admin/console"
 	"sqsd/wire"
 	"sqsd/wire/filter"
 )

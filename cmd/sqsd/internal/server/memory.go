@@ -12,8 +12,8 @@ import (
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
-	"sqsd/node"
-	"sqsd/node/flow"
+	"sqsd/node/admission/flow"
+	"sqsd/node/replica"
 	"sqsd/node/task/goroutine"
 )
 
@@ -55,7 +55,8 @@ func (c *Config) newFlow(logger *slog.Logger) *flow.Controller {
 			"budget", c.MemoryBudget, "limit", container)
 	}
 	budget := c.budget()
-	return flow.New(flow.Config{Budget: budget, CallTimeout: node.DefaultConfig().CallTimeout, Runtime: goroutine.Runtime{}, Logger: logger})
+	return flow.New(flow.Config{Budget: budget, CallTimeout: replica.DefaultConfig().CallTimeout, Runtime: goroutine.Runtime{},
+		Logger: logger})
 }
 
 // budget returns the memory budget in effect.

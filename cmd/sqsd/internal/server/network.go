@@ -11,31 +11,31 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"sqsd/cmd/sqsd/internal/auth/users"
-	"sqsd/cmd/sqsd/internal/clients"
-	"sqsd/cmd/sqsd/internal/cluster/transport"
-	"sqsd/node"
-	"sqsd/node/gather"
-	"sqsd/node/membership"
+	"sqsd/cmd/sqsd/internal/server/auth/users"
+	"sqsd/cmd/sqsd/internal/server/clients"
+	"sqsd/cmd/sqsd/internal/server/transport"
+	"sqsd/node/control/gather"
+	"sqsd/node/control/membership"
 	"sqsd/node/peers"
+	"sqsd/node/topology"
 )
 
 // network implements [daemon.Network] with the transport.
 type network struct{ peers *transport.Transport }
 
-func (n network) Send(to node.NodeID, shard node.ShardID, frame []byte) {
+func (n network) Send(to topology.NodeID, shard topology.ShardID, frame []byte) {
 	n.peers.Send(to, []transport.Frame{{Shard: shard, Body: frame}})
 }
 
-func (n network) Reaches(id node.NodeID) bool           { return n.peers.Reaches(id) }
-func (n network) Downtime(id node.NodeID) time.Duration { return n.peers.Downtime(id) }
-func (n network) Failure(id node.NodeID) error          { return n.peers.Failure(id) }
+func (n network) Reaches(id topology.NodeID) bool           { return n.peers.Reaches(id) }
+func (n network) Downtime(id topology.NodeID) time.Duration { return n.peers.Downtime(id) }
+func (n network) Failure(id topology.NodeID) error          { return n.peers.Failure(id) }
 
-func (n network) Request(ctx context.Context, id node.NodeID, path string, body []byte) (io.ReadCloser, error) {
+func (n network) Request(ctx context.Context, id topology.NodeID, path string, body []byte) (io.ReadCloser, error) {
 	return n.peers.Request(ctx, id, path, bytes.NewReader(body))
 }
 
-func (n network) Stream(ctx context.Context, id node.NodeID, path string) (io.ReadCloser, io.WriteCloser, error) {
+func (n network) Stream(ctx context.Context, id topology.NodeID, path string) (io.ReadCloser, io.WriteCloser, error) {
 	sent, body := io.Pipe()
 	// A canceled request returns only after the HTTP client's read of the body has returned.
 	context.AfterFunc(ctx, func() { body.CloseWithError(context.Cause(ctx)) })
@@ -71,7 +71,7 @@ func (v *Server) newTransport() *transport.Transport {
 	return transport.New(transport.Config{
 		Table: d.Peers, Certificate: v.peerTLS, Dialer: v.dialer, Routes: takeRoutes(v.cfg.DataDir), Budget: v.flow.Budget(),
 		MaxRequests: v.files.PeerRequests,
-		Deliver: func(ctx context.Context, from node.NodeID, frames []transport.Frame) {
+		Deliver: func(ctx context.Context, from topology.NodeID, frames []transport.Frame) {
 			for _, f := range frames {
 				if f.Shard == membership.FrameShard {
 					d.Members.Deliver(from, f.Body)
@@ -89,7 +89,7 @@ func (v *Server) newTransport() *transport.Transport {
 			return d.Respond(ctx, request)
 		},
 		HTTP:       http.HandlerFunc(v.servePeer),
-		OnPeerDown: func(id node.NodeID) { d.Host.PeerDown(id) },
+		OnPeerDown: func(id topology.NodeID) { d.Host.PeerDown(id) },
 		Logger:     v.logger,
 	})
 }

@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"sqsd/cmd/internal/system"
-	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/cmd/sqsd/internal/api"
-	"sqsd/cmd/sqsd/internal/api/limit"
 	"sqsd/cmd/sqsd/internal/certs"
-	"sqsd/cmd/sqsd/internal/encrypt"
+	"sqsd/cmd/sqsd/internal/server/admin"
+	"sqsd/cmd/sqsd/internal/server/api"
+	"sqsd/cmd/sqsd/internal/server/api/limit"
+	"sqsd/cmd/sqsd/internal/server/encrypt"
 	"sqsd/cmd/sqsd/internal/server/systemd"
 )
 

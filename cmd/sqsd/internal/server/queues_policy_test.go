@@ -9,10 +9,10 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/cmd/sqsd/internal/queuefile"
+	"sqsd/cmd/sqsd/internal/server/auth"
 	"sqsd/cmd/sqsd/internal/testserver"
-	"sqsd/node/iam"
+	"sqsd/node/access/iam"
 	"sqsd/wire"
 )
 

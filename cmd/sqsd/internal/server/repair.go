@@ -8,9 +8,9 @@ import (
 	"syscall"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/datadir/repair"
-	"sqsd/node"
+	"sqsd/cmd/sqsd/internal/server/datadir/repair"
 	"sqsd/node/disk"
+	"sqsd/node/replica"
 	"sqsd/wire"
 )
 
@@ -75,7 +75,7 @@ func (v *Server) abandon() {
 
 // repairState rebuilds the state store if it is flagged as corrupt. It runs before the stores are opened.
 func (v *Server) repairState() error {
-	c := node.DefaultConfig()
+	c := replica.DefaultConfig()
 	c.Node = v.dir.Node
 	c.Shards = v.dir.Shards
 	c.Format = v.cfg.MaxFormat

@@ -8,7 +8,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"sqsd/cmd/internal/text"
-	"sqsd/cmd/sqsd/internal/cluster/transport"
+	"sqsd/cmd/sqsd/internal/server/transport"
 )
 
 // The last node of a rolling restart may find the names of all its peers out of date, as they find its own. So a node leaves its peers' IP

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/cluster/transport"
+	"sqsd/cmd/sqsd/internal/server/transport"
 )
 
 var someRoutes = transport.Routes{2: netip.MustParseAddrPort("192.0.2.2:7001"), 3: netip.MustParseAddrPort("[2001:db8::3]:7001")}

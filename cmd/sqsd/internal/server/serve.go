@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"sqsd/cmd/internal/text"
-	"sqsd/node"
+	"sqsd/node/replica"
 	"sqsd/node/settings"
 	"sqsd/node/task"
 	"sqsd/node/task/goroutine"
@@ -150,7 +150,7 @@ func (v *Server) Serve(ctx context.Context) error {
 func (v *Server) reclaimSpace(ctx context.Context) {
 	for {
 		start := time.Now()
-		if v.space.Level() != node.SpaceOK {
+		if v.space.Level() != replica.SpaceOK {
 			if v.disk.Compact(ctx, v.space.Free) != nil {
 				return // the node is stopping, or the store has failed and reports that itself
 			}

@@ -6,9 +6,9 @@ import (
 	"log/slog"
 	"testing"
 
-	"sqsd/cmd/sqsd/internal/auth"
 	"sqsd/cmd/sqsd/internal/logbuffer"
-	"sqsd/node"
+	"sqsd/cmd/sqsd/internal/server/auth"
+	"sqsd/node/codec"
 )
 
 func discardedLogs() *logbuffer.Buffer {
@@ -17,7 +17,7 @@ func discardedLogs() *logbuffer.Buffer {
 
 func TestFailureStopsServer(t *testing.T) {
 	v, err := Start(t.Context(), Config{
-		DataDir: t.TempDir(), Listen: "127.0.0.1:0", MaxConnections: 1, MaxFormat: node.NewestFormat, Access: auth.Off,
+		DataDir: t.TempDir(), Listen: "127.0.0.1:0", MaxConnections: 1, MaxFormat: codec.NewestFormat, Access: auth.Off,
 	}, discardedLogs())
 	if err != nil {
 		t.Fatal(err)

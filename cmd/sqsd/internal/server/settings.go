@@ -9,13 +9,14 @@ import (
 	"strings"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/api"
-	"sqsd/cmd/sqsd/internal/auth"
-	"sqsd/cmd/sqsd/internal/auth/users"
-	"sqsd/cmd/sqsd/internal/datadir"
 	"sqsd/cmd/sqsd/internal/queuefile"
-	"sqsd/node"
-	"sqsd/node/iam"
+	"sqsd/cmd/sqsd/internal/server/api"
+	"sqsd/cmd/sqsd/internal/server/auth"
+	"sqsd/cmd/sqsd/internal/server/auth/users"
+	"sqsd/cmd/sqsd/internal/server/datadir"
+	"sqsd/node/access/iam"
+	"sqsd/node/codec"
+	"sqsd/node/replica"
 	"sqsd/node/settings"
 	"sqsd/node/task"
 	"sqsd/node/task/goroutine"
@@ -156,7 +157,7 @@ func (v *Server) resumeSession(ctx context.Context, accessKey, token string) (si
 func (v *Server) policies() *iam.Cache { return v.daemon.Settings.View().Policies }
 
 // setAuthorizers sets the callbacks with which a leader evaluates policies.
-func (v *Server) setAuthorizers(c *node.Config) {
+func (v *Server) setAuthorizers(c *replica.Config) {
 	c.Authorize = func(req wire.Request, policy string) *wire.Error {
 		return auth.LeaderCheck(v.policies(), v.users, req, policy)
 	}
@@ -165,9 +166,9 @@ func (v *Server) setAuthorizers(c *node.Config) {
 }
 
 // formatOfPeers returns a format that all other nodes support.
-func (v *Server) formatOfPeers() node.Format {
+func (v *Server) formatOfPeers() codec.Format {
 	if v.peerPort == nil {
-		return node.NewestFormat
+		return codec.NewestFormat
 	}
 	return v.daemon.Host.ClusterFormat()
 }

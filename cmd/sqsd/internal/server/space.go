@@ -3,15 +3,15 @@ package server
 import (
 	"math"
 
-	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/node"
+	"sqsd/cmd/sqsd/internal/server/admin"
 	"sqsd/node/host"
+	"sqsd/node/replica"
 )
 
 // reportSpace passes a new level of free disk space on to the replicas.
-func (v *Server) reportSpace(level node.Space) {
+func (v *Server) reportSpace(level replica.Space) {
 	v.daemon.Host.SetSpace(level)
-	if level != node.SpaceOK {
+	if level != replica.SpaceOK {
 		go v.logLargestQueues() // the listing waits for the event loops, which must not delay the next measurement
 	}
 }

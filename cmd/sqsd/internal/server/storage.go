@@ -1,11 +1,11 @@
 package server
 
 import (
-	"sqsd/cmd/sqsd/internal/datadir"
-	"sqsd/node"
+	"sqsd/cmd/sqsd/internal/server/datadir"
 	"sqsd/node/daemon"
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/replica"
 )
 
 // directory implements [daemon.Directory].
@@ -27,7 +27,7 @@ type storage struct {
 
 func (s storage) Log(post func(func())) disk.Store { return s.TaskLog(post) }
 
-func (s storage) Space() node.Space { return s.space.Level() }
+func (s storage) Space() replica.Space { return s.space.Level() }
 
 func (s storage) Usage() daemon.DiskUsage {
 	return daemon.DiskUsage{Space: s.Space(), State: s.StateSize(), Free: s.space.Free(), Reserve: s.space.Reserve()}

@@ -18,20 +18,20 @@ import (
 
 	"sqsd/cmd/internal/outfile"
 	"sqsd/cmd/internal/system"
-	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/cmd/sqsd/internal/admin/console"
-	"sqsd/cmd/sqsd/internal/api"
-	"sqsd/cmd/sqsd/internal/api/limit"
-	"sqsd/cmd/sqsd/internal/auth"
-	"sqsd/cmd/sqsd/internal/auth/audit"
-	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/cmd/sqsd/internal/certs"
-	"sqsd/cmd/sqsd/internal/clients"
-	"sqsd/cmd/sqsd/internal/datadir"
+	"sqsd/cmd/sqsd/internal/server/admin"
+	"sqsd/cmd/sqsd/internal/server/admin/console"
+	"sqsd/cmd/sqsd/internal/server/api"
+	"sqsd/cmd/sqsd/internal/server/api/limit"
+	"sqsd/cmd/sqsd/internal/server/auth"
+	"sqsd/cmd/sqsd/internal/server/auth/audit"
+	"sqsd/cmd/sqsd/internal/server/auth/users"
+	"sqsd/cmd/sqsd/internal/server/clients"
+	"sqsd/cmd/sqsd/internal/server/datadir"
 	"sqsd/cmd/sqsd/internal/testserver"
-	"sqsd/node"
-	"sqsd/node/iam"
-	"sqsd/node/roles"
+	"sqsd/node/access/iam"
+	"sqsd/node/access/roles"
+	"sqsd/node/topology"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
 )
@@ -146,7 +146,7 @@ func (v *TestServer) openAdmin(table *clients.Table) *clients.Lister {
 	n.Authorizer = auth.New(auth.Config{
 		Mode: auth.Off, Policies: policies, Users: n.Users, Unsigned: true, Backend: v.queues.WithoutFaults(), Audit: n.Audit,
 	})
-	n.Clients = clients.NewLister(table, n.Authorizer, nil, func() []node.NodeID { return nil })
+	n.Clients = clients.NewLister(table, n.Authorizer, nil, func() []topology.NodeID { return nil })
 
 	mux := http.NewServeMux()
 	id := admin.StandaloneID()

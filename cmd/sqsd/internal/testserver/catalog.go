@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"sqsd/node"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/wire"
 )
 
@@ -18,7 +18,7 @@ type catalog struct {
 func (in *instance) catalog() (c *catalog, err error) {
 	c = &catalog{}
 	in.engine.enter(func() {
-		var view *node.View
+		var view *replica.View
 		if view, err = in.engine.replica.View(); err != nil {
 			return
 		}

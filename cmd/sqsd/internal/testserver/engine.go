@@ -9,9 +9,10 @@ import (
 	"sync"
 	"time"
 
-	"sqsd/node"
 	"sqsd/node/disk/memdisk"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -23,7 +24,7 @@ type engine struct {
 	logger *slog.Logger
 
 	mu      sync.Mutex
-	replica *node.Replica
+	replica *replica.Replica
 	events  []func() // completions of the disk, and frames of the replica to itself
 	start   time.Time
 	ahead   time.Duration // how far the clock has been advanced
@@ -38,11 +39,11 @@ func startEngine(account, region string, onEvent func(queue.Event), logger *slog
 	// A new leader upgrades the shard to the newest format at its second tick, so the replica starts one tick in the past.
 	e := &engine{logger: logger, start: time.Now().Add(-tick)}
 
-	c := node.DefaultConfig()
+	c := replica.DefaultConfig()
 	c.Node = 1
 	c.Incarnation = 1
 	c.Shards = 1
-	c.Peers = []node.NodeID{1}
+	c.Peers = []topology.NodeID{1}
 	c.Account = account
 	c.Region = region
 	c.Tick = tick
@@ -58,7 +59,7 @@ func startEngine(account, region string, onEvent func(queue.Event), logger *slog
 	c.KeepBytes = 0
 
 	var err error
-	e.replica, err = node.Open(c, node.Env{Clock: e, Network: e, Host: e, Random: rand.Reader, Disk: memdisk.Open(e.post)})
+	e.replica, err = replica.Open(c, replica.Env{Clock: e, Network: e, Host: e, Random: rand.Reader, Disk: memdisk.Open(e.post)})
 	if err != nil {
 		return nil, err
 	}
@@ -142,29 +143,29 @@ func (e *engine) stop() {
 
 func (e *engine) post(event func()) { e.events = append(e.events, event) }
 
-// Now implements node.Clock, as do Elapsed and WakeAt.
+// Now implements replica.Clock, as do Elapsed and WakeAt.
 func (e *engine) Now() wire.Time { return wire.Time(e.start.UnixMilli() + e.now.Milliseconds()) }
 
 func (e *engine) Elapsed() time.Duration { return e.now }
 
 func (e *engine) WakeAt(t time.Duration) { e.wakeAt = t }
 
-// Send implements node.Network. The replica has no peers.
-func (e *engine) Send(to node.NodeID, _ node.ShardID, frame []byte) {
+// Send implements replica.Network. The replica has no peers.
+func (e *engine) Send(to topology.NodeID, _ topology.ShardID, frame []byte) {
 	e.post(func() { e.replica.Deliver(to, frame) })
 }
 
-// Fail implements node.Host, as do the methods below.
-func (e *engine) Fail(_ node.ShardID, err error) { crash(err) }
+// Fail implements replica.Host, as do the methods below.
+func (e *engine) Fail(_ topology.ShardID, err error) { crash(err) }
 
-func (e *engine) Warnf(_ node.ShardID, format string, args ...any) {
+func (e *engine) Warnf(_ topology.ShardID, format string, args ...any) {
 	e.logger.Warn(fmt.Sprintf(format, args...))
 }
 
-func (e *engine) Logf(_ node.ShardID, format string, args ...any) {
+func (e *engine) Logf(_ topology.ShardID, format string, args ...any) {
 	e.logger.Info(fmt.Sprintf(format, args...))
 }
 
-func (e *engine) Debugf(node.ShardID, string, ...any) {}
+func (e *engine) Debugf(topology.ShardID, string, ...any) {}
 
 func (e *engine) Probe(string) {}

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"sqsd/cmd/sqsd/internal/testserver/timeline"
-	"sqsd/node"
 	"sqsd/node/host"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/wire"
 )
 
@@ -26,7 +26,7 @@ func (b withoutFaults) Do(ctx context.Context, req wire.Request) (wire.Response,
 // Now returns the time on the server's clock.
 func (s *Server) Now() wire.Time { return s.current.Load().engine.time() }
 
-func (s *Server) inspect(read func(*node.Replica)) {
+func (s *Server) inspect(read func(*replica.Replica)) {
 	e := s.current.Load().fireTimers().engine
 	e.enter(func() { read(e.replica) })
 }
@@ -34,7 +34,7 @@ func (s *Server) inspect(read func(*node.Replica)) {
 // Totals returns the status of the only shard, and the sum over its queues.
 func (s *Server) Totals(context.Context) ([]host.Total, error) {
 	var t host.Total
-	s.inspect(func(r *node.Replica) {
+	s.inspect(func(r *replica.Replica) {
 		t.Status = r.Status()
 		t.Sum, t.Queues = r.Total()
 	})
@@ -42,8 +42,8 @@ func (s *Server) Totals(context.Context) ([]host.Total, error) {
 }
 
 // Queues returns up to most queues, sorted by name. With aged it also finds each queue's oldest message.
-func (s *Server) Queues(_ context.Context, most int, aged bool) (all []node.QueueStatus, _ error) {
-	s.inspect(func(r *node.Replica) {
+func (s *Server) Queues(_ context.Context, most int, aged bool) (all []replica.QueueStatus, _ error) {
+	s.inspect(func(r *replica.Replica) {
 		all = r.Queues("", most)
 		for i := 0; aged && i < len(all); i++ {
 			all[i].Oldest = r.Oldest(all[i].Name)
@@ -53,15 +53,15 @@ func (s *Server) Queues(_ context.Context, most int, aged bool) (all []node.Queu
 }
 
 // NamedQueues returns those of the named queues that exist, sorted by name.
-func (s *Server) NamedQueues(_ context.Context, names []string) (all []node.QueueStatus, _ error) {
-	s.inspect(func(r *node.Replica) { all = r.NamedQueues(slices.Compact(slices.Sorted(slices.Values(names)))) })
+func (s *Server) NamedQueues(_ context.Context, names []string) (all []replica.QueueStatus, _ error) {
+	s.inspect(func(r *replica.Replica) { all = r.NamedQueues(slices.Compact(slices.Sorted(slices.Values(names)))) })
 	return all, nil
 }
 
 // Oldest returns the send time of the oldest message in each named queue, or 0 for an empty queue.
 func (s *Server) Oldest(_ context.Context, names []string) ([]wire.Time, error) {
 	sent := make([]wire.Time, len(names))
-	s.inspect(func(r *node.Replica) {
+	s.inspect(func(r *replica.Replica) {
 		for i, name := range names {
 			sent[i] = r.Oldest(name)
 		}
@@ -71,13 +71,13 @@ func (s *Server) Oldest(_ context.Context, names []string) ([]wire.Time, error) 
 
 // MoveTasks returns the latest move tasks of all queues.
 func (s *Server) MoveTasks(context.Context) (all []wire.MoveTaskResult, _ error) {
-	s.inspect(func(r *node.Replica) { all = r.MoveTasks() })
+	s.inspect(func(r *replica.Replica) { all = r.MoveTasks() })
 	return all, nil
 }
 
 // Topics implements console.Catalog.
 func (s *Server) Topics(context.Context) (all []queue.TopicStatus, _ error) {
-	s.inspect(func(r *node.Replica) { all = r.Topics("", math.MaxInt) })
+	s.inspect(func(r *replica.Replica) { all = r.Topics("", math.MaxInt) })
 	return all, nil
 }
 

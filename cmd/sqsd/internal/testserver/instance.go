@@ -7,9 +7,9 @@ import (
 
 	"sqsd/cmd/sqsd/internal/testserver/chaos"
 	"sqsd/cmd/sqsd/internal/testserver/timeline"
-	"sqsd/node"
-	"sqsd/node/fanout"
+	"sqsd/node/host/fanout"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/wire"
 )
 
@@ -48,8 +48,8 @@ type replicaBackend struct{ *instance }
 
 // Do implements wire.Backend.
 func (in replicaBackend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
-	result := make(chan node.Result, 1)
-	call := &node.Call{Request: req, Done: func(r node.Result) { result <- r }}
+	result := make(chan replica.Result, 1)
+	call := &replica.Call{Request: req, Done: func(r replica.Result) { result <- r }}
 	in.engine.enter(func() { in.engine.replica.Submit(call) })
 
 	select {

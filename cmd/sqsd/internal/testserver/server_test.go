@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/node"
+	"sqsd/node/replica"
 	"sqsd/wire"
 )
 
@@ -53,18 +53,18 @@ func (w world) forward(d time.Duration) {
 }
 
 // receives starts a receive. The replica has accepted the call by the time it returns.
-func (w world) receives(queue string, waits int32) <-chan node.Result {
-	answer := make(chan node.Result, 1)
-	call := &node.Call{
+func (w world) receives(queue string, waits int32) <-chan replica.Result {
+	answer := make(chan replica.Result, 1)
+	call := &replica.Call{
 		Request: &wire.ReceiveMessageRequest{QueueRef: wire.QueueRef{Name: queue}, WaitTimeSeconds: wire.Int(waits)},
-		Done:    func(r node.Result) { answer <- r },
+		Done:    func(r replica.Result) { answer <- r },
 	}
 	e := w.current.Load().engine
 	e.enter(func() { e.replica.Submit(call) })
 	return answer
 }
 
-func (w world) want(answer <-chan node.Result, bodies string) {
+func (w world) want(answer <-chan replica.Result, bodies string) {
 	w.Helper()
 	select {
 	case r := <-answer:

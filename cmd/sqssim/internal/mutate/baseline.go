@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"sqsd/cmd/sqssim/internal/runner"
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 // hopelessSeeds is the number of failing baselines that ends a campaign if none has passed.
@@ -17,7 +17,7 @@ const hopelessSeeds = 10
 // cpuLimit is generous because a harmless mutant can turn a seed into a different and longer run.
 func cpuLimit(baseline time.Duration) time.Duration { return 5*time.Second + 8*baseline }
 
-func jobFor(seed uint64, profiles []sim.Profile) runner.Job {
+func jobFor(seed uint64, profiles []world.Profile) runner.Job {
 	return runner.Job{Seed: seed, Profile: profiles[seed%uint64(len(profiles))]}
 }
 

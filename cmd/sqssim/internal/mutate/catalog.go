@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"sqsd/sim"
 	"sqsd/sim/mutants"
 	"sqsd/sim/mutants/auto"
+	"sqsd/sim/world"
 )
 
 // recordedSeedFactor scales a mutant's equivalence limit with its recorded seed, because code that runs in every seed may matter in few.
@@ -40,7 +40,7 @@ func (c *campaign) loadCatalog() error {
 	}
 
 	for _, m := range selected {
-		profile, err := sim.ParseProfile(cmp.Or(m.Profile, string(sim.Default)))
+		profile, err := world.ParseProfile(cmp.Or(m.Profile, string(world.Default)))
 		if err != nil {
 			return fmt.Errorf("%s: %w", m.Name, err)
 		}

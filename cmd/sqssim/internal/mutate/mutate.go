@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"sqsd/cmd/sqssim/internal/runner"
-	"sqsd/sim"
 	"sqsd/sim/mutants"
 	"sqsd/sim/mutants/auto"
+	"sqsd/sim/world"
 )
 
 // mutant is a deliberate bug from either source. A catalog mutant's site has no position.
@@ -22,7 +22,7 @@ type mutant struct {
 	auto.Site
 	class     string   // a seed that catches one mutant is promising for the others of its class
 	headlines []string // the guarantees whose violation is a catch; nil accepts any failure
-	profile   sim.Profile
+	profile   world.Profile
 	recorded  uint64 // the seed that last caught it, or 0
 	plan      string // the text of its plan file, or ""
 }

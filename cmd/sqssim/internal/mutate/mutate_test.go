@@ -19,8 +19,8 @@ import (
 
 	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/model"
-	"sqsd/sim"
 	"sqsd/sim/mutants/auto"
+	"sqsd/sim/world"
 )
 
 // fakeBinary scripts the runs of one binary, by seed.
@@ -71,7 +71,7 @@ func fakeCampaign(t *testing.T, flags string, binaries map[string]fakeBinary) *c
 		t.Fatal(err)
 	}
 	for _, name := range slices.Sorted(maps.Keys(binaries)) {
-		m := mutant{Site: auto.Site{ID: name}, profile: sim.Default}
+		m := mutant{Site: auto.Site{ID: name}, profile: world.Default}
 		if !c.automatic() {
 			m.headlines = []string{"G13", "G1"}
 		}

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"sqsd/cmd/sqssim/internal/runner"
-	"sqsd/sim"
 	"sqsd/sim/mutants"
 	"sqsd/sim/mutants/auto"
+	"sqsd/sim/world"
 )
 
 // options are the flags of "sqssim mutants".
@@ -22,7 +22,7 @@ type options struct {
 	sampleSeed            uint64
 
 	seeds, runs, equivalentAfter, median uint64
-	profiles                             []sim.Profile // overrides each mutant's own profile
+	profiles                             []world.Profile // overrides each mutant's own profile
 	workers                              int
 
 	list, unitTests, record, shrink bool

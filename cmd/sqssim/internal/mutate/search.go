@@ -10,8 +10,8 @@ import (
 
 	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/model"
-	"sqsd/sim"
 	"sqsd/sim/mutants"
+	"sqsd/sim/world"
 )
 
 // A search continues after a failure with an unexpected headline, up to these limits.
@@ -30,10 +30,10 @@ type search struct {
 	Unexpected    []*failure  `json:"unexpected,omitempty"`
 	UnitTests     *unitResult `json:"unitTests,omitempty"` // nil if they were not tried
 
-	profiles      []sim.Profile
+	profiles      []world.Profile
 	hint          uint64 // the seed to try first, or 0
 	tried         map[uint64]bool
-	triedProfiles map[sim.Profile]int
+	triedProfiles map[world.Profile]int
 	triedProbes   map[string]int
 
 	maxRuns    uint64
@@ -49,10 +49,10 @@ type search struct {
 
 // failure describes a failed run.
 type failure struct {
-	Seed      uint64      `json:"seed"`
-	Profile   sim.Profile `json:"profile"`
-	Guarantee string      `json:"guarantee"` // "crash" or "limit" if the run did not finish
-	Headline  string      `json:"headline"`
+	Seed      uint64        `json:"seed"`
+	Profile   world.Profile `json:"profile"`
+	Guarantee string        `json:"guarantee"` // "crash" or "limit" if the run did not finish
+	Headline  string        `json:"headline"`
 
 	job   runner.Job
 	check model.Checker // empty if the run did not finish
@@ -94,10 +94,10 @@ func (s *search) replayCommand(j runner.Job) string {
 func (c *campaign) newSearch(m mutant) *search {
 	s := &search{
 		mutant: m, profiles: c.profiles, maxRuns: cmp.Or(c.runs, c.seeds), uncompared: map[uint64]uint64{},
-		tried: map[uint64]bool{}, triedProfiles: map[sim.Profile]int{}, triedProbes: map[string]int{},
+		tried: map[uint64]bool{}, triedProfiles: map[world.Profile]int{}, triedProbes: map[string]int{},
 	}
 	if s.profiles == nil {
-		s.profiles = []sim.Profile{m.profile}
+		s.profiles = []world.Profile{m.profile}
 		s.hint = m.recorded
 	} else {
 		s.plan = "" // --profiles asks what the seeds catch

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 // ParseFlags parses the arguments of a command that takes only flags. A flag without a description was removed, and is hidden
@@ -43,9 +43,9 @@ func IsSet(flags *flag.FlagSet, name string) (isSet bool) {
 }
 
 // ParseProfiles parses the value of --profiles.
-func ParseProfiles(list string) (profiles []sim.Profile, err error) {
+func ParseProfiles(list string) (profiles []world.Profile, err error) {
 	for name := range strings.SplitSeq(list, ",") {
-		p, err := sim.ParseProfile(name)
+		p, err := world.ParseProfile(name)
 		if err != nil {
 			return nil, err
 		}

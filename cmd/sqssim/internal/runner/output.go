@@ -8,13 +8,13 @@ import (
 	"strings"
 
 	"sqsd/cmd/internal/text"
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 // CommandLine returns the command that replays or shrinks a seed.
 func CommandLine(what string, j Job) string {
 	c := fmt.Sprintf("go run ./cmd/sqssim %s --seed %d", what, j.Seed)
-	if j.Profile != sim.Default {
+	if j.Profile != world.Default {
 		c += " --profile " + string(j.Profile)
 	}
 	return c + storeFlag(j.Pebble)
@@ -51,7 +51,7 @@ func Indented(commands []string) string {
 }
 
 // Comment returns the header of a plan file.
-func Comment(report *sim.Report) string {
+func Comment(report *world.Report) string {
 	if report.Violation == nil {
 		return report.Plan.String() + "\npassed"
 	}

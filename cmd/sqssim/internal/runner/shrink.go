@@ -11,8 +11,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"sqsd/sim"
 	"sqsd/sim/shrink"
+	"sqsd/sim/world"
 )
 
 // Shrinking searches for a small plan that fails in the same way as a given run.
@@ -62,7 +62,7 @@ func Shrink(
 		return nil, errors.New("the run passes: nothing to shrink")
 	}
 
-	s.class = sim.FailureClass(first.Result.Violation)
+	s.class = world.FailureClass(first.Result.Violation)
 	s.job.Limit = 30*time.Second + 10*time.Since(began) // only a hang may reach it, also on a busy machine
 	if err := s.accept(first.Result); err != nil {
 		return nil, err
@@ -76,7 +76,7 @@ func Shrink(
 
 // accept makes r the best result so far.
 func (s *Shrinking) accept(r Result) error {
-	plan, err := sim.ParsePlan(r.Plan)
+	plan, err := world.ParsePlan(r.Plan)
 	if err == nil {
 		s.Best = r
 		s.Failing = shrink.Failing{Plan: plan, Operations: r.Violation.Operations, At: r.FailedAt}
@@ -86,14 +86,14 @@ func (s *Shrinking) accept(r Result) error {
 }
 
 // screen abandons a candidate soon after the time at which the best plan fails. The phases after the chaos vary in length.
-func (s *Shrinking) screen(candidate *sim.Plan) sim.Screen {
+func (s *Shrinking) screen(candidate *world.Plan) world.Screen {
 	afterChaos := max(0, s.Failing.At-s.Failing.Plan.Chaos)
 	until := min(s.Failing.At, candidate.Chaos) + afterChaos*3/2 + 3*time.Second
-	return sim.Screen{Class: s.class, Checker: s.Best.Violation.Check, Until: until}
+	return world.Screen{Class: s.class, Checker: s.Best.Violation.Check, Until: until}
 }
 
 // run runs a plan, and reports whether it fails as the first one did.
-func (s *Shrinking) run(l *slot, plan string, screen sim.Screen) (r Result, fails bool) {
+func (s *Shrinking) run(l *slot, plan string, screen world.Screen) (r Result, fails bool) {
 	if s.stop.Err() != nil {
 		return r, false
 	}
@@ -101,13 +101,13 @@ func (s *Shrinking) run(l *slot, plan string, screen sim.Screen) (r Result, fail
 	j.Plan = plan
 	j.Screen = screen
 	o := l.do(j)
-	return o.Result, o.Err == nil && o.Result.Violation != nil && sim.FailureClass(o.Result.Violation) == s.class
+	return o.Result, o.Err == nil && o.Result.Violation != nil && world.FailureClass(o.Result.Violation) == s.class
 }
 
 // test screens a candidate, and confirms its failure with a complete run of the steps that the first run performed.
-func (s *Shrinking) test(l *slot, candidate sim.Plan) (r Result, fails bool) {
+func (s *Shrinking) test(l *slot, candidate world.Plan) (r Result, fails bool) {
 	text := candidate.Text("")
-	screen := sim.Screen{}
+	screen := world.Screen{}
 	if s.screens {
 		screen = s.screen(&candidate)
 	}
@@ -120,7 +120,7 @@ func (s *Shrinking) test(l *slot, candidate sim.Plan) (r Result, fails bool) {
 
 	r, fails = s.run(l, text, screen)
 	if fails {
-		r, fails = s.run(l, r.Plan, sim.Screen{})
+		r, fails = s.run(l, r.Plan, world.Screen{})
 	}
 	if !fails {
 		s.rejected.Store(digest, true)
@@ -130,7 +130,7 @@ func (s *Shrinking) test(l *slot, candidate sim.Plan) (r Result, fails bool) {
 
 // attempt implements shrink.Attempt. It tests candidates in order, one in each slot, until one fails as it should and all before it
 // are done.
-func (s *Shrinking) attempt(candidates int, candidate func(i int) sim.Plan) (int, shrink.Failing) {
+func (s *Shrinking) attempt(candidates int, candidate func(i int) world.Plan) (int, shrink.Failing) {
 	var mutex sync.Mutex
 	var all sync.WaitGroup
 	next := 0
@@ -170,7 +170,7 @@ func (s *Shrinking) attempt(candidates int, candidate func(i int) sim.Plan) (int
 
 // Beats reports whether s has a smaller plan than another search of the same seed and failure: fewer steps, or else fewer settings.
 func (s *Shrinking) Beats(other *Shrinking) bool {
-	size := func(p *sim.Plan) []int {
+	size := func(p *world.Plan) []int {
 		steps, faults := p.Size()
 		return []int{steps + faults, strings.Count(p.ShortText(""), "\n")}
 	}

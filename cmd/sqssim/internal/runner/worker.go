@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/sim"
 	"sqsd/sim/explain"
 	"sqsd/sim/mutants"
 	"sqsd/sim/mutants/auto/toggle"
+	"sqsd/sim/world"
 )
 
 // WorkerCommand starts a worker, which reads jobs as JSON lines and writes their results. "sweep --base" uses the workers of other
@@ -21,14 +21,14 @@ const WorkerCommand = "worker"
 // Job is one run.
 type Job struct {
 	Seed    uint64
-	Profile sim.Profile
+	Profile world.Profile
 	Pebble  bool
 	// Plan is the text of a plan to run instead of a seed.
 	Plan string
 	// WantPlan asks for the plan of a run that fails.
 	WantPlan bool
 	// Screen limits the run to the search for one failure.
-	Screen sim.Screen
+	Screen world.Screen
 	// Limit is the wall time after which the run counts as hung; 0 is RunLimit.
 	Limit time.Duration
 	// Other runs the job in a process with different values of GOMAXPROCS and GOGC, and records it as a replay does.
@@ -49,8 +49,8 @@ type Result struct {
 	Inconclusive int
 	Judged       int
 	Excused      int
-	Excuses      map[sim.Excuse]sim.ExcuseCount
-	Failover     *sim.Failover
+	Excuses      map[world.Excuse]world.ExcuseCount
+	Failover     *world.Failover
 	Probes       map[string]int
 	Virtual      time.Duration
 	Events       int
@@ -86,11 +86,11 @@ func Work(in io.Reader, out io.Writer) error {
 			tuneHeap()
 		}
 		hits := toggle.Count()
-		options := sim.Options{Pebble: j.Pebble, Screen: j.Screen}
+		options := world.Options{Pebble: j.Pebble, Screen: j.Screen}
 		if j.Other {
 			new(explain.Recording).Watch(&options)
 		}
-		report := sim.Run(plan, options)
+		report := world.Run(plan, options)
 
 		r := Result{
 			Seed: plan.Seed, Hash: report.Hash, Probes: report.Probes, Virtual: report.Virtual,
@@ -120,9 +120,9 @@ func addCatalogHits(hits map[string]int) map[string]int {
 }
 
 // LoadPlan parses the job's plan, or draws it from the seed.
-func (j *Job) LoadPlan() (sim.Plan, error) {
+func (j *Job) LoadPlan() (world.Plan, error) {
 	if j.Plan != "" {
-		return sim.ParsePlan(j.Plan)
+		return world.ParsePlan(j.Plan)
 	}
-	return sim.NewPlan(j.Seed, j.Profile), nil
+	return world.NewPlan(j.Seed, j.Profile), nil
 }

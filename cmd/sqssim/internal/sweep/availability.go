@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 // The bands hold for the profiles of make sim and make sim-nightly, from bandSeeds seeds on. A rate outside its band means that the product
@@ -15,25 +15,25 @@ const bandSeeds = 300
 
 var (
 	// judgedBand is a percentage of the requests in runs with faults. It allows for the sampling error of bandSeeds seeds.
-	judgedBand = sim.Band{Low: 55, High: 80}
+	judgedBand = world.Band{Low: 55, High: 80}
 	// failoverBands are for the median failover, as a percentage of its limit.
-	failoverBands = map[string]sim.Band{"busy": {Low: 30, High: 48}, "idle": {Low: 32, High: 52}}
+	failoverBands = map[string]world.Band{"busy": {Low: 30, High: 48}, "idle": {Low: 32, High: 52}}
 )
 
 // availabilityTally sums up the excuses and failovers of a sweep.
 type availabilityTally struct {
-	excuses   map[sim.Excuse]sim.ExcuseCount
-	failovers map[string][]sim.Failover // by the keys of failoverBands
+	excuses   map[world.Excuse]world.ExcuseCount
+	failovers map[string][]world.Failover // by the keys of failoverBands
 }
 
 func newAvailabilityTally() availabilityTally {
-	return availabilityTally{map[sim.Excuse]sim.ExcuseCount{}, map[string][]sim.Failover{}}
+	return availabilityTally{map[world.Excuse]world.ExcuseCount{}, map[string][]world.Failover{}}
 }
 
-func (t availabilityTally) add(excuses map[sim.Excuse]sim.ExcuseCount, f *sim.Failover) {
+func (t availabilityTally) add(excuses map[world.Excuse]world.ExcuseCount, f *world.Failover) {
 	for excuse, n := range excuses { // order: only sums
 		sum := t.excuses[excuse]
-		t.excuses[excuse] = sim.ExcuseCount{Covered: sum.Covered + n.Covered, Needed: sum.Needed + n.Needed}
+		t.excuses[excuse] = world.ExcuseCount{Covered: sum.Covered + n.Covered, Needed: sum.Needed + n.Needed}
 	}
 
 	if f == nil {
@@ -48,10 +48,10 @@ func (t availabilityTally) add(excuses map[sim.Excuse]sim.ExcuseCount, f *sim.Fa
 
 // summaryExcuse counts the requests that an excuse covered, and those of them that failed or were late.
 type summaryExcuse struct {
-	Name    sim.Excuse `json:"name"`
-	Covered int        `json:"covered"`
-	Needed  int        `json:"needed"`
-	Bound   string     `json:"bound"`
+	Name    world.Excuse `json:"name"`
+	Covered int          `json:"covered"`
+	Needed  int          `json:"needed"`
+	Bound   string       `json:"bound"`
 }
 
 // summaryFailover is the distribution of the time from a leader's fault to the first success, in busy or idle shards.
@@ -86,21 +86,21 @@ func (s *summary) judgedPercent() float64 {
 
 // hasBands reports whether a sweep is like those for which the bands were recorded. A single profile has other rates.
 func (s *summary) hasBands() bool {
-	lacks := func(p sim.Profile) bool { return !slices.Contains(s.Profiles, p) }
-	mix := []sim.Profile{sim.Default, sim.Moves, sim.Corruption, sim.Placement, sim.Recovery}
+	lacks := func(p world.Profile) bool { return !slices.Contains(s.Profiles, p) }
+	mix := []world.Profile{world.Default, world.Moves, world.Corruption, world.Placement, world.Recovery}
 	return s.Seeds >= bandSeeds && !slices.ContainsFunc(mix, lacks)
 }
 
 // addAvailability adds the excuses and failovers, and compares them with their bands.
 func (s *summary) addAvailability(t availabilityTally) {
-	check := func(what string, rate float64, b sim.Band) {
+	check := func(what string, rate float64, b world.Band) {
 		if s.hasBands() && (rate < b.Low || rate > b.High) {
 			s.OutOfBand = append(s.OutOfBand, fmt.Sprintf("%s: %.2f %%, want %g to %g %%", what, rate, b.Low, b.High))
 		}
 	}
 
 	check("judged requests", s.judgedPercent(), judgedBand)
-	for _, b := range sim.ExcuseRules() {
+	for _, b := range world.ExcuseRules() {
 		n := t.excuses[b.Name]
 		s.Excuses = append(s.Excuses, summaryExcuse{b.Name, n.Covered, n.Needed, b.Bound})
 		check(fmt.Sprintf("requests that the excuse %q covered", b.Name), s.percent(n.Covered), b.Covered)

@@ -5,17 +5,17 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 func TestAvailabilityThresholdsApplyOnlyToLargeMixedSweeps(t *testing.T) {
-	mix := []sim.Profile{sim.Default, sim.Moves, sim.Corruption, sim.Placement, sim.Recovery}
+	mix := []world.Profile{world.Default, world.Moves, world.Corruption, world.Placement, world.Recovery}
 	total := newAvailabilityTally()
-	total.add(map[sim.Excuse]sim.ExcuseCount{sim.ExcuseSplitVote: {Covered: 60, Needed: 30}},
-		&sim.Failover{Idle: true, Took: time.Second, Limit: time.Second})
+	total.add(map[world.Excuse]world.ExcuseCount{world.ExcuseSplitVote: {Covered: 60, Needed: 30}},
+		&world.Failover{Idle: true, Took: time.Second, Limit: time.Second})
 	for _, c := range []struct {
 		seeds    int
-		profiles []sim.Profile
+		profiles []world.Profile
 		fails    bool
 	}{{bandSeeds, mix, true}, {bandSeeds - 1, mix, false}, {bandSeeds, mix[:1], false}} {
 		s := summary{Seeds: c.seeds, Profiles: c.profiles, Operations: 100, Judged: 40, Excused: 60}

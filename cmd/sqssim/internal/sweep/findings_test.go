@@ -10,7 +10,7 @@ import (
 	"sqsd/cmd/internal/findings"
 	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/model"
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 func TestFindingsGainEachNewCauseOnce(t *testing.T) {
@@ -20,7 +20,7 @@ func TestFindingsGainEachNewCauseOnce(t *testing.T) {
 	must(t, findings.List{{State: "minor", Note: "Brief.", Cause: "node … is late", Commit: "old", Seed: 9}}.Write(findings.File))
 	outcomes := []runner.Outcome{finished(1, 1, late), finished(2, 1, late, lost), finished(3, 1, lost), {Err: runner.ErrHung}}
 	sum := judged(t, outcomes, nil).summary()
-	sum.Commit, sum.Profiles = "new", []sim.Profile{sim.Lite}
+	sum.Commit, sum.Profiles = "new", []world.Profile{world.Lite}
 	must(t, sum.write("summary.json"))
 	for range 2 {
 		must(t, Findings([]string{"--add", "summary.json"}))
@@ -75,7 +75,7 @@ func TestSweepPassesOnlyIfNoFailureBlocksARelease(t *testing.T) {
 		"strict in the same words":  {finished(1, 1, violation(model.Live, "node %d is late", 1)), false, 1},
 		"hang recorded as minor":    {runner.Outcome{Job: runner.Job{Seed: 1}, Err: runner.ErrHung}, false, 1},
 	} {
-		s := newSweep(t, 1, sim.Lite)
+		s := newSweep(t, 1, world.Lite)
 		s.total, s.findings, s.maxKinds = newTally(), known, 1
 		s.addOutcome(c.outcome)
 		file, list := filepath.Join(t.TempDir(), "summary.json"), slices.Clone(known)

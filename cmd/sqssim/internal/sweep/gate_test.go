@@ -7,7 +7,7 @@ import (
 
 	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/model"
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 var (
@@ -24,7 +24,7 @@ func tolerable(g model.Guarantee, words string, values ...any) *model.Violation 
 
 // finished returns the outcome of a run with a trace hash and some violations, the headline first.
 func finished(seed, hash uint64, violations ...*model.Violation) runner.Outcome {
-	o := runner.Outcome{Job: runner.Job{Seed: seed, Profile: sim.Lite}, Result: runner.Result{Seed: seed, Hash: hash}}
+	o := runner.Outcome{Job: runner.Job{Seed: seed, Profile: world.Lite}, Result: runner.Result{Seed: seed, Hash: hash}}
 	if len(violations) > 0 {
 		o.Result.Violation, o.Result.Also = violations[0], violations[1:]
 	}

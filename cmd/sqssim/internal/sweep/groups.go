@@ -8,7 +8,7 @@ import (
 
 	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/model"
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 // listedSeeds is the number of seeds that the text report names per group.
@@ -29,11 +29,11 @@ type summaryFailure struct {
 }
 
 type summaryRun struct {
-	Seed     uint64      `json:"seed"`
-	Profile  sim.Profile `json:"profile"`
-	Events   int         `json:"events"` // 0 if the run did not finish
-	Text     string      `json:"text"`
-	Commands []string    `json:"commands"`
+	Seed     uint64        `json:"seed"`
+	Profile  world.Profile `json:"profile"`
+	Events   int           `json:"events"` // 0 if the run did not finish
+	Text     string        `json:"text"`
+	Commands []string      `json:"commands"`
 	// StrictCause is set if a gate never tolerates the failure.
 	StrictCause string     `json:"strictCause,omitempty"`
 	Base        comparison `json:"base,omitzero"`

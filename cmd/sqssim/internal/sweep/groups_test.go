@@ -7,7 +7,7 @@ import (
 
 	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/model"
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 func violation(g model.Guarantee, words string, values ...any) *model.Violation {
@@ -53,7 +53,7 @@ func TestFailureGroupsAreSortedByFrequencyAndSeedsByRunLength(t *testing.T) {
 		if seed == 1 {
 			r.Violation = violation(model.Durable, "lost")
 		}
-		all.add(runner.Outcome{Job: runner.Job{Seed: seed, Profile: sim.Default}, Result: r}, true)
+		all.add(runner.Outcome{Job: runner.Job{Seed: seed, Profile: world.Default}, Result: r}, true)
 	}
 	sum := summary{Failures: all.groups()}
 	var out strings.Builder

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 // summaryOverlap counts the runs in which two activities were in progress in a shard at the same time, or two features met in a queue.
@@ -17,11 +17,11 @@ type summaryOverlap struct {
 	Expected   float64   `json:"expected"`             // the minimum expected number of runs
 	Impossible string    `json:"impossible,omitempty"` // the reason
 
-	pair sim.Pair
+	pair world.Pair
 }
 
 func (t *tally) overlaps() (all []summaryOverlap) {
-	for _, p := range sim.Pairs() {
+	for _, p := range world.Pairs() {
 		all = append(all, summaryOverlap{
 			Activities: [2]string{p.A.String(), p.B.String()}, Runs: t.probes[p.Probe()].runs, Expected: t.expected(p.Probe()),
 			Impossible: p.Impossible(), pair: p,
@@ -31,13 +31,13 @@ func (t *tally) overlaps() (all []summaryOverlap) {
 }
 
 func isOverlapProbe(name string) bool {
-	return slices.ContainsFunc(sim.Pairs(), func(p sim.Pair) bool { return p.Probe() == name })
+	return slices.ContainsFunc(world.Pairs(), func(p world.Pair) bool { return p.Probe() == name })
 }
 
 // printOverlapCount prints the line of the totals.
 func (s *summary) printOverlapCount(out io.Writer) {
 	var counts []string
-	for _, m := range sim.Matrices() {
+	for _, m := range world.Matrices() {
 		possible, seen := 0, 0
 		for _, o := range s.Overlaps {
 			if o.Impossible == "" && m.Has(o.pair) {
@@ -51,15 +51,15 @@ func (s *summary) printOverlapCount(out io.Writer) {
 }
 
 func (s *summary) printOverlaps(out io.Writer) {
-	for _, m := range sim.Matrices() {
+	for _, m := range world.Matrices() {
 		s.printMatrix(out, m)
 	}
 	fmt.Fprintln(out)
 }
 
 // printMatrix prints the runs of each pair as a triangle, and the reasons for its gaps.
-func (s *summary) printMatrix(out io.Writer, m sim.Matrix) {
-	cells := map[sim.Pair]string{}
+func (s *summary) printMatrix(out io.Writer, m world.Matrix) {
+	cells := map[world.Pair]string{}
 	for _, o := range s.Overlaps {
 		cells[o.pair] = strconv.Itoa(o.Runs)
 		if o.Impossible != "" && o.Runs == 0 {
@@ -76,7 +76,7 @@ func (s *summary) printMatrix(out io.Writer, m sim.Matrix) {
 		fmt.Fprintf(out, "\n%2d %s", row-m.First+1, row)
 		indent := 17 - len(row.String())
 		for column := m.First; column < row; column++ {
-			fmt.Fprintf(out, "%*s", indent+6, cells[sim.Pair{A: column, B: row}])
+			fmt.Fprintf(out, "%*s", indent+6, cells[world.Pair{A: column, B: row}])
 			indent = 0
 		}
 	}

@@ -15,18 +15,18 @@ import (
 	"time"
 
 	"sqsd/cmd/internal/outfile"
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 // summary is the result of a sweep. CI scripts read its JSON form, so the keys never change.
 type summary struct {
-	Commit   string        `json:"commit"`
-	Go       string        `json:"go"`
-	Profiles []sim.Profile `json:"profiles"`
-	Start    uint64        `json:"start"` // the first seed
-	Seeds    int           `json:"seeds"`
-	Passed   int           `json:"passed"`
-	Failed   int           `json:"failed"`
+	Commit   string          `json:"commit"`
+	Go       string          `json:"go"`
+	Profiles []world.Profile `json:"profiles"`
+	Start    uint64          `json:"start"` // the first seed
+	Seeds    int             `json:"seeds"`
+	Passed   int             `json:"passed"`
+	Failed   int             `json:"failed"`
 	// Recorded counts the failed seeds that --findings accepts.
 	Recorded int `json:"recorded,omitempty"`
 	// Interrupted means that a signal ended the sweep, so that it covers only the seeds that had finished.
@@ -93,9 +93,9 @@ func (s *sweeping) summary() *summary {
 	sum.Recorded = sum.Failed - unrecorded
 	sum.addAvailability(t.availability)
 
-	names := slices.Clone(sim.Probes)
+	names := slices.Clone(world.Probes)
 	for name := range t.probes { // order: sorted below
-		if !slices.Contains(sim.Probes, name) {
+		if !slices.Contains(world.Probes, name) {
 			names = append(names, name)
 		}
 	}

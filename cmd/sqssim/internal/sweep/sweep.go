@@ -15,7 +15,7 @@ import (
 	"sqsd/cmd/internal/findings"
 	"sqsd/cmd/sqssim/internal/mutate"
 	"sqsd/cmd/sqssim/internal/runner"
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 // sweeping is a sweep, which runs many seeds and reruns a sample of them.
@@ -23,7 +23,7 @@ type sweeping struct {
 	start           uint64
 	count           uint64        // the number of seeds; 0 for no limit
 	lasts           time.Duration // the time limit; 0 for none
-	profiles        []sim.Profile
+	profiles        []world.Profile
 	pebble          bool
 	rerunEvery      uint64
 	limit           time.Duration // wall time of a run
@@ -199,7 +199,7 @@ func (s *sweeping) plan(jobs chan<- runner.Job) {
 }
 
 // profileOf is the profile of a seed's run. It does not depend on where the sweep starts.
-func (s *sweeping) profileOf(seed uint64) sim.Profile {
+func (s *sweeping) profileOf(seed uint64) world.Profile {
 	return s.profiles[seed%uint64(len(s.profiles))]
 }
 

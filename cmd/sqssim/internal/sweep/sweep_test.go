@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"sqsd/cmd/sqssim/internal/runner"
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 // newSweep returns a sweep of short runs whose workers are the test binary.
-func newSweep(t *testing.T, count uint64, profiles ...sim.Profile) *sweeping {
+func newSweep(t *testing.T, count uint64, profiles ...world.Profile) *sweeping {
 	t.Helper()
 	program, err := os.Executable()
 	if err != nil {
@@ -37,10 +37,10 @@ func TestSweepRotatesProfiles(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs a full-length seed on Pebble")
 	}
-	s := newSweep(t, 3, sim.Lite, sim.Moves, sim.Lite)
+	s := newSweep(t, 3, world.Lite, world.Moves, world.Lite)
 	s.start, s.rerunEvery = 3, 2
 	s.run(context.Background(), func() {})
-	if s.total.seeds != 3 || s.total.runs[sim.Lite] != 2 || s.total.runs[sim.Moves] != 1 {
+	if s.total.seeds != 3 || s.total.runs[world.Lite] != 2 || s.total.runs[world.Moves] != 1 {
 		t.Errorf("%d seeds ran, by profile %v, want two of lite and one of moves", s.total.seeds, s.total.runs)
 	}
 	if s.total.again != 2 || s.total.otherStore != 1 {
@@ -52,7 +52,7 @@ func TestSweepRotatesProfiles(t *testing.T) {
 }
 
 func TestSweepStopsAtTimeLimit(t *testing.T) {
-	s := newSweep(t, 0, sim.Lite)
+	s := newSweep(t, 0, world.Lite)
 	s.lasts = time.Hour
 	var minutes atomic.Int64 // each clock reading advances the time by 15 minutes
 	s.now = func() time.Time { return time.Unix(0, 0).Add(time.Duration(minutes.Add(15)) * time.Minute) }
@@ -65,7 +65,7 @@ func TestSweepStopsAtTimeLimit(t *testing.T) {
 // The sweep counts the seeds whose worker crashes or hangs, which TestMain causes at the seeds that the test names.
 func TestSweepSurvivesWorkerCrashes(t *testing.T) {
 	t.Setenv(dyingSeeds, "2,4")
-	s := newSweep(t, 5, sim.Lite)
+	s := newSweep(t, 5, world.Lite)
 	kinds := 0
 	s.run(context.Background(), func() { kinds++ })
 	if s.total.seeds != 5 || !s.total.failed[2] || !s.total.failed[4] || len(s.total.failed) != 2 {
@@ -85,7 +85,7 @@ func TestSweepSurvivesWorkerCrashes(t *testing.T) {
 
 func TestSweepKillsHungRuns(t *testing.T) {
 	t.Setenv(hangingSeeds, "1,2,3")
-	s := newSweep(t, 3, sim.Lite)
+	s := newSweep(t, 3, world.Lite)
 	s.limit = time.Millisecond
 	s.run(context.Background(), func() {})
 	if k := s.total.groups(); len(k) != 1 || k[0].Kind != runner.ErrHung.Error() || k[0].Seeds != 3 {
@@ -95,7 +95,7 @@ func TestSweepKillsHungRuns(t *testing.T) {
 
 func TestSweepStopsAtMaxFailureKinds(t *testing.T) {
 	t.Setenv(dyingSeeds, "2")
-	s := newSweep(t, 0, sim.Lite)
+	s := newSweep(t, 0, world.Lite)
 	s.maxKinds = 1
 	s.run(context.Background(), func() {})
 	if len(s.total.failed) != 1 {
@@ -104,7 +104,7 @@ func TestSweepStopsAtMaxFailureKinds(t *testing.T) {
 }
 
 func TestSummary(t *testing.T) {
-	s := newSweep(t, 2, sim.Lite)
+	s := newSweep(t, 2, world.Lite)
 	t.Setenv(dyingSeeds, "2")
 	file := filepath.Join(t.TempDir(), "out", "summary.json")
 	s.run(context.Background(), func() {
@@ -120,7 +120,7 @@ func TestSummary(t *testing.T) {
 	if err := json.Unmarshal(text, &read); err != nil {
 		t.Fatal(err)
 	}
-	if read.Seeds != 2 || read.Passed != 1 || read.Failed != 1 || read.Go == "" || len(read.Probes)+len(read.Overlaps) < len(sim.Probes) {
+	if read.Seeds != 2 || read.Passed != 1 || read.Failed != 1 || read.Go == "" || len(read.Probes)+len(read.Overlaps) < len(world.Probes) {
 		t.Errorf("%d of %d seeds passed and %d failed, with %s, and %d probes", read.Passed, read.Seeds, read.Failed, read.Go,
 			len(read.Probes))
 	}
@@ -152,15 +152,15 @@ func TestTooManyInconclusiveSearchesFailTheSweep(t *testing.T) {
 }
 
 func TestUnreachedProbeIsReportedOnlyAfterEnoughRuns(t *testing.T) {
-	name := sim.Probes[0]
-	within := sim.Rarity(name, sim.Default)
+	name := world.Probes[0]
+	within := world.Rarity(name, world.Default)
 	for _, c := range []struct {
 		runs    int
 		reached bool
 		missing bool
 	}{{sure*within - 1, false, false}, {sure * within, false, true}, {sure * within, true, false}} {
 		all := newTally()
-		all.runs[sim.Default] = c.runs
+		all.runs[world.Default] = c.runs
 		if c.reached {
 			all.probes[name] = probeCount{runs: 1, times: 1}
 		}
@@ -196,7 +196,7 @@ func TestSummaryReportsInterruption(t *testing.T) {
 	ctx, interrupt := context.WithCancel(context.Background())
 	defer interrupt()
 	for _, want := range []string{`"interrupted":false`, `"interrupted":true`} {
-		s := newSweep(t, 1, sim.Lite)
+		s := newSweep(t, 1, world.Lite)
 		var last []byte
 		s.run(ctx, func() { last, _ = json.Marshal(s.summary()) })
 		if !strings.Contains(string(last), want) {

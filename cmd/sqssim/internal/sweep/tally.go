@@ -9,15 +9,15 @@ import (
 
 	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/model"
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 // tally aggregates the outcomes of a sweep.
 type tally struct {
 	mutant                   string // the mutant that runs, if any
 	seeds, again, otherStore int
-	runs                     map[sim.Profile]int // counts only each seed's first run
-	latest                   map[uint64]traced   // by seed
+	runs                     map[world.Profile]int // counts only each seed's first run
+	latest                   map[uint64]traced     // by seed
 	failed                   map[uint64]bool
 	failures                 []*failure // in the order of their discovery
 	byCause                  map[string][]*failure
@@ -78,7 +78,7 @@ const notDeterministic = "not deterministic"
 
 func newTally() tally {
 	return tally{
-		runs: map[sim.Profile]int{}, latest: map[uint64]traced{}, failed: map[uint64]bool{}, probes: map[string]probeCount{},
+		runs: map[world.Profile]int{}, latest: map[uint64]traced{}, failed: map[uint64]bool{}, probes: map[string]probeCount{},
 		availability: newAvailabilityTally(), byCause: map[string][]*failure{}, undecided: map[uint64]bool{},
 	}
 }
@@ -183,7 +183,7 @@ func (t *tally) compare(a, b runner.Job) []string {
 // expected returns how many of the sweep's runs should have reached a probe.
 func (t *tally) expected(probe string) (runs float64) {
 	for profile, n := range t.runs { // order: a sum of a few numbers, rounded at the end
-		if within := sim.Rarity(probe, profile); within > 0 {
+		if within := world.Rarity(probe, profile); within > 0 {
 			runs += float64(n) / float64(within)
 		}
 	}
@@ -196,7 +196,7 @@ const sure = 7
 
 // missing returns the required probes that were never reached, sorted.
 func (t *tally) missing() (names []string) {
-	for _, name := range sim.Probes {
+	for _, name := range world.Probes {
 		if t.probes[name].runs == 0 && t.expected(name) >= sure {
 			names = append(names, name)
 		}

@@ -9,11 +9,11 @@ import (
 
 	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/model"
-	"sqsd/sim"
+	"sqsd/sim/world"
 )
 
 func TestFailureCommandsAreRunnable(t *testing.T) {
-	usual := runner.Job{Seed: 8, Profile: sim.Moves}
+	usual := runner.Job{Seed: 8, Profile: world.Moves}
 	other, pebble := usual, usual
 	other.Other, pebble.Pebble = true, true
 	ran := func(j runner.Job, hash uint64) runner.Outcome {
@@ -54,16 +54,16 @@ func TestFailureCommandsAreRunnable(t *testing.T) {
 }
 
 func TestSweepReportsPairCoverageAndRequiresFeasiblePairs(t *testing.T) {
-	possible := slices.DeleteFunc(sim.Pairs(), func(p sim.Pair) bool { return p.Impossible() != "" })
+	possible := slices.DeleteFunc(world.Pairs(), func(p world.Pair) bool { return p.Impossible() != "" })
 	s := &sweeping{now: time.Now, total: newTally()}
 	r := runner.Result{Probes: map[string]int{possible[0].Probe(): 3}}
-	s.total.add(runner.Outcome{Job: runner.Job{Profile: sim.Default}, Result: r}, true)
+	s.total.add(runner.Outcome{Job: runner.Job{Profile: world.Default}, Result: r}, true)
 	if missing := s.summary().NotReached; len(missing) > 0 {
 		t.Errorf("one seed should have reached %q", missing)
 	}
-	s.total.runs[sim.Default], s.total.runs[sim.Recovery] = 1_000_000, 1_000_000
+	s.total.runs[world.Default], s.total.runs[world.Recovery] = 1_000_000, 1_000_000
 	sum := s.summary()
-	for _, p := range sim.Pairs() {
+	for _, p := range world.Pairs() {
 		if got, want := slices.Contains(sum.NotReached, p.Probe()), slices.Contains(possible[1:], p); got != want {
 			t.Errorf("%v is reported as missing: %t, want %t", p, got, want)
 		}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/server/admin"
 )
 
 // machine has fake servers by name. A node or an endpoint whose name starts with a, b or t belongs to the cluster of that letter.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/server/admin"
 )
 
 // serveAtSocket starts a fake node, and returns its data directory.

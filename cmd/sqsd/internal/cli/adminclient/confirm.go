@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/admin"
+	"sqsd/cmd/sqsd/internal/server/admin"
 )
 
 // confirmTimeout limits the comparison of two addresses.

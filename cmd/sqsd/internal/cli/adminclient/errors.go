@@ -9,8 +9,8 @@ import (
 	"net/http"
 	"strings"
 
-	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/cmd/sqsd/internal/api"
+	"sqsd/cmd/sqsd/internal/server/admin"
+	"sqsd/cmd/sqsd/internal/server/api"
 )
 
 // UnknownOutcome is the error of a request that reached the node and may or may not have taken effect.

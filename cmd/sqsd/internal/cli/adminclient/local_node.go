@@ -11,11 +11,11 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
-	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/config"
 	"sqsd/cmd/sqsd/internal/config/value"
+	"sqsd/cmd/sqsd/internal/server/admin"
 	"sqsd/cmd/sqsd/internal/testserver"
-	"sqsd/node/cluster"
+	"sqsd/node/topology/cluster"
 )
 
 // The environment variables that name the local node, as they do for the server. The container image sets the first two.

@@ -20,9 +20,9 @@ import (
 
 	"sqsd/cmd/sqsd/internal/backupfile"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
-	"sqsd/cmd/sqsd/internal/datadir/repair"
 	"sqsd/cmd/sqsd/internal/delivery"
-	"sqsd/cmd/sqsd/internal/encrypt"
+	"sqsd/cmd/sqsd/internal/server/datadir/repair"
+	"sqsd/cmd/sqsd/internal/server/encrypt"
 	"sqsd/node/backup"
 	"sqsd/node/queue"
 	"sqsd/wire"

@@ -13,12 +13,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/text"
-	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/cmd/sqsd/internal/admin/doctor"
 	"sqsd/cmd/sqsd/internal/cli/adminclient"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/cmd/sqsd/internal/delivery"
-	"sqsd/node/health"
+	"sqsd/cmd/sqsd/internal/server/admin"
+	"sqsd/cmd/sqsd/internal/server/admin/doctor"
+	"sqsd/node/control/health"
 )
 
 // exitFindings is the exit code of sqsd doctor if it finds a problem.

@@ -3,9 +3,9 @@ package admincmd
 import (
 	"testing"
 
-	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/cmd/sqsd/internal/admin/doctor"
-	"sqsd/node/health"
+	"sqsd/cmd/sqsd/internal/server/admin"
+	"sqsd/cmd/sqsd/internal/server/admin/doctor"
+	"sqsd/node/control/health"
 )
 
 func TestUnfinalizedFormatIsOnlyANotice(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"sqsd/cmd/internal/outfile"
 	"sqsd/cmd/internal/system"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
-	"sqsd/cmd/sqsd/internal/datadir"
+	"sqsd/cmd/sqsd/internal/server/datadir"
 )
 
 // Help text for the commands that call newOutput and readInput.

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/cli/adminclient"
-	"sqsd/node"
 	"sqsd/node/backup"
+	"sqsd/node/topology"
 )
 
 func TestInterruptedRequestReportsInterruption(t *testing.T) {
@@ -30,7 +30,7 @@ func TestInterruptedRequestReportsInterruption(t *testing.T) {
 
 func TestImportSuggestsAgainFlagOnlyIfUnsetAndNotResuming(t *testing.T) {
 	for _, again := range []string{"", "label"} {
-		for _, resumed := range [][]node.ShardID{nil, {3}} {
+		for _, resumed := range [][]topology.ShardID{nil, {3}} {
 			i := importCommand{choice: backup.Selection{Again: again}}
 			got := i.againAdvice(&backup.Restored{Resumed: resumed})
 			if strings.Contains(got, "use --again") != (again == "" && resumed == nil) {

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/cmd/sqsd/internal/config/value"
+	"sqsd/cmd/sqsd/internal/server/auth/users"
 )
 
 const keyHelp = "KEY is an access key ID, or the name of a user who has exactly one key."

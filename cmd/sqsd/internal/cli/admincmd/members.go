@@ -16,12 +16,11 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/spf13/cobra"
 
-	"sqsd/cmd/sqsd/internal/admin/doctor"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
-	"sqsd/node"
-	"sqsd/node/cluster"
-	"sqsd/node/membership"
+	"sqsd/cmd/sqsd/internal/server/admin/doctor"
+	"sqsd/node/control/membership"
 	"sqsd/node/topology"
+	"sqsd/node/topology/cluster"
 )
 
 // members is the command "sqsd members".
@@ -92,7 +91,7 @@ func (s *session) changeMembers(change, short string) *cobra.Command {
 }
 
 // resolveNode returns the ID of the node that an argument names.
-func (s *session) resolveNode(ctx context.Context, given string) (node.NodeID, error) {
+func (s *session) resolveNode(ctx context.Context, given string) (topology.NodeID, error) {
 	if strings.Trim(given, "0123456789") == "" {
 		id, err := cluster.ParseNode(given)
 		if err != nil {
@@ -109,8 +108,8 @@ func (s *session) resolveNode(ctx context.Context, given string) (node.NodeID, e
 }
 
 // nodeAt returns the only node with the given address, host name, or first label of that name.
-func nodeAt(nodes []membership.MemberStatus, name string) (node.NodeID, error) {
-	var found []node.NodeID
+func nodeAt(nodes []membership.MemberStatus, name string) (topology.NodeID, error) {
+	var found []topology.NodeID
 	isName := func(s string) bool { return strings.EqualFold(s, name) }
 	for _, n := range nodes {
 		host, _, _ := net.SplitHostPort(n.Address)
@@ -129,7 +128,7 @@ func nodeAt(nodes []membership.MemberStatus, name string) (node.NodeID, error) {
 }
 
 // confirmLoss asks for confirmation before a node is removed, unless the server would reject the removal.
-func (s *session) confirmLoss(cmd *cobra.Command, id node.NodeID) error {
+func (s *session) confirmLoss(cmd *cobra.Command, id topology.NodeID) error {
 	var now membership.ClusterStatus
 	if err := s.admin.GetJSON(cmd.Context(), "/members", &now); err != nil {
 		return err

@@ -15,9 +15,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/cli/adminclient"
-	"sqsd/node"
-	"sqsd/node/cluster"
-	"sqsd/node/membership"
+	"sqsd/node/control/membership"
+	"sqsd/node/topology"
+	"sqsd/node/topology/cluster"
 )
 
 func TestNameSelectsOnlyOneNode(t *testing.T) {
@@ -74,13 +74,13 @@ func TestMembersSaysWhyANodeNoLongerCounts(t *testing.T) {
 func TestMembersAdvisesStoppingARemovedNodeOnlyWithoutReplicas(t *testing.T) {
 	for _, c := range []struct {
 		voter, learner int
-		control        []node.NodeID
+		control        []topology.NodeID
 		want           string
 	}{
 		{want: "stop it"},
 		{voter: 1, want: "keep it running"},
 		{learner: 1, want: "keep it running"},
-		{control: []node.NodeID{4}, want: "keep it running"},
+		{control: []topology.NodeID{4}, want: "keep it running"},
 	} {
 		var out strings.Builder
 		printMembers(&out, &membership.ClusterStatus{
@@ -96,7 +96,7 @@ func TestMembersAdvisesStoppingARemovedNodeOnlyWithoutReplicas(t *testing.T) {
 func TestRemovalPromptCountsTheVotersOfOneShard(t *testing.T) {
 	for replicas, want := range map[int]string{0: "if 3 of them fail", 3: "if 2 of them fail", 7: "if 3 of them fail"} {
 		now := membership.ClusterStatus{Replicas: replicas}
-		for id := range node.NodeID(7) {
+		for id := range topology.NodeID(7) {
 			now.Nodes = append(now.Nodes, membership.MemberStatus{ID: id + 1, Voter: 1})
 		}
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { json.MarshalWrite(w, now) }))

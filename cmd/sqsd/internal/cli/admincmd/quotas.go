@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
-	"sqsd/node/quota"
+	"sqsd/cmd/sqsd/internal/server/admin"
+	"sqsd/cmd/sqsd/internal/server/auth/users"
+	"sqsd/node/admission/quota"
 )
 
 // quota is the command "sqsd quota".

@@ -15,13 +15,13 @@ import (
 
 	"sqsd/cmd/internal/system"
 	"sqsd/cmd/internal/text"
-	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/cmd/sqsd/internal/admin/doctor"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
-	"sqsd/node"
+	"sqsd/cmd/sqsd/internal/server/admin"
+	"sqsd/cmd/sqsd/internal/server/admin/doctor"
 	"sqsd/node/backup"
-	"sqsd/node/cluster"
-	"sqsd/node/recovery"
+	"sqsd/node/control/recovery"
+	"sqsd/node/topology"
+	"sqsd/node/topology/cluster"
 )
 
 // recoverCommand is one run of "sqsd recover".
@@ -199,7 +199,7 @@ func (r *recoverCommand) resume(plan *admin.RecoveryPlan) error {
 	}
 
 	result := struct {
-		Resumed     []node.ShardID      `json:"resumed"`
+		Resumed     []topology.ShardID  `json:"resumed"`
 		Subscribers []backup.Subscriber `json:"subscribers,omitempty"`
 	}{plan.Import, plan.Subscribers}
 	return r.output.Print(r.cmd, result, func(w io.Writer) { fmt.Fprintln(w, summary); printSubscribers(w, plan, "This gives up") })
@@ -223,7 +223,7 @@ func describeSubscriber(s backup.Subscriber) string {
 }
 
 // shardQuery returns the parameters that select shards in the admin API.
-func shardQuery(shards []node.ShardID) url.Values {
+func shardQuery(shards []topology.ShardID) url.Values {
 	query := url.Values{}
 	for _, id := range shards {
 		query.Add("shard", fmt.Sprint(id))

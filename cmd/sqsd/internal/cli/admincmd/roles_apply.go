@@ -17,11 +17,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/text"
-	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/cmd/sqsd/internal/auth/oidc"
-	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
-	"sqsd/node/roles"
+	"sqsd/cmd/sqsd/internal/server/admin"
+	"sqsd/cmd/sqsd/internal/server/auth/oidc"
+	"sqsd/cmd/sqsd/internal/server/auth/users"
+	"sqsd/node/access/roles"
 )
 
 // declaredRole is an entry in the file of "sqsd role apply", and in the chart's value "roles".

@@ -12,10 +12,10 @@ import (
 	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
-	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/cmd/sqsd/internal/admin/doctor"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
-	"sqsd/node"
+	"sqsd/cmd/sqsd/internal/server/admin"
+	"sqsd/cmd/sqsd/internal/server/admin/doctor"
+	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
@@ -70,13 +70,13 @@ The command only reports progress: the split continues if the command is interru
 
 // shardsNow describes a cluster's progress in adding shards.
 type shardsNow struct {
-	Shards      int           `json:"shards"`
-	ToMove      int           `json:"queuesToMove"`
-	Target      int           `json:"targetShards,omitzero"`
-	WaitsFor    []node.NodeID `json:"waitsFor,omitempty"` // nodes that are down
-	BytesToMove uint64        `json:"bytesToMove,omitzero"`
-	BytesCopied uint64        `json:"bytesCopied,omitzero"`
-	Splitting   bool          `json:"splitting,omitzero"`
+	Shards      int               `json:"shards"`
+	ToMove      int               `json:"queuesToMove"`
+	Target      int               `json:"targetShards,omitzero"`
+	WaitsFor    []topology.NodeID `json:"waitsFor,omitempty"` // nodes that are down
+	BytesToMove uint64            `json:"bytesToMove,omitzero"`
+	BytesCopied uint64            `json:"bytesCopied,omitzero"`
+	Splitting   bool              `json:"splitting,omitzero"`
 }
 
 func (n shardsNow) String() string {
@@ -145,7 +145,7 @@ func (s *session) listShards(cmd *cobra.Command, queue string) error {
 		shards = []admin.ShardStatus{now.ShardOf(queue)}
 	}
 
-	nodes := func(ids []node.NodeID) string { return cmp.Or(doctor.List(ids, ","), "-") }
+	nodes := func(ids []topology.NodeID) string { return cmp.Or(doctor.List(ids, ","), "-") }
 	return s.output.Print(cmd, shards, func(w io.Writer) {
 		fmt.Fprintln(w, "SHARD\tSTATE\tLEADER\tVOTERS\tDOWN\tLEARNERS\tQUEUES\tDATA")
 		for _, shard := range shards {

@@ -12,10 +12,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/text"
-	"sqsd/cmd/sqsd/internal/admin/doctor"
 	"sqsd/cmd/sqsd/internal/cli/adminclient"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
-	"sqsd/node/health"
+	"sqsd/cmd/sqsd/internal/server/admin/doctor"
+	"sqsd/node/control/health"
 )
 
 // safeToStop is the command "sqsd safe-to-stop".

@@ -14,12 +14,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/text"
-	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/cmd/sqsd/internal/auth"
-	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/cmd/sqsd/internal/cli/adminclient"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
-	"sqsd/node/iam"
+	"sqsd/cmd/sqsd/internal/server/admin"
+	"sqsd/cmd/sqsd/internal/server/auth"
+	"sqsd/cmd/sqsd/internal/server/auth/users"
+	"sqsd/node/access/iam"
 	"sqsd/wire"
 )
 

@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/text"
-	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/cmd/sqsd/internal/server/admin"
+	"sqsd/cmd/sqsd/internal/server/auth/users"
 	"sqsd/node/backup"
 	"sqsd/node/queue"
 )

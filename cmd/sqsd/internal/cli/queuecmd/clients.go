@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/text"
-	"sqsd/cmd/sqsd/internal/clients"
+	"sqsd/cmd/sqsd/internal/server/clients"
 	"sqsd/wire/httpapi"
 )
 

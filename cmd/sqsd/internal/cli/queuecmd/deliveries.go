@@ -17,7 +17,7 @@ import (
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/cmd/sqsd/internal/inorder"
-	"sqsd/node/iam"
+	"sqsd/node/access/iam"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )

@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
-	"sqsd/node"
+	"sqsd/cmd/sqsd/internal/server/admin"
 	"sqsd/node/queue"
+	"sqsd/node/replica"
 	"sqsd/wire"
 )
 
@@ -35,7 +35,7 @@ func countsIn(name string, attributes map[string]string) messageCounts {
 		return n
 	}
 
-	q := &node.QueueStatus{}
+	q := &replica.QueueStatus{}
 	pause := pauseIn(attributes)
 	q.Visible = number(wire.AttrMessages)
 	q.InFlight = number(wire.AttrMessagesNotVisible)

@@ -14,7 +14,6 @@ import (
 
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/cmd/sqsd/internal/config/value"
-	"sqsd/node"
 	"sqsd/node/codec"
 	"sqsd/wire"
 )
@@ -37,7 +36,7 @@ func (s *session) extendedAttributes(ctx context.Context, name string) (map[stri
 
 // withExtensions is like extendedAttributes for some of the attributes of SQS.
 func (s *session) withExtensions(ctx context.Context, name string, names ...types.QueueAttributeName) (map[string]string, error) {
-	for format := node.NewestFormat; format >= codec.ServedFormat && !s.lacksExtensions.Load(); format-- {
+	for format := codec.NewestFormat; format >= codec.ServedFormat && !s.lacksExtensions.Load(); format-- {
 		attributes, err := s.attributes(ctx, name, append(extensionAttributes(format), names...)...)
 		// Servers differ in the code with which they reject an unknown name.
 		if !isClientFault(err) || isMissing(err) || hasCode(err, wire.AccessDenied.Query(), wire.RequestThrottled.Query()) {

@@ -10,7 +10,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/cmd/sqsd/internal/delivery"
-	"sqsd/node/iam"
+	"sqsd/node/access/iam"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )

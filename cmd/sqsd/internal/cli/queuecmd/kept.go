@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/cmd/sqsd/internal/admin/triage"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/cmd/sqsd/internal/server/admin"
+	"sqsd/cmd/sqsd/internal/server/admin/triage"
 	"sqsd/wire"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/cmd/sqsd/internal/server/admin"
 	"sqsd/wire"
 )
 

@@ -20,7 +20,7 @@ import (
 	"sqsd/cmd/sqsd/internal/delivery"
 	"sqsd/cmd/sqsd/internal/queuefile"
 	"sqsd/cmd/sqsd/internal/queuefile/provision"
-	"sqsd/node/iam"
+	"sqsd/node/access/iam"
 	"sqsd/wire"
 )
 

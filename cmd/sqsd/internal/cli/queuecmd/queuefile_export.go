@@ -19,7 +19,7 @@ import (
 	"sqsd/cmd/sqsd/internal/inorder"
 	"sqsd/cmd/sqsd/internal/queuefile"
 	"sqsd/cmd/sqsd/internal/queuefile/provision"
-	"sqsd/node/iam"
+	"sqsd/node/access/iam"
 	"sqsd/wire"
 )
 

@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
-	"sqsd/node/iam"
+	"sqsd/node/access/iam"
 	"sqsd/wire"
 )
 

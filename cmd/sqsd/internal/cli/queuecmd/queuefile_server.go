@@ -14,7 +14,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/inorder"
 	"sqsd/cmd/sqsd/internal/queuefile"
-	"sqsd/node/iam"
+	"sqsd/node/access/iam"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
 )

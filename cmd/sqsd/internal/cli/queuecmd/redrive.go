@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/system"
-	"sqsd/cmd/sqsd/internal/admin/triage"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/cmd/sqsd/internal/server/admin/triage"
 	"sqsd/wire"
 )
 

@@ -11,9 +11,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/spf13/cobra"
 
-	"sqsd/cmd/sqsd/internal/admin/triage"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
 	"sqsd/cmd/sqsd/internal/inorder"
+	"sqsd/cmd/sqsd/internal/server/admin/triage"
 	"sqsd/wire"
 )
 

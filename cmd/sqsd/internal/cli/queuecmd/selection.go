@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"sqsd/cmd/sqsd/internal/admin/triage"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
+	"sqsd/cmd/sqsd/internal/server/admin/triage"
 )
 
 // filterFlags are the flags that select messages.

@@ -13,8 +13,8 @@ import (
 
 	"sqsd/cmd/internal/system"
 	"sqsd/cmd/internal/text"
-	"sqsd/cmd/sqsd/internal/admin"
-	"sqsd/cmd/sqsd/internal/admin/triage"
+	"sqsd/cmd/sqsd/internal/server/admin"
+	"sqsd/cmd/sqsd/internal/server/admin/triage"
 	"sqsd/wire"
 )
 

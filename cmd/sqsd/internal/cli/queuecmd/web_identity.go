@@ -19,8 +19,8 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 
 	"sqsd/cmd/internal/text"
-	"sqsd/cmd/sqsd/internal/auth/users"
 	"sqsd/cmd/sqsd/internal/cli/adminclient"
+	"sqsd/cmd/sqsd/internal/server/auth/users"
 )
 
 const maxTokenFile = 64 << 10

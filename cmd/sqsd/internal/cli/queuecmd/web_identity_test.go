@@ -11,7 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/go-jose/go-jose/v4/jwt"
 
-	"sqsd/cmd/sqsd/internal/auth/oidc/oidctest"
+	"sqsd/cmd/sqsd/internal/server/auth/oidc/oidctest"
 )
 
 const testRole = "arn:aws:iam::000000000000:role/shop"

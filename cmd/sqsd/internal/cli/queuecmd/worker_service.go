@@ -11,11 +11,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/pflag"
 
-	"sqsd/cmd/sqsd/internal/admin"
 	"sqsd/cmd/sqsd/internal/config"
 	"sqsd/cmd/sqsd/internal/config/reload"
 	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/cmd/sqsd/internal/server"
+	"sqsd/cmd/sqsd/internal/server/admin"
 	"sqsd/cmd/sqsd/internal/server/systemd"
 	"sqsd/cmd/sqsd/internal/worker"
 )

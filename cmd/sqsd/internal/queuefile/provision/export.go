@@ -10,7 +10,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/inorder"
 	"sqsd/cmd/sqsd/internal/queuefile"
-	"sqsd/node/iam"
+	"sqsd/node/access/iam"
 	"sqsd/wire"
 	"sqsd/wire/filter"
 )

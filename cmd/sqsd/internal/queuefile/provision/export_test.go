@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"sqsd/cmd/sqsd/internal/queuefile"
-	"sqsd/node/iam"
+	"sqsd/node/access/iam"
 	"sqsd/wire"
 )
 

@@ -1,0 +1,487 @@
+package replica
+
+import (
+	"time"
+
+	"sqsd/node/admission/flow"
+	"sqsd/node/codec"
+	"sqsd/node/queue"
+	"sqsd/node/task/hook"
+	"sqsd/node/topology"
+	"sqsd/wire"
+)
+
+// This file follows a call from its arrival to its response, in six steps. The call waits in one stage at a time, and the file named
+// beside the stage holds it meanwhile. call_deadline.go decides how long it may wait.
+
+// stage is what a call waits for. The names appear in the JSON of /trace and must not change.
+type stage string
+
+const (
+	// Steps 1 and 2, on the replica that the call was submitted to.
+	stageBarrier     stage = "waits for a backup barrier" // shard_split.go
+	stageOtherShards stage = "waits for other shards"     // shard_multi.go, shard_calls.go
+	stageParked      stage = "waits for a leader"         // call_table.go
+	stageForwarded   stage = "is at the leader"           // call_forward.go
+
+	// Steps 3 and 4, on the leader. Nothing before stageInLog has an effect, so those stages may decline the call.
+	stageSplit       stage = "waits while its queue changes its shard" // shard_split.go, shard_split_throttle.go
+	stageConfirming  stage = "waits until reads are safe"              // request_confirm.go
+	stagePolling     stage = "waits for messages"                      // request_long_poll.go
+	stageRoom        stage = "waits for room in a window"              // request_window.go
+	stageEnqueued    stage = "waits for its log entry"                 // request_propose.go
+	stageInLog       stage = "is in the log"                           // request_propose.go, replica_apply.go
+	stageReading     stage = "waits for messages from the disk"        // request_cold_read.go, request_read.go
+	stageDeliveries  stage = "waits for its deliveries"                // request_publish.go
+	stageDeadLetters stage = "waits for dead letters to arrive"        // request_receive.go
+
+	// Step 6, on the first replica again.
+	stageAnswered stage = "is answered"
+)
+
+// Step 1: the replica opens the call, and consults other shards if the request involves them.
+
+// start opens and dispatches a call. A redirected call may first have to wait for a backup barrier.
+func (s *service) start(c *Call) {
+	s.open(c)
+	switch {
+	case c.barrier > max(s.calls.barrier, s.machine.Barrier()):
+		s.passBarrier(c)
+	default:
+		s.dispatchCall(c)
+	}
+}
+
+// open adds a call to the table and sets its deadline.
+func (s *service) open(c *Call) {
+	s.startClock(c)
+	c.holder = nil
+	c.emptyAt = Position{}
+	s.calls.add(c)
+}
+
+// dispatchCall routes an open call, after querying other shards if the request involves them.
+func (s *service) dispatchCall(c *Call) {
+	switch {
+	case listsAllShards(c.Request):
+		s.listAllShards(c)
+	case namesOtherQueues(c.Request) && !c.redirected && !queue.IsImport(c.Request): // an import may restore the other queue later
+		s.checkOtherQueues(c)
+	default:
+		s.route(c)
+	}
+}
+
+// Step 2: the call travels to the leader, where it becomes an operation.
+
+// route sends a call to the leader, local or remote, or parks it while there is none that can serve it.
+func (s *service) route(c *Call) {
+	s.fitToFormat(c)
+	switch {
+	case s.awaitsFormat(c):
+		s.park(c)
+	case !s.isServed() || !s.supports(c.Request):
+		c.respond(s, Result{Err: wire.ReasonNeedsUpgrade.Err()})
+	case isFormatCheck(c.Request):
+		c.respond(s, Result{Response: wire.Empty{}})
+	case s.needsRedirect(c.Request) && !s.mayLackArrivals():
+		c.respond(s, Result{Response: s.machine.Redirect(), At: s.position()})
+	case s.env.Hooks != nil && namesOtherQueues(c.Request) && s.env.Hooks.Fires(hook.ParkChecked):
+		s.park(c)
+	case s.lead.leading:
+		q := newOperation(request{req: c.Request, raw: s.encode(c), from: c, arrived: c.arrived})
+		c.holder = q
+		s.accept(q)
+	case s.lead.leader != 0:
+		s.forward(c)
+	default:
+		s.park(c)
+	}
+}
+
+func (s *service) park(c *Call) {
+	c.holder = nil
+	c.prepared = nil // a waiting send holds its messages only once
+	c.reached(s, stageParked)
+	s.calls.parked = append(s.calls.parked, c)
+	if len(s.calls.parked) == 1 && s.isOutside() && s.elapsed()-c.arrived-c.Waited < s.cfg.Tick/2 { // a new call need not wait for a tick
+		s.seekLeader()
+	}
+}
+
+// retryParked routes parked calls again, after a change of leader and at every tick.
+func (s *service) retryParked() {
+	parked := s.calls.parked
+	s.calls.parked = nil
+	for _, c := range parked {
+		if c.isOpen() {
+			s.route(c)
+		}
+	}
+}
+
+// forward sends a call to the leader.
+func (s *service) forward(c *Call) {
+	s.wake()
+
+	t := &s.forwards
+	t.id++
+	f := &sentCall{call: c, id: t.id, to: s.lead.leader, term: s.lead.term, at: s.elapsed()}
+	c.holder = f
+	t.sent[t.id] = f
+	c.reached(s, stageForwarded)
+	traceLink(s.Replica, c, forwardKey{s.boot, t.id})
+	t.order = append(t.order, t.id)
+
+	t.forget(s.elapsed())
+	s.sendParts(f.to, newFrame(frameForward, &forwardFrame{
+		term: f.term, boot: s.boot, id: t.id, low: t.order[0],
+		age: uint64((s.elapsed() - c.arrived) / time.Millisecond), by: c.Request.By().Access,
+	}), s.encode(c))
+}
+
+// receiveForward handles a forwarded call. It executes the call only if this replica leads the term that the frame names, because it
+// detects duplicates for each term separately.
+func (s *service) receiveForward(from topology.NodeID, f forwardFrame) error {
+	req, err := queue.DecodeCommand(f.raw)
+	if err != nil {
+		return err
+	}
+	req.By().Access = f.by
+
+	sessions := s.sessions.in(f.term)
+	if sessions == nil {
+		// The records of that term are gone. This replica may have executed a duplicate of the call, so a rejection would be unsafe. Drop the
+		// frame and let the call time out.
+		s.probe(ProbeForwardStaleTerm)
+		s.tracef(forwardKey{f.boot, f.id}, StepDecision, "is dropped: this replica has no record of leading term %d", f.term)
+		return nil
+	}
+
+	seen := sessions.of(from, f.boot)
+	if seen.has(f.id) {
+		s.probe(ProbeForwardDuplicated)
+		s.tracef(forwardKey{f.boot, f.id}, StepInfo, "is ignored as a duplicate")
+		return nil
+	}
+
+	q := newOperation(request{
+		req: req, raw: f.raw, from: &forwardedCall{from, f.boot, f.id, seen},
+		arrived: s.elapsed() - time.Duration(f.age)*time.Millisecond,
+	})
+	seen.calls[f.id] = q
+	traceLink(s.Replica, forwardKey{f.boot, f.id}, q.base().from)
+	seen.forget(f.low, s.env.Hooks)
+
+	leadsTerm := s.lead.leading && f.term == s.lead.term
+	isRejectedByHook := leadsTerm && longestWait(req) == 0 && s.env.Hooks.Fires(hook.RejectForward)
+	if !leadsTerm || isRejectedByHook {
+		s.probe(ProbeForwardToNonLeader)
+		s.decline(q)
+		return nil
+	}
+	s.accept(q)
+	return nil
+}
+
+// Step 3: the leader starts the operation. A read needs a confirmation, a command a log entry, and a receive either.
+
+// accept serves an operation as soon as the leader is ready.
+func (s *service) accept(q operation) {
+	switch {
+	case !s.lead.ready:
+		q.base().from.reached(s, stageParked)
+		s.awaitingReady = append(s.awaitingReady, q)
+	case q.base().canceled:
+		s.decline(q)
+	case !s.supports(q.base().req):
+		s.finish(q.base(), Result{Err: wire.ReasonNeedsUpgrade.Err()})
+	case s.divert(q):
+	default:
+		q.serve(s)
+	}
+}
+
+func (q *read) serve(s *service) { s.confirm(q) }
+
+func (q *command) serve(s *service) {
+	if err := s.admit(q.req); err != nil {
+		q.reject(s, err)
+		return
+	}
+
+	if queue.Grows(q.req) && s.throttle(q) {
+		return
+	}
+
+	s.barrier = max(s.barrier, queue.BarrierOf(q.req))
+	s.adoptLead(q.req)
+	if !s.mayEnqueue(&q.request, q.raw) {
+		return
+	}
+
+	if window, _, bytes := s.deliveryRoom(q); window != nil {
+		since := s.clock.ticks
+		s.withRoom(window, q, bytes, nil, func(ticket *flow.Ticket) {
+			s.enqueue(pending{q: q, raw: q.raw, tickets: ticketPair{room: ticket}, since: since})
+		})
+		return
+	}
+	s.enqueueAfterReads(q)
+}
+
+func (q *receive) serve(s *service) {
+	if q.order == 0 {
+		s.polls.order++
+		q.order = s.polls.order
+	}
+
+	if s.authorize(&q.request) != nil || !s.tryReceive(q) {
+		s.confirm(q)
+	}
+}
+
+// Step 4: the operation resumes once a quorum has confirmed the leader, or its entry is applied.
+
+// confirmed responds from the applied state. If the response depends on time and a timer is due, it first waits for a tick command.
+func (q *read) confirmed(s *service) {
+	if s.divert(q) {
+		return
+	}
+
+	if due, any := s.machine.NextDue(); readsTime(q.req) && any && due <= s.now() {
+		q.asOf = s.now()
+		s.confirmations.timed = append(s.confirmations.timed, q)
+		s.enqueueTick()
+		return
+	}
+	q.respond(s)
+}
+
+// confirmed resumes a receive that found no messages. If the queue is still empty, a long poll starts waiting and a short poll returns.
+func (q *receive) confirmed(s *service) {
+	if s.divert(q) || s.tryReceive(q) {
+		return
+	}
+
+	if !s.mayWait(q) {
+		s.respondFromState(&q.request)
+		return
+	}
+
+	q.emptyAt = s.position()
+	s.startWaiting(q)
+}
+
+func (q *command) applied(s *service, res queue.Result, at Position) {
+	switch result := (Result{Response: res.Response, Err: res.Err, At: at}); {
+	case s.divertApplied(q, res):
+	case len(res.Deliveries) > 0:
+		s.holdPublish(q, result, res.Deliveries)
+	default:
+		s.finish(&q.request, result)
+	}
+}
+
+// applied responds to a receive, unless it is a long poll that got no messages. Such a poll resumes waiting, and resolves the queue name
+// again because the queue may have been deleted and recreated.
+func (q *receive) applied(s *service, got queue.Result, at Position) {
+	if s.divertApplied(q, got) {
+		return
+	}
+
+	if got.Transferred != (queue.OutboxPosition{}) {
+		q.deadLetters = got.Transferred
+	}
+
+	messages, ok := got.Response.(*wire.ReceiveMessageResponse)
+	if !ok || len(messages.Messages) > 0 || q.canceled || !s.lead.ready || !s.mayWait(q) {
+		s.respondToReceive(q, Result{Response: got.Response, Err: got.Err, At: at})
+		return
+	}
+
+	s.probe(ProbeReceiveOvertaken)
+	q.queueID, _ = s.machine.Lookup(q.req.Resource().Name)
+	q.emptyAt = at
+	s.startWaiting(q)
+	s.polls.recheck = append(s.polls.recheck, q.queueID) // more messages may follow those that it dead-lettered
+}
+
+// Step 5: the leader returns the operation to its requester, with a result or without any effect.
+
+// finish responds to a request. If the request was canceled, it releases any received messages instead.
+func (s *service) finish(q *request, res Result) {
+	if got, ok := res.Response.(*wire.ReceiveMessageResponse); ok && len(got.Messages) == 0 && s.lead.ready {
+		s.machine.CountEmptyReceive(q.req.Resource().Name)
+	}
+
+	if q.canceled {
+		q.ticket.Release()
+		s.release(q.req, res)
+		q.from.reroute(s, q.emptyAt)
+		return
+	}
+	if IsRedirect(res) && s.endDelayedAttempt(q) {
+		return
+	}
+
+	s.charge(q, res)
+	q.from.deliver(s, res, q.ticket)
+}
+
+// decline returns an operation to its requester for rerouting. The operation must have had no effect, and must be unable to have one later.
+func (s *service) decline(q operation) {
+	s.tracef(q.base().from, StepInfo, "is declined without effect")
+	if b := q.base(); !s.endDelayedAttempt(b) {
+		b.from.reroute(s, b.emptyAt)
+	}
+}
+
+// endDelayedAttempt is for a request that must move to another leader or shard. If it has waited long for room, a second wait there could
+// outlast its attempt. It then returns with noRoom, so that its first replica can begin another attempt, and the result is true.
+func (s *service) endDelayedAttempt(q *request) bool {
+	if !q.delayed || q.canceled {
+		return false
+	}
+	q.from.deliver(s, Result{Err: noRoom(q.req).Err()}, nil)
+	return true
+}
+
+// deliver implements requester.
+func (f *forwardedCall) deliver(s *service, res Result, ticket *flow.Ticket) {
+	s.traceResult(f, &res)
+	kind := frameReply
+	size := 62
+	if ticket != nil {
+		kind = frameCreditedReply
+		s.lend(creditID{f.node, f.boot, f.id}, ticket)
+	}
+
+	if got, ok := res.Response.(*wire.ReceiveMessageResponse); ok { // growing a large frame would copy it
+		size += flow.ResponseBytes(got) + messageFraming*len(got.Messages)
+	}
+
+	s.send(f.node, codec.Append(startFrame(kind, size), &replyFrame{boot: f.boot, id: f.id, result: res}))
+	f.seen.end(f.id)
+}
+
+// reroute implements requester: it sends a rejection, after which the forwarding replica may safely retry the call.
+func (f *forwardedCall) reroute(s *service, emptyAt Position) {
+	s.send(f.node, newFrame(frameReject, &rejectFrame{boot: f.boot, id: f.id, emptyAt: emptyAt}))
+	f.seen.end(f.id)
+}
+
+// receiveReply handles the leader's response to a forwarded call. It reports whether the response waits for memory; see holdResponse.
+func (s *service) receiveReply(a replyFrame, then func()) (waits bool) {
+	if a.boot != s.boot { // ids restart with the process, so the response would complete an unrelated call
+		return false
+	}
+
+	f := s.forwards.take(a.id)
+	switch {
+	case f == nil:
+	case f.call.isOpen():
+		waits = s.holdResponse(f.call, a.result, then)
+		f.call.respond(s, a.result)
+	default:
+		s.release(f.call.Request, a.result)
+	}
+	return waits
+}
+
+// receiveReject reroutes a forwarded call. A rejection guarantees that its sender has not executed the call and never will.
+func (s *service) receiveReject(a rejectFrame) {
+	if a.boot != s.boot {
+		return
+	}
+	switch f := s.forwards.take(a.id); {
+	case f == nil:
+	case f.call.isOpen() && s.wasQueued(f) && !s.extend(f.call, delayBusyLink):
+		f.call.respond(s, Result{Err: flow.RejectSend(s.cfg.Shard, f.call.Request)})
+	default:
+		f.call.reroute(s, a.emptyAt)
+	}
+}
+
+// deliver implements requester.
+func (c *Call) deliver(s *service, res Result, ticket *flow.Ticket) {
+	if ticket != nil && !s.holdResponse(c, res, ticket.Release) {
+		ticket.Release()
+	}
+	c.respond(s, res)
+}
+
+// reroute implements requester: the call goes to the next leader.
+func (c *Call) reroute(s *service, emptyAt Position) {
+	if !c.isOpen() {
+		return
+	}
+
+	if emptyAt != (Position{}) {
+		c.emptyAt = emptyAt
+	}
+	if s.lead.leading {
+		s.route(c)
+	} else {
+		s.park(c)
+	}
+}
+
+// Step 6: the call ends, with its result, at its deadline, or because its client has left.
+
+// respond completes a call, unless it has found no room at the leader and may try again.
+func (c *Call) respond(s *service, res Result) {
+	s.traceResult(c, &res)
+	if res.Err.Reason() == noRoom(c.Request) && s.extend(c, delayNoRoom) {
+		s.park(c)
+		return
+	}
+
+	c.reached(s, stageAnswered)
+	s.calls.remove(c)
+	if redirect, is := res.Response.(*queue.Redirect); is {
+		c.redirected = true
+		c.barrier = max(c.barrier, redirect.Barrier)
+	}
+	c.Done(res)
+}
+
+// expireCalls ends the calls whose deadline has passed.
+func (s *service) expireCalls() {
+	now := s.elapsed()
+	s.calls.each(func(c *Call) {
+		switch {
+		case !s.hasExpired(c, now):
+		case c.holder == nil && c.emptyAt != (Position{}):
+			// The previous leader found the queue empty and no new leader has the call, so an empty response is still linearizable.
+			s.abandon(c, Result{Response: &wire.ReceiveMessageResponse{}, At: c.emptyAt})
+		case c.holder == nil && s.awaitsUpgrade():
+			s.abandon(c, Result{Err: wire.ReasonNeedsUpgrade.Err()})
+		default:
+			res := Result{Err: wire.ReasonLeaderTimeout.Err(s.cfg.Shard)}
+			res.Err.LeaderLost = now < c.deadline
+			res.Err.Waited = now - c.arrived
+			s.abandon(c, res)
+		}
+	})
+
+	s.forwards.forget(now)
+}
+
+// cancel ends a call whose client has disconnected.
+func (s *service) cancel(c *Call) {
+	if c.isOpen() {
+		s.abandon(c, Result{Err: wire.ReasonDisconnected.Err()})
+	}
+}
+
+// abandon completes a call whose request may still execute.
+func (s *service) abandon(c *Call, res Result) {
+	s.traceResult(c, &res)
+	s.calls.remove(c)
+	c.Trace = nil // the caller owns the trace after Done
+	if c.holder != nil {
+		c.holder.drop(s)
+	}
+	c.Done(res)
+}

@@ -1,0 +1,70 @@
+package replica
+
+import (
+	"bytes"
+	"net/netip"
+
+	"sqsd/node/admission/flow"
+	"sqsd/node/codec"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// supports reports whether the shard's format is known to support a request.
+func (s *service) supports(req wire.Request) bool {
+	return codec.Format(queue.MinFormat(req)) <= s.shardFormat()
+}
+
+// awaitsFormat reports whether a call must wait for the shard's first upgrade, or for news of a later one. A node outside the shard hears
+// from the leader only while it has open calls, so it may have missed an upgrade long ago.
+func (s *service) awaitsFormat(c *Call) bool {
+	if !s.isServed() {
+		return !s.isUpgradeOverdue() || s.elapsed()-c.arrived < s.cfg.briefWait() // the missing node may just have arrived
+	}
+	return s.isOutside() && s.formatHeard <= c.arrived && !s.supports(c.Request)
+}
+
+// fitToFormat removes the fields for which the shard would reject a request: the user ID and address of a send or delete, and the
+// principal of a Subscribe. Only the latter waits for news of an upgrade, because that would delay every send.
+func (s *service) fitToFormat(c *Call) {
+	if by := c.Request.By(); (by.UserID != "" || by.Address.IsValid()) && s.isServed() && s.shardFormat() < codec.FormatUserIDs {
+		by.UserID = ""
+		by.Address = netip.Addr{}
+		c.prepared = nil
+	}
+
+	subscribe, ok := c.Request.(*wire.SubscribeRequest)
+	if ok && !s.awaitsFormat(c) && s.shardFormat() < codec.FormatSubscriptionPrincipal {
+		plain := *subscribe
+		plain.Principal = ""
+		c.Request = &plain
+	}
+}
+
+// Prepare encodes a send on the caller's thread, because the replica's thread limits a queue's throughput. It is optional, and must
+// directly precede Submit.
+func (c *Call) Prepare() {
+	const perMessage = 160 // usually enough for its IDs and lengths
+	messages := 1
+	switch req := c.Request.(type) {
+	case *wire.SendMessageRequest:
+	case *wire.SendMessageBatchRequest:
+		messages = len(req.Entries)
+	default:
+		return
+	}
+
+	raw := make([]byte, 0, flow.SendBytes(c.Request)+messages*perMessage)
+	c.prepared = queue.AppendCommand(raw, c.Request)
+}
+
+// encode encodes a request for the shard's leader.
+func (s *service) encode(c *Call) []byte {
+	if early := c.prepared; early != nil {
+		c.prepared = nil // a forwarded call must not hold its messages twice while it waits
+		return early
+	}
+
+	s.encodeBuf = queue.AppendCommand(s.encodeBuf[:0], c.Request)
+	return bytes.Clone(s.encodeBuf)
+}

@@ -1,0 +1,154 @@
+package replica
+
+import (
+	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"sqsd/node/replica/internal/leadership"
+	"sqsd/node/topology"
+)
+
+// An idle shard quiesces: its leader stops sending heartbeats. The leader quiesces after quiesceTicks without raft activity, provided that
+// every voter is healthy and has the whole log. Its final heartbeats carry quiesceField and the commit index. A follower whose log ends at
+// that index quiesces too. Any other follower responds, and any raft message wakes the leader.
+//
+// Only raft traffic stops. A quiesced leader still notices due timers, unreachable voters and reasons to step down, and the resulting raft
+// messages wake the followers. A quiesced follower counts each pong from the leader's node as a heartbeat, so it still detects a failed
+// leader.
+//
+// A follower may be awake while its leader is quiesced: it may have missed the final heartbeat, received a delayed frame or forwarded a
+// call. It then wakes the leader before its own election timeout expires.
+//
+// Status.Asleep and the names of probes refer to quiescence as sleep.
+
+const (
+	// quiesceTicks is the number of idle ticks after which a leader quiesces.
+	quiesceTicks = 20
+	// missedHeartbeatTicks is the number of ticks without a heartbeat after which a follower wakes its leader.
+	missedHeartbeatTicks = 2
+	// idleTickInterval is how often an idle replica runs its tick. It equals the ping interval, so that skipping ticks delays no ping.
+	idleTickInterval = pingTicks
+)
+
+// canSkipTicks reports whether the replica is idle and may tick only every idleTickInterval. A follower must also have heard from its
+// leader recently. The latest pong may be a full interval old, and real timers fire late, so the limit allows one extra tick.
+func (r *Replica) canSkipTicks() bool {
+	if r.isOutside() {
+		return r.service.calls.isEmpty() && !r.isRemoved()
+	}
+	return r.lead.quiesced && (r.lead.leading || r.elapsed()-r.lead.heard < (idleTickInterval+1)*r.cfg.Tick)
+}
+
+// canQuiesce reports whether the leader may quiesce the shard: no upgrade, leadership transfer or membership change is outstanding, every
+// voter is healthy and has the whole log, and the leader has applied it.
+func (r *Replica) canQuiesce() bool {
+	switch {
+	case !r.lead.ready:
+		return false
+	case r.applied.Format < r.cfg.Format || r.namespaceDiffers(): // both changes need the announcements in heartbeat responses
+		return false
+	case r.preferred() != r.cfg.Node || r.conditions().Any(leadership.Avoids): // another voter should take over
+		return false
+	case r.changeInProgress() || len(r.members.Learners) > 0: // the membership is changing
+		return false
+	case r.applied.Index != r.log.Last():
+		return false
+	}
+
+	for _, p := range r.members.Voters {
+		if p != r.cfg.Node && !r.isHealthy(p) {
+			return false
+		}
+		if r.progressOf(r.members.ID(p)).Match != r.log.Last() {
+			return false
+		}
+	}
+	return true
+}
+
+// isHealthy reports whether a peer has responded to a ping within an election timeout, and is not avoiding leadership.
+func (r *Replica) isHealthy(p topology.NodeID) bool {
+	c := r.env.Clocks.Clock(p)
+	return c.at != 0 && !c.exited && !c.drained && r.elapsed()-c.at < r.electionTimeout()
+}
+
+// maybeQuiesce quiesces or wakes the leader, and reports whether raft's tick should be skipped. It is called at every tick of a leader.
+func (r *Replica) maybeQuiesce() bool {
+	wasQuiesced := r.lead.quiesced
+	if !r.canQuiesce() {
+		r.wake()
+	}
+
+	r.lead.quiesced = r.clock.ticks-r.lead.lastActive >= quiesceTicks
+	if r.lead.quiesced && !wasQuiesced {
+		r.probe(ProbeQuiesced)
+	}
+	return r.lead.quiesced && wasQuiesced // tick once more, to send the final heartbeats
+}
+
+// wake records raft activity: it ends quiescence and restarts the idle period.
+func (r *Replica) wake() {
+	r.lead.quiesced = false
+	r.lead.lastActive = r.clock.ticks
+}
+
+// tickFollower keeps a follower from campaigning against a quiesced leader. A quiesced follower turns each new pong from the leader's node
+// into a local heartbeat. An awake follower that misses heartbeats wakes the leader with an unsolicited MsgHeartbeatResp.
+func (r *Replica) tickFollower() {
+	l := &r.lead
+	if l.leading || l.leader == 0 || r.isOutside() {
+		return
+	}
+
+	m := &raftpb.Message{From: new(uint64(r.members.ID(l.leader))), To: new(uint64(r.member)), Term: new(l.term)}
+	switch at := r.env.Clocks.Clock(l.leader).at; {
+	case l.quiesced && at > l.heard && r.isHealthy(l.leader):
+		l.heard = at
+		m.Type = raftpb.MsgHeartbeat.Enum()
+		r.step(m)
+	case !l.quiesced && r.elapsed()-max(l.since, l.heard) > missedHeartbeatTicks*r.cfg.Tick:
+		r.probe(ProbeQuiescedLeaderNotified)
+		m.Type = raftpb.MsgHeartbeatResp.Enum()
+		m.From, m.To = m.To, m.From
+		r.sendRaft(m)
+	}
+}
+
+// silenceLimit is how long a follower that may not campaign waits for a heartbeat. A quiesced leader's pongs stop counting as heartbeats
+// as soon as it avoids leadership, but it sends real ones only from its next idle tick.
+func (r *Replica) silenceLimit() time.Duration {
+	if r.lead.quiesced && r.env.Clocks.Clock(r.lead.leader).at > r.lead.heard {
+		return r.electionTimeout() + idleTickInterval*r.cfg.Tick
+	}
+	return r.electionTimeout()
+}
+
+// noteOutgoing wakes the replica for any outgoing raft message other than a plain heartbeat or its response; a heartbeat with a context
+// belongs to a ReadIndex round. It reports whether to send the message: a quiesced follower does not respond to heartbeats.
+func (r *Replica) noteOutgoing(m *raftpb.Message) bool {
+	switch {
+	case len(m.GetContext()) > 0:
+		r.wake()
+	case m.GetType() == raftpb.MsgHeartbeatResp:
+		return !r.lead.quiesced
+	case m.GetType() != raftpb.MsgHeartbeat:
+		r.wake()
+	}
+	return true
+}
+
+// noteIncoming updates quiescence after raft has stepped a peer's message. Any message wakes a leader. A follower quiesces if its current
+// leader requests it and its whole log is committed, and wakes otherwise.
+func (r *Replica) noteIncoming(m *raftpb.Message) {
+	requested := varintField(m, quiesceField) > 0
+	if r.lead.leading {
+		if r.lead.quiesced {
+			r.probe(ProbeQuiescedLeaderWoken)
+			r.wake()
+		}
+		return
+	}
+	r.lead.quiesced = requested && m.GetCommit() == r.log.Last() && m.GetTerm() == r.lead.term &&
+		topology.MemberID(m.GetFrom()).Node() == r.lead.leader
+}

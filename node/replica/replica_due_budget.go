@@ -1,0 +1,44 @@
+package replica
+
+import (
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// Expiry, move tasks and long delays read cold messages. They cannot wait for the read window, because they run in whichever entry comes
+// next. All shards of a node may have such work at once, and each then waits for the prefetches of all others. So the shards divide one
+// budget, and a leader stamps its share on the entry as Limits.DueBatch.
+
+const (
+	// DefaultDueBudget is the Budget.DueBatch of a server. A slow volume reads that many consecutive messages in about a tick.
+	DefaultDueBudget = 1024
+	// maxGrownShare is a full step of a queue that is behind, so a larger share would not let it catch up sooner.
+	maxGrownShare = 256
+)
+
+// nextLimits returns the limits for the next entry, which has the given time.
+func (s *service) nextLimits(now wire.Time) queue.Limits {
+	limits := s.cfg.Limits
+	share := s.cfg.Budget.dueShare()
+	if share <= 0 || s.background.disk == nil {
+		return limits
+	}
+
+	due, isUrgent := s.machine.NextUrgent()
+	if !s.machine.HasColdDueWork(now) {
+		// The share ends with its burst, but outlasts the entries of clients between two steps.
+		if !isUrgent || due > now+wire.Time(s.cfg.Tick.Milliseconds()) {
+			s.proposer.dueShare = 0
+		}
+		return limits
+	}
+
+	// The other shards may be idle, or the disk fast. Work that is waiting therefore doubles its share while the disk is prompt.
+	if isUrgent && due <= now && s.committed.latestRound < s.cfg.Tick {
+		share = max(share, min(2*s.proposer.dueShare, maxGrownShare))
+	}
+	s.proposer.dueShare = share
+
+	limits.DueBatch = min(limits.DueBatch, share)
+	return limits
+}

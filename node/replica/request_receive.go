@@ -1,0 +1,176 @@
+package replica
+
+import (
+	"slices"
+	"time"
+
+	"sqsd/node/admission/flow"
+	"sqsd/node/queue"
+	"sqsd/wire"
+)
+
+// receive is a ReceiveMessage operation. If messages are visible, it is proposed like a command. Otherwise it needs no log entry: it is
+// confirmed like a read, and then returns empty or waits for messages (request_long_poll.go).
+type receive struct {
+	request
+	order       uint64               // arrival sequence number on this leader, starting at 1
+	queueID     queue.ID             // the queue that the request's name last resolved to
+	end         time.Duration        // when the long poll expires
+	heapIndex   int                  // index in pollTable.ends; -1 if the receive is not waiting
+	deadLetters queue.OutboxPosition // covers the dead letters that this receive sent to another shard
+}
+
+func (q *receive) message() *wire.ReceiveMessageRequest { return q.req.(*wire.ReceiveMessageRequest) }
+
+// tryReceive enqueues a receive if its queue has visible messages, or if it retries an earlier attempt. If all visible messages are
+// reserved, or an earlier poll is waiting, a long poll waits instead. It returns false, without doing either,
+// if the queue is missing or empty.
+func (s *service) tryReceive(q *receive) bool {
+	req := q.message()
+	id, ok := s.machine.Lookup(req.Name)
+	if !ok {
+		return false
+	}
+
+	q.queueID = id
+	q.end = q.arrived + time.Duration(req.WaitTimeSeconds.Or(s.machine.WaitSeconds(id)))*time.Second
+
+	visible := s.machine.Visible(id)
+	allReserved := visible > 0 && visible <= s.polls.reservedOf(id)
+	switch {
+	case s.machine.IsRetry(req):
+		s.enqueueReceive(q, int(req.MaxNumberOfMessages.Or(1)), 0)
+	case visible == 0 && !s.visibleByNow(id):
+		return false
+	case (allReserved || s.polls.hasEarlier(q)) && s.elapsed() < q.end && !s.repeatsAttemptInFlight(req):
+		q.emptyAt = Position{}
+		s.startWaiting(q)
+	default:
+		s.enqueueReceive(q, int(req.MaxNumberOfMessages.Or(1)), 0)
+	}
+	return true
+}
+
+// repeatsAttemptInFlight reports whether a FIFO receive retries one that is not applied yet. It must follow that attempt in the log: in a
+// wait list, nothing would wake it for the messages that the attempt takes.
+func (s *service) repeatsAttemptInFlight(req *wire.ReceiveMessageRequest) bool {
+	if req.ReceiveRequestAttemptID == "" || !wire.IsFIFO(req.Name) {
+		return false
+	}
+	isSameAttempt := func(c pending) bool {
+		other, ok := c.q.base().req.(*wire.ReceiveMessageRequest)
+		return ok && other.Name == req.Name && other.ReceiveRequestAttemptID == req.ReceiveRequestAttemptID
+	}
+	return slices.ContainsFunc(s.proposer.inFlight, func(e ownEntry) bool { return slices.ContainsFunc(e.commands, isSameAttempt) })
+}
+
+// visibleByNow reports whether advancing queue time to the leader's time would make a message in the queue visible.
+func (s *service) visibleByNow(id queue.ID) bool {
+	due, ok := s.machine.NextVisible(id)
+	return ok && due <= s.now()
+}
+
+// enqueueReceive enqueues a receive for at most n messages once its response has room, and returns how many messages that reserves for now.
+// incoming is the size of each message that is anticipated, or 0.
+func (s *service) enqueueReceive(q *receive, n, incoming int) int {
+	window := s.responseWindow(&q.request)
+	readWindow, readCost := s.readWindow(q.queueID)
+	stored, mean, _ := s.machine.MessageSizes(q.queueID)
+	n = s.portion(window, q, n, mean)
+	n = s.portion(readWindow, q, n, 2*readCost) // a small portion also pays for the index of its groups
+
+	raw := q.raw
+	if int32(n) != q.message().MaxNumberOfMessages.Or(1) {
+		raw = queue.AppendCommand(nil, queue.Reduced(q.message(), n, s.shardFormat()))
+	}
+
+	if !s.mayEnqueue(&q.request, raw) {
+		return 0
+	}
+
+	before := s.polls.reservedOf(q.queueID)
+	reserve := func() reservation { return s.polls.reserve(q.queueID, n) }
+	since := s.elapsed()
+	reached := min(stored, max(n, s.machine.ExpectedMoves(q.queueID, s.now())))
+	s.withRoom(window, q, max(s.expectedBytes(q.queueID, n), n*incoming), reserve, func(room *flow.Ticket) {
+		w := s.withRoom(readWindow, q, reached*readCost, reserve, func(reads *flow.Ticket) {
+			s.enqueue(pending{q: q, raw: raw, reserved: reserve(), tickets: ticketPair{room, reads}})
+		})
+		if w != nil {
+			w.held = room
+			w.since = since // both waits share one time limit
+		}
+	})
+	return s.polls.reservedOf(q.queueID) - before
+}
+
+// mayWait reports whether a receive's queue exists and its wait time has not elapsed.
+func (s *service) mayWait(q *receive) bool {
+	_, ok := s.machine.Lookup(q.req.Resource().Name)
+	return ok && s.elapsed() < q.end
+}
+
+// drop ends a long poll at once, so that it takes no message for a client that has gone.
+func (q *receive) drop(s *service) {
+	q.canceled = true
+	if q.heapIndex >= 0 {
+		s.stopWaiting(q)
+		s.decline(q)
+	}
+}
+
+// heldResponse is the delayed response to a receive that moved messages to a dead-letter queue in another shard. A client that reads that
+// queue after the response should find them, as if both queues shared a shard. So the response, which is built when the receive is applied,
+// waits for the transfer. The wait is bounded, because the other shard may have no leader.
+type heldResponse struct {
+	q      *receive
+	result Result
+	until  time.Duration
+}
+
+// respondToReceive responds to a receive, immediately or once its dead letters have arrived.
+func (s *service) respondToReceive(q *receive, res Result) {
+	if s.machine.Settled(q.deadLetters) {
+		s.finish(&q.request, res)
+		return
+	}
+
+	s.probe(ProbeResponseHeld)
+	s.charge(&q.request, res)
+	q.from.reached(s, stageDeadLetters)
+	s.held = append(s.held, heldResponse{q, res, s.holdUntil(q, res)})
+}
+
+// holdUntil returns the deadline of a held response: deadLetterWait from now, or from the end of the receive's wait time if
+// that is earlier. The visibility timeout of the received messages is already running, so the delay is also capped at a tenth of it.
+func (s *service) holdUntil(q *receive, res Result) time.Duration {
+	until := min(s.elapsed(), q.end) + s.cfg.deadLetterWait()
+	if got, ok := res.Response.(*wire.ReceiveMessageResponse); ok && len(got.Messages) > 0 {
+		timeout := q.message().VisibilityTimeout.Or(s.machine.VisibilitySeconds(q.queueID))
+		until = min(until, s.elapsed()+time.Duration(timeout)*time.Second/10)
+	}
+	return until
+}
+
+// sendHeldResponses sends the held responses that need not wait any longer: all of them on a non-leader, since only a leader transfers
+// messages. An empty receive is retried if messages are visible now, because the other shard may have rejected its dead letters.
+func (s *service) sendHeldResponses() {
+	s.releasePublishes()
+
+	held := s.held
+	s.held = nil
+	for _, h := range held {
+		isOver := !s.lead.ready || h.q.canceled || s.elapsed() >= h.until
+		switch {
+		case !isOver && !s.machine.Settled(h.q.deadLetters):
+			s.held = append(s.held, h)
+		case isOver || !h.isEmpty() || !s.tryReceive(h.q):
+			s.finish(&h.q.request, h.result)
+		}
+	}
+}
+
+func (h *heldResponse) isEmpty() bool {
+	got, ok := h.result.Response.(*wire.ReceiveMessageResponse)
+	return ok && len(got.Messages) == 0
+}

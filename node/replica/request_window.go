@@ -1,0 +1,161 @@
+package replica
+
+import (
+	"time"
+
+	"sqsd/node/admission/flow"
+	"sqsd/node/queue"
+	"sqsd/node/task/hook"
+	"sqsd/wire"
+)
+
+// A leader takes or reads messages only after it has reserved room for them in the response window of the node that will respond. Once the
+// response exists, its actual size replaces the reservation (call_credit.go).
+
+// roomWait is an operation that waits for room in a window.
+type roomWait struct {
+	q        operation // nil once the wait has ended
+	line     line
+	ticket   *flow.Ticket  // its place in the line, and then its room
+	held     *flow.Ticket  // its room in an earlier window; may be nil
+	reserved reservation   // the messages that a receive keeps from other polls; zero once the line has stalled
+	since    time.Duration // when it began to wait, for this window or the earlier one
+}
+
+// line identifies the operations of one queue that wait for one window.
+type line struct {
+	window *flow.Pool
+	queue  string
+}
+
+// noRoom is the reason for rejecting a request that has waited too long. The responding node tries again for a while; see service.extend.
+func noRoom(req wire.Request) wire.Reason {
+	if wire.IsSend(req) {
+		return wire.ReasonDeliveryWindow
+	}
+	return wire.ReasonResponseWindow
+}
+
+// responseWindow returns the window that covers a request's response, or nil if there is none.
+func (s *service) responseWindow(q *request) *flow.Pool {
+	if s.cfg.Flow == nil {
+		return nil
+	}
+	if f, isForwarded := q.from.(*forwardedCall); isForwarded {
+		return s.cfg.Flow.ResponseWindow(f.node)
+	}
+	return s.cfg.Flow.ResponseWindow(s.cfg.Node)
+}
+
+// portion returns how many of n messages a receive may take, if each needs size bytes of a window.
+func (s *service) portion(window *flow.Pool, q *receive, n, size int) int {
+	if window == nil || n == 1 {
+		return n
+	}
+
+	portion := window.Portion(n, size)
+	if portion == n || s.machine.IsRetry(q.message()) { // a retry returns all its messages again
+		return n
+	}
+	s.probe(ProbeResponseReduced)
+	return portion
+}
+
+// expectedBytes returns the room to reserve for n messages, whose sizes are unknown until they are read. A quarter of the worst case bounds
+// the error, and keeps a rare large message from slowing a queue of small ones.
+func (s *service) expectedBytes(id queue.ID, n int) int {
+	stored, mean, largest := s.machine.MessageSizes(id)
+	return min(n, stored) * max(mean, largest/4)
+}
+
+// withRoom calls then, at once or later, with a ticket that it must release. Until then the operation keeps its reservation, so that a
+// short wait wakes no other long poll. In a line that has stalled for a tick it does not, which leaves the messages to other nodes.
+// The result is nil if the operation does not wait.
+func (s *service) withRoom(window *flow.Pool, q operation, bytes int, reserve func() reservation, then func(*flow.Ticket)) *roomWait {
+	if window == nil {
+		then(nil)
+		return nil
+	}
+
+	name := q.base().req.Resource().Key()
+	if ticket := s.tryPool(hook.FullWindow, window, name, bytes); ticket != nil {
+		then(ticket)
+		return nil
+	}
+
+	s.probe(ProbeRoomAwaited)
+	q.base().from.reached(s, stageRoom)
+	w := &roomWait{q: q, line: line{window, name}, since: s.elapsed()}
+	if reserve != nil && !s.stalledLines[w.line] {
+		w.reserved = reserve()
+	}
+	s.roomWaits = append(s.roomWaits, w)
+
+	w.ticket = window.Wait(name, bytes, s.later(func() {
+		if w.q != nil {
+			w.q = nil
+			then(w.ticket)
+			s.polls.unreserve(w.reserved)
+		}
+	}))
+	return w
+}
+
+// tryPool is [flow.Pool.Try] with a hook.
+func (s *service) tryPool(full hook.Point, pool *flow.Pool, name string, bytes int) *flow.Ticket {
+	if s.env.Hooks.Fires(full) {
+		return nil
+	}
+	return pool.Try(name, bytes)
+}
+
+// later returns a function that any goroutine may call to have f run in an Advance.
+func (r *Replica) later(f func()) func() {
+	return func() { r.cfg.Post(r.cfg.Shard, func(*Replica) { r.completions = append(r.completions, f) }) }
+}
+
+// endRoomWaits ends the waits that have expired or were canceled, and all of them on a non-leader.
+func (s *service) endRoomWaits() {
+	waits := s.roomWaits
+	now := s.elapsed()
+	s.roomWaits = nil
+	clear(s.stalledLines)
+
+	for _, w := range waits {
+		switch {
+		case w.q == nil:
+		case !s.lead.ready || w.q.base().canceled:
+			s.decline(s.endRoomWait(w))
+		case now-w.since >= s.cfg.backlogWait():
+			q := s.endRoomWait(w).base()
+			s.finish(q, Result{Err: noRoom(q.req).Err()})
+		default:
+			w.q.base().delayed = w.q.base().delayed || now-w.since > s.cfg.briefWait()
+			if now-w.since >= s.cfg.Tick {
+				s.polls.unreserve(w.reserved)
+				w.reserved = reservation{}
+				s.stalledLines[w.line] = true
+			}
+			s.roomWaits = append(s.roomWaits, w)
+		}
+	}
+}
+
+// leaveWindows returns the room of the commands in flight. A shard without a quorum would otherwise keep it from the node's other shards.
+// If such a command commits after all, its result is charged without a reservation.
+func (s *service) leaveWindows() {
+	for _, e := range s.proposer.inFlight {
+		for _, c := range e.commands {
+			c.tickets.release()
+		}
+	}
+}
+
+func (s *service) endRoomWait(w *roomWait) (q operation) {
+	q = w.q
+	w.q = nil
+	w.ticket.Release()
+	w.held.Release()
+	s.polls.unreserve(w.reserved)
+	return q
+}

@@ -1,0 +1,154 @@
+package world
+
+import (
+	"math"
+	"slices"
+
+	"sqsd/model"
+	"sqsd/node/replica"
+	"sqsd/sim/internal/engine"
+)
+
+// Some runs have --leader-zone, so the rest phase expects their leaders there. A trial then changes the setting node by node, perhaps while
+// one node is down. After each step, leaders must go where the majority's value puts them, and stay there.
+//
+// Blind spots: the edit restarts no node, and the chaos phase has only a wrong value on one node.
+
+var leaderZoneWorkload = workload{
+	stream: "leader zones", draw: (*Plan).drawLeaderZones, end: editLeaderZones, probes: rarities{probeLeaderZonesEdited: {Default: 60}},
+	setUp: func(w *World) { w.settings.zones.agreed = w.plan.cluster.leaderZones },
+}
+
+const probeLeaderZonesEdited replica.Probe = "trial: rolling edit of the leader zones"
+
+// leaderZoneChoices are values of the setting. No node is in zone z.
+var leaderZoneChoices = [][]string{{"a"}, {"b"}, {"a", "b"}, {"a", "c"}, {"b", "c"}, {"b", "z"}}
+
+// leaderZones is the state of the setting.
+type leaderZones struct {
+	agreed []string              // the latest value that a majority had
+	flags  map[*process][]string // each node's own value during the edit
+}
+
+func (z *leaderZones) flagOf(p *process) []string {
+	if own, isEditing := z.flags[p]; isEditing {
+		return own
+	}
+	return z.agreed
+}
+
+func (p *Plan) drawLeaderZones(r engine.Random) {
+	const runPercent = 25
+	c := &p.cluster.placement
+	if p.cluster.nodes < 3 || !r.Chance(runPercent) {
+		return
+	}
+
+	if c.replicas == 0 {
+		c.zones = 3
+	}
+	p.cluster.leaderZones = oneOf(r, leaderZoneChoices...)
+}
+
+func inLeaderZone(p *process) bool {
+	return slices.Contains(p.world.settings.zones.agreed, p.world.plan.Zone(p.id))
+}
+
+// dueLeaders returns the voters of which one should lead a shard: those in the leader zones, if there are any.
+func dueLeaders(w *World, shard int) []*process {
+	if inZone := slices.DeleteFunc(w.having(shard), func(p *process) bool { return !inLeaderZone(p) }); len(inZone) > 0 {
+		return inZone
+	}
+	return []*process{voterInTurn(w, shard)}
+}
+
+// misplacedLeader describes a group that none of its due leaders leads although one is fit, or a node that is far from its share of the
+// shards. The due leaders of a shard have equal shares of it.
+func misplacedLeader(w *World) model.Phrase {
+	excess := map[*process]float64{}
+	tolerance := 0.99 // rounding
+	for _, g := range w.groups() {
+		due := dueLeaders(w, g)
+		fit := slices.DeleteFunc(slices.Clone(due), func(p *process) bool { return !p.alive || hasWrongClock(w, p, g) || isTooFar(w, p) })
+		leader := slices.IndexFunc(due, func(p *process) bool { return p.leads(g) })
+		switch {
+		case leader < 0 && len(fit) > 0:
+			return model.NewPhrase("%v is not led by a preferred node, such as node %d", model.Shard(g), fit[0].id)
+		case len(fit) < len(due): // any of the others may stand in
+			tolerance = math.Inf(1)
+		case g != controlGroup:
+			excess[due[leader]]++
+			for _, p := range due {
+				excess[p] -= 1 / float64(len(due))
+			}
+			if !slices.Equal(due, dueLeaders(w, 0)) { // a shard knows only its own voters
+				tolerance = max(tolerance, 2.01)
+			}
+		}
+	}
+
+	for _, p := range w.cluster() {
+		if math.Abs(excess[p]) > tolerance {
+			return model.NewPhrase("node %d is %+.1f shards off its share of the leaders", p.id, excess[p])
+		}
+	}
+	return model.Phrase{}
+}
+
+func editLeaderZones(w *World) {
+	const nodeDownPercent = 50
+	z := &w.settings.zones
+	nodes := w.cluster()
+	if len(z.agreed) > 0 {
+		checkLeadersSettle(w)
+	}
+	if !w.plan.trials || len(z.agreed) == 0 || !w.operator.isRedundant() {
+		return
+	}
+
+	r := w.stream("leader zones")
+	r.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	next := oneOf(r, append(slices.Clip(leaderZoneChoices), nil)...)
+	last := nodes[len(nodes)-1]
+	z.flags = map[*process][]string{}
+	for _, p := range nodes {
+		z.flags[p] = z.agreed
+	}
+
+	if w.plan.cluster.placement.replicas == 0 && r.Chance(nodeDownPercent) {
+		last.stop(func() {})
+		w.Until(w.Now()+recoveryTime, func() bool { return !last.alive })
+	}
+
+	for i, p := range nodes {
+		if !p.alive { // it returns with the old value
+			p.start()
+			w.balancer.awaitReady()
+			checkLeadersSettle(w)
+		}
+		z.flags[p] = next
+		if i == len(nodes)/2 {
+			z.agreed = next
+		}
+		p.daemon.Settings.Configure(p.loadSettings)
+		w.causes.disturbedAt = max(w.causes.disturbedAt, w.Now())
+		checkLeadersSettle(w)
+	}
+
+	z.flags = nil
+	w.probe(probeLeaderZonesEdited)
+}
+
+// checkLeadersSettle checks that the leaders go where they belong, and then watches them for longer than two transfers take.
+func checkLeadersSettle(w *World) {
+	w.Until(w.causes.disturbedAt+settling, nil)
+	checkLeadersPlaced(w)
+
+	from := w.Now()
+	w.Until(from+4*w.plan.electionRound(), nil)
+	for _, g := range w.groups() {
+		if slices.ContainsFunc(w.causes.shards[g].leaders, func(l leadership) bool { return l.from > from && !l.expected }) {
+			engine.Violate(model.Live, "", "%v changes its leader at rest, with the leader zones %v", model.Shard(g), w.settings.zones.agreed)
+		}
+	}
+}

@@ -1,0 +1,227 @@
+package world
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/model/lists"
+	"sqsd/node/control/controller"
+	"sqsd/node/control/membership"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
+	"sqsd/sim/internal/engine"
+)
+
+// The postconditions of the commands that change nodes, as docs/operate/cluster.md states them. The other commands have theirs in their own
+// files. The specification checks that of a backup.
+
+// memberCommand is the beginning or the end of a "sqsd members" command.
+type memberCommand struct {
+	name    string
+	machine *process
+	id      topology.NodeID
+	since   time.Duration
+	ended   bool
+	err     error
+}
+
+// observe runs the command, and publishes its beginning and its end, even if its node crashes.
+func (c memberCommand) observe(run func() error) error {
+	w := c.machine.world
+	c.since = w.Now()
+	if c.name == "drain" { // those of trials are not in the plan
+		w.causes.disturbedAt = max(w.causes.disturbedAt, w.Now())
+	}
+	w.on.memberCommand.Publish(c)
+	c.ended, c.err = true, errReset
+	defer func() { w.on.memberCommand.Publish(c) }()
+	c.err = run()
+	if c.err == nil {
+		w.record(Event{Kind: EventManaged, Node: c.machine.id, Text: c.name})
+	}
+	return c.err
+}
+
+// change runs one of the "sqsd members" commands on a node ID.
+func (o *operator) change(ctx context.Context, at *process, name string, id topology.NodeID) error {
+	w := o.world
+	p := w.byNode(id)
+	since := w.Now()
+	run := func(ctx context.Context, at *process) error {
+		if name == "undrain" {
+			o.undrains[p]++
+			defer func() {
+				o.undrains[p]--
+				o.undrainedAt[p] = w.Now()
+			}()
+		}
+		c := memberCommand{name: name, machine: p, id: id}
+		return c.observe(func() error { return at.daemon.Members.Change(ctx, name, id, func(string) {}) })
+	}
+
+	if p == nil {
+		return errRefused // the node has no ID yet
+	}
+
+	return ensure("sqsd members "+name, run, func(*process) string {
+		switch {
+		case name == "remove":
+			return w.unlessRemoved(id)
+		case name == "empty":
+			return w.unlessEmpty(id)
+		case name == "undrain":
+			return w.unlessActive(id)
+		case !p.open || p.startedAt >= since || o.undrainedAt[p] >= since || o.undrains[p] > 0: // a restart or an undrain ends a drain
+			return ""
+		}
+		return p.unlessDrained()
+	})(ctx, at)
+}
+
+func (w *World) unlessEmpty(id topology.NodeID) string {
+	for group, m := range w.seen.Members.Of {
+		if m.IsVoter(id) {
+			return fmt.Sprintf("node %d is a voter of %v", id, model.Shard(group))
+		}
+	}
+	return ""
+}
+
+func (w *World) unlessRemoved(id topology.NodeID) string {
+	if w.seen.Registry.Latest.Is(id, controller.Active) {
+		return fmt.Sprintf("the node registry lists node %d as active", id)
+	}
+	return w.unlessEmpty(id)
+}
+
+func (w *World) unlessActive(id topology.NodeID) string {
+	if w.seen.Registry.Latest.Is(id, controller.Leaving) && !isExcused(w, unaskedDeparture{w.leavers, id}) {
+		return fmt.Sprintf("the node registry lists node %d as leaving", id)
+	}
+	return ""
+}
+
+// unlessDrained does not ask whether the node leads: a drained node may win an election at any time, and then yields again.
+func (p *process) unlessDrained() string {
+	for group := range p.replicas {
+		if s := p.status(group); s.Leading && !s.Drained {
+			return fmt.Sprintf("node %d leads %v, and does not yield it", p.id, model.Shard(group))
+		}
+	}
+	return ""
+}
+
+// unlessJoined is the postcondition of a new node's first readiness.
+func unlessJoined(p *process) string {
+	w := p.world
+	id := p.marker.Node
+	if w.seen.Registry.Latest.Node(id) == nil && !slices.Contains(w.seen.Members.Of[0].Known(), id) && !w.disaster.running {
+		return fmt.Sprintf("neither the node registry nor shard 0 knows its ID %d", id)
+	}
+	return ""
+}
+
+// During faults the operator tolerates the failure of most commands, so one that always failed would satisfy its postcondition. In a
+// converged cluster they must succeed.
+
+func checkCommandsSucceed(w *World) {
+	const failedQueryPercent = 50
+	r := engine.NewRandom(w.plan.environment(), "commands at rest")
+	if !w.plan.trials {
+		return
+	}
+
+	at := oneOf(r, w.cluster()...)
+	other := oneOf(r, w.cluster()...)
+	if r.Chance(failedQueryPercent) {
+		w.verdicts.surveyWithFailedQuery(at)
+		return
+	}
+
+	mustSucceed(at, "members", listMembers)
+	mustSucceed(at, "key create", rewriteUsers)
+	mustSucceed(at, "queue list", func(ctx context.Context, at *process) error {
+		_, err := gatherOverview(ctx, at, 1000)
+		return err
+	})
+
+	if w.operator.isRedundant() {
+		drainAllButOne(at, other)
+	}
+}
+
+const probeOneWilling replica.Probe = "trial: all nodes but one are drained"
+
+// drainAllButOne leaves each leader at most one right successor, which the promise of a drain requires it to find.
+func drainAllButOne(at, willing *process) {
+	w := at.world
+	others := slices.DeleteFunc(w.cluster(), func(p *process) bool { return p == willing })
+	w.probe(probeOneWilling)
+
+	mustChange(at, "drain", others[0])
+	for _, p := range others[1:] { // the command would wait for groups that have no willing voter
+		p.setDrained(true)
+	}
+
+	w.Until(w.Now()+w.plan.failover()+w.plan.handover(), nil)
+	w.verdicts.awaitSurvey()
+
+	mustChange(at, "undrain", others[0])
+	undrainAll(w)
+}
+
+func undrainAll(w *World) {
+	for _, p := range w.cluster() {
+		p.setDrained(false)
+	}
+}
+
+// mustChange runs a "sqsd members" command on a machine.
+func mustChange(at *process, name string, machine *process) {
+	mustSucceed(at, "members "+name, at.world.operator.command(name, machine))
+}
+
+// command returns an "sqsd members" command for the node that a machine has when the command runs.
+func (o *operator) command(name string, machine *process) adminCommand {
+	return func(ctx context.Context, at *process) error { return o.change(ctx, at, name, machine.marker.Node) }
+}
+
+// mustSucceed allows a command some retries, because leaders and replicas may still be moving.
+func mustSucceed(at *process, name string, run adminCommand) {
+	w := at.world
+	for end := w.Now() + catchingUp; ; w.Until(w.Now()+w.plan.failover(), nil) {
+		failure, ended := errors.New("no response"), false
+		w.operator.runAt(at, name, commandTimeout, run, func(err error) { failure, ended = err, true })
+		w.Until(w.Now()+2*commandTimeout, func() bool { return ended })
+		if failure == nil {
+			return
+		}
+		if w.Now() > end {
+			engine.Violate(model.Live, "", "sqsd %s keeps failing at node %d of a healthy cluster: %v", name, at.id, failure)
+		}
+	}
+}
+
+func rewriteUsers(ctx context.Context, at *process) error { return storeUsers(ctx, at, "the last key") }
+
+// listMembers fails unless a node describes each member as the simulator knows it.
+func listMembers(_ context.Context, at *process) error {
+	w := at.world
+	got, err := at.daemon.Members.Status()
+	if err != nil {
+		return err
+	}
+	for _, p := range w.cluster() {
+		want := membership.MemberStatus{ID: p.marker.Node, Address: p.daemonConfig().Address, Zone: w.plan.Zone(p.id)}
+		want.Voter = p.votingShards()
+		want.Leads = lists.Count(groupsOf(w.shards(), false), p.leads)
+		if !slices.Contains(got.Nodes, want) {
+			return fmt.Errorf("it does not list %+v, but %+v", want, got.Nodes)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,190 @@
+package world
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node/control/controller"
+	"sqsd/node/control/recovery"
+	"sqsd/node/replica"
+	"sqsd/node/topology"
+	"sqsd/node/topology/cluster"
+	"sqsd/sim/internal/engine"
+	"sqsd/wire"
+)
+
+// In runs with drills the operator tests the guarantees of commands. It leaves emptied and removed nodes running, makes new shards and
+// replicas appear while a node is drained, empty, low on space or shutting down, and tries the commands that the manual rejects.
+
+// drillLasts is long enough for two rounds of the controller.
+const drillLasts = 7 * time.Second
+
+func (o *operator) startDrills() {
+	w := o.world
+	if !w.plan.drills {
+		return
+	}
+
+	o.disturbCommands()
+	o.tryInvalid()
+	if w.plan.Script != nil { // the script already has these steps
+		return
+	}
+
+	r := engine.NewRandom(w.plan.environment(), "drill steps")
+	drill := func(percent int, p *process) {
+		if !w.isFaultFree() && w.Now() >= w.faults.exclusiveUntil && r.Chance(percent) {
+			w.faults.begin(o.drawCondition(r, p.id))
+		}
+	}
+
+	w.on.injected.Subscribe(func(e FaultEvent) {
+		if e.Kind == faultAddShards || e.Kind == faultJoin {
+			drill(50, oneOf(r, w.cluster()...))
+		}
+	})
+
+	added := 0
+	w.on.RegistryChanged.Subscribe(func(registry *controller.Registry) {
+		for ; added < len(registry.AddedShards); added++ { // most nodes have yet to open the shard
+			drill(70, w.machineOf(replica.PreferredLeader(topology.ShardID(w.plan.cluster.first()+added), registry.AddedShards[added])))
+		}
+	})
+}
+
+// drawCondition draws a step that begins a promise.
+func (o *operator) drawCondition(r engine.Random, id topology.NodeID) FaultEvent {
+	plan := &o.world.plan
+	steps := []FaultEvent{{Kind: faultDrain, Node: id, Duration: drillLasts}}
+	if plan.Profile == Recovery || plan.cluster.nodes < 3 {
+		return steps[0]
+	}
+
+	if plan.cluster.spares > 0 {
+		steps = append(steps, FaultEvent{Kind: faultRejoin, Node: id})
+	}
+
+	if plan.faultFree {
+		return oneOf(r, append(steps, FaultEvent{Kind: faultRestart, Node: id})...)
+	}
+	return oneOf(r, append(steps,
+		FaultEvent{Kind: faultLowSpace, Node: id, Duration: drillLasts, Full: r.Chance(50)},
+		FaultEvent{Kind: faultStop, Node: id, Delay: drillLasts / 2, Duration: 100 * time.Millisecond},
+	)...)
+}
+
+// linger calls then, in some drills only after a while.
+func (o *operator) linger(then func()) {
+	const lingerPercent = 50
+	if w := o.world; w.plan.drills && !w.faults.stopped && o.drills.Chance(lingerPercent) {
+		w.After(drillLasts, then)
+		return
+	}
+	then()
+}
+
+// invalidCommand is an admin command that must fail.
+type invalidCommand struct {
+	name string
+	run  adminCommand
+}
+
+// tryInvalid runs an invalid command at random intervals. The other checks notice if it has an effect.
+func (o *operator) tryInvalid() {
+	w := o.world
+	w.After(o.drills.Spread(3*time.Second), func() {
+		if w.faults.stopped {
+			return
+		}
+		c := oneOf(o.drills, o.invalidCommands()...)
+		strikes := w.disaster.strikes
+		o.runAt(oneOf(o.drills, w.cluster()...), c.name, 2*time.Second, func(ctx context.Context, at *process) error {
+			err := c.run(ctx, at)
+			if err == nil && strikes == w.disaster.strikes {
+				engine.Violate(model.Durable, "", "node %d reports that sqsd %s has succeeded, but must reject it", at.id, c.name)
+			}
+			if ctx.Err() == nil {
+				w.probe(probeCommandRejected)
+			}
+			return err
+		}, func(error) { o.tryInvalid() })
+	})
+}
+
+// invalidCommands returns commands that are invalid now, and stay so unless a recovery intervenes.
+func (o *operator) invalidCommands() []invalidCommand {
+	const unknown = 1000
+	w := o.world
+	registry := w.seen.Registry.Latest
+	members := func(name string, id topology.NodeID, why string) invalidCommand {
+		return invalidCommand{fmt.Sprintf("members %s %d (%s)", name, id, why), func(ctx context.Context, at *process) error {
+			return at.daemon.Members.Change(ctx, name, id, func(string) {})
+		}}
+	}
+	shards := func(count int, why string) invalidCommand {
+		return invalidCommand{fmt.Sprintf("shards %d (%s)", count, why), func(ctx context.Context, at *process) error {
+			return at.daemon.Members.GrowShards(ctx, count)
+		}}
+	}
+
+	all := []invalidCommand{
+		members(oneOf(o.drills, "drain", "undrain", "empty"), unknown, "no such node"),
+		shards(cluster.MaxShards+1, "too many"),
+	}
+
+	if w.disaster.strikes > 0 || registry.Version == 0 {
+		return all
+	}
+
+	all = append(all, members("remove", unknown, "no such node"), shards(max(registry.Shards, w.shards())-1, "fewer than before"))
+	if i := slices.IndexFunc(registry.Nodes, func(n controller.Node) bool { return n.State == controller.Removed }); i >= 0 {
+		all = append(all, members("undrain", registry.Nodes[i].ID, "a removed node"))
+	}
+	if len(w.processes) == 1 {
+		all = append(all, members(oneOf(o.drills, "remove", "empty"), 1, "the only node"))
+	}
+	return all
+}
+
+// tryLosingSurvivor confirms a plan with a running node among the lost ones, which must fail before any node is fenced.
+func (d *disaster) tryLosingSurvivor(ctx context.Context, at *process, plan *recovery.Plan) {
+	const tryPercent = 30
+	w := d.world
+	id := at.marker.Node
+	if !w.plan.drills || at.isAbandoned() || d.isDeclared(id) || !w.operator.drills.Chance(tryPercent) {
+		return
+	}
+
+	c := recovery.Confirmation{Lost: append(slices.Clone(plan.Lost), id), Shards: plan.ShardIDs(), Empty: true}
+	hasFenced := func(p *process) bool { return slices.Contains(p.daemon.Peers.Lost(), id) }
+	if at.daemon.Recovery.Recover(ctx, c, func(string) {}) == nil || slices.ContainsFunc(w.sound(), hasFenced) {
+		engine.Violate(model.Durable, "", "sqsd recover has declared node %d lost, although it is running", at.id)
+	}
+}
+
+// tryReading asks the shards that wait for an import for a queue, which they must not report as missing or half restored. Clients seldom
+// do so: most are still waiting for the requests that the disaster has interrupted.
+func (d *disaster) tryReading(ctx context.Context, at *process) {
+	w := d.world
+	r := w.imports.restores
+	if !w.plan.drills {
+		return
+	}
+	for _, shard := range r.waiting() {
+		wait := r.waits[shard]
+		name := oneOf(w.operator.drills, w.plan.work.queues...)
+		_, err := at.daemon.Host.DoIn(ctx, shard, &wire.GetQueueAttributesRequest{QueueRef: refTo(name)})
+		if (err == nil || err.Code == wire.QueueDoesNotExist) && wait != nil && r.waits[shard] == wait && !at.isAbandoned() {
+			engine.Violate(model.Durable, name, "%v served GetQueueAttributes while it waited for an import", model.Shard(shard))
+		}
+	}
+}
+
+// delaysImport reports whether the operator lets an empty shard wait, until other shards have retried their transfers to it.
+func (d *disaster) delaysImport() bool {
+	w := d.world
+	return w.plan.drills && slices.ContainsFunc(d.waits, func(wait *cause) bool { return w.Now() < wait.from+2*w.plan.cluster.callTimeout })
+}

@@ -1,0 +1,294 @@
+package world
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node/codec"
+	"sqsd/node/replica"
+	nodestore "sqsd/node/store"
+	"sqsd/node/topology"
+	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/event"
+	"sqsd/wire"
+)
+
+// Some runs end with a follower that misses writes to a shard with a backlog. If it has missed much less than the backlog, it must catch up
+// from the log of any other replica. If it has missed much more, no replica may keep that log, and one snapshot must suffice whatever
+// happens meanwhile. Random faults rarely meet so large a backlog or so slow a snapshot.
+//
+// Blind spots: only unit tests check the throttle of a replay, that stalled writes lift a throttle, and the pacing of a snapshot by the
+// disk. Few seeds hide the outcome of a proposal in a snapshot.
+
+var absenceWorkload = workload{
+	stream: "retention", draw: (*Plan).drawRetention,
+	probes: rarities{probeShortAbsence: {Default: 100}, probeLongAbsence: {Default: 100}},
+}
+
+const (
+	probeShortAbsence replica.Probe = "trial: absent follower caught up from the log"
+	probeLongAbsence  replica.Probe = "trial: absent follower caught up from one snapshot"
+)
+
+const (
+	// The backlog has backlogMessages of backlogBody bytes. A short absence misses a third of that, and a long one three times as much.
+	backlogMessages, backlogBody = 18, 1000
+	// slowCopy is how long the backlog takes to copy at the trial's throttled rate.
+	slowCopy = time.Minute
+)
+
+type absenceTrial struct {
+	*failoverTrial
+	shard          int
+	leader, absent *process
+	snapshots      int           // snapshots that were started for the follower since it left
+	throttled      bool          // snapshots take slowCopy
+	longestPause   time.Duration // between two throttled chunks
+	pausedUntil    time.Duration // the end of the latest such pause
+	limited        bool          // the follower has had a capacity
+	capacity       uint64        // the size of the follower's disk; 0 if it is unlimited
+	lowAtStart     time.Duration // how long the follower's disk is low when it returns
+	chunks, fills  int           // see watchDisk
+}
+
+// drawRetention gives half of the runs a low limit, which makes snapshots common. Some others truncate their logs early, for this trial.
+func (p *Plan) drawRetention(r engine.Random) {
+	const earlyTruncationPercent = 25
+	c := &p.cluster
+	c.retain = oneOf[uint64](r, 0, 20, 1_000_000, 1_000_000)
+	if c.retain > 20 && !p.hasLoad() && r.Chance(earlyTruncationPercent) {
+		c.keep = 0
+		c.checkpoint = min(c.checkpoint, 4000)
+		c.chunk = min(c.chunk, 2*backlogBody)
+	}
+}
+
+// missWrites runs that trial in some runs, and reports whether it has.
+func (t *failoverTrial) missWrites(leader *process, shard int) bool {
+	const shortAbsencePercent = 50
+	if !t.canMissWrites(leader, shard) {
+		return false
+	}
+
+	w := t.world
+	r := engine.NewRandom(w.plan.environment(), "absence")
+
+	followers := slices.DeleteFunc(w.having(shard), func(p *process) bool { return p == leader })
+	a := &absenceTrial{failoverTrial: t, shard: shard, leader: leader, absent: oneOf(r, followers...), longestPause: slowCopy / 4}
+	w.absence = a
+
+	ref := refTo(t.queue)
+	send := &wire.SendMessageRequest{QueueRef: ref, NewMessage: wire.NewMessage{MessageBody: strings.Repeat("b", backlogBody)}}
+	if a.do(&wire.CreateQueueRequest{QueueName: t.queue}, 1) == 1 && a.do(send, backlogMessages) == backlogMessages {
+		a.awaitCaughtUp("before its absence", recoveryTime)
+		w.Until(w.Now()+10*w.plan.cluster.tick, nil) // heartbeats spread its position
+		w.on.SnapshotStarted.Subscribe(func(e event.SnapshotStart) {
+			if int(e.Shard) == shard && e.To.Node() == a.absent.marker.Node {
+				a.snapshots++
+			}
+		})
+
+		a.absent.crash("misses writes")
+		if r.Chance(shortAbsencePercent) {
+			a.short(r)
+		} else {
+			a.long(r)
+		}
+	}
+
+	a.deleteQueue()
+	return true
+}
+
+func (t *failoverTrial) canMissWrites(leader *process, shard int) bool {
+	w := t.world
+	switch c := &w.plan.cluster; {
+	case !w.plan.trials:
+		return false
+	case c.retain < 1000 || c.checkpoint > 4000 || c.keep > 0: // logs must be truncated early, but retained for an absent node
+		return false
+	case c.placement.replicas > 0 && c.placement.replaceAfter < 10*slowCopy: // the controller could replace the absent replica
+		return false
+	case c.placement.replicas > 0 && c.placement.large: // the backlog itself would make the controller move replicas
+		return false
+	}
+	return w.operator.isRedundant() && leader.status(shard).Format >= codec.NewestFormat
+}
+
+func (a *absenceTrial) deleteQueue() {
+	w := a.world
+	ref := refTo(a.queue)
+	for deadline := w.Now() + recoveryTime; w.Now() < deadline && !a.call(&wire.DeleteQueueRequest{QueueRef: ref}).isCommitted(); {
+		w.Until(w.Now()+w.plan.cluster.tick, nil)
+	}
+}
+
+func (a *absenceTrial) call(req wire.Request) *operation {
+	w := a.world
+	op := a.request(a.leader, req, func() {})
+	w.clients.awaitResponses()
+	return op
+}
+
+// do repeats a request, and returns how often it has succeeded.
+func (a *absenceTrial) do(req wire.Request, times int) (succeeded int) {
+	for range times {
+		if op := a.call(req); op.isCommitted() && op.Err == nil {
+			succeeded++
+		}
+	}
+	return succeeded
+}
+
+// miss grows the log, but not the state, by about as much as some messages of the backlog. It reports whether all writes have succeeded.
+func (a *absenceTrial) miss(messages int) bool {
+	tags := &wire.TagQueueRequest{QueueRef: refTo(a.queue)}
+	for _, name := range []string{"key-0", "key-1", "key-2", "key-3"} {
+		tags.Tags = append(tags.Tags, wire.Pair{Name: name, Value: strings.Repeat("t", backlogBody/4)})
+	}
+	return a.do(tags, messages) == messages
+}
+
+func (a *absenceTrial) awaitCaughtUp(when string, limit time.Duration) {
+	a.awaitCaughtUpUnless(func() bool { return false }, when, limit)
+}
+
+func (a *absenceTrial) awaitCaughtUpUnless(isExempt func() bool, when string, limit time.Duration) {
+	w := a.world
+	want := uint64(len(w.seen.Log.Terms[a.shard]) - 1)
+	hasCaughtUp := func() bool { return a.absent.open && a.absent.status(a.shard).Applied >= want }
+	if !w.Until(w.Now()+limit, func() bool { return hasCaughtUp() || isExempt() }) {
+		w.timeOutTrial("node %d has not caught up with %v within %v %s", a.absent.id, model.Shard(a.shard), limit, when)
+	}
+}
+
+func (a *absenceTrial) short(r engine.Random) {
+	const leaderCrashPercent = 60
+	w := a.world
+	a.miss(backlogMessages / 3)
+	w.Until(w.Now()+time.Second, nil) // wait for checkpoints
+
+	if r.Chance(leaderCrashPercent) {
+		a.leader.crash("leaves the catch-up to another node")
+		defer a.leader.start()
+	}
+
+	a.absent.start()
+	a.awaitCaughtUp("of its return", recoveryTime)
+	if a.snapshots > 0 {
+		engine.Violate(model.Live, "", "node %d was sent a snapshot of %v, although it had missed only a third of its size", a.absent.id,
+			model.Shard(a.shard))
+	}
+	w.probe(probeShortAbsence)
+}
+
+func (a *absenceTrial) others() []*process {
+	return slices.DeleteFunc(a.world.having(a.shard), func(p *process) bool { return p == a.absent })
+}
+
+// returnForSnapshot starts the follower after many writes, and reports whether it needs a snapshot, which is then throttled.
+func (a *absenceTrial) returnForSnapshot() bool {
+	w := a.world
+	left := uint64(len(w.seen.Log.Terms[a.shard]))
+	if total, _ := a.leader.member(a.shard).replica.Total(); !a.miss(3*backlogMessages) || total.Bytes > 3*backlogMessages*backlogBody/2 {
+		a.absent.start()
+		return false
+	}
+
+	for _, p := range a.others() {
+		if !w.Until(w.Now()+recoveryTime, func() bool { return p.logStart(a.shard) > left }) {
+			engine.Violate(model.Live, "", "node %d retains a log of %v that is much larger than its state", p.id, model.Shard(a.shard))
+		}
+	}
+
+	a.throttled = true
+	if a.lowAtStart > 0 {
+		w.injectTrial(FaultEvent{Kind: faultLowSpace, Node: a.absent.id, Duration: a.lowAtStart})
+	}
+	a.absent.checkNextReady()
+	a.absent.start()
+	w.Until(w.Now()+recoveryTime, func() bool { return a.snapshots > 0 })
+	return true
+}
+
+func (a *absenceTrial) long(r engine.Random) {
+	w := a.world
+	a.watchDisk()
+	if !a.returnForSnapshot() {
+		return
+	}
+
+	term := a.leader.status(a.shard).Term
+	a.disturb(r, a.others())
+	if a.snapshots > 1 && a.leader.status(a.shard).Term == term {
+		engine.Violate(model.Live, "", "the snapshot of %v for node %d was started %d times", model.Shard(a.shard), a.absent.id, a.snapshots)
+	}
+	w.probe(probeLongAbsence)
+
+	if a.canLimitDisk() && a.leaveAgain() {
+		a.fillDiskDuringSnapshot()
+		if len(a.others()) == 2 && a.leaveAgain() {
+			a.overflowDisk(r)
+		}
+		a.returnWithLowDisk()
+	}
+}
+
+// disturb causes one disturbance during the throttled snapshot, and waits for the snapshot to end. others are the shard's other voters.
+func (a *absenceTrial) disturb(r engine.Random, others []*process) {
+	w := a.world
+	when := "of a burst of writes"
+	switch r.IntN(5) {
+	case 0:
+		a.miss(3 * backlogMessages)
+	case 1: // the snapshot must resume, not restart
+		when = "of the end of a partition"
+		cut := 120 * w.plan.cluster.tick
+		w.injectTrial(FaultEvent{Kind: faultIsolate, Node: a.absent.id, Duration: cut})
+		w.Until(w.Now()+cut, nil)
+	case 2: // a snapshot that the quorum needs must bypass the throttle
+		if len(others) == 2 {
+			p := others[1-slices.Index(others, a.leader)]
+			p.crash("leaves the quorum waiting for a snapshot")
+			a.awaitCaughtUp("while the quorum waits for it", slowCopy/2)
+			p.start()
+		}
+	case 3: // the follower must replace its old replica, because the snapshot no longer fits beside it (if canLimitDisk)
+		when = "of its replacement"
+		a.outgrowDisk()
+	case 4: // the next leader must finish the snapshot before it hands the shard back
+		when = "of a change of leader"
+		for _, drained := range []bool{true, false} {
+			a.leader.setDrained(drained)
+			w.Until(w.Now()+2*w.plan.failover(), nil)
+		}
+	}
+
+	a.throttled = false
+	a.awaitCaughtUp(when, catchingUp)
+}
+
+// throttle wraps a replica's replica.Config.Throttle.
+func (w *World) throttle(shard int, usual func(int) time.Duration) func(int) time.Duration {
+	return func(bytes int) time.Duration {
+		if a := w.absence; a != nil && a.throttled && a.shard == shard {
+			pause := min(slowCopy*time.Duration(bytes)/(backlogMessages*backlogBody), a.longestPause)
+			a.pausedUntil = max(a.pausedUntil, w.Now()+pause)
+			return pause
+		}
+		return usual(bytes)
+	}
+}
+
+// isThrottled reports whether the trial has slowed a shard's catch-ups since an instant. a may be nil.
+func (a *absenceTrial) isThrottled(shard int, since time.Duration) bool {
+	return a != nil && a.shard == shard && a.pausedUntil > since
+}
+
+// logStart returns the last entry that a machine has truncated on its disk.
+func (p *process) logStart(shard int) uint64 {
+	meta, _ := nodestore.ReadLogMeta(p.disk.Log.Visible, topology.ShardID(shard), codec.NextFormat)
+	return meta.Index
+}

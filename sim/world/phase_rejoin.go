@@ -1,0 +1,92 @@
+package world
+
+import (
+	"fmt"
+	"slices"
+
+	"sqsd/node/identity"
+	"sqsd/node/replica"
+	"sqsd/sim/internal/engine"
+)
+
+// A node must rejoin if its state is corrupt, or if its own data fills its disk and the cluster's data has shrunk ("Full disks" in
+// docs/reference/capacity-rules.md). Random faults rarely get that far, so some runs cause either just before their queues are drained.
+
+const (
+	probeRejoinedForSpace replica.Probe = "trial: node with a full disk rejoined"
+	probeRejoinedCorrupt  replica.Probe = "trial: node with a corrupt state rejoined"
+)
+
+// forceRejoin gives a machine a reason to rejoin, in some runs. The returned function waits for the rejoin.
+func forceRejoin(w *World) (await func()) {
+	const trialPercent = 25
+	const fullDiskPercent = 60
+	r := engine.NewRandom(w.plan.environment(), "full disk")
+	switch p := oneOf(r, w.cluster()...); {
+	case !w.plan.trials || !r.Chance(trialPercent) || w.plan.cluster.moving > 0 || !w.operator.isRedundant() || p.quarantine != nil:
+	case r.Chance(fullDiskPercent) && p.messages() > 0:
+		w.outgrown = p
+		w.deletion.of = p
+		w.injectTrial(FaultEvent{Kind: faultLowSpace, Node: p.id, Full: true, Duration: longest})
+		return func() { awaitSpace(w, p) }
+	case p.loss == nil && w.disaster.strikes == 0 && p.corruptState():
+		return func() {
+			awaitRejoined(w)
+			w.probe(probeRejoinedCorrupt)
+		}
+	}
+	return func() {}
+}
+
+func awaitRejoined(w *World) {
+	w.operator.awaitPlacement()
+	w.balancer.awaitReady()
+}
+
+// awaitSpace waits until a machine with a full disk has rejoined. It frees the disk instead if a rejoin is not certain to help.
+func awaitSpace(w *World, p *process) {
+	holdsMessages := func(q *process) bool { return q != p && q.messages() > 0 }
+	w.operator.awaitEnd(func() string {
+		switch {
+		case w.outgrown == nil:
+			w.probe(probeRejoinedForSpace)
+		case p.open && !p.marker.Leaving && (p.messages() == 0 || slices.ContainsFunc(w.cluster(), holdsMessages)):
+			w.outgrown = nil
+			w.deletion.of = nil
+			p.disk.LowUntil = w.Now()
+			p.reportSpace()
+		default:
+			return fmt.Sprintf("node %d has a full disk and has not rejoined, although the cluster holds no messages", p.id)
+		}
+		return ""
+	})
+	awaitRejoined(w)
+}
+
+// messages returns the number of messages in the shards in which a machine votes.
+func (p *process) messages() (n int) {
+	for shard, m := range p.members {
+		if p.open && p.world.seen.Members.Of[shard].IsVoter(p.marker.Node) {
+			sum, _ := m.replica.Total()
+			n += sum.Visible + sum.InFlight + sum.Delayed
+		}
+	}
+	return n
+}
+
+// awaitQuarantinesReviewed waits until each node has deleted its quarantined data, or has decided to keep it. Only a recovery, a lost
+// disk, a lost commit index or a command that the cluster lacks is a reason to keep it.
+func awaitQuarantinesReviewed(w *World) {
+	w.operator.awaitEnd(func() string {
+		for _, p := range w.cluster() {
+			mayKeep := w.disaster.strikes > 0 || w.bootstraps.rebuilt[p] || (p.loss != nil && p.loss.expected == identity.ErrDataLost)
+			switch {
+			case p.quarantine == nil: // it is deleted
+			case p.marker.KeepQuarantine && (mayKeep || p.quarantine.lostCommit || p.quarantinesLostCommand()): // it is kept for a reason
+			default:
+				return fmt.Sprintf("node %d has not deleted its quarantined data", p.id)
+			}
+		}
+		return ""
+	})
+}
