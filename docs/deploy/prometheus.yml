@@ -9,13 +9,15 @@ rule_files: [alerts.yml]
 
 scrape_configs:
   - job_name: sqsd
-    # For nodes with --tls-cert, in both jobs:
+    # For nodes with --tls-cert:
     # scheme: https
     # tls_config: {ca_file: /etc/prometheus/ca.crt}
     static_configs:
       - targets: ["node1:9320", "node2:9320", "node3:9320"]
   - job_name: sqsd-queues
     metrics_path: /metrics/queues
+    # scheme: https
+    # tls_config: {ca_file: /etc/prometheus/ca.crt}
     static_configs:
       - targets: ["node1:9320", "node2:9320", "node3:9320"]
   # Workers with --metrics-listen. In the job "sqsd", the alerts would take them for nodes.

@@ -10,7 +10,7 @@ import (
 	"sqsd/wire"
 )
 
-// emptyNodeBytes is what a node may use without any messages: its ballast file and its log (docs/operate/sizing.md).
+// emptyNodeBytes is what a node may use without any messages: its ballast file and its log (docs/reference/memory.md).
 const emptyNodeBytes = 700e6
 
 // purge measures the disk usage of the fullest node after a purge, without any further request.

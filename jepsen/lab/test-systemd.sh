@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Runs docs/operate/systemd.md under load, from the latest release to the working tree, and then what a host can do to the service.
+# Installs the nodes of docs/start/production.md, and runs docs/operate/systemd.md under load, from the latest release to the working tree.
+# Then it tests what a host can do to the service.
 . "$(dirname "$0")/host.sh"
 if [ -z "${IN_LAB:-}" ]; then
 	preflight losetup
@@ -24,9 +25,16 @@ export RUNBOOK_PREVIOUS=/share/old/sqsd.deb RUNBOOK_PACKAGE=/share/old/sqsd.deb
 on() { lab on "${machine[$1]}" env -C /share/home bash -euo pipefail -c "$2"; }
 
 follow() { # host, runbook's arguments…
-	RUNBOOK_HOST=$1.example.org RUNBOOK_ZONE=rack-$1 \
-		runbook "${@:2}" lab on "${machine[$1]}" env -C /share/home DEBIAN_FRONTEND=noninteractive </dev/null
+	RUNBOOK_HOST=$1.example.org runbook "${@:2}" lab on "${machine[$1]}" env -C /share/home DEBIAN_FRONTEND=noninteractive </dev/null
 }
+
+# follow_guide is follow for the production guide, whose placeholders differ.
+follow_guide() ( # host, runbook's arguments…
+	unset RUNBOOK_PREVIOUS
+	RUNBOOK=$docs/start/production.md RUNBOOK_ZONE=rack-$1 follow "$@"
+)
+
+install_node() { follow_guide "$1" "3. Start the nodes"; }
 
 follow_everywhere() { # runbook's arguments…
 	local host
@@ -44,7 +52,7 @@ under_load() { # [load's flag…] -- function, argument…
 	local flags=() endpoints
 	while [ "$1" != -- ]; do flags+=("$1") && shift; done
 	endpoints=$(printf 'https://%s.example.org:9324,' "${cluster[@]}")
-	client "${endpoints%,}" "${flags[@]}" bash -euo pipefail -c "$(declare -p machine cluster && declare -f); \"\$@\"" under_load "${@:2}"
+	client "${endpoints%,}" "${flags[@]}" bash -euo pipefail -c "$(declare -p machine cluster docs && declare -f); \"\$@\"" under_load "${@:2}"
 }
 
 # expect runs a command on a host, and requires a line of its output to match a regular expression.
@@ -101,9 +109,10 @@ test_install() {
 	for host in "${!machine[@]}"; do boot "$host"; done
 	for age in old new; do on a "dpkg-deb --extract /share/$age/sqsd.deb /share/$age"; done
 	PATH=$LAB/share/new/usr/bin:$PATH
-	RUNBOOK_HOSTS=$(printf '%s.example.org ' "${!machine[@]}") runbook -block 1 Install
-	follow_everywhere -block 2 Install
-	follow a -block 3 Install
+	env -u RUNBOOK_PREVIOUS RUNBOOK="$docs/start/production.md" RUNBOOK_HOSTS="$(printf '%s.example.org ' "${!machine[@]}")" \
+		runbook -block 1 "2. Create the certificates"
+	for host in "${cluster[@]}"; do install_node "$host"; done
+	follow_guide a "4. Create the first user"
 	client https://a.example.org:9324 -fill "$backlog"
 	export RUNBOOK_PACKAGE=/share/new/sqsd.deb
 }
@@ -190,7 +199,7 @@ test_worker() {
 }
 
 test_scale() {
-	under_load -- follow d -block 2 Install
+	under_load -- install_node d
 	expect_members 4
 	under_load -- follow d Scale
 	expect_members 3
@@ -277,7 +286,7 @@ test_stalled_journald() {
 test_back_up() {
 	mkdir "$LAB/share/backups"
 	on b 'mkdir -p /var/lib/sqsd-backups; mount --bind /share/backups /var/lib/sqsd-backups'
-	under_load -- follow b "Back up"
+	under_load -- follow_guide b "6. Schedule backups"
 	expect b 'systemctl list-timers' sqsd-backup-incremental.timer
 	on b 'systemctl start sqsd-backup; sqsd check /var/lib/sqsd-backups/*.jsonl.gz'
 }
@@ -289,7 +298,7 @@ test_restore() {
 		rm -rf "$LAB/m${machine[$host]}"
 	done
 	for host in "${cluster[@]}"; do boot "$host"; done
-	follow_everywhere -block 2 Install
+	for host in "${cluster[@]}"; do install_node "$host"; done
 	on a 'mkdir /var/lib/sqsd-backups; mount --bind /share/backups /var/lib/sqsd-backups'
 	RUNBOOK_POINT=${points[0]##*/} follow a Restore
 	client https://c.example.org:9324 -drain "$backlog" # with the first cluster's access key

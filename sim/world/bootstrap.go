@@ -37,7 +37,8 @@ var faultRebuild = &faultKind{
 	},
 }
 
-// A bootstrap must wait out a downtime of the existing nodes that is a little shorter than docs/operate/cluster.md states, and any silence.
+// A bootstrap must wait out a downtime of the existing nodes that is a little shorter than docs/reference/cluster-rules.md states, and any
+// silence.
 const briefOutage, longSilence = 2 * time.Second, 25 * time.Second
 
 // machineSteps draws the faults that rebuild or move machines, or replace a replica.

@@ -15,7 +15,7 @@ import (
 	"sqsd/sim/internal/event"
 )
 
-// A needless copy fails no request, so these checks judge each step toward one by "Returning nodes" in docs/operate/restarts.md: the
+// A needless copy fails no request, so these checks judge each step toward one by "Returning nodes" in docs/reference/cluster-rules.md: the
 // truncation of a log, a snapshot, and the loss of a replica. This file has their record, and checks that a member which is behind makes
 // progress.
 //

@@ -141,7 +141,7 @@ func (l *leavers) mayCountAsReplaced(p *process) bool {
 }
 
 // tooFewAfterReplacement reports whether fewer nodes than the replication factor stay, because a failed one has been replaced. A leaving
-// node does not wait for its return ("Node loss" in docs/operate/scaling.md).
+// node does not wait for its return ("Node loss" in docs/reference/cluster-rules.md).
 func (l *leavers) tooFewAfterReplacement() bool {
 	w := l.world
 	staying := slices.DeleteFunc(w.cluster(), func(p *process) bool { return l.mayCountAsReplaced(p) || l.mayLeave(p.marker.Node) })

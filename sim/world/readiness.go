@@ -185,7 +185,7 @@ type readiness struct {
 	err     error
 }
 
-// checkReadiness checks "Health checks" of docs/operate/load-balancing.md in both directions.
+// checkReadiness checks "Readiness" of docs/reference/cluster-rules.md in both directions.
 func checkReadiness(w *World) {
 	ready := newBootPromise(w, model.Live, "it has had no reason since it became ready")
 	w.on.Ready.Subscribe(func(machine topology.NodeID) {
@@ -293,7 +293,8 @@ const (
 	failedChecks, regularChecks = 3, 4
 )
 
-// checkShutdowns checks "Shutdown" of docs/operate/restarts.md. It returns the promise that is in force while a node with peers shuts down.
+// checkShutdowns checks "Shutdown" of docs/reference/cluster-rules.md. It returns the promise that is in force while a node with peers
+// shuts down.
 func checkShutdowns(w *World) *promise[*process] {
 	stopping := newBootPromise(w, model.Live, "it began to shut down")
 	stopping.probeNewGroups(probeGroupInShutdown)

@@ -13,7 +13,7 @@ import (
 	"sqsd/sim/internal/event"
 )
 
-// Every response to a readiness check is compared with the table "Health checks" in docs/operate/load-balancing.md. A node may give only a
+// Every response to a readiness check is compared with the table "Readiness" in docs/reference/cluster-rules.md. A node may give only a
 // reason that can be true, and must not be ready while one is certainly true. Faults of other nodes excuse neither.
 
 // unreadyReason is a row of that table.

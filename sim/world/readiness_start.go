@@ -11,7 +11,8 @@ import (
 )
 
 // After every start, a node lets a rollout continue only once it has what it had missed, and soon after that ("Returning nodes" in
-// docs/operate/restarts.md). Most catch-ups end between two readiness checks, so the signal to systemd is read after every round of work.
+// docs/reference/cluster-rules.md). Most catch-ups end between two readiness checks, so the signal to systemd is read after every round of
+// work.
 
 const (
 	// readyTime is how long a node may stay unready with nothing to wait for: two surveys that wait for a silent peer, and their pauses.

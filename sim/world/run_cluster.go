@@ -18,7 +18,7 @@ const (
 	controlGroup = int(topology.ControlShard)
 	// groupIDs is the length of a table that is indexed by group.
 	groupIDs = check.Groups
-	// controlVoters is the size of the control group, and that of the smallest cluster that has one (docs/operate/scaling.md).
+	// controlVoters is the size of the control group, and that of the smallest cluster that has one (docs/reference/cluster-rules.md).
 	controlVoters = 5
 )
 

@@ -62,7 +62,7 @@ func TestSecondClientDoesNotWaitForFirstRoundTrip(t *testing.T) {
 	}
 }
 
-// The counts are those of docs/operate/sites.md.
+// The counts are those of docs/reference/performance.md.
 func TestRoundTripsOfEachCall(t *testing.T) {
 	const trip = 20 * time.Millisecond
 	s := newZones(t, trip/2, 10*time.Microsecond)

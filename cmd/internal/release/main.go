@@ -30,7 +30,7 @@ const (
 	logsDir      = "node/queue/testdata/logs"
 	setsDir      = "cmd/sqsd/internal/golden/testdata"
 	changelog    = "CHANGELOG.md"
-	reference    = "docs/reference/settings.md"
+	reference    = "docs/reference/commands.md"
 )
 
 // versioned lists the files in which lines end with the version.
@@ -123,7 +123,7 @@ func (t *tree) open(version, next string, format int) {
 	t.replace(formatFile, `// release `+quoted+`\n`, fmt.Sprintf("${0}\tFormat%d Format = %[1]d // unreleased\n", format+1))
 	t.replace(formatFile, `NextFormat = Format\d+`, fmt.Sprint("NextFormat = Format", format+1))
 	t.replace(statesFile, fmt.Sprintf(`(?s)states format %d(\n.*)`, format), fmt.Sprintf("${0}\nstates format %d${1}", format+1))
-	t.replace(reference, "(`--max-format` . `)[0-9]+", fmt.Sprint("${1}", format+1))
+	t.replace(reference, `(allow a rollback \(default )[0-9]+`, fmt.Sprint("${1}", format+1))
 	t.replace(changelog, `## `+quoted+` \(.*\n\n`, fmt.Sprintf(unreleased, next, format+1, version, format)+"${0}Commit `"+commit[:8]+"`. ")
 
 	t.commit(fmt.Sprintf("Open version %s and format %d", next, format+1),

@@ -97,7 +97,7 @@ func TestReleaseIsRecordedAndRepeatable(t *testing.T) {
 		"HEAD:" + releasesFile:        fmt.Sprintf("{\"98.0.0\", %q, %d},\n}", released, format),
 		"HEAD:" + formatFile:          fmt.Sprintf("%d // release 98.0.0\n\tFormat%d Format = %[2]d // unreleased", format, format+1),
 		"HEAD:" + statesFile:          fmt.Sprintf("\n\nstates format %d\n----\n", format+1),
-		"HEAD:" + reference:           fmt.Sprintf("`--max-format` | `%d`", format+1),
+		"HEAD:" + reference:           fmt.Sprintf("allow a rollback (default %d)", format+1),
 	} {
 		if !strings.Contains(git("show", file)+"\n", want) {
 			t.Errorf("%s lacks %q", file, want)

@@ -25,7 +25,7 @@ func manualCommands(t *testing.T, source string) (all [][]string) {
 	}
 	// These pages need more than one server's CLI. cmd/internal/lint/testdata/runbooks.txt names their tests.
 	ownTest := []string{
-		"tutorial.md", "handlers.md", "worker.md", "systemd.md", "kubernetes.md", "shared-clusters.md", "roles.md",
+		"tutorial.md", "handlers.md", "worker.md", "systemd.md", "kubernetes.md", "shared-clusters.md", "roles.md", "production.md",
 		"offsite-backups.md", // in the manual of 0.8.0
 	}
 	pages = slices.DeleteFunc(pages, func(page string) bool {

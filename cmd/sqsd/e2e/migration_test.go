@@ -35,7 +35,7 @@ func openCutover(t *testing.T, python string, from, to *process, fromKey, toKey 
 	r.link(t, "python", python)
 	must(t, os.Mkdir(filepath.Join(r.home, ".aws"), 0o700))
 	for name, text := range map[string]string{
-		".aws/config": r.block(t, "Prepare", 1), "drained.py": r.block(t, "drained.py", 1), "move.py": r.block(t, "move.py", 1),
+		".aws/config": r.block(t, "Prepare", 1), "drained.py": readDoc(t, "start/drained.py"), "move.py": readDoc(t, "start/move.py"),
 		".aws/credentials": "[aws]\naws_access_key_id = " + fromKey.AccessKeyId + "\naws_secret_access_key = " + fromKey.SecretAccessKey,
 	} {
 		must(t, os.WriteFile(filepath.Join(r.home, name), []byte(text), 0o600))

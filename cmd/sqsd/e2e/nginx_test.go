@@ -28,10 +28,10 @@ func startNginx(t *testing.T, p *process) *process {
 	t.Helper()
 	needProgram(t, "nginx")
 	addresses, node := freeAddresses(t, 2), path.Base(p.endpoint)
-	page := openRunbook(t, "operate/load-balancing.md").replacing(t,
+	page := openRunbook(t, "deploy/nginx.conf").replacing(t,
 		"listen 9324", "listen "+addresses[0], "192.0.2.1:9324", addresses[1], "192.0.2.2:9324", node, "192.0.2.3:9324", node)
 	file := filepath.Join(page.home, "nginx.conf")
-	must(t, os.WriteFile(file, fmt.Appendf(nil, nginxMain, page.block(t, "nginx", 1)), 0o600))
+	must(t, os.WriteFile(file, fmt.Appendf(nil, nginxMain, page.text), 0o600))
 
 	proxy := &spawn(t, "nginx", []string{"-p", page.home, "-c", file}, nil).process
 	proxy.endpoint = "http://" + addresses[0]

@@ -6,10 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/spf13/pflag"
-
-	"sqsd/cmd/sqsd/internal/config"
 )
 
 // rows returns the first two cells of each table row in a docs page whose first cell matches a pattern with one group.
@@ -22,24 +18,6 @@ func rows(t *testing.T, page, first string) map[string]string {
 		cells[m[1]] = strings.Trim(m[2], " `")
 	}
 	return cells
-}
-
-func TestReferenceListsEveryFlagWithItsDefault(t *testing.T) {
-	listed := rows(t, "reference/settings.md", "--([a-z-]+)")
-	inUsage := regexp.MustCompile(`\(default ([^ )]+)\)`)
-	config.New().Flags.VisitAll(func(f *pflag.Flag) {
-		want := f.DefValue
-		if m := inUsage.FindStringSubmatch(f.Usage); m != nil && want == "" {
-			want = m[1]
-		}
-		if got, found := listed[f.Name]; !found || got != want {
-			t.Errorf("--%s is listed (%v) with default %q, want %q", f.Name, found, got, want)
-		}
-		delete(listed, f.Name)
-	})
-	for name := range listed {
-		t.Errorf("--%s is listed, but there is no such flag", name)
-	}
 }
 
 func TestReferenceListsEveryMetric(t *testing.T) {

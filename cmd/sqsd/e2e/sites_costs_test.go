@@ -99,7 +99,7 @@ func (s *sites) measureCalls(t *testing.T, c *child, prefix string) (sent, recei
 	return sent, received
 }
 
-// The figures of docs/operate/sites.md are in this test's log.
+// The figures of "Round trips" in docs/reference/performance.md are in this test's log.
 func TestSitesCopyABodyAsDocumented(t *testing.T) {
 	s := newSites(t, nearTrip, nearTrip, farTrip)
 	nodes := s.bootstrap(t, os.Args[0], 3, 2, "--leader-zone", "a")

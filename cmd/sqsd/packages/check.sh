@@ -71,7 +71,7 @@ lint_python() (
 	"$work/tools/bin/ruff" format --no-cache --quiet --diff
 	"$work/tools/bin/mypy" --cache-dir "$work/mypy"
 	for script in drained.py move.py; do
-		example "$script" python start/cutover >"$work/$script"
+		cp "$root/docs/start/$script" "$work"
 		"$work/tools/bin/ruff" check --no-cache --quiet --config pyproject.toml "$work/$script"
 		"$work/tools/bin/mypy" --cache-dir "$work/mypy" --ignore-missing-imports "$work/$script"
 	done

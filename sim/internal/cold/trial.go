@@ -31,7 +31,7 @@ const (
 	neighbourInterval = 100 * time.Millisecond // between its requests
 )
 
-// The volumes of docs/operate/sizing.md.
+// The volumes of docs/reference/performance.md.
 var (
 	FastVolume = simdisk.Device{Latency: time.Millisecond, IOPS: 3000}
 	SlowVolume = simdisk.Device{Latency: 5 * time.Millisecond, IOPS: 500}

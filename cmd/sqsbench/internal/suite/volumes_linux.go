@@ -19,8 +19,8 @@ import (
 	"sqsd/cmd/sqsbench/internal/volume"
 )
 
-// VolumePlan configures the benchmark on emulated volumes, which docs/reference/performance.md describes. Its fields are the flags of
-// sqsbench volumes.
+// VolumePlan configures the benchmark on emulated volumes, which the package comment describes. Its fields are the flags of sqsbench
+// volumes.
 type VolumePlan struct {
 	Programs
 	Base            string // optional

@@ -64,7 +64,7 @@ func TestManualListsEveryClusterWideSetting(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(page), "### Cluster-wide settings")
+	_, section, _ := strings.Cut(string(page), "## Cluster-wide settings")
 	section, _, _ = strings.Cut(section, "\n#")
 	for _, name := range append(settings.Flags(), guarded...) {
 		if !strings.Contains(section, "`--"+name+"`") {

@@ -4,5 +4,5 @@ package delivery
 const (
 	ChangedFilter       = "a stored filter policy matches other messages than in an earlier release"
 	ChangedFilterAdvice = "to accept the new meaning, set the policy again with sqsd topic subscribe --filter, once the data has " +
-		"format 10; to keep the old one, see \"Changed filters\" in docs/operate/upgrading.md"
+		"format 10; to keep the old one, see \"Changed filters\" in docs/reference/releases.md"
 )

@@ -16,7 +16,7 @@ func lacksAddress(by *wire.Caller) bool { return by.Access != nil && !by.Access.
 // explainProxy adds the remedy to the denial of a caller whose address is hidden.
 func explainProxy(denied *wire.Error) *wire.Error {
 	return wire.Errorf(denied.Code, "%s. A proxy hides the client's address. If a policy tests %s, start sqsd with --trust-forwarded, "+
-		"or with --trust-forwarded=false to test the proxy's address: see docs/operate/load-balancing.md", denied.Text, sourceIP)
+		"or with --trust-forwarded=false to test the proxy's address: see docs/reference/settings.md", denied.Text, sourceIP)
 }
 
 // leaderMayMisjudge reports whether a leader of release 0.8.0 could allow a request that policies deny. It takes a hidden address for one
