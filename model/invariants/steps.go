@@ -12,6 +12,9 @@ import (
 // A shard handles due messages in bounded steps, so some can be late. This file derives which ones, and by how much, from "Many messages
 // due at once" in docs/reference/clock-rules.md. It takes no rule or number from the specification, which follows the server's scheduler
 // and would excuse that scheduler's flaws.
+//
+// The estimate of what is due counts all messages sent so far, which is generous with a small Config.DueBatch. The specification needs the
+// exact steps because their effects outlast them: they decide the turns of groups, and the position and retention of a long delay.
 
 // The manual's numbers. Config.DueBatch replaces the first, and can lower the size of a step.
 const (

@@ -52,7 +52,8 @@ func endOfWait(o *model.Operation) int64 {
 	return o.Call + int64(o.Request.(*wire.ReceiveMessageRequest).WaitTimeSeconds.Or(0))*int64(980*time.Millisecond)
 }
 
-// mayHaveMissed reports whether another poll may have had its turn just before a receive, and found its message gone.
+// mayHaveMissed reports whether another poll may have had its turn just before a receive, and found its message gone. Such a poll keeps its
+// place, but can be passed during that round trip.
 func (a *admission) mayHaveMissed(o *model.Operation) bool {
 	before := a.h.Admission.CommitsBefore
 	return slices.ContainsFunc(a.h.Commits[before(o.Return-a.h.MaxPollLatency):before(o.Return)], func(c model.Commit) bool {

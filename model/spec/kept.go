@@ -10,7 +10,8 @@ import (
 )
 
 // A queue can keep the messages that its consumers delete (docs/reference/kept-messages.md). The server chooses their positions, when
-// within a sixteenth of their period they expire, and how many an eviction erases. The specification learns these from responses.
+// within a sixteenth of their period they expire, and how many an eviction erases. The specification learns these from responses: while
+// a message may or may not be listed, the first response that omits it decides.
 
 // keptMessage is a deleted message that a queue keeps, or may still keep.
 type keptMessage struct {

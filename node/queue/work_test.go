@@ -13,11 +13,12 @@ import (
 )
 
 // The work of a log entry or a query must not grow with the state. Each scenario runs on a small state and on one that is 100 times as
-// large in one dimension, and each of its rows must visit about as many keys and allocate about as much in both.
+// large in one dimension, and each of its rows must visit about as many keys and allocate about as much in both. The store keeps every
+// tombstone, as Pebble does before a compaction. A loop in memory that allocates nothing goes unnoticed.
 //
 //	go test ./node/queue -run 'WorkIsBounded/deleted_messages/q/requests'
 //
-// Waiting polls and signing keys are outside the state machine: packages node and sigv4 have tests of the same name.
+// Waiting polls and signing keys are outside the state machine: packages replica and sigv4 have tests of the same name.
 func TestWorkIsBounded(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // the states are short-lived
 	small, large, scenarios := 100, 10_000, scenarios

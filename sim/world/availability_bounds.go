@@ -53,7 +53,8 @@ func (c *causes) mayLag(p *process, shard int) bool {
 		(c.follows(w.plan.failover()) || slices.ContainsFunc(c.lasting, lags))
 }
 
-// mayTakeOver reports whether a machine has a reason to become a shard's leader now.
+// mayTakeOver reports whether a machine has a reason to become a shard's leader now. Once the cluster has settled, the previous leader must
+// be stopping, drained or distant, or the machine must be one of the due leaders.
 func (c *causes) mayTakeOver(p *process, shard int) bool {
 	w := c.world
 	s := &c.shards[shard]

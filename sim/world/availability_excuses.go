@@ -9,7 +9,15 @@ import (
 // Sweeps count them, because a bug that makes one apply more often fails no single run.
 type Excuse string
 
-// The excuses. "Availability" in docs/internals/checks.md describes their conditions.
+// The excuses. Their causes are those of docs/troubleshoot/failures.md, and excuseRules has their predicates and bounds.
+//
+//   - A failover needs a fault that has just begun or ended on a voter, on the entry node, or on a link between them. A later write through
+//     the same node ends the excuse, unless nodes or the load balancer act on the fault with a delay.
+//   - A faulty entry node is slow or cut off from the leader.
+//   - Packet loss must hit the request, hit the shard repeatedly, or cause an election.
+//   - Load includes imports and the copies of topics.
+//   - A slow transfer is an injected fault, and excuses the publishes and cutovers in its source shard.
+//   - A shard that was restarted empty also excuses the queues of its unfinished split.
 const (
 	ExcuseFailover     Excuse = "failover"
 	ExcuseSplitVote    Excuse = "split vote"

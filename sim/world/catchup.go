@@ -20,7 +20,8 @@ import (
 // progress.
 //
 // Blind spots: shards are too small for --move-rate and the limits of memory and disk space to matter, except in phase_absence.go. Progress
-// is not timed under load or on links of limited bandwidth.
+// is not timed under load or on links of limited bandwidth. The log position that a replica assumes for a learner is taken on trust. The
+// reported bytes, rate and remaining time of a catch-up are not checked.
 
 var catchUpWorkload = workload{
 	setUp:  checkCatchUps,

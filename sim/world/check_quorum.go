@@ -12,6 +12,8 @@ import (
 )
 
 // quorumCheck checks on the simulated disks that a quorum has synced each entry of a group before the first replica applies it.
+//
+// Blind spots: the check takes the voters from the replica that applies an entry, and cannot tell in which term a disk received the entry.
 type quorumCheck struct {
 	applied uint64           // the latest entry that any replica has applied
 	members topology.Members // as of its predecessor

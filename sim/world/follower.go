@@ -24,6 +24,7 @@ import (
 // prolongs each change of members, so that calls arrive during it.
 //
 // Blind spots: a follower whose log ends with an earlier leader's entries gets a notice only after a late pre-vote, which no seed aims at.
+// One round trip is required only of sends, and only between three distant sites.
 
 const (
 	lateAcks = "late-acks"

@@ -12,7 +12,9 @@ import (
 // Some runs have --leader-zone, so the rest phase expects their leaders there. A trial then changes the setting node by node, perhaps while
 // one node is down. After each step, leaders must go where the majority's value puts them, and stay there.
 //
-// Blind spots: the edit restarts no node, and the chaos phase has only a wrong value on one node.
+// Blind spots: the edit restarts no node, and the chaos phase has only a wrong value on one node. Only TestScenarios requires a busy shard
+// to promote a far learner, or to return to a far leader zone. Runs have too few shards to show a slightly uneven spread of leaders among
+// shards with different voters: the unit tests of package placement check that.
 
 var leaderZoneWorkload = workload{
 	stream: "leader zones", draw: (*Plan).drawLeaderZones, end: editLeaderZones, probes: rarities{probeLeaderZonesEdited: {Default: 60}},

@@ -52,7 +52,7 @@ func checkWaitsForImport(w *World, e event.Response) {
 }
 
 // mustList reports whether an operation is a listing that needs a shard. An added shard never has topics, and may have no queues until its
-// split is complete.
+// split is complete: until the old shard has moved all its queues, and no longer rejects a recently deleted name.
 func mustList(w *World, op *model.Operation, shard topology.ShardID) bool {
 	switch op.Request.(type) {
 	case *wire.ListTopicsRequest, *wire.ListSubscriptionsRequest:

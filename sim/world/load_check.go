@@ -244,7 +244,8 @@ func (a *availability) checkLightQueue(op *operation) {
 		op.Request.Action(), model.OperationID(op.ID), outcome, took, limit)
 }
 
-// checkLeadersStay checks that no election timeout deposes a leader of a fault-free run under pressure.
+// checkLeadersStay checks that no election timeout deposes a leader of a fault-free run under pressure. Neither a leadership transfer nor a
+// failed pre-vote counts as an election under G14.
 func checkLeadersStay(w *World) {
 	w.on.RaftSent.Subscribe(func(m event.RaftMessage) {
 		if m.Kind != raftpb.MsgVote || m.Transfer || !w.plan.faultFree || !w.clients.underPressure(nil, w.Now(), w.Now()) {

@@ -13,7 +13,10 @@ import (
 )
 
 // Some rollouts give every node an empty disk, so a signal that comes too early costs a quorum permanently. A bootstrap member finds its
-// first ID in its settings. A node that has joined knows no former ID.
+// first ID in its settings. A node that has joined knows no former ID. The tests that match EveryDisk run such a rollout with both signals
+// on three and five nodes, bootstrapped or joined, with and without a replication factor.
+//
+// Blind spots: no other fault occurs meanwhile.
 
 const probeDisksReplaced replica.Probe = "trial: rollout replaced every disk"
 

@@ -15,6 +15,11 @@ import (
 
 // Every response to a readiness check is compared with the table "Readiness" in docs/reference/cluster-rules.md. A node may give only a
 // reason that can be true, and must not be ready while one is certainly true. Faults of other nodes excuse neither.
+//
+// Two short gaps are tolerated. A node that knows no leader of another shard may be unready during a leadership transfer, and a restarted
+// node may lose a leader again just after it has become ready.
+//
+// Blind spots: the rules that need a fault-free link are off under load, on links of limited bandwidth, and with changing addresses.
 
 // unreadyReason is a row of that table.
 type unreadyReason struct {

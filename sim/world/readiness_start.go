@@ -13,6 +13,10 @@ import (
 // After every start, a node lets a rollout continue only once it has what it had missed, and soon after that ("Returning nodes" in
 // docs/reference/cluster-rules.md). Most catch-ups end between two readiness checks, so the signal to systemd is read after every round of
 // work.
+//
+// Blind spots: most catch-ups end too soon to show that a node is ready too early, and a rollout throttles only one shard, if the node is
+// far behind in it. Only a rollout requires a node to wait for a replica that does not vote yet, unless the node is new and votes nowhere.
+// The check is off after a disaster, and in runs with changing addresses.
 
 const (
 	// readyTime is how long a node may stay unready with nothing to wait for: two surveys that wait for a silent peer, and their pauses.

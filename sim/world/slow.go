@@ -138,8 +138,11 @@ func (p *Plan) isSteady() bool {
 	return p.cluster.spares == 0 && p.cluster.later == 0 && len(p.cluster.old) == 0 && p.load.from == 0
 }
 
-// "Slow nodes" of docs/internals/checks.md is checked in both directions: a node that stalls repeatedly transfers leadership and does not
+// "Slow nodes" of docs/reference/health.md is checked in both directions: a node that stalls repeatedly transfers leadership and does not
 // regain it, and no node declares itself slow without a fault of its own. The rest phase checks that leadership returns.
+//
+// In an otherwise healthy cluster, a node that stalls for at least half of the time, and runs for 0.2 to 5 seconds in between, leads no
+// shard after six stalls and 15 seconds. It does not lead again for nine seconds after the start of its last stall.
 
 const (
 	// minStall is the shortest stall that must be noticed, and the least time between two stalls in which a node must transfer leadership.
