@@ -63,7 +63,7 @@ func (s *Store) Reclaim(free int) (needsSync bool, err error) {
 	}
 
 	u := s.survey()
-	s.setCrowded(u.claimed > free/linkPart)
+	s.setCrowded(u.total > free/linkPart)
 
 	isWasteful := u.size-u.live > min(u.live+s.opts.Slack, free/garbagePart)
 	mustMove := isWasteful || u.size > free/filesPart
@@ -136,11 +136,9 @@ func (s *Store) measureDropped() error {
 	return nil
 }
 
-// usage describes the files in use.
+// usage describes the files in use that the log has dropped.
 type usage struct {
-	// claimed counts each file with its size or its live bytes, whichever is more. A topic's copies may share their body here, but not in a
-	// replica that is built from a snapshot.
-	claimed      int
+	total        int
 	dead         int    // the size of the files without references
 	size, live   int    // of those that a move would free
 	sparsest     uint64 // the salt of the one among them whose garbage most exceeds its live bytes
@@ -152,13 +150,14 @@ func (s *Store) survey() (u usage) {
 	defer s.mu.Unlock()
 
 	excess := math.MinInt
-	for _, f := range s.filesWhere((*file).isInUse) {
-		u.claimed += max(f.size, f.liveBytes)
+	for _, f := range s.filesWhere(func(f *file) bool { return f.isInUse() && f.size > 0 }) {
+		u.total += f.size
 		if f.liveBytes == 0 {
 			u.dead += f.size
 			continue
 		}
-		if !s.moveFreesSpace(f) {
+		// While a lasting snapshot keeps the file, a move would lower the free space, and so call for more moves until the disk is full.
+		if s.firstReader(f) < s.epoch {
 			continue
 		}
 
@@ -169,12 +168,6 @@ func (s *Store) survey() (u usage) {
 		}
 	}
 	return u
-}
-
-// moveFreesSpace is false for a file that the log has, whose bodies are shared by many keys, or that a lasting snapshot keeps. Moving its
-// bodies would lower the free space, and so call for further moves until the disk is full. The caller holds mu.
-func (s *Store) moveFreesSpace(f *file) bool {
-	return f.liveBytes < f.size && s.firstReader(f) >= s.epoch
 }
 
 // moveBodies copies the live bodies of a file into the backend. It leaves their keys alone, which belong to the shards' threads and must

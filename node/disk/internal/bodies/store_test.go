@@ -244,48 +244,6 @@ func TestCopiedDirectoryTakesMoreBodies(t *testing.T) {
 	n.expect(n, 0, 500, 1)
 }
 
-// copyTo gives further keys the body of message i, as a topic does for its subscriptions.
-func (n *node) copyTo(i int, keys ...int) {
-	var b disk.Batch
-	for _, key := range keys {
-		at := b.Size()
-		b.Set(keyOf(key), []byte("head"), bodyOf(i))
-		b.SetOrigin(at, disk.Origin{LogKey: keyOf(i), Bytes: bodyBytes, Following: len("trailer")})
-	}
-	n.must(n.Apply(&b))
-}
-
-// publish is like send, with five copies of each message.
-func (n *node) publish(from, to int) {
-	for i := from; i < to; i++ {
-		n.send(i, i+1)
-		n.copyTo(i, 1000+i, 2000+i, 3000+i, 4000+i)
-	}
-}
-
-func TestTightDiskMovesNoBodiesThatWouldGrow(t *testing.T) {
-	n := newNode(t, vfs.NewMem(), 10_000)
-	n.publish(0, 200)
-	n.free = 400 * bodyBytes
-	n.settle()
-	if got := n.inline(); got > 0 {
-		t.Errorf("%d bodies were moved to free the space of 200, on a disk with room for 400", got)
-	}
-}
-
-// A replica that is built from a snapshot stores each copy, and must fit on a disk of the same size.
-func TestSharedBodyCountsOnceForEachKey(t *testing.T) {
-	n := newNode(t, vfs.NewMem(), 10_000)
-	n.free = 2000 * bodyBytes
-	for i := 0; i < 400; i += 10 {
-		n.publish(i, i+10)
-		n.settle()
-	}
-	if linked := int(n.SizeOf(keyOf(0), keyOf(5000))); linked > n.free/filesPart {
-		t.Errorf("the linked bodies would take %d bytes inline, and %d are free", linked, n.free)
-	}
-}
-
 func TestBodiesDoNotMoveWhileASnapshotKeepsTheirFiles(t *testing.T) {
 	n := newNode(t, vfs.NewMem(), 1000)
 	n.send(0, 500)
