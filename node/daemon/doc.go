@@ -19,7 +19,7 @@
 //	node/control/gather      queries over all shards
 //	node/control/membership  the controller, joins, removals and splits
 //	node/control/recovery    recovery of shards that have lost their quorum
-//	node/control/health      the verdicts "healthy" and "safe to stop"; docs/internals/verdicts.md lists the others
+//	node/control/health      the verdicts "healthy" and "safe to stop"; docs/internals/membership.md has the others
 //	node/access/users        replication of the user database
 //	node/backup              backups and imports
 package daemon

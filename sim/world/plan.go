@@ -49,7 +49,7 @@ type Plan struct {
 	recreate  recreatePlan
 	hooks     []enabledHook
 
-	trials        bool // see "Trials" in docs/internals/simulated-runs.md
+	trials        bool // see "Scenarios" in docs/internals/simulation.md
 	editsProfiles bool // see ordinary_credentials.go
 	importWindow  int  // the smallest daemon.Config.ImportWindow
 	longDelay     int  // in seconds, or 0; see long_delays.go

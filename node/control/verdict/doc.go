@@ -1,4 +1,4 @@
-// Package verdict answers three questions, each as a pure function of a [survey.View]. docs/internals/verdicts.md lists rules and users.
+// Package verdict answers three questions, each as a pure function of a [survey.View]. docs/internals/membership.md has their rules.
 //
 //	serve.go    can this node serve?
 //	stop.go     is it safe to stop some nodes?
