@@ -31,8 +31,8 @@ type Accept struct {
 	From      uint32     // source shard
 	First     uint64     // number of the first transfer; transfers are counted from 0 for each pair of shards
 	Transfers []Transfer `json:"Moves"`
-	// Deliveries means that the transfers are copies of published messages, which are numbered separately.
-	Deliveries bool `json:",omitzero"`
+	// Copies means that the transfers are copies of published messages, which are numbered separately.
+	Copies bool `json:"Deliveries,omitzero"`
 	// Sent is the source's time when it sent the copies, and Offset its measurement of how far the target's time is ahead.
 	Sent, Offset wire.Time `json:",omitzero"`
 }
@@ -81,11 +81,11 @@ const (
 // idempotent.
 type Settle struct {
 	wire.Caller
-	To         uint32
-	First      uint64
-	Accepted   []bool
-	Deliveries bool    `json:",omitzero"`  // as in [Accept]
-	Causes     []Cause `json:",omitempty"` // as in [Outcomes]
+	To       uint32
+	First    uint64
+	Accepted []bool
+	Copies   bool    `json:"Deliveries,omitzero"` // as in [Accept]
+	Causes   []Cause `json:",omitempty"`          // as in [Outcomes]
 }
 
 func (*Settle) Action() string { return "Settle" }

@@ -18,10 +18,10 @@ func forkedQueues(sharding model.Sharding, log []model.Commit, undone rollbacks)
 		switch r := c.Request.(type) {
 		case *model.Accept:
 			for i, t := range r.Transfers {
-				isRepeated := undone.concern(r.From) && !done.transfers[transfer{r.From, shard, r.Deliveries, r.First + uint64(i)}]
+				isRepeated := undone.concern(r.From) && !done.transfers[transfer{r.From, shard, r.Copies, r.First + uint64(i)}]
 				if isDiscarded || isRepeated || t.Restored != nil {
 					forked[t.Target] = true
-					forked[t.Source] = forked[t.Source] || !r.Deliveries
+					forked[t.Source] = forked[t.Source] || !r.Copies
 				}
 			}
 		case *model.Ingest:
@@ -65,9 +65,9 @@ func forkSubscribers(forked map[string]bool, log []model.Commit) {
 }
 
 type transfer struct {
-	from, to   uint32
-	deliveries bool
-	number     uint64
+	from, to uint32
+	copies   bool
+	number   uint64
 }
 
 type migration struct {
@@ -101,7 +101,7 @@ func completedSteps(log []model.Commit, undone rollbacks) completed {
 			}
 		case *model.Settle:
 			for i := 0; r.First >= base[shard] && i < len(r.Accepted); i++ {
-				done.transfers[transfer{shard, r.To, r.Deliveries, r.First + uint64(i)}] = true
+				done.transfers[transfer{shard, r.To, r.Copies, r.First + uint64(i)}] = true
 			}
 		}
 	}

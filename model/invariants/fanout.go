@@ -173,11 +173,11 @@ func overflowOf(h *model.History) overflow {
 	for _, c := range h.Commits {
 		accept, _ := c.Request.(*model.Accept)
 		_, isPublish := c.Request.(*wire.PublishRequest)
-		isDelivery := accept != nil && accept.Deliveries
-		if (isPublish || isDelivery) && spec.MayDropCopies(c.Format) {
+		carriesCopies := accept != nil && accept.Copies
+		if (isPublish || carriesCopies) && spec.MayDropCopies(c.Format) {
 			o.mayDrop = true
 		}
-		if got, ok := c.Response.(*model.Outcomes); ok && isDelivery && slices.Contains(got.Causes, model.QueueFull) {
+		if got, ok := c.Response.(*model.Outcomes); ok && carriesCopies && slices.Contains(got.Causes, model.QueueFull) {
 			for _, t := range accept.Transfers {
 				o.refused[idKey{t.Target, t.MessageID}] = o.refused[idKey{t.Target, t.MessageID}] || t.Refused
 			}

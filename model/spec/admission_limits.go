@@ -53,7 +53,7 @@ func (a *admission) recordLevels(s *Spec, at int) {
 
 // hasFullOutbox reports whether too many copies are pending for a shard that the topic's copies may pass through.
 func (s *Spec) hasFullOutbox(t *topicState) bool {
-	for to, h := range s.deliveries { // order: any match gives the same result
+	for to, h := range s.copyOutboxes { // order: any match gives the same result
 		if limit := s.config.MaxPendingCopies; limit == 0 || len(h.copies)-h.settled < limit {
 			continue
 		}

@@ -80,7 +80,7 @@ func TestBlockedReplayCausesNoSpuriousBackupViolation(t *testing.T) {
 	h, a := backupOf(t)
 	at := h.Commits[len(h.Commits)-1].At
 	at.Index, at.Seq = 99, 99
-	extra := &model.Accept{Deliveries: true, Transfers: []model.Transfer{{Source: "t", Target: "q", MessageID: "extra"}}}
+	extra := &model.Accept{Copies: true, Transfers: []model.Transfer{{Source: "t", Target: "q", MessageID: "extra"}}}
 	a.Barrier[0].Index = at.Index
 	h.Commits, h.Backups = append(h.Commits, model.Commit{At: at, Request: extra}), []model.Backup{a}
 	if vs := Replay(h); len(vs) != 1 || vs[0].Guarantee != model.FanOut || vs[0].Message != "extra" {

@@ -43,7 +43,7 @@
 //	subscription.go  their subscriptions
 //	filter.go      filter policies
 //	publish.go     publishing, and deduplication in FIFO topics
-//	delivery.go    the copies of published messages, on their way to queues
+//	copies.go      the copies of published messages, on their way to queues
 //	refusal.go     which copies a queue rejects, and how their subscriptions count them
 //	policy.go      whether a queue's policy allows a topic
 //	size.go        size limits and late copies

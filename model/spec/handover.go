@@ -8,8 +8,8 @@ import (
 
 // route identifies the numbered transfers from one shard or import to a shard.
 type route struct {
-	from, to   uint32
-	deliveries bool
+	from, to  uint32
+	forCopies bool
 }
 
 // handover is the progress of a route at its source. Its numbers count from the start of the epoch.

@@ -42,7 +42,7 @@ func AllowsTopic(c *model.Config, policy, queue, topic string) bool {
 	for _, text := range document.Statement {
 		var s wire.PolicyStatement
 		isSupported := json.Unmarshal(text, &s, json.RejectUnknownMembers(true)) == nil && isWellFormed(&s)
-		applies := isSupported && coversDeliveriesTo(&s, wire.QueueARN(c.Region, c.Account, queue))
+		applies := isSupported && coversCopiesTo(&s, wire.QueueARN(c.Region, c.Account, queue))
 		for operator, tests := range s.Condition { // order: all must hold
 			for key, patterns := range tests { // order: all must hold
 				value, isKnownKey := keys[strings.ToLower(key)]
@@ -76,7 +76,7 @@ func isWellFormed(s *wire.PolicyStatement) bool {
 // roughlyNow stands in for the leader's wall clock, which the log does not record. Dates in simulated policies are decades away.
 const roughlyNow = "2030"
 
-func coversDeliveriesTo(s *wire.PolicyStatement, queueARN string) bool {
+func coversCopiesTo(s *wire.PolicyStatement, queueARN string) bool {
 	named := *cmp.Or(s.Principal, s.NotPrincipal)
 	namesTopics := slices.Contains(named["AWS"], "*") || slices.Contains(named["Service"], "sns.amazonaws.com")
 	isAction := func(pattern, action string) bool { return isLike(strings.ToLower(pattern), action) }

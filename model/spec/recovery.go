@@ -65,8 +65,8 @@ func (s *Spec) learnOutcomes() {
 }
 
 func (s *Spec) handover(r route) *handover {
-	if r.deliveries {
-		return &s.deliveriesTo(r.to).handover
+	if r.forCopies {
+		return &s.copiesTo(r.to).handover
 	}
 	return &s.outbox(r.to).handover
 }
@@ -75,7 +75,7 @@ func (s *Spec) handovers() (all []*handover) {
 	for _, h := range s.outboxes { // order: callers treat handovers independently
 		all = append(all, &h.handover)
 	}
-	for _, h := range s.deliveries { // order: callers treat handovers independently
+	for _, h := range s.copyOutboxes { // order: callers treat handovers independently
 		all = append(all, &h.handover)
 	}
 	return all

@@ -107,7 +107,7 @@ func checkpointTime(r *model.Repair, log []model.Commit, shard uint32) wire.Time
 // because an outbox stores the body only with a message's last copy.
 func (s *Spec) hasLostRecipient(r *model.Repair, m *message) bool {
 	return isReported(r, "") && slices.ContainsFunc(r.Checkpoints[s.shard].UnreadableCopies, func(e model.OutboxEntry) bool {
-		c := s.deliveries[e.To].copies[e.Number]
+		c := s.copyOutboxes[e.To].copies[e.Number]
 		return c.MessageID == m.id && (c.queue == m.queue.name || c.deadLetterQueue == m.queue.name)
 	})
 }

@@ -13,11 +13,11 @@ import (
 func TestRepairMayLoseOnlyUnreadableCopies(t *testing.T) {
 	p := &publication{}
 	p.MessageID = "id"
-	h := &deliveryOutbox{}
+	h := &copyOutbox{}
 	for _, name := range []string{"before", "corrupt", "after", "last"} {
 		h.copies = append(h.copies, &topicCopy{publication: p, queue: name, deadLetterQueue: name + "-dead"})
 	}
-	s := &Spec{deliveries: map[uint32]*deliveryOutbox{0: h}}
+	s := &Spec{copyOutboxes: map[uint32]*copyOutbox{0: h}}
 	checkpoints := map[uint32]model.Checkpoint{0: {UnreadableCopies: []model.OutboxEntry{{Number: 1}}}}
 	for name, c := range map[string]struct {
 		affected, id, queue string

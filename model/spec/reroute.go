@@ -21,10 +21,10 @@ func (s *Spec) awaitsForwarded(r route) bool {
 	return slices.ContainsFunc(s.handovers(), func(h *handover) bool {
 		follows := func(queue string) bool { return h.to < s.entryShard(queue) && s.mayHold(r.to, queue) }
 		switch {
-		case h.to >= r.to || h.deliveries != r.deliveries:
+		case h.to >= r.to || h.forCopies != r.forCopies:
 			return false
-		case h.deliveries:
-			return slices.ContainsFunc(s.deliveries[h.to].copies[h.settled:], func(c *topicCopy) bool { return follows(c.queue) })
+		case h.forCopies:
+			return slices.ContainsFunc(s.copyOutboxes[h.to].copies[h.settled:], func(c *topicCopy) bool { return follows(c.queue) })
 		}
 		return slices.ContainsFunc(s.outboxes[h.to].entries[h.settled:], func(p *outboxEntry) bool {
 			return p.restored == nil && follows(p.target)

@@ -119,9 +119,9 @@ func noEOF(err error) error {
 }
 
 // SendPart streams the content of the given shards to the node that writes the backup. in carries that node's reply, which is empty for
-// a backup without messages. Of the options, only Leads and AuthorizeDelivery apply.
+// a backup without messages. Of the options, only Leads and AuthorizeCopy apply.
 func SendPart(out io.Writer, in io.Reader, all []*queue.Machine, o Options) error {
-	w := &writer{leads: o.Leads, authorize: o.AuthorizeDelivery}
+	w := &writer{leads: o.Leads, authorize: o.AuthorizeCopy}
 	p := &local{all: all}
 	w.out.Reset(out)
 	end := func(s section) {

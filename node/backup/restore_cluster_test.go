@@ -167,7 +167,7 @@ func (c *testCluster) blockedNames(context.Context) map[string]wire.Time {
 func (c *testCluster) cluster() Cluster {
 	return Cluster{
 		Runtime: goroutine.Runtime{}, Shards: initialShards, Settled: initialShards, Account: wire.DefaultAccount, Region: "r", Keys: c.keys,
-		Survey: c.survey, Execute: c.execute, DoIn: c.doIn, Topics: c.topics, BlockedNames: c.blockedNames, AuthorizeDelivery: c.authorize,
+		Survey: c.survey, Execute: c.execute, DoIn: c.doIn, Topics: c.topics, BlockedNames: c.blockedNames, AuthorizeCopy: c.authorize,
 	}
 }
 

@@ -86,7 +86,7 @@ func (r *restorer) restoreGrant(g *grantee) error {
 	}
 
 	for _, topic := range g.Topics {
-		if r.AuthorizeDelivery != nil && !r.AuthorizeDelivery(topic, g.Queue, policy) {
+		if r.AuthorizeCopy != nil && !r.AuthorizeCopy(topic, g.Queue, policy) {
 			g.denied = append(g.denied, topic)
 		}
 	}
@@ -96,7 +96,7 @@ func (r *restorer) restoreGrant(g *grantee) error {
 // reviewCopies reports the pending copies that a queue's policy denies, in the backup and in the cluster. A backup has them if it could not
 // judge them. Only the operator can tell whether their cluster would have delivered them.
 func (r *restorer) reviewCopies(q *target) {
-	if r.AuthorizeDelivery == nil || q.counts.Messages == 0 || (!q.listed && !q.current.exists()) {
+	if r.AuthorizeCopy == nil || q.counts.Messages == 0 || (!q.listed && !q.current.exists()) {
 		return
 	}
 
@@ -108,7 +108,7 @@ func (r *restorer) reviewCopies(q *target) {
 
 		allows := func(attributes wire.Pairs) bool {
 			policy, _ := attributes.Get(wire.AttrPolicy)
-			return r.AuthorizeDelivery(from.Name, q.Name, policy)
+			return r.AuthorizeCopy(from.Name, q.Name, policy)
 		}
 		if !allows(q.Attributes) && !allows(q.current.attributes) {
 			r.problem("the policy of queue %s does not allow topic %s, but the backup has copies that were on their way to it: "+

@@ -44,7 +44,7 @@ func TestImportDoesNotResumeShardIfTopicListingFails(t *testing.T) {
 	}
 }
 
-func TestDryRunReportsPolicyThatDeniesPendingDeliveries(t *testing.T) {
+func TestDryRunReportsPolicyThatDeniesPendingCopies(t *testing.T) {
 	c := linkedShards(t)
 	file := c.backup(Options{}, 0, 1)
 	c.lose(1)

@@ -235,7 +235,7 @@ func TestPartialBackupKeepsPendingCopies(t *testing.T) {
 	}
 }
 
-func TestRestoreOrdersPendingDeliveriesAfterOlderMessages(t *testing.T) {
+func TestRestoreOrdersPendingCopiesAfterOlderMessages(t *testing.T) {
 	for _, lost := range [][]topology.ShardID{first, allLost} {
 		c := linkedShards(t)
 		c.publish("pending")

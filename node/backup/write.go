@@ -26,7 +26,7 @@ type writer struct {
 	base  *Base // see Options.Base
 	err   error
 
-	authorize func(topic, queue, policy string) bool // see Options.AuthorizeDelivery
+	authorize func(topic, queue, policy string) bool // see Options.AuthorizeCopy
 
 	record line // reused for each record, because an argument would escape to the heap
 }
@@ -45,13 +45,13 @@ type Options struct {
 	Lost []Lost
 	// Base, if set, makes the output an increment for package repository, which omits what the base has.
 	Base *Base
-	// AuthorizeDelivery, if set, decides by its queue's policy where a topic's pending copy goes. See [queue.Backup.Enforce].
-	AuthorizeDelivery func(topic, queue, policy string) bool
+	// AuthorizeCopy, if set, decides by its queue's policy where a topic's pending copy goes. See [queue.Backup.Enforce].
+	AuthorizeCopy func(topic, queue, policy string) bool
 }
 
 // Write writes a backup from parts that together cover all shards at one barrier, except the missing ones.
 func Write(out io.Writer, h Header, parts []Part, o Options) (Summary, error) {
-	w := &writer{sum: sha256.New(), leads: o.Leads, base: o.Base, authorize: o.AuthorizeDelivery}
+	w := &writer{sum: sha256.New(), leads: o.Leads, base: o.Base, authorize: o.AuthorizeCopy}
 	h.Format = newestFormat
 	h.Origin = o.Origin
 	h.QueuesOnly = o.QueuesOnly

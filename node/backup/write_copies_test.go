@@ -53,7 +53,7 @@ func TestBackupSavesPendingCopyWhereThePoliciesSendIt(t *testing.T) {
 		{nil, nil},
 	} {
 		c, o := pendingCopy(t, test.allowing...), Options{}
-		o.AuthorizeDelivery = c.authorize
+		o.AuthorizeCopy = c.authorize
 		wantCopies(t, c.backup(o, 0, 1), test.want...)
 
 		streamed, _, _ := c.streamed(o)
@@ -65,7 +65,7 @@ func TestBackupKeepsCopyThatItCannotJudge(t *testing.T) {
 	c, o := pendingCopy(t), Options{}
 	wantCopies(t, c.backup(o, 0, 1), failed)
 
-	o.AuthorizeDelivery = c.authorize
+	o.AuthorizeCopy = c.authorize
 	o.Missing = []MissingShard{{Shard: 1}}
 	wantCopies(t, c.backup(o, 0), failed)
 

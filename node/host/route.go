@@ -58,20 +58,20 @@ func (h *Host) Settled() int { return h.settled.Load().shards }
 // MaxQueueBytes returns the size limit of a queue without the tag, or 0.
 func (h *Host) MaxQueueBytes() uint64 { return h.cfg.Replica.Effective().MaxQueueBytes }
 
-// AuthorizeDelivery reports whether this node lets a topic deliver to a queue with a policy.
-func (h *Host) AuthorizeDelivery(topic, queueName, policy string) bool {
+// AuthorizeCopy reports whether this node lets a topic deliver to a queue with a policy.
+func (h *Host) AuthorizeCopy(topic, queueName, policy string) bool {
 	c := h.cfg.Replica.Effective()
-	return c.AuthorizeDelivery == nil || c.AcceptDenied || c.AuthorizeDelivery(topic, queueName, policy)
+	return c.AuthorizeCopy == nil || c.AcceptDenied || c.AuthorizeCopy(topic, queueName, policy)
 }
 
-// DeliveryAuthorizer returns the function by which queues refuse topics' copies, or nil unless the cluster is known to enforce policies.
-func (h *Host) DeliveryAuthorizer() func(topic, queueName, policy string) bool {
+// CopyAuthorizer returns the function by which queues refuse topics' copies, or nil unless the cluster is known to enforce policies.
+func (h *Host) CopyAuthorizer() func(topic, queueName, policy string) bool {
 	c := h.cfg.Replica.Effective()
 	isConfirmed := c.Settings == nil || c.Settings.View().Confirmed
 	if !isConfirmed || c.AcceptDenied {
 		return nil
 	}
-	return c.AuthorizeDelivery
+	return c.AuthorizeCopy
 }
 
 // forRetries returns the count of one retry window ago. Each split has its own window, which later splits do not prolong.

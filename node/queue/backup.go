@@ -143,11 +143,11 @@ func (m *Machine) restore(q *queue, move *Transfer) {
 // Backup lists the messages of some shards at a barrier. A message in transfer is listed by its source shard. It belongs to its target
 // queue, unless that queue is missing or has rejected it; then it appears at the position in the source queue to which it would return.
 type Backup struct {
-	returning  map[*queue][]transferKey // transfers that will return to each source queue, sorted by ordinal
-	moving     []transferKey            // transfers that their target queue will accept, in the order of [Backup.Sources]
-	deliveries []pendingDelivery
-	others     []ShardSummary // summaries of all shards in the backup
-	missing    []uint32       // the shards that it lacks
+	returning map[*queue][]transferKey // transfers that will return to each source queue, sorted by ordinal
+	moving    []transferKey            // transfers that their target queue will accept, in the order of [Backup.Sources]
+	copies    []pendingCopy
+	others    []ShardSummary // summaries of all shards in the backup
+	missing   []uint32       // the shards that it lacks
 
 	policies  []ShardSummary // see Enforce
 	authorize func(topic, queue, policy string) bool
@@ -329,8 +329,8 @@ func (a *Backup) addEntries(m *Machine, b outbox, in inbox, failing map[uint64]b
 		}
 
 		key := transferKey{m, b.to, n, o.ordinal, o.serial}
-		if o.Reason == Delivery {
-			a.deliveries = append(a.deliveries, pendingDelivery{key, outcome})
+		if o.Reason == TopicCopy {
+			a.copies = append(a.copies, pendingCopy{key, outcome})
 			continue
 		}
 
@@ -410,7 +410,7 @@ func (a *Backup) Sources() (all []TransferSource) {
 // InTransfer calls f with every message in transfer that its target queue will accept, except those that [Backup.NextMoving] has listed.
 func (a *Backup) InTransfer(f func(*BackupMessage)) {
 	a.NextMoving(len(a.moving), f)
-	a.pendingDeliveries(f)
+	a.pendingCopies(f)
 }
 
 // NextMoving calls f with the next n of the messages that [Backup.Sources] counts.

@@ -50,8 +50,8 @@ func (m *Machine) BackupTopics(f func(*BackupTopic)) {
 	}
 }
 
-// pendingDelivery is a copy in transfer that no queue has accepted.
-type pendingDelivery struct {
+// pendingCopy is a copy in transfer that no queue has accepted.
+type pendingCopy struct {
 	transferKey
 	outcome Outcome // zero if it has not arrived
 }
@@ -94,7 +94,7 @@ func (a *Backup) denies(topic, queueName string) (isDenied bool) {
 }
 
 // destination returns the queue that gets a copy, or "" if it is dropped. If the copy is a dead letter, source is its subscribed queue.
-func (a *Backup) destination(d pendingDelivery, o *outboxEntry) (queueName, source string) {
+func (a *Backup) destination(d pendingCopy, o *outboxEntry) (queueName, source string) {
 	accepts := func(name string) bool { return a.mayExist(d.from, name) && !a.denies(o.Source, name) }
 	switch {
 	case !d.outcome.IsRejected() && accepts(o.Target):
@@ -118,11 +118,11 @@ func (a *Backup) mayExist(m *Machine, queueName string) bool {
 	return queueName != "" && slices.ContainsFunc(a.missing, mayHold)
 }
 
-// pendingDeliveries calls f with the copies in publishing order. It must sort them, because a forwarded copy is in a different
+// pendingCopies calls f with the copies in publishing order. It must sort them, because a forwarded copy is in a different
 // outbox than its successors.
-func (a *Backup) pendingDeliveries(f func(*BackupMessage)) {
-	slices.SortStableFunc(a.deliveries, func(a, b pendingDelivery) int { return cmp.Compare(a.serial, b.serial) })
-	for _, d := range a.deliveries {
+func (a *Backup) pendingCopies(f func(*BackupMessage)) {
+	slices.SortStableFunc(a.copies, func(a, b pendingCopy) int { return cmp.Compare(a.serial, b.serial) })
+	for _, d := range a.copies {
 		o, ok := d.from.outboxEntry(d.to, d.number)
 		if !ok {
 			continue
@@ -133,8 +133,8 @@ func (a *Backup) pendingDeliveries(f func(*BackupMessage)) {
 		}
 
 		o.record.source = source
-		r := o.deliveredTo(target)
-		r.header = header{group: r.group, sent: d.from.now, due: d.from.now} // its retention period begins on arrival: see acceptDelivery
+		r := o.messageFor(target)
+		r.header = header{group: r.group, sent: d.from.now, due: d.from.now} // its retention period begins on arrival: see acceptCopy
 		// Give each copy a distinct message ID.
 		r.id = newUUID(deriveToken(&[32]byte{}, 0, d.serial)^lastNumber(r.id[:8]), lastNumber(r.id[:]))
 

@@ -14,8 +14,8 @@ type Result struct {
 	Err      *wire.Error
 	// Transferred covers the dead letters that a receive sent to another shard. It is not part of the encoded response.
 	Transferred OutboxPosition
-	// Deliveries covers the copies that a Publish has made. It is not encoded either.
-	Deliveries []OutboxPosition
+	// Copies covers the copies that a Publish has made. It is not encoded either.
+	Copies []OutboxPosition
 	// Unread lists the messages that are still blank in the response to a receive; see [ReadMessages].
 	Unread []Unread
 }

@@ -83,8 +83,7 @@
 // A topic is stored like a queue without messages, and has subscriptions instead. A Publish appends one copy of its message per matching
 // subscription to the outboxes, from where it reaches the queue as a transfer (topic_copy.go).
 //
-// In comments, a topic's message on its way to a queue is a "copy", and "delivery" always means handing a message to a consumer. Some
-// identifiers use that word for copies, such as [Delivery], [FanOut.Delivered] and deliveryLane.
+// A topic's message on its way to a queue is always called a copy. A delivery hands a message to a consumer.
 //
 // # Shard splits, backups and repair
 //

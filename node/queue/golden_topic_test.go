@@ -7,8 +7,9 @@ import (
 
 var goldenChange = wire.SubscriptionChange{Attributes: wire.Pairs{{Name: "FilterPolicy", Value: "{}"}}, NestedFilter: true}
 
-func goldenDelivery() Transfer {
-	return Transfer{Source: "news", Target: "to", Reason: Delivery, record: goldenMessage(), delivery: delivery{"dead", "1 arn", 300, Denied}}
+func goldenCopy() Transfer {
+	fields := copyFields{"dead", "1 arn", 300, Denied}
+	return Transfer{Source: "news", Target: "to", Reason: TopicCopy, record: goldenMessage(), copyFields: fields}
 }
 
 func goldenSubscription(rules codec.Format) *subscription {
@@ -20,9 +21,9 @@ func goldenTopicRecords() []codec.Record {
 	topic.subscribed, topic.fanOut = 300, FanOut{5, 4, 3, 2, 1}
 	return []codec.Record{
 		countsRecord{topic}, goldenSubscription(codec.FormatTopics),
-		&outboxes{transfers: 9, boxes: []outbox{{3 | deliveryLane, 1, 5, detour{}}}, fanOut: FanOut{1, 2, 3, 4, 300}},
+		&outboxes{transfers: 9, boxes: []outbox{{3 | copyLane, 1, 5, detour{}}}, fanOut: FanOut{1, 2, 3, 4, 300}},
 		&outboxes{transfers: 9, settled: 300, boxes: []outbox{{3 | holdingFlag, 1, 5, detour{2, 4}}}},
-		&outboxEntry{serial: 1, Transfer: goldenDelivery()},
+		&outboxEntry{serial: 1, Transfer: goldenCopy()},
 		goldenSubscription(codec.FormatSelectedFilterRules), goldenSubscription(codec.FormatExistingKeys),
 		&subscription{id: "id", endpoint: "arn:orders", principal: "arn:shop", filterRules: codec.FormatTopics},
 	}
@@ -59,9 +60,9 @@ func goldenTopicCommands() []wire.Request {
 			NewMessage: wire.NewMessage{MessageBody: "hello", MessageAttributes: goldenAttributes(), MessageGroupID: "g"},
 			Size:       5, EnvelopeOnly: true, Excluded: []uint32{0, 199},
 		}}},
-		&AcceptCommand{From: 3 | deliveryLane, To: deliveryLane, Barrier: 5, First: 12, Transfers: []Transfer{goldenDelivery()}},
-		&AcceptCommand{From: deliveryLane, To: deliveryLane, Timing: Timing{goldenSent, -300}, Transfers: []Transfer{goldenDelivery()}},
-		&SettleCommand{To: deliveryLane, Outcomes: []Outcome{Forwarded + Outcome(Denied), lastOutcome}},
+		&AcceptCommand{From: 3 | copyLane, To: copyLane, Barrier: 5, First: 12, Transfers: []Transfer{goldenCopy()}},
+		&AcceptCommand{From: copyLane, To: copyLane, Timing: Timing{goldenSent, -300}, Transfers: []Transfer{goldenCopy()}},
+		&SettleCommand{To: copyLane, Outcomes: []Outcome{Forwarded + Outcome(Denied), lastOutcome}},
 		&wire.ListDeadLetterSourceQueuesRequest{QueueRef: wire.QueueRef{Name: "dead"}, Subscribers: true},
 		&wire.StartMessageMoveTaskRequest{SourceARN: "arn:dead", Source: "dead", Permitted: []string{"a", "b"}},
 		&wire.SubscribeRequest{TopicRef: topic, Endpoint: "arn:orders", Principal: "arn:shop"},

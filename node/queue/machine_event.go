@@ -13,12 +13,12 @@ type Event struct {
 	Handle   string    // for Received
 	Until    wire.Time // for Received and VisibilityChanged: the end of the visibility timeout and any retry backoff
 	Backoff  wire.Time // for VisibilityChanged: the part of the time until then that is retry backoff; for Released: the wait
-	Topic    string    // for Acknowledged, Published and Undelivered
-	// Target is, for DeadLettered and Redriven, the queue in which the message is stored next. For Published and Undelivered in a
+	Topic    string    // for Acknowledged, Published and MissedCopy
+	// Target is, for DeadLettered and Redriven, the queue in which the message is stored next. For Published and MissedCopy in a
 	// subscription's dead-letter queue, it is the subscribed queue.
 	Target string
-	Cause  Cause                   // for Undelivered
-	Filter wire.Filter             // for Undelivered: the subscription's
+	Cause  Cause                   // for MissedCopy
+	Filter wire.Filter             // for MissedCopy: the subscription's
 	System *wire.MessageAttributes // for Published: the copy's system attributes; a pointer, so that events are comparable
 	// ByConsumer is set if a message was Released at its consumer's request, and not because a response was lost.
 	ByConsumer bool
@@ -42,7 +42,7 @@ const (
 	Cleared      // the queue was purged or deleted
 	Published    // follows Stored if the message comes from a topic
 	Released     // the latest receive was undone, because its response did not reach the client
-	Undelivered  // a queue, which may not exist, did not get its copy of a published message; the position is 0
+	MissedCopy   // a queue, which may not exist, did not get its copy of a published message; the position is 0
 	Acknowledged // a topic accepted a message, or a duplicate of the one with this ID; precedes the events of its copies
 
 	LongDelayEnded // followed at once by Stored, with the message's new position
@@ -78,15 +78,15 @@ func (m *Machine) emitAcknowledged(t *queue, r *message) {
 
 func (m *Machine) emitPublished(q *queue, ordinal uint64, v *Transfer) {
 	if m.config.OnEvent != nil {
-		system := v.deliveredTo(q.name).system
+		system := v.messageFor(q.name).system
 		m.emit(q, ordinal, Event{Kind: Published, Topic: v.Source, ID: v.MessageID(), Target: v.record.source, System: &system})
 	}
 }
 
-func (m *Machine) emitUndelivered(v *Transfer, why Cause, filter wire.Filter) {
+func (m *Machine) emitMissedCopy(v *Transfer, why Cause, filter wire.Filter) {
 	if m.config.OnEvent != nil {
 		m.config.OnEvent(Event{
-			Kind: Undelivered, At: m.now, Queue: v.Target, Topic: v.Source, ID: v.MessageID(), Target: v.record.source, Cause: why, Filter: filter,
+			Kind: MissedCopy, At: m.now, Queue: v.Target, Topic: v.Source, ID: v.MessageID(), Target: v.record.source, Cause: why, Filter: filter,
 		})
 	}
 }

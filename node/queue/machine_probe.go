@@ -14,7 +14,7 @@ var Probes = [...]string{
 	ProbeReturned, ProbeReturnDeleted, ProbeReturnPurged, ProbeReturnExpired, ProbeTaskWaits, ProbeTaskWaitsForFlight, ProbeTaskFailed,
 	ProbeCancelling,
 	ProbeFreshPicked, ProbeWithdrawn, ProbeMigrated, ProbeMigrationAbandoned, ProbeArrived, ProbeForwarded,
-	ProbeDuplicatePublish, ProbeDeliveryForwarded, ProbeDeliveryDeadLettered, ProbeTransferHeld, ProbeOverflowReturned,
+	ProbeDuplicatePublish, ProbeCopyForwarded, ProbeCopyDeadLettered, ProbeTransferHeld, ProbeOverflowReturned,
 	ProbeBackoff, ProbePausedReceive, ProbePauseEnded, ProbeLimitedReceive, ProbeRetriedNow,
 }
 
@@ -84,10 +84,10 @@ const (
 	ProbeTransferHeld         = "queue: transfer held behind those that pass an old shard"
 	ProbeExpiredMoved         = "queue: moved message expired by its original send time"
 
-	ProbeDuplicatePublish     = "topic: duplicate message"
-	ProbeDeliveryForwarded    = "topic: copy forwarded to a later shard"
-	ProbeDeliveryDeadLettered = "topic: copy sent to its dead-letter queue"
-	ProbeOverflowReturned     = "topic: overflow returned by its dead-letter queue"
+	ProbeDuplicatePublish = "topic: duplicate message"
+	ProbeCopyForwarded    = "topic: copy forwarded to a later shard"
+	ProbeCopyDeadLettered = "topic: copy sent to its dead-letter queue"
+	ProbeOverflowReturned = "topic: overflow returned by its dead-letter queue"
 )
 
 func (m *Machine) probe(name string) {

@@ -106,7 +106,7 @@ func (m *Machine) prefetchMoves(now wire.Time) (reads []Read) {
 	}
 
 	for _, b := range m.outboxes.boxes {
-		if !b.hasDeliveries() {
+		if !b.hasCopies() {
 			reads = append(reads, m.prefetchOutbox(b.to, readLimit{math.MaxInt, math.MaxInt}, now)...)
 		}
 	}

@@ -117,7 +117,7 @@ func (m *Machine) originalRoute(v *Transfer, to uint32) uint32 {
 func (m *Machine) onOriginalRoutes(t *queue, recipients []*subscription, r *message) {
 	for i := 0; m.hasLostRoutes() && i < len(recipients); i++ {
 		s := *recipients[i]
-		s.shard = TargetShard(m.originalRoute(&Transfer{Source: t.resource().Name, Target: s.queue, record: *r}, s.shard|deliveryLane))
+		s.shard = TargetShard(m.originalRoute(&Transfer{Source: t.resource().Name, Target: s.queue, record: *r}, s.shard|copyLane))
 		recipients[i] = &s
 	}
 }
@@ -188,7 +188,7 @@ func (r *Replay) EachUnproven(m *Machine, shards []*Machine, f func(Stray)) {
 			o, _ := m.outboxEntry(b.to, n)
 			if base+n >= in.first {
 				outcome := in.outcomes[base+n-in.first]
-				returns := outcome.IsRejected() && o.Reason != Delivery && m.returnsTo(&o) != nil
+				returns := outcome.IsRejected() && o.Reason != TopicCopy && m.returnsTo(&o) != nil
 				if outcome == Forwarded || returns {
 					continue // the backup has it
 				}
@@ -261,7 +261,7 @@ func (r *Replay) alignOutbox(m *Machine, to uint32, first, end uint64) {
 func (o *outboxEntry) canShareRecord(other *outboxEntry) bool {
 	a, b := &o.record, &other.record
 	switch {
-	case o.Reason != Delivery || o.Source != other.Source: // only copies from one topic share records
+	case o.Reason != TopicCopy || o.Source != other.Source: // only copies from one topic share records
 		return false
 	case a.id != b.id: // they are copies of different messages
 		return false

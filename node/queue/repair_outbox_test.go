@@ -92,8 +92,8 @@ func (c *chainCluster) replaySettle(r *Replay, to uint32, outcomes ...Outcome) {
 }
 
 // Only the original run or only the replay has a copy from a corrupt topic. One of the intact topic's four copies has arrived.
-func TestReplayPreservesDeliveryNumbersOfIntactTopic(t *testing.T) {
-	const to = 1 | deliveryLane
+func TestReplayPreservesCopyNumbersOfIntactTopic(t *testing.T) {
+	const to = 1 | copyLane
 	run := func(hasCopy bool) *chainCluster {
 		c, subscribe, publish := newChainCluster(t), subscriptionOf("other"), publishOf("0")
 		if subscribe.Name, publish.Name = "corrupt", "corrupt"; hasCopy {

@@ -37,7 +37,7 @@ func (m *Machine) strayTransfer(to uint32, number uint64) (s Stray, ok bool) {
 	if o.Reason == DeadLetter || o.Reason == Redrive {
 		return newStray(o.Source, o.ordinal, &o.record), true
 	}
-	return newStray(o.Target, noOrdinal, new(o.deliveredTo(o.Target))), true
+	return newStray(o.Target, noOrdinal, new(o.messageFor(o.Target))), true
 }
 
 func (m *Machine) eachStrayTransfer(f func(Stray)) {
@@ -239,7 +239,7 @@ func (x *extractor) publish(m *Machine, req *wire.PublishRequest, e *wire.Publis
 			v.notification = n.Encode()
 		}
 		if !s.dropsForAttributes(e, x.format) {
-			x.add(newStray(s.queue, noOrdinal, new(v.deliveredTo(s.queue))), r.id)
+			x.add(newStray(s.queue, noOrdinal, new(v.messageFor(s.queue))), r.id)
 		}
 	}
 }
@@ -249,7 +249,7 @@ func (x *extractor) accept(v *Transfer, number uint64, key idKey) {
 		return
 	}
 
-	r := v.deliveredTo(v.Target)
+	r := v.messageFor(v.Target)
 	retryKey := []any{v.record.id, number}
 	if v.isScheduled() && r.due <= x.now {
 		r.endLongDelay(r.due)
@@ -257,7 +257,7 @@ func (x *extractor) accept(v *Transfer, number uint64, key idKey) {
 	r.enqueued = x.now
 
 	switch v.Reason {
-	case Delivery:
+	case TopicCopy:
 		r.id = x.newID(key)
 		r.sent = x.now
 		retryKey = retryKey[:1] // the same key as in publish

@@ -83,7 +83,7 @@ func (m *Machine) canScanTransfers() bool { return m.outboxes.pending() <= maxSc
 // hasTransfers reports whether messages of a queue are in transfer to other shards.
 func (m *Machine) hasTransfers(q *queue) (found bool) {
 	for _, b := range m.outboxes.boxes {
-		if b.hasDeliveries() {
+		if b.hasCopies() {
 			continue
 		}
 		m.each(outboxEntryKey(nil, b.to, b.first), outboxEntryKey(nil, b.to, b.next), func(_, value []byte) (bool, error) {

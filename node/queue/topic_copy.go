@@ -13,8 +13,8 @@ import (
 // Every copy goes to its queue's entry shard (transfer_reroute.go), even if that is the topic's own. A shortcut would let a message
 // overtake earlier ones during a split. A copy names everything that it needs, so it outlives its topic and its subscription.
 
-// delivery is the part of a [Transfer] that only a copy has.
-type delivery struct {
+// copyFields is the part of a [Transfer] that only a copy has.
+type copyFields struct {
 	// fallback gets the copy if its target refuses it. It is the subscription's dead-letter queue, if any. For a dead letter it is empty,
 	// unless only a size limit has refused the copy: then it is the subscribed queue.
 	fallback     string
@@ -25,7 +25,7 @@ type delivery struct {
 	refusal     Cause // the decision of the target shard's leader: NoCause, Denied or Full
 }
 
-func (d *delivery) code(c *codec.Coder) {
+func (d *copyFields) code(c *codec.Coder) {
 	c.String(&d.fallback)
 	c.String(&d.notification)
 	c.Uint32(&d.recordAhead)
@@ -39,13 +39,13 @@ type Backlog struct {
 }
 
 // End returns the position that covers the whole backlog.
-func (b Backlog) End() OutboxPosition { return OutboxPosition{b.Shard | deliveryLane, b.Next} }
+func (b Backlog) End() OutboxPosition { return OutboxPosition{b.Shard | copyLane, b.Next} }
 
 // Backlogs yields the outboxes that hold copies, by shard.
 func (m *Machine) Backlogs() iter.Seq[Backlog] {
 	return func(yield func(Backlog) bool) {
 		for _, b := range m.outboxes.boxes {
-			if !b.hasDeliveries() || b.isHolding() {
+			if !b.hasCopies() || b.isHolding() {
 				continue
 			}
 			if end := b.next + m.held(b.to); b.first < end && !yield(Backlog{TargetShard(b.to), b.first, end}) {
@@ -88,8 +88,8 @@ func (m *Machine) loadRecord(o *outboxEntry, to uint32, number uint64) bool {
 	return true
 }
 
-// addDeliveries fills a command with the oldest entries of an outbox. Each gets its own record, so maxBytes bounds the target's work.
-func (m *Machine) addDeliveries(cmd *AcceptCommand, box outbox, maxBytes int) {
+// addCopies fills a command with the oldest entries of an outbox. Each gets its own record, so maxBytes bounds the target's work.
+func (m *Machine) addCopies(cmd *AcceptCommand, box outbox, maxBytes int) {
 	for n, size := box.first, 0; n < box.next && len(cmd.Transfers) < maxTransfers; n++ {
 		o, ok := m.outboxEntry(box.to, n)
 		size += o.Size()
@@ -103,7 +103,7 @@ func (m *Machine) addDeliveries(cmd *AcceptCommand, box outbox, maxBytes int) {
 // Bytes estimates the size of the command's transfers.
 func (c *AcceptCommand) Bytes() (bytes int) {
 	for i := range c.Transfers {
-		bytes += c.Transfers[i].Size() + deliveryBytes
+		bytes += c.Transfers[i].Size() + copyBytes
 	}
 	return bytes
 }
@@ -112,7 +112,7 @@ func (c *AcceptCommand) Bytes() (bytes int) {
 // command carries it to the replicas.
 func (c *AcceptCommand) Judge(allows func(topic, queue string) bool) {
 	for i := range c.Transfers {
-		if t := &c.Transfers[i]; t.Reason == Delivery {
+		if t := &c.Transfers[i]; t.Reason == TopicCopy {
 			t.refusal = NoCause
 			if !allows(t.Source, t.Target) {
 				t.refusal = Denied
@@ -125,13 +125,13 @@ func (c *AcceptCommand) Judge(allows func(topic, queue string) bool) {
 func (v *Transfer) IsRefused() bool { return v.refusal != NoCause }
 
 // Drops reports whether a transfer is a copy that is lost if it is rejected.
-func (v *Transfer) Drops() bool { return v.Reason == Delivery && v.fallback == "" }
+func (v *Transfer) Drops() bool { return v.Reason == TopicCopy && v.fallback == "" }
 
 // isDeadLetter reports whether a copy is addressed to its subscription's dead-letter queue.
 func (v *Transfer) isDeadLetter() bool { return v.record.source != "" }
 
-// deliveredTo returns the message that a queue gets.
-func (v *Transfer) deliveredTo(queueName string) message {
+// messageFor returns the message that a queue gets.
+func (v *Transfer) messageFor(queueName string) message {
 	r := v.record
 	if v.notification != "" {
 		r.system = wire.WithNotification(r.system, v.notification)
@@ -142,14 +142,14 @@ func (v *Transfer) deliveredTo(queueName string) message {
 	return r
 }
 
-// acceptDelivery stores a copy as a new message. A FIFO queue does not deduplicate it again: after an outage, messages that were
+// acceptCopy stores a copy as a new message. A FIFO queue does not deduplicate it again: after an outage, messages that were
 // published far apart arrive together.
-func (m *Machine) acceptDelivery(q *queue, v *Transfer, timing Timing, key idKey) Outcome {
+func (m *Machine) acceptCopy(q *queue, v *Transfer, timing Timing, key idKey) Outcome {
 	if why := m.refusalOf(q, v); why != NoCause {
 		return m.refuse(why)
 	}
 
-	r := v.deliveredTo(q.name)
+	r := v.messageFor(q.name)
 	size := wire.MessageSize(&wire.NewMessage{MessageBody: r.body, MessageAttributes: r.attributes})
 	r.id = m.newMessageID(key)
 	r.header = header{group: strings.Clone(r.group), sent: m.now, due: m.now}
@@ -168,9 +168,9 @@ func (m *Machine) acceptDelivery(q *queue, v *Transfer, timing Timing, key idKey
 	return Accepted
 }
 
-// settleDelivery handles the outcome of a copy that was removed from its outbox. The copy is complete, dropped, forwarded to the
+// settleCopy handles the outcome of a copy that was removed from its outbox. The copy is complete, dropped, forwarded to the
 // queue's next shard, or redirected to its fallback.
-func (m *Machine) settleDelivery(o *outboxEntry, to uint32, number uint64, outcome Outcome) {
+func (m *Machine) settleCopy(o *outboxEntry, to uint32, number uint64, outcome Outcome) {
 	t, _ := m.topics.Get(o.Source)
 	if outcome != Forwarded {
 		m.countCopy(t, &o.Transfer, outcome.Cause())
@@ -182,11 +182,11 @@ func (m *Machine) settleDelivery(o *outboxEntry, to uint32, number uint64, outco
 	case outcome.IsRejected() && o.fallback == "", !m.loadRecord(o, to, number):
 		m.countFanOut(t, FanOut{Dropped: 1})
 	case outcome == Forwarded:
-		m.probe(ProbeDeliveryForwarded)
-		m.passOn(o, m.config.NextShard(o.Target, TargetShard(to))|deliveryLane)
+		m.probe(ProbeCopyForwarded)
+		m.passOn(o, m.config.NextShard(o.Target, TargetShard(to))|copyLane)
 	default:
 		m.redirect(t, &o.Transfer, outcome.Cause())
-		m.addTransfer(o, m.originalRoute(&o.Transfer, m.entryShard(o.Target)|deliveryLane))
+		m.addTransfer(o, m.originalRoute(&o.Transfer, m.entryShard(o.Target)|copyLane))
 	}
 }
 
@@ -201,7 +201,7 @@ func (m *Machine) redirect(t *queue, v *Transfer, why Cause) {
 		return
 	}
 
-	m.probe(ProbeDeliveryDeadLettered)
+	m.probe(ProbeCopyDeadLettered)
 	m.countFanOut(t, FanOut{DeadLettered: 1})
 	if m.format >= codec.FormatRefusals {
 		v.record.source = refusedBy // where a redrive moves it

@@ -82,6 +82,6 @@ func (m *Machine) countCopyAt(t *queue, i int, v *Transfer, why Cause) {
 	}
 	t.copies[i].add(v, why, m.now)
 	if why != NoCause {
-		m.emitUndelivered(v, why, t.subscriptions[i].filter)
+		m.emitMissedCopy(v, why, t.subscriptions[i].filter)
 	}
 }

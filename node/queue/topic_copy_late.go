@@ -82,7 +82,7 @@ func (m *Machine) RefuseExcess(c *AcceptCommand, defaultLimit uint64, now wire.T
 	for i := range c.Transfers {
 		v := &c.Transfers[i]
 		q, ok := m.names.Get(v.Target)
-		if !ok || v.Reason != Delivery {
+		if !ok || v.Reason != TopicCopy {
 			continue
 		}
 

@@ -34,7 +34,7 @@ func (s limitedSubscriber) wantRefused(want int) {
 	s.t.Helper()
 	refused := 0
 	for s.shards[0].Transfers() > 0 {
-		cmd := s.shards[0].NextTransfers(1|deliveryLane, 1)
+		cmd := s.shards[0].NextTransfers(1|copyLane, 1)
 		s.shards[1].RefuseExcess(cmd, 300, s.now)
 		got := s.apply(1, cmd).(*AcceptResponse)
 		if s.apply(0, &SettleCommand{To: cmd.To, First: got.First, Outcomes: got.Outcomes}); got.Outcomes[0].IsRejected() {
@@ -55,7 +55,7 @@ func (s limitedSubscriber) consume(n int) {
 	}
 }
 
-func TestFastConsumerLosesNoDeliveriesAfterOutage(t *testing.T) {
+func TestFastConsumerLosesNoCopiesAfterOutage(t *testing.T) {
 	s := newCaughtUpSubscriber(t)
 	for range 20 {
 		s.publish(2)
@@ -64,13 +64,13 @@ func TestFastConsumerLosesNoDeliveriesAfterOutage(t *testing.T) {
 	}
 }
 
-func TestQueueSizeLimitExcludesLateDeliveries(t *testing.T) {
+func TestQueueSizeLimitExcludesLateCopies(t *testing.T) {
 	s := newCaughtUpSubscriber(t)
 	s.publish(10)
 	s.wantRefused(7)
 }
 
-func TestQueueSizeLimitIsRestoredAfterLateDeliveriesAreConsumed(t *testing.T) {
+func TestQueueSizeLimitIsRestoredAfterLateCopiesAreConsumed(t *testing.T) {
 	s := newCaughtUpSubscriber(t)
 	s.consume(20)
 	s.open(1)
@@ -78,20 +78,20 @@ func TestQueueSizeLimitIsRestoredAfterLateDeliveriesAreConsumed(t *testing.T) {
 	s.wantRefused(7)
 }
 
-func TestDeliveryAfterLateDeliveryInSameBatchCountsAsLate(t *testing.T) {
+func TestCopyAfterLateCopyInSameBatchCountsAsLate(t *testing.T) {
 	s := newCaughtUpSubscriber(t)
 	s.publish(4)
 	s.wantRefused(1)
 	for range 5 {
 		s.publish(1)
 	}
-	cmd := s.shards[0].NextTransfers(1|deliveryLane, 1<<20)
+	cmd := s.shards[0].NextTransfers(1|copyLane, 1<<20)
 	if s.shards[1].RefuseExcess(cmd, 300, s.now); cmd.Transfers[4].IsRefused() {
 		t.Error("the full queue refused the last copy of the backlog")
 	}
 }
 
-func TestLateDeliveryDetectionIsIndependentOfClockOffset(t *testing.T) {
+func TestLateCopyDetectionIsIndependentOfClockOffset(t *testing.T) {
 	for _, offset := range []wire.Time{0, 400, -400, 86_400 * second} {
 		for _, delay := range []struct{ atSource, inTransit wire.Time }{{10, 10}, {300, 0}, {0, 300}, {150, 150}} {
 			s := limitedSubscriber{newFanOutCluster(t)}
@@ -100,7 +100,7 @@ func TestLateDeliveryDetectionIsIndependentOfClockOffset(t *testing.T) {
 			s.wantRefused(0)
 			measured := Timing{Sent: s.now}.NextOffset(s.now+1+offset, s.now+2)
 			s.publish(1)
-			cmd := s.shards[0].NextTransfers(1|deliveryLane, 1)
+			cmd := s.shards[0].NextTransfers(1|copyLane, 1)
 			cmd.Timing = Timing{Sent: s.now + delay.atSource, Offset: measured}
 			s.shards[1].RefuseExcess(cmd, 300, cmd.Timing.Sent+delay.inTransit+offset)
 			if got, want := cmd.Transfers[0].IsRefused(), delay.atSource+delay.inTransit < lateAfter; got != want {
@@ -131,7 +131,7 @@ func TestOverflowReturnsIfItsDeadLetterQueueIsMissing(t *testing.T) {
 		s.apply(0, publishOf(body))
 		s.want["other"] = append(s.want["other"], body)
 		for s.shards[0].Transfers() > 0 {
-			cmd := s.shards[0].NextTransfers(1|deliveryLane, 1)
+			cmd := s.shards[0].NextTransfers(1|copyLane, 1)
 			s.shards[1].RefuseExcess(cmd, 1, s.now)
 			cmd.KeepOverflow()
 			got := s.apply(1, cmd).(*AcceptResponse)

@@ -50,7 +50,7 @@ func TestSubscriptionCountsEachCopyOnce(t *testing.T) {
 	}
 }
 
-func TestDeliveryCountersPersistUntilUnsubscribe(t *testing.T) {
+func TestCopyCountersPersistUntilUnsubscribe(t *testing.T) {
 	c := newFanOutCluster(t)
 	ref := wire.SubscriptionRef{TopicRef: fanOutTopic, ID: c.subscribe("own")}
 	c.apply(0, publishOf("m"))

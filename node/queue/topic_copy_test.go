@@ -111,7 +111,7 @@ func publishOf(bodies ...string) *wire.PublishRequest {
 	return req
 }
 
-// transfer sends the oldest deliveries of an outbox. Without settle, the response is lost.
+// transfer sends the oldest copies of an outbox. Without settle, the response is lost.
 func (c *fanOutCluster) transfer(to uint32, maxBytes int, settle bool) {
 	got := c.apply(TargetShard(to), c.shards[0].NextTransfers(to, maxBytes)).(*AcceptResponse)
 	if settle {
@@ -255,13 +255,13 @@ func TestSubscriptionsAreLimited(t *testing.T) {
 	}
 }
 
-func TestRepairReportsLostSubscriptionsAndDeliveries(t *testing.T) {
+func TestRepairReportsLostSubscriptionsAndCopies(t *testing.T) {
 	c := newFanOutCluster(t)
 	lost, _ := c.subscribe("own"), c.subscribe("moves")
 	c.apply(0, publishOf("lost with the entry that holds it"))
 	topic, _ := c.shards[0].topics.Get(fanOutTopic.Name)
 	c.stores[0].Delete(subscriptionKey(nil, topic.keyspace, lost))
-	c.stores[0].SingleDelete(outboxEntryKey(nil, deliveryLane, 1))
+	c.stores[0].SingleDelete(outboxEntryKey(nil, copyLane, 1))
 
 	got, err := Repair(c.stores[0], c.config(0), func() {})
 	if want := []Corruption{{Lost: 2}, {Queue: "~news", Subscriptions: 1}}; err != nil || !slices.Equal(got, want) {

@@ -15,7 +15,7 @@ import (
 // The machine cannot evaluate filters, because messages may be encrypted. The request lists the filters that reject each message, and has
 // no effect unless those were the topic's current filters.
 //
-// The result's Deliveries are the outbox positions that cover the copies. The leader delays the response until those have arrived, unless
+// Result.Copies has the outbox positions that cover the copies. The leader delays the response until those have arrived, unless
 // their outbox is stalled.
 func (m *Machine) publish(t *queue, req *wire.PublishRequest) Result {
 	if err := t.validatePublish(req); err != nil {
@@ -57,7 +57,7 @@ func (m *Machine) publish(t *queue, req *wire.PublishRequest) Result {
 	m.remember(t, req) // with rememberID, lets the leader recognize an SDK's retry on a standard topic (dedup_sdk_retry.go)
 	result := Result{Response: resp}
 	for _, shard := range shards {
-		result.Deliveries = append(result.Deliveries, m.endOf(shard|deliveryLane))
+		result.Copies = append(result.Copies, m.endOf(shard|copyLane))
 	}
 	return result
 }
@@ -190,14 +190,14 @@ func (m *Machine) fanOut(t *queue, recipients []*subscription, r *message, n wir
 			if !slices.Contains(shards, s.shard) {
 				shards = append(shards, s.shard)
 			}
-			if via, found := m.findDetour(s.queue, s.shard|deliveryLane); found && !slices.Contains(shards, via) {
+			if via, found := m.findDetour(s.queue, s.shard|copyLane); found && !slices.Contains(shards, via) {
 				shards = append(shards, via)
 			}
 		}
 
 		o := outboxEntry{serial: m.outboxes.transfers, Transfer: Transfer{
-			Source: t.resource().Name, Target: s.queue, Reason: Delivery, record: message{id: r.id},
-			delivery: delivery{fallback: s.deadLetterQueue, recordAhead: uint32(last - i)},
+			Source: t.resource().Name, Target: s.queue, Reason: TopicCopy, record: message{id: r.id},
+			copyFields: copyFields{fallback: s.deadLetterQueue, recordAhead: uint32(last - i)},
 		}}
 		if i == last {
 			o.record = *r
@@ -208,13 +208,13 @@ func (m *Machine) fanOut(t *queue, recipients []*subscription, r *message, n wir
 		}
 
 		m.outboxes.transfers++
-		m.addTransfer(&o, s.shard|deliveryLane)
+		m.addTransfer(&o, s.shard|copyLane)
 	}
 	return shards
 }
 
-// deliveryBytes estimates the size of a copy without its message.
-const deliveryBytes = 256
+// copyBytes estimates the size of a copy without its message.
+const copyBytes = 256
 
 // FanOutBytes estimates how much a Publish writes in addition to its own size in the log. It is 0 for any other request.
 func (m *Machine) FanOutBytes(req wire.Request, size int) int {
@@ -226,7 +226,7 @@ func (m *Machine) FanOutBytes(req wire.Request, size int) int {
 	if !ok {
 		return 0
 	}
-	return len(publish.Entries)*len(t.subscriptions)*deliveryBytes + size*min(len(t.subscriptions), len(m.outboxes.boxes))
+	return len(publish.Entries)*len(t.subscriptions)*copyBytes + size*min(len(t.subscriptions), len(m.outboxes.boxes))
 }
 
 // Copies estimates the number and the total size of the copies that a Publish of the given size makes.
@@ -235,7 +235,7 @@ func (m *Machine) Copies(publish *wire.PublishRequest, size int) (copies, bytes 
 		for i := range publish.Entries {
 			n := max(0, len(t.subscriptions)-len(publish.Entries[i].Excluded))
 			copies += n
-			bytes += n * (size/len(publish.Entries) + deliveryBytes)
+			bytes += n * (size/len(publish.Entries) + copyBytes)
 		}
 	}
 	return copies, bytes

@@ -188,7 +188,7 @@ func (m *Machine) newSubscriptionID() string {
 }
 
 // putSubscription stores a subscription in place of old, which may be nil, unless that breaks a rule or a limit. The subscription inherits
-// old's counts of delivery outcomes. t.copies holds those in the order of t.subscriptions, but is empty until the topic counts its first
+// old's counts of copies. t.copies holds those in the order of t.subscriptions, but is empty until the topic counts its first
 // copy. [Machine.run] marks the topic as changed, which stores t.copies and t.subscribed.
 func (m *Machine) putSubscription(t *queue, old, s *subscription) *wire.Error {
 	filters, bytes := 0, 0
@@ -227,7 +227,7 @@ func (m *Machine) putSubscription(t *queue, old, s *subscription) *wire.Error {
 	return nil
 }
 
-// removeSubscription deletes a subscription, if it exists, and returns its counts of delivery outcomes.
+// removeSubscription deletes a subscription, if it exists, and returns its counts of copies.
 func (m *Machine) removeSubscription(t *queue, id string) (counted Copies) {
 	if i, found := t.findSubscription(id); found {
 		m.unindexSubscription(t, t.subscriptions[i])

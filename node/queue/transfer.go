@@ -24,7 +24,7 @@ type Transfer struct {
 	first    wire.Time // time of the first receive
 	receives uint32
 	record   message // the message as stored in the source queue
-	delivery
+	copyFields
 }
 
 func (v *Transfer) code(c *codec.Coder) {
@@ -35,10 +35,10 @@ func (v *Transfer) code(c *codec.Coder) {
 	c.Uint32(&v.receives)
 	v.record.fields(c)
 	c.String(&v.record.body)
-	if v.Reason == Delivery {
-		v.delivery.code(c)
+	if v.Reason == TopicCopy {
+		v.copyFields.code(c)
 	}
-	if v.Reason < DeadLetter || v.Reason > Delivery {
+	if v.Reason < DeadLetter || v.Reason > TopicCopy {
 		c.Fail(codec.ErrNumber)
 	}
 }
@@ -86,8 +86,8 @@ const (
 	Redrive Reason = 2
 	// Restored is a message from a backup. It has no source queue.
 	Restored Reason = 3
-	// Delivery is a copy of a topic's message, from format 4: it is a new message in its target.
-	Delivery Reason = 4
+	// TopicCopy is a copy of a topic's message, from format 4: it is a new message in its target.
+	TopicCopy Reason = 4
 )
 
 // Outcome is the target shard's decision about a transfer. The values are stored and must never change.

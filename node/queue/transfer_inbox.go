@@ -117,8 +117,8 @@ func (m *Machine) acceptTransfer(move *Transfer, timing Timing, key idKey) Outco
 	}
 
 	switch r := move.record; {
-	case move.Reason == Delivery:
-		return m.acceptDelivery(q, move, timing, key)
+	case move.Reason == TopicCopy:
+		return m.acceptCopy(q, move, timing, key)
 	case q == nil:
 		return Rejected
 	case move.Reason == Redrive:

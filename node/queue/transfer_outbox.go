@@ -70,7 +70,7 @@ func (p *outboxes) layout() codec.Format {
 // pending is the number of unsettled transfers between queues.
 func (p *outboxes) pending() (n uint64) {
 	for _, b := range p.boxes {
-		if !b.hasDeliveries() {
+		if !b.hasCopies() {
 			n += b.next - b.first
 		}
 	}
@@ -184,9 +184,9 @@ func (m *Machine) NextTransfers(to uint32, maxBytes int) *AcceptCommand {
 	}
 
 	cmd := &AcceptCommand{From: m.config.Shard, To: to, Barrier: m.barrier, First: m.recovery.base() + box.first}
-	if box.hasDeliveries() {
-		cmd.From |= deliveryLane
-		m.addDeliveries(cmd, box, maxBytes)
+	if box.hasCopies() {
+		cmd.From |= copyLane
+		m.addCopies(cmd, box, maxBytes)
 	} else {
 		m.addMoves(cmd, box, maxBytes)
 	}
@@ -258,8 +258,8 @@ func (m *Machine) settle(cmd *SettleCommand) Result {
 			continue
 		}
 
-		if box.hasDeliveries() {
-			m.settleDelivery(&o, cmd.To, box.first-1, outcome)
+		if box.hasCopies() {
+			m.settleCopy(&o, cmd.To, box.first-1, outcome)
 			box = m.outbox(cmd.To)
 			continue
 		}
@@ -371,5 +371,5 @@ type OutboxPosition struct {
 
 // hasMoves reports whether a message of any queue is in transfer. Copies from topics do not count.
 func (p *outboxes) hasMoves() bool {
-	return slices.ContainsFunc(p.boxes, func(b outbox) bool { return !b.hasDeliveries() && b.len() > 0 })
+	return slices.ContainsFunc(p.boxes, func(b outbox) bool { return !b.hasCopies() && b.len() > 0 })
 }

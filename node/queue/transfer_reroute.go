@@ -178,7 +178,7 @@ func (m *Machine) settledBefore(o *outboxEntry, to uint32) uint32 {
 	switch {
 	case o.Target == "":
 		return 0
-	case o.Reason != Delivery && m.config.next(o.Target) == TargetShard(to):
+	case o.Reason != TopicCopy && m.config.next(o.Target) == TargetShard(to):
 		return m.config.Shard + 1
 	}
 	return TargetShard(to) + 1

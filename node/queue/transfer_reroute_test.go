@@ -118,9 +118,9 @@ func TestRerouteDoesNotHoldTransfersForEarlierSplit(t *testing.T) {
 	c := newChainCluster(t)
 	c.apply(0, &RerouteCommand{Settled: 4})
 	c.publish()
-	c.transfer(3|deliveryLane, math.MaxInt, true)
+	c.transfer(3|copyLane, math.MaxInt, true)
 	c.apply(0, &RerouteCommand{Settled: 5})
-	if c.publish(); !slices.Contains(c.shards[0].TransferTargets(), 3|deliveryLane) {
+	if c.publish(); !slices.Contains(c.shards[0].TransferTargets(), 3|copyLane) {
 		t.Error("the copy waits for the backlog of a shard that its queue left long ago")
 	}
 }
@@ -129,7 +129,7 @@ func TestFullOutboxOfOldShardDoesNotBlockPublish(t *testing.T) {
 	c := newChainCluster(t)
 	c.apply(0, &RerouteCommand{Settled: 4})
 	c.publish()
-	c.transfer(3|deliveryLane, math.MaxInt, true)
+	c.transfer(3|copyLane, math.MaxInt, true)
 	c.apply(0, &wire.UnsubscribeRequest{SubscriptionRef: wire.SubscriptionRef{TopicRef: fanOutTopic, ID: c.subscribe("near")}})
 	if shard, full := c.shards[0].FullOutbox(fanOutTopic.Name, 1); full {
 		t.Errorf("the topic waits for shard %d", shard)

@@ -13,13 +13,13 @@ package queue
 type Route uint32
 
 const (
-	holdingFlag  uint32 = 1 << 29
-	deliveryLane uint32 = 1 << 30
-	importFlag   uint32 = 1 << 31
+	holdingFlag uint32 = 1 << 29
+	copyLane    uint32 = 1 << 30
+	importFlag  uint32 = 1 << 31
 )
 
 // lanes lists the values that, ORed with a shard number, give each route to that shard.
-var lanes = [...]uint32{0, deliveryLane}
+var lanes = [...]uint32{0, copyLane}
 
 // ImportRoute returns the source route of an import. It uses the low 31 bits of session.
 func ImportRoute(session uint32) Route { return Route(session | importFlag) }
@@ -27,24 +27,24 @@ func ImportRoute(session uint32) Route { return Route(session | importFlag) }
 // IsImport reports whether the route carries messages from a backup.
 func (r Route) IsImport() bool { return uint32(r)&importFlag != 0 }
 
-// IsDelivery reports whether the route carries messages from topics.
-func (r Route) IsDelivery() bool { return !r.IsImport() && r.lane() == deliveryLane }
+// CarriesCopies reports whether the route carries messages from topics.
+func (r Route) CarriesCopies() bool { return !r.IsImport() && r.lane() == copyLane }
 
 // Shard returns the shard at the other end of the route. For an import, the result is above all shard numbers.
-func (r Route) Shard() uint32 { return uint32(r) &^ (deliveryLane | holdingFlag) }
+func (r Route) Shard() uint32 { return uint32(r) &^ (copyLane | holdingFlag) }
 
-func (r Route) lane() uint32 { return uint32(r) & deliveryLane }
+func (r Route) lane() uint32 { return uint32(r) & copyLane }
 
 // Source returns the route from which the command's transfers come.
 func (c *AcceptCommand) Source() Route { return Route(c.From) }
 
-// HasDeliveries reports whether the command carries messages from topics.
-func (c *AcceptCommand) HasDeliveries() bool { return c.Source().IsDelivery() }
+// HasCopies reports whether the command carries messages from topics.
+func (c *AcceptCommand) HasCopies() bool { return c.Source().CarriesCopies() }
 
 // TargetShard returns the shard of an outbox from [Machine.TransferTargets].
 func TargetShard(outbox uint32) uint32 { return Route(outbox).Shard() }
 
-func (b *outbox) hasDeliveries() bool { return Route(b.to).IsDelivery() }
+func (b *outbox) hasCopies() bool { return Route(b.to).CarriesCopies() }
 
 // isHolding reports whether b is never sent, and only keeps its transfers from overtaking those on a detour (transfer_reroute.go).
 func (b *outbox) isHolding() bool { return b.to&holdingFlag != 0 }

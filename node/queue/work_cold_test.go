@@ -267,12 +267,12 @@ var coldReaders = map[string]func(*coldShard){
 			s.must(s.publishing())
 		}
 		s.evict()
-		s.offLoop(s.PrefetchTransfers(deliveryLane, 1<<20, s.clock)...)
-		batch := s.NextTransfers(deliveryLane, 1<<20)
+		s.offLoop(s.PrefetchTransfers(copyLane, 1<<20, s.clock)...)
+		batch := s.NextTransfers(copyLane, 1<<20)
 		s.checkStep()
 		outcomes := s.must(batch).(*AcceptResponse).Outcomes
 		s.evict()
-		s.entry(&SettleCommand{To: deliveryLane, Outcomes: outcomes})
+		s.entry(&SettleCommand{To: copyLane, Outcomes: outcomes})
 	},
 	"peek": func(s *coldShard) {
 		peek := &wire.PeekRequest{QueueRef: s.q, After: 500, MaxResults: wire.Int(100)}

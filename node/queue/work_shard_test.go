@@ -213,7 +213,7 @@ func (s *workShard) untilEmpty(row string, consume func()) {
 // authorize evaluates the policies of the first n queues, as a leader does for each request.
 func (s *workShard) authorize(n int) {
 	s.Statuses("", func(q Status) bool {
-		s.policies.AllowsDelivery("topic", q.Name, q.Policy, time.UnixMilli(int64(s.clock)))
+		s.policies.AllowsCopy("topic", q.Name, q.Policy, time.UnixMilli(int64(s.clock)))
 		n--
 		return n > 0
 	})

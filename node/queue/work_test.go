@@ -165,7 +165,7 @@ var dimensions = []struct {
 	})},
 	{"deleted queues", onStandard, oneByOne(func(s *workShard) { s.must(&wire.DeleteQueueRequest{QueueRef: s.create(s.unique())}) })},
 	{"topics", onStandard, oneByOne(func(s *workShard) { s.subscribeTo(s.unique()) })},
-	{"pending deliveries", onStandard, oneByOne(func(s *workShard) { s.must(s.publishing()) })},
+	{"pending copies", onStandard, oneByOne(func(s *workShard) { s.must(s.publishing()) })},
 	{"users", onStandard, func(s *workShard, n int) { s.must(&PutUsersCommand{Users: Users{1, strings.Repeat("u", 200*n)}}) }},
 }
 
@@ -346,9 +346,9 @@ func topicRows(s *workShard) {
 	s.row("get a subscription", succeeds, &wire.GetSubscriptionAttributesRequest{SubscriptionRef: subscription})
 	s.row("change a subscription", succeeds, &wire.SetSubscriptionAttributesRequest{SubscriptionRef: subscription, SubscriptionChange: raw})
 	s.row("publish", succeeds, s.publishing())
-	s.query("NextTransfers", deliveryLane, 1000)
-	accepted := s.row("deliver", succeeds, s.NextTransfers(deliveryLane, 1000)).(*AcceptResponse)
-	s.row("settle", succeeds, &SettleCommand{To: deliveryLane, Outcomes: accepted.Outcomes})
+	s.query("NextTransfers", copyLane, 1000)
+	accepted := s.row("deliver", succeeds, s.NextTransfers(copyLane, 1000)).(*AcceptResponse)
+	s.row("settle", succeeds, &SettleCommand{To: copyLane, Outcomes: accepted.Outcomes})
 	s.row("unsubscribe", succeeds, &wire.UnsubscribeRequest{SubscriptionRef: subscription})
 	s.row("get a missing subscription", fails, &wire.GetSubscriptionAttributesRequest{SubscriptionRef: subscription})
 	s.row("delete a topic", succeeds, &wire.DeleteTopicRequest{TopicRef: s.topic})
@@ -422,7 +422,7 @@ func queryRows(s *workShard) {
 		}},
 		{"PrefetchOldest", []any{s.q.Name, never}},
 		{"PrefetchPeek", []any{&wire.PeekRequest{QueueRef: s.q}, never}},
-		{"PrefetchTransfers", []any{deliveryLane, 1000, never}},
+		{"PrefetchTransfers", []any{copyLane, 1000, never}},
 		{"PrefetchChunk", []any{"", 1000, never}},
 	} {
 		for method := range strings.FieldsSeq(table.methods) {

@@ -21,7 +21,7 @@ func (c Config) Effective() Config {
 
 	switch v.Access {
 	case settings.Unsigned, settings.Signed:
-		c.AuthorizeDelivery = nil
+		c.AuthorizeCopy = nil
 	case settings.Audited, settings.Enforced:
 		c.AcceptDenied = v.Access == settings.Audited
 	}

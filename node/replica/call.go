@@ -32,7 +32,7 @@ const (
 	stageEnqueued    stage = "waits for its log entry"                 // request_propose.go
 	stageInLog       stage = "is in the log"                           // request_propose.go, replica_apply.go
 	stageReading     stage = "waits for messages from the disk"        // request_cold_read.go, request_read.go
-	stageDeliveries  stage = "waits for its deliveries"                // request_publish.go
+	stageCopies      stage = "waits for its deliveries"                // request_publish.go
 	stageDeadLetters stage = "waits for dead letters to arrive"        // request_receive.go
 
 	// Step 6, on the first replica again.
@@ -220,7 +220,7 @@ func (q *command) serve(s *service) {
 		return
 	}
 
-	if window, _, bytes := s.deliveryRoom(q); window != nil {
+	if window, _, bytes := s.copyRoom(q); window != nil {
 		since := s.clock.ticks
 		s.withRoom(window, q, bytes, nil, func(ticket *flow.Ticket) {
 			s.enqueue(pending{q: q, raw: q.raw, tickets: ticketPair{room: ticket}, since: since})
@@ -276,8 +276,8 @@ func (q *receive) confirmed(s *service) {
 func (q *command) applied(s *service, res queue.Result, at Position) {
 	switch result := (Result{Response: res.Response, Err: res.Err, At: at}); {
 	case s.divertApplied(q, res):
-	case len(res.Deliveries) > 0:
-		s.holdPublish(q, result, res.Deliveries)
+	case len(res.Copies) > 0:
+		s.holdPublish(q, result, res.Copies)
 	default:
 		s.finish(&q.request, result)
 	}

@@ -48,8 +48,8 @@ func (c *Config) backlogWait() time.Duration { return c.CallTimeout / 2 }
 // briefWait is a wait for room or on a link after which the attempt still has time for a whole backlogWait elsewhere.
 func (c *Config) briefWait() time.Duration { return c.CallTimeout / 10 }
 
-// deliveryWait is the age of a Publish at which its response stops waiting for its copies to arrive.
-func (c *Config) deliveryWait() time.Duration { return c.CallTimeout * 3 / 5 }
+// copyWait is the age of a Publish at which its response stops waiting for its copies to arrive.
+func (c *Config) copyWait() time.Duration { return c.CallTimeout * 3 / 5 }
 
 // deadLetterWait bounds the wait of a receive's response for its dead letters.
 func (c *Config) deadLetterWait() time.Duration { return c.CallTimeout / 5 }

@@ -32,7 +32,7 @@ func TestCallEndsWithinMaxRequestDuration(t *testing.T) {
 		w, leader := newFanOutWorld(t)
 		follower := w.replicas[1]
 		w.do(leader, sendTo("q", "m"))
-		leader.cfg.Flow.DeliveryWindow(0).Charge(req.Resource().Key(), 1<<20)
+		leader.cfg.Flow.CopyWindow(0).Charge(req.Resource().Key(), 1<<20)
 		for _, heavy := range []string{"q", "a", "b"} {
 			leader.cfg.Flow.ResponseWindow(follower.cfg.Node).Charge(heavy, 1<<20)
 		}
@@ -63,10 +63,10 @@ func TestDelayedCallGetsFullAttemptTimeout(t *testing.T) {
 	}
 }
 
-func TestDelayedPublishDoesNotWaitForDeliveries(t *testing.T) {
+func TestDelayedPublishDoesNotWaitForCopies(t *testing.T) {
 	w := newTopicWorld(t, func(*Config) {})
 	w.lose = isCrossShard
-	c := submitAfter(w.replicas[1], w.leader().cfg.deliveryWait(), publishNews())
+	c := submitAfter(w.replicas[1], w.leader().cfg.copyWait(), publishNews())
 	if w.settle(); !c.ended || c.res.Err != nil {
 		t.Errorf("ended %t with %v, want success", c.ended, c.res.Err)
 	}

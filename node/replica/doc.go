@@ -46,7 +46,7 @@
 //   - A transfer moves messages to a queue in another shard. A leadership transfer is always called that in full.
 //   - A reservation is a claim on visible messages by a receive that is proposed but not yet applied.
 //   - A copy is a topic's message on its way to a subscribed queue. It waits in an outbox until that queue's shard accepts it.
-//   - A delivery hands a message to a consumer. Identifiers such as Config.MaxPendingDeliveries and deliveryWait, however, refer to copies.
+//   - A delivery hands a message to a consumer.
 //   - A window is a pool of bytes in package flow that bounds work in progress. An operation has room in it while it holds a ticket.
 //   - A reprieve is the part of a shard's state that postpones the expiry of messages while the time is in doubt.
 //   - A probe is a named rare path. The simulator counts probes to show that its seeds reach them.

@@ -143,12 +143,12 @@ type Config struct {
 	// Authorize returns an error if the caller is denied the request. policy is the queue's policy; it is empty if the queue has none or the
 	// request has no wire.Access. If the function is nil, every request is allowed.
 	Authorize func(req wire.Request, policy string) *wire.Error
-	// AuthorizeDelivery reports whether a queue with a policy accepts messages from a topic. If it is nil, every queue does.
-	AuthorizeDelivery func(topic, queue, policy string) bool
-	// OnDeniedDelivery is called on the leader for each copy that AuthorizeDelivery denies, if its queue exists. It must not block, and may be
+	// AuthorizeCopy reports whether a queue with a policy accepts messages from a topic. If it is nil, every queue does.
+	AuthorizeCopy func(topic, queue, policy string) bool
+	// OnDeniedCopy is called on the leader for each copy that AuthorizeCopy denies, if its queue exists. It must not block, and may be
 	// nil. With AcceptDenied, the queue accepts such a copy nevertheless.
-	OnDeniedDelivery func(topic, queue, policy string)
-	AcceptDenied     bool
+	OnDeniedCopy func(topic, queue, policy string)
+	AcceptDenied bool
 	// Limits are stamped on the entries that this replica proposes.
 	Limits queue.Limits
 	// Format is the newest format that this node reads and writes. Newer data is rejected.
@@ -174,8 +174,8 @@ type Config struct {
 	MaxPendingBytes int
 	// MaxQueueBytes is the size at which a queue rejects sends, unless its wire.SizeLimitTag sets another. 0 means no limit.
 	MaxQueueBytes uint64
-	// MaxPendingDeliveries is the backlog of copies for one shard at which the topics with subscribers there reject messages.
-	MaxPendingDeliveries uint64
+	// MaxPendingCopies is the backlog of copies for one shard at which the topics with subscribers there reject messages.
+	MaxPendingCopies uint64
 	// SmallQueueBytes is the size below which a queue accepts sends while disks are low on space, but not full.
 	SmallQueueBytes uint64
 	// Meter has the quotas and the sizes of other shards' queues. It is shared by all replicas of the node, and may be nil.
@@ -266,22 +266,22 @@ type Position struct {
 // DefaultConfig returns settings for production, to be completed with Node, Shard, Incarnation, Shards, Peers, Account and Region.
 func DefaultConfig() Config {
 	return Config{
-		Limits:               queue.DefaultLimits(),
-		Format:               codec.NewestFormat,
-		Tick:                 150 * time.Millisecond,
-		ElectionTicks:        5,
-		CallTimeout:          5 * time.Second,
-		MaxSkew:              500 * time.Millisecond,
-		MaxEntryBytes:        1 << 20,
-		MaxPendingBytes:      64 << 20,
-		MaxPendingDeliveries: 1_000_000,
-		LogCacheBytes:        4 << 20,
-		CheckpointBytes:      16 << 20,
-		KeepEntries:          5000,
-		KeepBytes:            64 << 20,
-		RetainEntries:        maxRetainedEntries / 2,
-		StateBatchKeys:       1000,
-		LinkedBodyBytes:      32 << 10,
-		SnapshotChunkBytes:   256 << 10,
+		Limits:             queue.DefaultLimits(),
+		Format:             codec.NewestFormat,
+		Tick:               150 * time.Millisecond,
+		ElectionTicks:      5,
+		CallTimeout:        5 * time.Second,
+		MaxSkew:            500 * time.Millisecond,
+		MaxEntryBytes:      1 << 20,
+		MaxPendingBytes:    64 << 20,
+		MaxPendingCopies:   1_000_000,
+		LogCacheBytes:      4 << 20,
+		CheckpointBytes:    16 << 20,
+		KeepEntries:        5000,
+		KeepBytes:          64 << 20,
+		RetainEntries:      maxRetainedEntries / 2,
+		StateBatchKeys:     1000,
+		LinkedBodyBytes:    32 << 10,
+		SnapshotChunkBytes: 256 << 10,
 	}
 }

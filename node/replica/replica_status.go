@@ -60,6 +60,7 @@ type Status struct {
 	Epoch        uint32 // identifies the latest recovery; 0 if there was none
 	// Topics is the number of topics in the shard, and FanOut counts their messages. PendingDeliveries is the number of unsettled copies.
 	// DeliveryStall is the longest time for which an outbox with a backlog has made no progress; only the leader knows it.
+	// Both keep the names under which released nodes exchange them.
 	Topics            int
 	DeliveryStall     time.Duration
 	FanOut            queue.FanOut
@@ -127,7 +128,7 @@ func (r *Replica) BasicStatus() Status {
 
 	return Status{
 		Topics: topics, FanOut: fanOut, PendingDeliveries: pending, DroppedAt: r.machine.DroppedAt(),
-		DeliveryStall: r.service.deliveryStall(), StalledBy: r.service.stalledTargets(),
+		DeliveryStall: r.service.copyStall(), StalledBy: r.service.stalledTargets(),
 		Shard: r.cfg.Shard, Member: r.member, Term: r.lead.term, Leader: r.lead.leader, Leading: r.lead.ready, Last: r.log.Last(),
 		Applied: r.applied.Index, AwaitsSuccessor: r.awaitsSuccessor(), AwaitsUpgrade: r.awaitsUpgrade(),
 		Time: r.machine.Now(), Format: r.applied.Format, Namespace: r.machine.Namespace(),

@@ -34,7 +34,7 @@ func (s *service) admit(req wire.Request) *wire.Error {
 			return wire.ReasonImportGap.Err()
 		}
 		// Rejected copies stay in their outbox, where they block those for small queues. Their Publish is therefore rejected first.
-		if id := s.nodeWithoutSpace(); id != 0 && req.HasDeliveries() && !s.topicsMayUseReserve() {
+		if id := s.nodeWithoutSpace(); id != 0 && req.HasCopies() && !s.topicsMayUseReserve() {
 			return wire.ReasonLowDiskSpace.Err(id)
 		}
 	}
@@ -82,8 +82,8 @@ func (s *service) admitSend(queueName string) *wire.Error {
 
 func (s *service) admitPublish(req *wire.PublishRequest) *wire.Error {
 	topic := req.Name
-	if shard, full := s.machine.FullOutbox(topic, s.cfg.MaxPendingDeliveries); full {
-		return wire.ReasonPendingDeliveries.Err(s.cfg.MaxPendingDeliveries, shard, topic)
+	if shard, full := s.machine.FullOutbox(topic, s.cfg.MaxPendingCopies); full {
+		return wire.ReasonPendingCopies.Err(s.cfg.MaxPendingCopies, shard, topic)
 	}
 
 	_, exists := s.machine.SizeOf(wire.Topic(topic))
@@ -135,7 +135,7 @@ func (s *service) admitCopies(req *wire.PublishRequest) *wire.Error {
 // destination returns which of a subscription's queues would store a copy. It is zero if neither would.
 func (s *service) destination(topic string, own, deadLetters quota.Size) quota.Size {
 	accepts := func(q quota.Size) bool {
-		return q.Key != "" && (s.cfg.AuthorizeDelivery == nil || s.cfg.AcceptDenied || s.cfg.AuthorizeDelivery(topic, q.Key, q.Policy))
+		return q.Key != "" && (s.cfg.AuthorizeCopy == nil || s.cfg.AcceptDenied || s.cfg.AuthorizeCopy(topic, q.Key, q.Policy))
 	}
 
 	switch {

@@ -59,39 +59,39 @@ func (s *service) mayChangePolicy(req wire.Request) bool {
 	return !queue.Pipelines(req)
 }
 
-// authorizeDelivery reports whether the applied state lets a queue accept a topic's copy.
-func (s *service) authorizeDelivery(topic, queueName string) bool {
-	if s.cfg.AuthorizeDelivery == nil {
+// authorizeCopy reports whether the applied state lets a queue accept a topic's copy.
+func (s *service) authorizeCopy(topic, queueName string) bool {
+	if s.cfg.AuthorizeCopy == nil {
 		return true
 	}
 
 	policy := s.machine.Policy(wire.Queue(queueName))
-	if s.cfg.AuthorizeDelivery(topic, queueName, policy) {
+	if s.cfg.AuthorizeCopy(topic, queueName, policy) {
 		return true
 	}
 
-	if _, exists := s.machine.Lookup(queueName); exists && s.cfg.OnDeniedDelivery != nil {
-		s.cfg.OnDeniedDelivery(topic, queueName, policy)
+	if _, exists := s.machine.Lookup(queueName); exists && s.cfg.OnDeniedCopy != nil {
+		s.cfg.OnDeniedCopy(topic, queueName, policy)
 	}
 	return s.cfg.AcceptDenied
 }
 
-// postponeDoubtfulDeliveries rejects the waiting commands with a copy whose fate depends on an access mode that may be outdated, and
+// postponeDoubtfulCopies rejects the waiting commands with a copy whose fate depends on an access mode that may be outdated, and
 // reports whether there were any. Accepting the copy and dropping it are both irreversible, so it stays in its outbox.
-func (s *service) postponeDoubtfulDeliveries() bool {
+func (s *service) postponeDoubtfulCopies() bool {
 	if s.settings == nil || !s.settings.MayMissEnforcement() {
 		return false
 	}
 	reject := func(q operation) { s.finish(q.base(), Result{Err: settings.Unavailable(settings.ErrModeInDoubt)}) }
-	return s.dropWaiting(s.hasDeniedDelivery, reject)
+	return s.dropWaiting(s.hasDeniedCopy, reject)
 }
 
-// hasDeniedDelivery reports whether a command has a copy that its queue's policy denies, whatever the access mode.
-func (s *service) hasDeniedDelivery(c pending) bool {
-	accept := c.deliveries()
+// hasDeniedCopy reports whether a command has a copy that its queue's policy denies, whatever the access mode.
+func (s *service) hasDeniedCopy(c pending) bool {
+	accept := c.copies()
 	return accept != nil && slices.ContainsFunc(accept.Transfers, func(t queue.Transfer) bool {
 		_, exists := s.machine.Lookup(t.Target)
-		return exists && t.Reason == queue.Delivery && !s.cfg.Settings.AllowsDelivery(t.Source, t.Target, s.machine.Policy(wire.Queue(t.Target)))
+		return exists && t.Reason == queue.TopicCopy && !s.cfg.Settings.AllowsCopy(t.Source, t.Target, s.machine.Policy(wire.Queue(t.Target)))
 	})
 }
 

@@ -233,7 +233,7 @@ func (s *service) screenWaiting() bool {
 		return true
 	}
 
-	return s.postponeDoubtfulDeliveries()
+	return s.postponeDoubtfulCopies()
 }
 
 // chooseBatch moves the commands for the next entry to the front of the waiting ones, and returns their number, which may be 0.
@@ -344,7 +344,7 @@ func (s *service) proposeEntry(format codec.Format, namespace queue.Namespace, c
 
 	size := 128
 	for i := range commands {
-		s.admitDeliveries(&commands[i], header.Stamp.Time)
+		s.markRefusedCopies(&commands[i], header.Stamp.Time)
 		size += len(commands[i].raw) + binary.MaxVarintLen32
 	}
 	data := codec.Append(slices.Grow(s.encodeBuf[:0], size), &header)

@@ -15,7 +15,7 @@ import (
 // publishers cannot outrun the fan-out. The response does not wait for a stalled outbox, so a shard that is down delays only its own
 // subscribers.
 //
-// The topics of a shard share its outboxes. A Publish therefore needs room for all its copies in the shard's DeliveryWindow, which keeps
+// The topics of a shard share its outboxes. A Publish therefore needs room for all its copies in the shard's CopyWindow, which keeps
 // the backlog in front of a light topic short. It keeps the room until they have arrived, or their shards are down.
 
 // publishTable tracks the pending copies of the shard's topics on the leader.
@@ -30,7 +30,7 @@ type heldPublish struct {
 	q       *command // nil once it has been responded to
 	result  Result
 	pending []queue.OutboxPosition // what the response waits for
-	ticket  *flow.Ticket           // its room in the shard's DeliveryWindow; nil once released, or without flow control
+	ticket  *flow.Ticket           // its room in the shard's CopyWindow; nil once released, or without flow control
 	owed    []queue.OutboxPosition // what the ticket waits for
 	copies  uint64                 // the most in one outbox
 }
@@ -44,22 +44,22 @@ type outboxProgress struct {
 	owed   uint64        // the latest result of owe
 }
 
-// deliveryRoom returns the window in which a command needs room for its copies. The window is nil unless the command is a Publish.
-func (s *service) deliveryRoom(q *command) (window *flow.Pool, copies, bytes int) {
+// copyRoom returns the window in which a command needs room for its copies. The window is nil unless the command is a Publish.
+func (s *service) copyRoom(q *command) (window *flow.Pool, copies, bytes int) {
 	publish, ok := q.req.(*wire.PublishRequest)
 	if !ok || s.cfg.Flow == nil {
 		return nil, 0, 0
 	}
 	copies, bytes = s.machine.Copies(publish, len(q.raw))
-	return s.cfg.Flow.DeliveryWindow(s.cfg.Shard), copies, bytes
+	return s.cfg.Flow.CopyWindow(s.cfg.Shard), copies, bytes
 }
 
-func (s *service) holdPublish(q *command, result Result, deliveries []queue.OutboxPosition) {
-	q.from.reached(s, stageDeliveries)
-	h := heldPublish{q: q, result: result, pending: deliveries}
-	if window, copies, bytes := s.deliveryRoom(q); window != nil {
+func (s *service) holdPublish(q *command, result Result, ends []queue.OutboxPosition) {
+	q.from.reached(s, stageCopies)
+	h := heldPublish{q: q, result: result, pending: ends}
+	if window, copies, bytes := s.copyRoom(q); window != nil {
 		h.ticket = window.Charge(q.req.Resource().Key(), bytes)
-		for _, end := range deliveries {
+		for _, end := range ends {
 			n := min(s.extendOutbox(end), uint64(copies))
 			h.owed = append(h.owed, s.owe(end, n))
 			h.copies = max(h.copies, n)
@@ -109,7 +109,7 @@ func (s *service) releasePublishes() {
 	for _, h := range held {
 		h.pending = s.stillAwaited(h.pending, s.isStalled, queue.Backlog.End)
 		h.owed = s.stillAwaited(h.owed, s.isDown, func(b queue.Backlog) queue.OutboxPosition { return s.owe(b.End(), h.copies) })
-		if h.q != nil && (len(h.pending) == 0 || h.q.canceled || s.elapsed() >= h.q.arrived+s.cfg.deliveryWait()) {
+		if h.q != nil && (len(h.pending) == 0 || h.q.canceled || s.elapsed() >= h.q.arrived+s.cfg.copyWait()) {
 			s.finish(&h.q.request, h.result)
 			h.q = nil
 		}
@@ -158,8 +158,8 @@ func (s *service) isStalled(p *outboxProgress) bool {
 // isDown excludes the stalls that load causes, because backpressure must not end when it is needed most.
 func (s *service) isDown(p *outboxProgress) bool { return p.failed && s.isStalled(p) }
 
-// deliveryStall returns the longest time for which an outbox with a backlog has settled nothing.
-func (s *service) deliveryStall() (longest time.Duration) {
+// copyStall returns the longest time for which an outbox with a backlog has settled nothing.
+func (s *service) copyStall() (longest time.Duration) {
 	for _, p := range s.publishes.progress { // order: the maximum does not depend on it
 		longest = max(longest, s.elapsed()-p.since)
 	}
@@ -202,9 +202,9 @@ func (s *service) stillAwaited(
 	return pending
 }
 
-// deliveries returns the command if it carries a topic's copies, and otherwise nil.
-func (c pending) deliveries() *queue.AcceptCommand {
-	if accept, ok := c.q.base().req.(*queue.AcceptCommand); ok && accept.HasDeliveries() {
+// copies returns the command if it carries a topic's copies, and otherwise nil.
+func (c pending) copies() *queue.AcceptCommand {
+	if accept, ok := c.q.base().req.(*queue.AcceptCommand); ok && accept.HasCopies() {
 		return accept
 	}
 	return nil
@@ -214,22 +214,22 @@ func (c pending) deliveries() *queue.AcceptCommand {
 // not follow a command that may create their queue, or change its policy or size limit.
 func admissiblePrefix(commands []pending) int {
 	for i, c := range commands {
-		if c.deliveries() != nil && slices.ContainsFunc(commands[:i], pending.stallsPipeline) {
+		if c.copies() != nil && slices.ContainsFunc(commands[:i], pending.stallsPipeline) {
 			return i
 		}
 	}
 	return len(commands)
 }
 
-// admitDeliveries marks the copies in an AcceptCommand that a queue's policy or size limit rejects, so that all replicas apply the
+// markRefusedCopies marks the copies in an AcceptCommand that a queue's policy or size limit rejects, so that all replicas apply the
 // leader's decision.
-func (s *service) admitDeliveries(c *pending, now wire.Time) {
-	accept := c.deliveries()
+func (s *service) markRefusedCopies(c *pending, now wire.Time) {
+	accept := c.copies()
 	if accept == nil {
 		return
 	}
 
-	accept.Judge(s.authorizeDelivery)
+	accept.Judge(s.authorizeCopy)
 	s.machine.RefuseExcess(accept, s.cfg.MaxQueueBytes, now)
 	if s.applied.Format >= codec.FormatKeptOverflow {
 		accept.KeepOverflow()

@@ -24,10 +24,10 @@ func publishNews() *wire.PublishRequest {
 	}
 }
 
-// isCrossShard selects the frames that carry deliveries, which a node sends to itself.
+// isCrossShard selects the frames that carry copies, which a node sends to itself.
 func isCrossShard(f packet) bool { return f.from == f.to }
 
-func TestPublishWaitsForDelivery(t *testing.T) {
+func TestPublishWaitsForItsCopies(t *testing.T) {
 	w, visible := newTopicWorld(t, func(*Config) {}), 0
 	w.replicas[1].Submit(&Call{Request: publishNews(), Done: func(Result) { visible = w.leader().Queues("", 1)[0].Visible }})
 	if w.settle(); visible != 1 {
@@ -35,7 +35,7 @@ func TestPublishWaitsForDelivery(t *testing.T) {
 	}
 }
 
-func TestPublishWaitsForDeliveryForwardedAcrossTwoSplits(t *testing.T) {
+func TestPublishWaitsForCopyForwardedAcrossTwoSplits(t *testing.T) {
 	w, name := newTopicWorld(t, func(*Config) {}), "a"
 	for topology.OwnerOf(name, 1, 4) != 3 { // its chain is 0, 1, 3
 		name = string(name[0] + 1)
@@ -74,7 +74,7 @@ func TestPublishWaitsOnceForStalledOutbox(t *testing.T) {
 }
 
 func TestPublishRejectedWhileOutboxIsFull(t *testing.T) {
-	w := newTopicWorld(t, func(c *Config) { c.MaxPendingDeliveries = 1 })
+	w := newTopicWorld(t, func(c *Config) { c.MaxPendingCopies = 1 })
 	w.lose = isCrossShard
 	submit(w.leader(), publishNews())
 	w.settle()
@@ -102,8 +102,8 @@ func TestPublishRetryIsDeliveredOnce(t *testing.T) {
 	}
 }
 
-func TestRejectedDeliveryIsCountedAndLogged(t *testing.T) {
-	w := newTopicWorld(t, func(c *Config) { c.AuthorizeDelivery = func(_, _, _ string) bool { return false } })
+func TestRejectedCopyIsCountedAndLogged(t *testing.T) {
+	w := newTopicWorld(t, func(c *Config) { c.AuthorizeCopy = func(_, _, _ string) bool { return false } })
 	w.do(w.leader(), publishNews())
 	w.run(DefaultConfig().Tick)
 	for _, r := range w.replicas {
@@ -143,7 +143,7 @@ func TestTopicStopsAtTwiceTheLimitOfTheQueueThatStoresItsCopies(t *testing.T) {
 	} {
 		w := newConfiguredWorld(t, 3, func(cfg *Config) {
 			cfg.MaxQueueBytes = 3
-			cfg.AuthorizeDelivery = func(_, _, policy string) bool { return policy == "" }
+			cfg.AuthorizeCopy = func(_, _, policy string) bool { return policy == "" }
 		})
 		w.run(DefaultConfig().CallTimeout) // wait for the format upgrade
 		for _, name := range []string{"dead", "mail"} {

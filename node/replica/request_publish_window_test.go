@@ -13,7 +13,7 @@ import (
 	"sqsd/wire"
 )
 
-// newFanOutWorld is newTopicWorld with flow control. One largeNews fills the delivery window, and a transfer.
+// newFanOutWorld is newTopicWorld with flow control. One largeNews fills the copy window, and a transfer.
 func newFanOutWorld(t *testing.T) (w *world, leader *Replica) {
 	w = newTopicWorld(t, func(c *Config) {
 		id := c.Node
@@ -106,7 +106,7 @@ func TestPublishHoldsWindowCapacityDuringSubscriberLeaderDiscovery(t *testing.T)
 
 func TestPublishDelayedInTransitIsRejectedWhenWindowIsFull(t *testing.T) {
 	w, leader := newFanOutWorld(t)
-	leader.cfg.Flow.DeliveryWindow(0).Charge(largeNews().Resource().Key(), 1<<20)
+	leader.cfg.Flow.CopyWindow(0).Charge(largeNews().Resource().Key(), 1<<20)
 	var delayed packet
 	w.lose = func(p packet) bool {
 		isLarge := len(p.frame) > 32<<10
@@ -125,7 +125,7 @@ func TestPublishDelayedInTransitIsRejectedWhenWindowIsFull(t *testing.T) {
 
 func TestPublishWaitsOnlyOnceDuringShutdown(t *testing.T) {
 	w, leader := newFanOutWorld(t)
-	leader.cfg.Flow.DeliveryWindow(0).Charge(largeNews().Resource().Key(), 1<<20)
+	leader.cfg.Flow.CopyWindow(0).Charge(largeNews().Resource().Key(), 1<<20)
 	c := submit(w.replicas[1], largeNews())
 	w.replicas[1].PrepareStop(func() {})
 	if w.run(leader.cfg.CallTimeout * 3 / 5); !c.res.Err.Reason().IsOverload() {

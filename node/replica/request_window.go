@@ -31,7 +31,7 @@ type line struct {
 // noRoom is the reason for rejecting a request that has waited too long. The responding node tries again for a while; see service.extend.
 func noRoom(req wire.Request) wire.Reason {
 	if wire.IsSend(req) {
-		return wire.ReasonDeliveryWindow
+		return wire.ReasonCopyWindow
 	}
 	return wire.ReasonResponseWindow
 }

@@ -98,7 +98,7 @@ func (s *service) isTransferring(to uint32) bool {
 	// A node outside the target shard knows its leader only while it has calls open there, and needs a moment to find it again.
 	age := s.elapsed() - h.since
 	hasLeader := h.accepted || age < s.cfg.briefWait() || s.cfg.Flow.HasLeader(topology.ShardID(queue.TargetShard(to)))
-	return hasLeader && (h.awaits != nil || age < s.cfg.deliveryWait())
+	return hasLeader && (h.awaits != nil || age < s.cfg.copyWait())
 }
 
 // saveOutbox reports whether an outbox may be sent now. The repair of a single-node server needs each transfer's number from this shard's
@@ -132,7 +132,7 @@ func (s *service) startTransfer(to uint32, h *transfer, maxBytes int) {
 
 	s.probe(ProbeTransfersSent)
 	h.since = s.elapsed()
-	if cmd.HasDeliveries() {
+	if cmd.HasCopies() {
 		cmd.Timing = queue.Timing{Sent: s.now(), Offset: s.offsets[to]}
 	}
 
@@ -147,7 +147,7 @@ func (s *service) startTransfer(to uint32, h *transfer, maxBytes int) {
 			return
 		}
 
-		if cmd.HasDeliveries() {
+		if cmd.HasCopies() {
 			s.offsets[to] = cmd.Timing.NextOffset(res.At.Time, s.now())
 		}
 		h.accepted = true

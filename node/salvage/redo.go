@@ -121,8 +121,8 @@ func neededQueues(cmd wire.Request) (names []string) {
 	if accept, ok := cmd.(*queue.AcceptCommand); ok {
 		for i := range accept.Transfers {
 			t := &accept.Transfers[i]
-			isDelivered := t.Reason == queue.Delivery && !t.IsRefused()
-			if t.Target != "" && (t.Reason == queue.Restored || isDelivered) {
+			isAcceptedCopy := t.Reason == queue.TopicCopy && !t.IsRefused()
+			if t.Target != "" && (t.Reason == queue.Restored || isAcceptedCopy) {
 				names = append(names, t.Target)
 			}
 		}

@@ -11,7 +11,7 @@ import (
 	"sqsd/wire"
 )
 
-func TestRedoDeliveryRecreatesLostQueue(t *testing.T) {
+func TestRedoOfCopyRecreatesLostQueue(t *testing.T) {
 	config := singleNodeConfig()
 	m, err := queue.Open(store.NewState(newStore(), 0, 1), config.Machine(nil))
 	if err != nil {

@@ -177,7 +177,7 @@ func Unavailable(why error) *wire.Error {
 	return wire.ReasonNodeSettings.Err(why)
 }
 
-// AllowsDelivery implements replica.Config.AuthorizeDelivery.
-func (a *Agreement) AllowsDelivery(topic, queue, policy string) bool {
-	return a.View().Policies.AllowsDelivery(topic, queue, policy, a.rt.Now())
+// AllowsCopy implements replica.Config.AuthorizeCopy.
+func (a *Agreement) AllowsCopy(topic, queue, policy string) bool {
+	return a.View().Policies.AllowsCopy(topic, queue, policy, a.rt.Now())
 }

@@ -18,7 +18,7 @@ func failureOf(v *model.Violation, events []world.Event, commits ...model.Commit
 func TestCopyIsTracedFromItsPublish(t *testing.T) {
 	publish := &wire.PublishRequest{Entries: []wire.PublishEntry{{NewMessage: wire.NewMessage{MessageBody: "body"}}}}
 	published := &wire.PublishResponse{Messages: []wire.SendMessageResponse{{MessageID: "p"}}}
-	accept := model.Commit{Request: &model.Accept{Deliveries: true, Transfers: []model.Transfer{{Target: "q", MessageID: "p"}}}}
+	accept := model.Commit{Request: &model.Accept{Copies: true, Transfers: []model.Transfer{{Target: "q", MessageID: "p"}}}}
 	receive := &wire.ReceiveMessageRequest{}
 	receive.Name = "q"
 	copies := &wire.ReceiveMessageResponse{Messages: []wire.Message{{MessageID: "a", Body: "body"}, {MessageID: "b", Body: "body"}}}

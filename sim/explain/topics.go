@@ -118,7 +118,7 @@ func (f *failure) topicSteps() map[int]string {
 			text = p.arrives(r, c.At.Shard, arrived)
 		case *model.Settle:
 			for n := range r.Accepted {
-				if r.Deliveries && arrived[copyNumber{c.At.Shard, r.To, r.First + uint64(n)}] {
+				if r.Copies && arrived[copyNumber{c.At.Shard, r.To, r.First + uint64(n)}] {
 					text = fmt.Sprintf("the topic's shard records the response of shard %d", r.To)
 				}
 			}
@@ -195,7 +195,7 @@ func (p *publication) publishes(r *wire.PublishRequest) string {
 func (p *publication) arrives(r *model.Accept, shard uint32, arrived map[copyNumber]bool) string {
 	var queues []string
 	for i, t := range r.Transfers {
-		if !r.Deliveries || !p.isCopy(t) {
+		if !r.Copies || !p.isCopy(t) {
 			continue
 		}
 

@@ -21,7 +21,7 @@ func (p *Plan) checkConfig() check.Config {
 	return check.Config{
 		Config: p.modelConfig(), Epoch: Epoch, Machines: c.nodes + c.spares,
 		CallTimeout: c.callTimeout, Failover: p.failover(), MaxEntryBytes: c.maxEntry,
-		SmallQueueBytes: c.smallQueue, MaxDeliveries: c.maxDeliveries, MaxSubscribers: mostSubscribers,
+		SmallQueueBytes: c.smallQueue, MaxPendingCopies: c.maxPendingCopies, MaxSubscribers: mostSubscribers,
 	}
 }
 

@@ -77,7 +77,7 @@ func (c *outboxCheck) follow(e event.Command) {
 		}
 	}
 
-	for _, end := range append([]queue.OutboxPosition{e.Result.Transferred}, e.Result.Deliveries...) {
+	for _, end := range append([]queue.OutboxPosition{e.Result.Transferred}, e.Result.Copies...) {
 		if end.Next > 0 {
 			o := c.outbox(e.Shard, end.To)
 			o.end = end.Next % transfersPerEpoch

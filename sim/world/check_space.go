@@ -62,7 +62,7 @@ func unlessSparedReplica(p *process, since time.Duration, e event.Members) strin
 func unlessRefused(p *process, since time.Duration, e event.Command) string {
 	w := p.world
 	copies, isTransfer := e.Request.(*queue.AcceptCommand)
-	if e.At.Proposer != p.marker.Node || (!wire.IsSend(e.Request) && !(isTransfer && copies.HasDeliveries())) {
+	if e.At.Proposer != p.marker.Node || (!wire.IsSend(e.Request) && !(isTransfer && copies.HasCopies())) {
 		return ""
 	}
 

@@ -226,7 +226,7 @@ func (op *operation) giveUp() {
 
 	w := op.client.world
 	left := time.Duration(op.Call) + w.plan.cluster.callTimeout + w.plan.overloadDelay() - w.Now() // as in a run with load
-	if left > 0 && op.step.Timeout == 0 && op.outrunsDelivery() {
+	if left > 0 && op.step.Timeout == 0 && op.outrunsCopies() {
 		w.After(left, op.giveUp)
 		return
 	}

@@ -231,8 +231,8 @@ func (f *features) noteCommand(e event.Command) {
 		f.recovered[e.Shard] = true
 	case *model.Accept:
 		for _, t := range r.Transfers {
-			f.note(t.Target, withTopics, r.Deliveries)
-			f.note(t.Target, withPolicies, r.Deliveries && plan.cluster.enforces)
+			f.note(t.Target, withTopics, r.Copies)
+			f.note(t.Target, withPolicies, r.Copies && plan.cluster.enforces)
 			for _, original := range plan.work.queues {
 				f.note(original, withImports, r.IsImport() && strings.HasSuffix(t.Target, original))
 			}

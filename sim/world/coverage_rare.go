@@ -94,7 +94,7 @@ var rareProbes = rarities{
 	check.ProbeRefusedForwarded:             {Default: 250, Moves: 250},
 	check.ProbeJudgedAgain:                  {Default: 1000, Moves: 1000},
 	queue.ProbeTransferHeld:                 {Default: 100, Moves: 100},
-	queue.ProbeDeliveryForwarded:            {Default: 60, Moves: 60},
+	queue.ProbeCopyForwarded:                {Default: 60, Moves: 60},
 	replica.ProbePendingBytesLimit:          {Default: 100, Moves: 100},
 	replica.ProbeNoticeIgnoredMemory:        {Default: 60, Moves: 60},
 	replica.ProbeNoticeIgnoredDiverged:      {Default: 1000, Moves: 1000},

@@ -151,7 +151,7 @@ func (c *outboxCheck) countBusyOutboxes(e event.Command) {
 	for _, o := range c.outboxes {
 		if o.from == e.Shard && o.settled < o.end {
 			all++
-			if !queue.Route(o.to).IsDelivery() {
+			if !queue.Route(o.to).CarriesCopies() {
 				withMoves++
 			}
 		}

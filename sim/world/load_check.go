@@ -173,14 +173,14 @@ func (a *availability) checkPendingCopies() {
 			largest = max(largest, size*len(queues))
 
 			if limit := w.plan.cluster.budget/16 + 2*largest; total > limit && a.wasStable(emptyAt) {
-				w.findings.Overloaded(topic.Key(), "%d bytes of copies are waiting for delivery, want at most %d", total, limit)
+				w.findings.Overloaded(topic.Key(), "%d bytes of copies are pending, want at most %d", total, limit)
 			}
 		}
 	})
 }
 
 // wasStable reports whether all shards have kept their leaders and their queues since an instant. A failover or a cutover may leave a
-// backlog that the delivery window does not cover.
+// backlog that the copy window does not cover.
 func (a *availability) wasStable(since time.Duration) bool {
 	w := a.world
 	w.causes.update()
@@ -370,8 +370,8 @@ func (a *availability) loadedShards(q inquiry) (shards []int) {
 	return shards
 }
 
-// outrunsDelivery reports whether an operation is a Publish that met a long, moving backlog of copies. Many small messages are load too.
-func (op *operation) outrunsDelivery() bool {
+// outrunsCopies reports whether an operation is a Publish that met a long, moving backlog of copies. Many small messages are load too.
+func (op *operation) outrunsCopies() bool {
 	_, publishes := op.Request.(*wire.PublishRequest)
 	return publishes && op.client.world.seen.FanOut.WasOutrun(op.Request.Resource(), time.Duration(op.Call))
 }
@@ -391,13 +391,13 @@ func (a *availability) isExplainedByLoad(op *operation) bool {
 	case saysShutdown.matches(op.unavailable):
 		return w.clients.underPressure(op.node, now, now)
 	case !isRejection(op.unavailable):
-		return !op.Unknown && (a.competesWithLoad(op, since, now) || op.outrunsDelivery())
+		return !op.Unknown && (a.competesWithLoad(op, since, now) || op.outrunsCopies())
 	case saysLogBacklog.matches(op.unavailable) && a.offeredCommandBytes(op)+w.plan.transferBytes() > w.plan.pendingLimit():
 		return true
 	case !op.hasWaitedForRoom():
 		return false
-	case publishes: // the delivery window is the only pool that the clients of different nodes share
-		return a.competesWithLoad(op, now, now) || op.outrunsDelivery()
+	case publishes: // the copy window is the only pool that the clients of different nodes share
+		return a.competesWithLoad(op, now, now) || op.outrunsCopies()
 	}
 	return w.clients.underPressure(op.node, now, now)
 }

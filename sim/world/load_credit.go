@@ -145,7 +145,7 @@ func checkCapacity(p *process) {
 
 	for shard := range topology.ShardID(w.shards()) {
 		compareRoute("leaderless "+shard.Name(), shard, 0)
-		compare("delivery window for "+shard.Name(), 2*window,
-			func(c *flow.Controller) bool { return c.DeliveryWindow(shard).Try(queue, size) != nil })
+		compare("copy window for "+shard.Name(), 2*window,
+			func(c *flow.Controller) bool { return c.CopyWindow(shard).Try(queue, size) != nil })
 	}
 }

@@ -25,7 +25,7 @@ func TestCapacityCheckNamesTheLeakingPool(t *testing.T) {
 		{"filter memory", func(c *flow.Controller) { c.NewClient(fillerConn{}).AdmitFilters(t.Context(), "q", leaked) }},
 		{"publish window for node 3", func(c *flow.Controller) { c.SetLeader(0, 3); c.AdmitSend(t.Context(), 0, publish) }},
 		{"transfer window for node 3", func(c *flow.Controller) { c.SetLeader(0, 3); c.TransferWindow(0).Charge("q", leaked) }},
-		{"delivery window", func(c *flow.Controller) { c.DeliveryWindow(0).Charge("another", 8*leaked) }}, // beyond the express allowance
+		{"copy window", func(c *flow.Controller) { c.CopyWindow(0).Charge("another", 8*leaked) }}, // beyond the express allowance
 	} {
 		t.Run(c.pool, func(t *testing.T) {
 			plan := scenarioPlan(3, 1, 1<<20, 4096)

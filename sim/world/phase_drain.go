@@ -44,7 +44,7 @@ func drainPhase(w *World) {
 
 	// Wait for messages that are in transit between queues.
 	w.Until(w.Now()+recoveryTime, nil)
-	awaitDeliveries(w)
+	awaitCopies(w)
 	for _, d := range drainers {
 		d.empty = false
 		d.readCounters()
@@ -71,8 +71,8 @@ func (w *World) queuesToDrain() []string {
 	return names
 }
 
-// awaitDeliveries waits while the backlog of the topics shrinks. With a small max-entry, each copy takes a round trip of its own.
-func awaitDeliveries(w *World) {
+// awaitCopies waits while the backlog of the topics shrinks. With a small max-entry, each copy takes a round trip of its own.
+func awaitCopies(w *World) {
 	for before := uint64(math.MaxUint64); ; w.Until(w.Now()+recoveryTime, nil) {
 		pending := uint64(0)
 		for g := range w.shards() {

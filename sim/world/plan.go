@@ -67,7 +67,7 @@ type clusterPlan struct {
 	nodes, shards        int
 	later                int               // how many of the shards are added during the run
 	maxQueue, smallQueue int               // node.Config.MaxQueueBytes and SmallQueueBytes
-	maxDeliveries        int               // node.Config.MaxPendingDeliveries; 0 for the default
+	maxPendingCopies     int               // node.Config.MaxPendingCopies; 0 for the default
 	enforces             bool              // queue policies decide deliveries, as with --access enforce
 	slowSplit            time.Duration     // how long each chunk of a moving queue takes to reach the new shard
 	slowTransfer         time.Duration     // the delay of messages that a parent shard transfers during a split; 0 if no split waits for one
@@ -224,8 +224,8 @@ func (p *Plan) config(machine topology.NodeID) replica.Config {
 		MaxEntryBytes: c.maxEntry, MaxPendingBytes: c.maxPending, CheckpointBytes: c.checkpoint, KeepEntries: c.keep, KeepBytes: 64 << 20,
 		LogCacheBytes: c.logCache, StateBatchKeys: c.batchKeys, SnapshotChunkBytes: c.chunk, PageKeys: page, RetainEntries: c.retain,
 		MaxQueueBytes: p.defaultSizeLimit(), SmallQueueBytes: uint64(c.smallQueue), LinkedBodyBytes: 1,
-		MaxPendingDeliveries: cmp.Or(uint64(c.maxDeliveries), replica.DefaultConfig().MaxPendingDeliveries),
-		Budget:               &replica.Budget{PendingBytes: cmp.Or(c.budget/2, 4<<20), CheckpointBytes: 64 << 20, KeepBytes: 64 << 20},
+		MaxPendingCopies: cmp.Or(uint64(c.maxPendingCopies), replica.DefaultConfig().MaxPendingCopies),
+		Budget:           &replica.Budget{PendingBytes: cmp.Or(c.budget/2, 4<<20), CheckpointBytes: 64 << 20, KeepBytes: 64 << 20},
 	}
 }
 
@@ -246,7 +246,7 @@ func (p *Plan) modelConfig() model.Config {
 	return model.Config{
 		Account: account, Region: region, DeletedQueueWindow: l.DeletedQueueWindow, PurgeWindow: l.PurgeWindow,
 		MaxInFlight: l.MaxInFlight, DueBatch: l.DueBatch, Sharding: p.sharding(), MaxQueueBytes: p.cluster.maxQueue,
-		EnforcesPolicies: p.cluster.enforces, MaxPendingCopies: p.cluster.maxDeliveries,
+		EnforcesPolicies: p.cluster.enforces, MaxPendingCopies: p.cluster.maxPendingCopies,
 	}
 }
 

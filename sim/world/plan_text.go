@@ -123,7 +123,7 @@ func (p *Plan) environmentSettings() []setting {
 		omitEmpty(duration("slow-split", &c.slowSplit, 0, time.Minute)),
 		omitEmpty(duration("slow-transfer", &c.slowTransfer, 0, time.Minute)),
 		omitEmpty(number("max-queue-bytes", &c.maxQueue, 0, math.MaxInt32)),
-		omitEmpty(number("max-pending-deliveries", &c.maxDeliveries, 0, math.MaxInt32)),
+		omitEmpty(number("max-pending-deliveries", &c.maxPendingCopies, 0, math.MaxInt32)),
 		omitEmpty(boolean("enforce-policies", &c.enforces)),
 		omitEmpty(number("budget", &c.budget, 0, math.MaxInt32)),
 		omitEmpty(number("small-queue-bytes", &c.smallQueue, 0, math.MaxInt32)),

@@ -216,7 +216,7 @@ func (h *holed) checkpoints(log disk.Reader, shards int) map[uint32]model.Checkp
 		err = errors.Join(err, intact.Scan([]byte(outboxes), []byte(end), func(key, _ []byte) bool {
 			route := queue.Route(binary.BigEndian.Uint32(key[len(outboxes):]))
 			number := binary.BigEndian.Uint64(key[len(key)-8:])
-			if _, err := corrupt.Get(key); err != nil && route.IsDelivery() {
+			if _, err := corrupt.Get(key); err != nil && route.CarriesCopies() {
 				c.UnreadableCopies = append(c.UnreadableCopies, model.OutboxEntry{To: route.Shard(), Number: number})
 			}
 			return true

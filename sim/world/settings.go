@@ -257,7 +257,7 @@ func (p *process) configure(d *daemon.Daemon, replica *replica.Config) {
 	s := p.ownSettings()
 	d.Settings.Configure(p.loadSettings)
 	replica.MaxQueueBytes = s.MaxQueueBytes
-	replica.AuthorizeDelivery = d.Settings.AllowsDelivery
+	replica.AuthorizeCopy = d.Settings.AllowsCopy
 	replica.Limits.DeletedQueueWindow = s.DeletedQueueWindow.Milliseconds()
 	replica.Limits.PurgeWindow = s.PurgeWindow.Milliseconds()
 }

@@ -26,7 +26,7 @@ func checkChangedAccount(queue, topic string) {
 
 	deny := fmt.Sprintf(`{"Effect":"Deny","Principal":"*","Action":"sqs:*","Resource":%q}`, wire.QueueARN(region, account, queue))
 	policy := policyOf(`{"Effect":"Allow","Principal":"*","Action":"sqs:*"}`, deny)
-	if agreement.View().Policies.AllowsDelivery(topic, queue, policy, time.UnixMilli(int64(Epoch))) {
+	if agreement.View().Policies.AllowsCopy(topic, queue, policy, time.UnixMilli(int64(Epoch))) {
 		engine.Violate(model.FanOut, queue, "after a change of the account, topic %s may deliver under the policy %s", topic, policy)
 	}
 }

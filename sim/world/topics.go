@@ -85,7 +85,7 @@ func (p *Plan) drawTopics(r engine.Random) {
 		}
 	}
 	p.work.topics = t
-	p.cluster.maxDeliveries = oneOf(r, 0, 3, 20, 200)
+	p.cluster.maxPendingCopies = oneOf(r, 0, 3, 20, 200)
 }
 
 func topicRef(name string) wire.TopicRef {

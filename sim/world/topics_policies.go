@@ -150,7 +150,7 @@ func checkPolicies(w *World) {
 			policy = c.malformedPolicy(oneOf(c.random, allowTopics, c.statement("Deny", queue)))
 		}
 
-		got := policies.AllowsDelivery(topic, queue, policy, time.UnixMilli(int64(Epoch)))
+		got := policies.AllowsCopy(topic, queue, policy, time.UnixMilli(int64(Epoch)))
 		if got != spec.AllowsTopic(&config, policy, queue, topic) {
 			engine.Violate(model.FanOut, queue, "whether topic %s may deliver is %t, want %t, under the policy %s", topic, got, !got, policy)
 		}

@@ -74,7 +74,7 @@ func TestSubscribingAgainChangesOnlyTheGivenSettings(t *testing.T) {
 	run("topic publish news m --attribute k=v --dry-run", 0, "jobs delivered")
 }
 
-func TestPublishDryRunPredictsDeliveryOutcomes(t *testing.T) {
+func TestPublishDryRunPredictsOutcomesOfCopies(t *testing.T) {
 	run := startWithTopics(t).terminal(t, "any")
 	for _, queue := range []string{"big", "gone", "lost", "small --set MaximumMessageSize=1KiB"} {
 		run("queue create "+queue, 0)

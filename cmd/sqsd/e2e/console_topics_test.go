@@ -88,7 +88,7 @@ func TestTopicPagesWorkInTestMode(t *testing.T) {
 	}
 }
 
-func TestConsoleDryRunPredictsDeliveryCounts(t *testing.T) {
+func TestConsoleDryRunPredictsCopyCounts(t *testing.T) {
 	_, g := startFurnishedTopics(t)
 	wantParts(t, g.submits("publish?name=news", "dry-run&attribute=kind&attribute-value=<i>&body="+longStory, "nothing was published"),
 		"<b>1 dropped</b>, <b>1 dead-lettered</b>, <b>1 filtered</b>, <b>1 delivered</b>",

@@ -11,7 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
 
-func TestDeniedDeliveriesAreReportedInLogAndEnforceModes(t *testing.T) {
+func TestDeniedCopiesAreReportedInLogAndEnforceModes(t *testing.T) {
 	for mode, want := range map[string]struct{ outcome, bodies string }{"log": {"WouldBeDenied", "m"}, "enforce": {"AccessDenied", ""}} {
 		p, queue := startTeam(t, "--access", mode)
 		topic := createTopic(t, p.topics("admin"), "news")

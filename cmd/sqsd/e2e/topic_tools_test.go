@@ -56,7 +56,7 @@ func TestQueueExportIncludesTopics(t *testing.T) {
 	}
 }
 
-func TestDoctorAndMetricsReportRejectedDeliveries(t *testing.T) {
+func TestDoctorAndMetricsReportRejectedCopies(t *testing.T) {
 	p, _ := startTeam(t)
 	topic := createTopic(t, p.topics("admin"), "news")
 	subscribe(t, p.topics("admin"), topic, "q", nil)

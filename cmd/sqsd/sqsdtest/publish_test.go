@@ -121,7 +121,7 @@ func TestFaultsTargetingTopicAffectPublishes(t *testing.T) {
 	})
 }
 
-func TestStoreNextSendTwiceDuplicatesPublishOrSingleDelivery(t *testing.T) {
+func TestStoreNextSendTwiceDuplicatesPublishOrSingleCopy(t *testing.T) {
 	withTopic(t, "news", func(p topic) {
 		p.server.StoreNextSendTwice(*p.arn)
 		p.publish("a")

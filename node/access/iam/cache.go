@@ -100,18 +100,18 @@ func (c *Cache) Authorize(user *User, req wire.Request, policy string, now func(
 	return nil
 }
 
-// AllowsDelivery reports whether a queue's policy accepts copies from a topic.
-func (c *Cache) AllowsDelivery(topic, queue, policy string, now time.Time) bool {
-	return c.DecideDelivery(topic, queue, policy, now).Effect == Allow
+// AllowsCopy reports whether a queue's policy accepts copies from a topic.
+func (c *Cache) AllowsCopy(topic, queue, policy string, now time.Time) bool {
+	return c.DecideCopy(topic, queue, policy, now).Effect == Allow
 }
 
-// DecideDelivery evaluates a queue's policy for a copy from a topic.
-func (c *Cache) DecideDelivery(topic, queue, policy string, now time.Time) Finding {
+// DecideCopy evaluates a queue's policy for a copy from a topic.
+func (c *Cache) DecideCopy(topic, queue, policy string, now time.Time) Finding {
 	by := &wire.Access{Secure: true, SourceARN: wire.TopicARN(c.Region, c.ID, topic)}
 	return c.Evaluate(policy, &Request{Permission{Action: "SendMessage", Name: queue}, by, now})
 }
 
-// DeliveryAuthorizer binds AllowsDelivery to a clock, for replica.Config.AuthorizeDelivery.
-func (c *Cache) DeliveryAuthorizer(now func() time.Time) func(topic, queue, policy string) bool {
-	return func(topic, queue, policy string) bool { return c.AllowsDelivery(topic, queue, policy, now()) }
+// CopyAuthorizer binds AllowsCopy to a clock, for replica.Config.AuthorizeCopy.
+func (c *Cache) CopyAuthorizer(now func() time.Time) func(topic, queue, policy string) bool {
+	return func(topic, queue, policy string) bool { return c.AllowsCopy(topic, queue, policy, now()) }
 }

@@ -44,7 +44,7 @@ func TestDefaultTopicPolicyGrantsNothing(t *testing.T) {
 	}
 }
 
-func TestQueuePolicyMustAllowADelivery(t *testing.T) {
+func TestQueuePolicyMustAllowACopy(t *testing.T) {
 	const fromNews = `,"Condition":{"ArnEquals":{"aws:SourceArn":"arn:aws:sns:us-east-2:111122223333:news"}}`
 	for elements, want := range map[string][2]bool{ // from the topics news and other
 		`"Principal":{"Service":"sns.amazonaws.com"}` + fromNews: {true, false},
@@ -54,7 +54,7 @@ func TestQueuePolicyMustAllowADelivery(t *testing.T) {
 		`"Principal":{"AWS":"111122223333"}`:                     {false, false},
 	} {
 		c, policy := NewCache(topicAccount), `{"Statement":{"Effect":"Allow","Action":"sqs:SendMessage",`+elements+`}}`
-		allows := c.DeliveryAuthorizer(time.Now)
+		allows := c.CopyAuthorizer(time.Now)
 		if got := [2]bool{allows("news", "jobs", policy), allows("other", "jobs", policy)}; got != want {
 			t.Errorf("%s: got %v, want %v", elements, got, want)
 		}
@@ -80,7 +80,7 @@ func TestPoliciesOfCommonToolsAllowOnlyTheirTopic(t *testing.T) {
 			{"Effect":"Deny","Principal":{"AWS":"*"},"Action":"sqs:*","Condition":{"Bool":{"aws:SecureTransport":"false"}}},
 			{"Sid":"","Effect":"Allow","Action":"SQS:SendMessage","Resource":"arn:aws:sqs:us-east-2:111122223333:jobs",
 			 "Principal":`+c.principal+`,"Condition":{`+c.condition+`}}]}`
-		allows := cache.DeliveryAuthorizer(time.Now)
+		allows := cache.CopyAuthorizer(time.Now)
 		send := &Request{Permission: Permission{Action: "SendMessage", Name: "jobs"}, By: &wire.Access{Secure: true}}
 		got := [...]bool{allows("news", "jobs", policy), allows("other", "jobs", policy), cache.Policy(policy).Evaluate(send).Effect == Allow}
 		if warning := cache.Warning(wire.Queue("jobs"), policy); got != [3]bool{true} || warning != nil {

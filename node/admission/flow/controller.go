@@ -48,7 +48,7 @@ type Controller struct {
 	pools           []*Pool
 	sendWindows     map[route]*Pool
 	responseWindows map[topology.NodeID]*Pool
-	deliveryWindows map[topology.ShardID]*Pool
+	copyWindows     map[topology.ShardID]*Pool
 	leaders         map[topology.ShardID]topology.NodeID
 	bodies          bodyList
 	stats           Stats
@@ -78,7 +78,7 @@ const (
 func New(cfg Config) *Controller {
 	cfg.Budget = cmp.Or(cfg.Budget, DefaultBudget)
 	c := &Controller{
-		cfg: cfg, rt: cfg.Runtime, deliveryWindows: map[topology.ShardID]*Pool{},
+		cfg: cfg, rt: cfg.Runtime, copyWindows: map[topology.ShardID]*Pool{},
 		sendWindows: map[route]*Pool{}, responseWindows: map[topology.NodeID]*Pool{}, leaders: map[topology.ShardID]topology.NodeID{},
 	}
 	c.patient, c.endWaits = c.rt.WithCancel(context.Background())
@@ -138,11 +138,11 @@ func (c *Controller) ResponseWindow(to topology.NodeID) *Pool {
 	return window(c, c.responseWindows, to, minWindow)
 }
 
-// DeliveryWindow returns the pool for the copies that a shard's topics have yet to deliver.
-func (c *Controller) DeliveryWindow(shard topology.ShardID) *Pool {
+// CopyWindow returns the pool for the copies that a shard's topics have yet to deliver.
+func (c *Controller) CopyWindow(shard topology.ShardID) *Pool {
 	c.mu.Lock()
 	defer c.unlock()
-	return window(c, c.deliveryWindows, shard, 2*minWindow) // a copy takes three log entries, not one
+	return window(c, c.copyWindows, shard, 2*minWindow) // a copy takes three log entries, not one
 }
 
 // ReadWindow returns the pool for the disk reads of receives, in the unit of queue.Machine.ReadCost. All shards share the disk, and so this

@@ -8,7 +8,7 @@
 //	filter memory    node             before a large Publish is filtered       when it has been filtered
 //	send window      leader           before a send is submitted               when the send completes
 //	publish window   leader           before a Publish is submitted            when the Publish completes
-//	delivery window  shard            by a leader, before a Publish            when its copies have arrived, or their shards are down
+//	copy window      shard            by a leader, before a Publish            when its copies have arrived, or their shards are down
 //	transfer window  target's leader  by a leader, before a transfer           when the target responds
 //	response window  responding node  by a leader, before it takes messages    when the response fits in that node's response memory
 //	read window      node             by a leader, before it takes old ones    when it has read them from the disk

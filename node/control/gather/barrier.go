@@ -284,7 +284,7 @@ func (s *Gatherer) serveBarrier(ctx context.Context, rawQuery string, body io.Re
 
 	fmt.Fprintln(w, barrierReached)
 	defer view.ReportCorruption(all)
-	o := backup.Options{Leads: query.Has("leads"), AuthorizeDelivery: s.host.DeliveryAuthorizer()}
+	o := backup.Options{Leads: query.Has("leads"), AuthorizeCopy: s.host.CopyAuthorizer()}
 	return backup.SendPart(flushed{w}, body, all, o)
 }
 

@@ -34,12 +34,12 @@ type Config struct {
 	Epoch    wire.Time // the wall time at the start of the run
 	Machines int       // including spares
 
-	CallTimeout     time.Duration
-	Failover        time.Duration // how long a shard may be unavailable after a fault
-	MaxEntryBytes   int
-	SmallQueueBytes int
-	MaxDeliveries   int // pending copies, per shard; 0 if the run cannot reach the limit
-	MaxSubscribers  int // per topic
+	CallTimeout      time.Duration
+	Failover         time.Duration // how long a shard may be unavailable after a fault
+	MaxEntryBytes    int
+	SmallQueueBytes  int
+	MaxPendingCopies int // pending copies, per shard; 0 if the run cannot reach the limit
+	MaxSubscribers   int // per topic
 }
 
 // Cluster is the simulator's own knowledge of a run.

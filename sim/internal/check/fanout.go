@@ -73,7 +73,7 @@ func (f *FanOut) noteCommitted(e event.Command) {
 		f.changes = append(f.changes, f.env.Now())
 	case *model.Accept:
 		got, ok := c.Response.(*model.Outcomes)
-		if !ok || !req.Deliveries {
+		if !ok || !req.Copies {
 			return
 		}
 		r := route{req.From, c.At.Shard}
@@ -185,7 +185,7 @@ func returns(response wire.Response, id string) bool {
 }
 
 func (f *FanOut) noteSettled(e event.Command) {
-	if req, ok := e.Commit.Request.(*model.Settle); ok && req.Deliveries && len(req.Accepted) > 0 {
+	if req, ok := e.Commit.Request.(*model.Settle); ok && req.Copies && len(req.Accepted) > 0 {
 		if r, end := f.outboxes.of(e.Replica), req.First+uint64(len(req.Accepted)); end > r.settled[req.To] {
 			r.settled[req.To] = end
 			r.steps = append(r.steps, outboxStep{f.env.Now(), req.To})
@@ -209,7 +209,7 @@ func (f *FanOut) noteBacklog(e event.Progress) {
 	if r.isBusy && pending >= longBacklog {
 		f.outrunAt[e.Shard] = max(f.outrunAt[e.Shard], r.steps[len(r.steps)-1].at)
 	}
-	if limit := f.env.MaxDeliveries; limit > 0 && pending >= uint64(limit) {
+	if limit := f.env.MaxPendingCopies; limit > 0 && pending >= uint64(limit) {
 		f.fullAt[e.Shard] = f.env.Now()
 	}
 }
@@ -230,7 +230,7 @@ func (f *FanOut) WasFull(shard topology.ShardID, since time.Duration) bool {
 	return f.fullAt[shard] > since
 }
 
-// longBacklog is a third of the number of small publishes that fill the smallest delivery window.
+// longBacklog is a third of the number of small publishes that fill the smallest copy window.
 const longBacklog = 64
 
 // WasOutrun reports whether a topic's shard has been working off a long backlog of copies since an instant. A stalled backlog does not

@@ -54,7 +54,7 @@ func (r *refusals) noteCommitted(e event.Command) {
 
 	accept, _ := e.Request.(*queue.AcceptCommand)
 	got, ok := e.Result.Response.(*queue.AcceptResponse)
-	if !ok || !accept.HasDeliveries() || got.First != accept.First {
+	if !ok || !accept.HasCopies() || got.First != accept.First {
 		return
 	}
 

@@ -74,19 +74,19 @@ func checkRollbacks(env *env) {
 // countRecoveredTargets counts the transfers that follow a discarded one on its route, from a shard that was never recovered.
 func countRecoveredTargets(env *env) {
 	type route struct {
-		from, to   uint32
-		deliveries bool
+		from, to uint32
+		copies   bool
 	}
 	lost := map[route]bool{}
 	env.on.Discarded.Subscribe(func(c model.Commit) {
 		if accept, ok := c.Request.(*model.Accept); ok && !accept.IsImport() {
-			lost[route{accept.From, c.At.Shard, accept.Deliveries}] = true
+			lost[route{accept.From, c.At.Shard, accept.Copies}] = true
 		}
 	})
 
 	env.on.Committed.Subscribe(func(e event.Command) {
 		accept, ok := e.Request.(*queue.AcceptCommand)
-		if ok && !accept.FollowsRecovery() && lost[route{accept.Source().Shard(), uint32(e.Shard), accept.HasDeliveries()}] {
+		if ok && !accept.FollowsRecovery() && lost[route{accept.Source().Shard(), uint32(e.Shard), accept.HasCopies()}] {
 			env.Probe(ProbeRecoveredTarget)
 		}
 	})

@@ -42,8 +42,8 @@ func ModelCommand(cmd wire.Request, restored func(*queue.Transfer) *model.Backup
 	case *queue.ReleaseCommand:
 		return &model.Release{QueueName: c.QueueName, Handles: c.Handles}
 	case *queue.AcceptCommand:
-		accept := &model.Accept{From: c.From, First: c.First, Deliveries: c.HasDeliveries(), Sent: c.Timing.Sent, Offset: c.Timing.Offset}
-		if accept.Deliveries {
+		accept := &model.Accept{From: c.From, First: c.First, Copies: c.HasCopies(), Sent: c.Timing.Sent, Offset: c.Timing.Offset}
+		if accept.Copies {
 			accept.From = queue.TargetShard(c.From)
 		}
 		for i := range c.Transfers {
@@ -71,7 +71,7 @@ func ModelCommand(cmd wire.Request, restored func(*queue.Transfer) *model.Backup
 		return &model.Cutover{Number: c.Number}
 	case *queue.SettleCommand:
 		to := queue.TargetShard(c.To)
-		return &model.Settle{To: to, First: c.First, Accepted: accepted(c.Outcomes), Deliveries: to != c.To, Causes: causes(c.Outcomes)}
+		return &model.Settle{To: to, First: c.First, Accepted: accepted(c.Outcomes), Copies: to != c.To, Causes: causes(c.Outcomes)}
 	}
 	return cmd
 }

@@ -87,7 +87,7 @@ func settleAll(m *queue.Machine, batches []*queue.AcceptCommand, outcome queue.O
 
 // rejectTransfers begins an entry that rejects the next batch of each outbox, and returns how many messages return to their queues.
 func rejectTransfers(m *queue.Machine) int {
-	moves := slices.DeleteFunc(nextBatches(m, wholeBatch), func(b *queue.AcceptCommand) bool { return queue.Route(b.To).IsDelivery() })
+	moves := slices.DeleteFunc(nextBatches(m, wholeBatch), func(b *queue.AcceptCommand) bool { return queue.Route(b.To).CarriesCopies() })
 	beginEntry(m, 0)
 	before := storedMessages(m)
 	settleAll(m, moves, queue.Rejected)

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/wire"
 )
 
@@ -32,8 +32,8 @@ func (v *Server) logChangedFilters(ctx context.Context) (done bool) {
 	for _, t := range topics {
 		for _, s := range t.Subscriptions {
 			if s.FilterChange != "" {
-				v.logger.Warn(delivery.ChangedFilter, "topic", t.Name, "queue", s.Queue, "change", s.FilterChange,
-					"advice", delivery.ChangedFilterAdvice)
+				v.logger.Warn(copies.ChangedFilter, "topic", t.Name, "queue", s.Queue, "change", s.FilterChange,
+					"advice", copies.ChangedFilterAdvice)
 			}
 		}
 	}

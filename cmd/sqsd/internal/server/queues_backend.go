@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/cmd/sqsd/internal/queuefile"
 	"sqsd/wire"
 )
@@ -18,13 +18,13 @@ import (
 func (f *queueFileLoader) do(ctx context.Context, req wire.Request, final ...wire.Reason) (wire.Response, error) {
 	for {
 		resp, err := f.try(ctx, req, final...)
-		if !errors.Is(err, delivery.ErrTryAgain) {
+		if !errors.Is(err, copies.ErrTryAgain) {
 			return resp, err
 		}
 	}
 }
 
-// try makes one attempt of do. After a temporary failure it pauses, and returns [delivery.ErrTryAgain].
+// try makes one attempt of do. After a temporary failure it pauses, and returns [copies.ErrTryAgain].
 func (f *queueFileLoader) try(ctx context.Context, req wire.Request, final ...wire.Reason) (wire.Response, error) {
 	resp, err := f.backend.Do(ctx, req)
 	switch {
@@ -43,7 +43,7 @@ func (f *queueFileLoader) try(ctx context.Context, req wire.Request, final ...wi
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	case <-time.After(againAfter):
-		return nil, delivery.ErrTryAgain
+		return nil, copies.ErrTryAgain
 	}
 }
 
@@ -125,7 +125,7 @@ func (f *queueFileLoader) listSubscriptions(ctx context.Context, topic wire.Topi
 }
 
 func (f *queueFileLoader) Create(ctx context.Context, d *queuefile.Definition) error {
-	if f.rules.Enforcement != delivery.Unenforced {
+	if f.rules.Enforcement != copies.Unenforced {
 		if err := f.file.Account.CheckRestrictions(d.Resource(), d.Get(wire.AttrPolicy)); err != nil {
 			return fmt.Errorf("its Policy: %w", err)
 		}

@@ -161,8 +161,8 @@ func (v *Server) setAuthorizers(c *replica.Config) {
 	c.Authorize = func(req wire.Request, policy string) *wire.Error {
 		return auth.LeaderCheck(v.policies(), v.users, req, policy)
 	}
-	c.AuthorizeDelivery = v.daemon.Settings.AllowsDelivery
-	c.OnDeniedDelivery = auth.DeliveryAuditor(v.daemon.Settings, v.daemon.Now, v.audit)
+	c.AuthorizeCopy = v.daemon.Settings.AllowsCopy
+	c.OnDeniedCopy = auth.CopyAuditor(v.daemon.Settings, v.daemon.Now, v.audit)
 }
 
 // formatOfPeers returns a format that all other nodes support.

@@ -20,7 +20,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/backupfile"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/cmd/sqsd/internal/server/datadir/repair"
 	"sqsd/cmd/sqsd/internal/server/encrypt"
 	"sqsd/node/backup"
@@ -329,7 +329,7 @@ stale or corrupt, the command writes the rest and exits with 1.
 				fmt.Fprintf(w, "%s may have other messages: import it separately\n", file)
 			}
 			for _, change := range got.ChangedFilters {
-				fmt.Fprintf(w, "%s (%s): after the import, run sqsd doctor\n", delivery.ChangedFilter, change)
+				fmt.Fprintf(w, "%s (%s): after the import, run sqsd doctor\n", copies.ChangedFilter, change)
 			}
 			if !got.Until.IsZero() {
 				fmt.Fprintf(w, "changes after %s may be missing\n", got.Until.Format(time.RFC3339))

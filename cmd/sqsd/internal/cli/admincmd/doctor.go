@@ -15,7 +15,7 @@ import (
 	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqsd/internal/cli/adminclient"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/cmd/sqsd/internal/server/admin"
 	"sqsd/cmd/sqsd/internal/server/admin/doctor"
 	"sqsd/node/control/health"
@@ -130,7 +130,7 @@ func (l lister) Queues(ctx context.Context) (all []admin.Queue, err error) {
 	return all, err
 }
 
-func (l lister) Topics(ctx context.Context) (all []delivery.Topic, err error) {
+func (l lister) Topics(ctx context.Context) (all []copies.Topic, err error) {
 	err = l.admin.GetJSON(ctx, "/topics?partial=true", &all)
 	return all, err
 }

@@ -220,7 +220,7 @@ func (s *session) testAccess() *cobra.Command {
 		Short: "Show which policy statement allows or denies an action",
 		Long: `Evaluates the user's policies and the queue's or topic's access policy for a request, without executing it.
 Without --key or --role, the request is treated as unsigned. With both --topic and --queue, the action Subscribe tests
-subscribing that queue, and SendMessage tests the topic's deliveries to it.`,
+subscribing that queue, and SendMessage tests whether the queue accepts the topic's copies.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if role != "" {

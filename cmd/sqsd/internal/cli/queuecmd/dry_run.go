@@ -15,16 +15,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/text"
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/wire"
 )
 
 // prediction is the output of "sqsd topic publish --dry-run".
 type prediction struct {
-	Verdicts []delivery.Verdict `json:"subscriptions"`
-	Complete bool               `json:"complete"` // the admin API was available
+	Verdicts []copies.Verdict `json:"subscriptions"`
+	Complete bool             `json:"complete"` // the admin API was available
 
-	topic delivery.Topic // its subscriptions are in the order of the verdicts
+	topic copies.Topic // its subscriptions are in the order of the verdicts
 }
 
 // predictPublish prints what each subscription would do with a message. It fails if the server would reject the message.
@@ -47,7 +47,7 @@ func (s *session) predictPublish(cmd *cobra.Command, in *sns.PublishInput, attri
 
 	var p prediction
 	var adminErr error
-	p.topic, p.Complete, adminErr = s.deliveries(ctx, in.TopicArn, subscriptions)
+	p.topic, p.Complete, adminErr = s.describeSubscriptions(ctx, in.TopicArn, subscriptions)
 	p.Verdicts, err = p.topic.DryRun(ctx, req, read)
 	if rejected, ok := errors.AsType[*wire.Error](err); ok {
 		return rejectedLocally(rejected)
@@ -84,9 +84,9 @@ func (p *prediction) write(w io.Writer) {
 	fmt.Fprintln(w, "QUEUE\tOUTCOME\tDETAILS")
 	for i, v := range p.Verdicts {
 		outcome := string(v.Outcome)
-		if !p.Complete && v.Outcome != delivery.Dropped && slices.ContainsFunc(v.Reasons, dependsOnAccess) {
+		if !p.Complete && v.Outcome != copies.Dropped && slices.ContainsFunc(v.Reasons, dependsOnAccess) {
 			outcome = "depends on --access"
-		} else if v.Outcome == delivery.Delivered {
+		} else if v.Outcome == copies.Delivered {
 			delivered++
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\n", v.Queue, outcome, strings.Join(details(&v, &p.topic.Subscriptions[i]), "\n\t\t"))
@@ -102,14 +102,14 @@ func (p *prediction) write(w io.Writer) {
 	}
 }
 
-func dependsOnAccess(p delivery.Problem) bool { return p.When == delivery.IfEnforced }
+func dependsOnAccess(p copies.Problem) bool { return p.When == copies.IfEnforced }
 
 // details returns the lines that explain a verdict.
-func details(v *delivery.Verdict, s *delivery.Subscription) (lines []string) {
+func details(v *copies.Verdict, s *copies.Subscription) (lines []string) {
 	const shownFilterBytes = 300
 	for _, reason := range v.Reasons {
 		lines = append(lines, text.Escape(reason.Text))
-		if v.Outcome == delivery.Filtered {
+		if v.Outcome == copies.Filtered {
 			policy := jsontext.Value(s.FilterPolicy)
 			_ = policy.Compact() // on failure it stays as it is
 			lines = append(lines, "  filter: "+text.Escape(wire.Truncate(string(policy), shownFilterBytes)))
@@ -118,7 +118,7 @@ func details(v *delivery.Verdict, s *delivery.Subscription) (lines []string) {
 	}
 
 	switch {
-	case v.Outcome == delivery.DeadLettered:
+	case v.Outcome == copies.DeadLettered:
 		return append(lines, "the copy would go to "+v.DeadLetterQueue)
 	case len(lines) > 0:
 		return lines

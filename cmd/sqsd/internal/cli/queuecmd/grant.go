@@ -9,17 +9,17 @@ import (
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/node/access/iam"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
 
-// queuePolicies implements [delivery.PolicyStore] with the SQS API.
+// queuePolicies implements [copies.PolicyStore] with the SQS API.
 type queuePolicies struct{ *session }
 
-func (s *session) policyEditor(ctx context.Context) delivery.Editor {
-	return delivery.Editor{Store: queuePolicies{s}, AtOnce: s.atOnce(ctx, 1)}
+func (s *session) policyEditor(ctx context.Context) copies.Editor {
+	return copies.Editor{Store: queuePolicies{s}, AtOnce: s.atOnce(ctx, 1)}
 }
 
 // Policy reads a queue's policy.
@@ -90,7 +90,7 @@ func (s *session) warnOfLostGrants(cmd *cobra.Command, topic *string, queues []s
 	links, _ := s.listLinks(ctx) // the caller may lack the permission
 
 	region, account, _, _ := wire.ParseTopicARN(*topic)
-	rules := delivery.Rules{Policies: iam.NewCache(iam.Account{ID: account, Region: region}), Enforcement: delivery.Possible}
+	rules := copies.Rules{Policies: iam.NewCache(iam.Account{ID: account, Region: region}), Enforcement: copies.Possible}
 
 	for _, name := range queues {
 		policy, exists, err := queuePolicies{s}.Policy(ctx, name)

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 )
 
 // topicLink is a subscription that sends copies to some queue, as its subscriber or its dead-letter queue.
@@ -22,8 +22,8 @@ type topicLink struct {
 	Queue           string `json:"queue"`
 	DeadLetterQueue string `json:"deadLetterQueue,omitempty"`
 
-	arn      string             // if SNS has listed the subscription
-	problems []delivery.Problem // if the admin API has reported it
+	arn      string           // if SNS has listed the subscription
+	problems []copies.Problem // if the admin API has reported it
 }
 
 // reportedLinks asks the admin API for the subscriptions that send copies to a queue.

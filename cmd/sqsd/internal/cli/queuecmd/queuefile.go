@@ -17,7 +17,7 @@ import (
 
 	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/cmd/sqsd/internal/queuefile"
 	"sqsd/cmd/sqsd/internal/queuefile/provision"
 	"sqsd/node/access/iam"
@@ -84,7 +84,7 @@ func (s *session) applyFile(cmd *cobra.Command, name, accountID string, options 
 	report := &applyReport{session: s, cmd: cmd, warned: map[string]bool{}, skipped: len(file.Faults)}
 	err = provision.Apply(cmd.Context(), file, server, report, provision.Options{
 		DryRun: a.dryRun, AllSubscriptions: server.allSubscriptions,
-		Rules: delivery.Rules{Policies: iam.NewCache(account), Enforcement: delivery.Possible},
+		Rules: copies.Rules{Policies: iam.NewCache(account), Enforcement: copies.Possible},
 	})
 	if err != nil {
 		return err

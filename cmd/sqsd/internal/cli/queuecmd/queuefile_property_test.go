@@ -228,7 +228,7 @@ func checkGrants(t *rapid.T, queue, base, policy string, topics []string) {
 	policies := iam.NewCache(iam.Account{ID: wire.DefaultAccount, Region: cmdkit.DefaultRegion})
 	for _, topic := range someTopics {
 		want := strings.Contains(base, `"sns"`) || (slices.Contains(topics, topic) && !strings.Contains(base, "Deny"))
-		if got := policies.AllowsDelivery(topic, queue, policy, time.Now()); got != want {
+		if got := policies.AllowsCopy(topic, queue, policy, time.Now()); got != want {
 			t.Fatalf("queue %s allows topic %s: %t, want %t; its policy is %s", queue, topic, got, want, policy)
 		}
 	}

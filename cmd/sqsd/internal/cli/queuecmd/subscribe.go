@@ -185,7 +185,7 @@ func (s *session) putSubscription(cmd *cobra.Command, topic *string, queue strin
 	}
 	granted := s.grant(cmd, topic, targets)
 	if f.filter != "" && filter.Equal(current[wire.AttrFilterPolicy], f.filter) {
-		delete(current, wire.AttrFilterPolicy) // setting it again accepts its current meaning; see delivery.ChangedFilterAdvice
+		delete(current, wire.AttrFilterPolicy) // setting it again accepts its current meaning; see copies.ChangedFilterAdvice
 	}
 
 	arn, err := s.writeSubscription(ctx, topic, current, req)

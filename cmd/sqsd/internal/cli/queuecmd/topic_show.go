@@ -13,7 +13,7 @@ import (
 
 	"sqsd/cmd/internal/text"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 )
 
 // shownTopic is the output of "sqsd topic show".
@@ -25,9 +25,9 @@ type shownTopic struct {
 	Subscriptions map[string]subscription `json:"subscriptions"` // by queue
 	// Others are the subscriptions of another server that sqsd could not have, such as those of functions.
 	Others []string `json:"otherSubscriptions,omitempty"`
-	// Delivery has the problems of the subscriptions, and their counts if Complete is set.
-	Delivery delivery.Topic `json:"delivery"`
-	Complete bool           `json:"complete"`
+	// Copies has the problems of the subscriptions, and their counts if Complete is set.
+	Copies   copies.Topic `json:"delivery"`
+	Complete bool         `json:"complete"`
 
 	adminErr error // why Complete is not set, if known
 }
@@ -81,7 +81,7 @@ func (s *session) describeTopic(ctx context.Context, name string) (*shownTopic, 
 		t.Subscriptions[a.queue()] = a
 	}
 
-	t.Delivery, t.Complete, t.adminErr = s.deliveries(ctx, arn, subscriptions)
+	t.Copies, t.Complete, t.adminErr = s.describeSubscriptions(ctx, arn, subscriptions)
 	return t, nil
 }
 
@@ -89,7 +89,7 @@ func (t *shownTopic) write(w io.Writer) {
 	printSorted(w, "", t.Attributes)
 	printSorted(w, "tag ", t.Tags)
 
-	for _, each := range t.Delivery.Subscriptions {
+	for _, each := range t.Copies.Subscriptions {
 		fmt.Fprintf(w, "subscription %s\t%s\n", each.Queue, t.Subscriptions[each.Queue].arn())
 		printSorted(w, "  ", t.Subscriptions[each.Queue].settings())
 	}
@@ -98,23 +98,23 @@ func (t *shownTopic) write(w io.Writer) {
 	}
 
 	if t.Complete {
-		printCopies(w, &t.Delivery)
+		printCopies(w, &t.Copies)
 	} else {
 		fmt.Fprintln(w, "\nMessage counts need the admin endpoint. "+incompleteAdvice)
 	}
 
-	if fault := t.Delivery.PolicyFault; fault != "" {
+	if fault := t.Copies.PolicyFault; fault != "" {
 		fmt.Fprintf(w, "\nProblem: the access policy does not work as written: %s\n", text.Escape(fault))
 	}
-	for _, each := range t.Delivery.Subscriptions {
+	for _, each := range t.Copies.Subscriptions {
 		printProblems(w, &each)
 		if each.FilterChange != "" && t.Complete {
-			fmt.Fprintf(w, "\nNotice: queue %s: %s: %s\n  %s\n", each.Queue, delivery.ChangedFilter, each.FilterChange, delivery.ChangedFilterAdvice)
+			fmt.Fprintf(w, "\nNotice: queue %s: %s: %s\n  %s\n", each.Queue, copies.ChangedFilter, each.FilterChange, copies.ChangedFilterAdvice)
 		}
 	}
 }
 
-func printCopies(w io.Writer, t *delivery.Topic) {
+func printCopies(w io.Writer, t *copies.Topic) {
 	fmt.Fprintf(w, "\n%s published\n", english.Plural(int(t.Published), "message", ""))
 	if n := t.UnattributedDrops(); n > 0 {
 		fmt.Fprintf(w, "%s dropped for former subscriptions, or by release 0.3.0\n", english.Plural(int(n), "copy", ""))
@@ -139,7 +139,7 @@ func noSubscribers(topic string) string {
 }
 
 // printProblems prints what makes a subscription refuse copies, and the other causes for which it has refused some.
-func printProblems(w io.Writer, s *delivery.Subscription) {
+func printProblems(w io.Writer, s *copies.Subscription) {
 	for _, p := range s.Problems {
 		fmt.Fprintf(w, "\nProblem: %s\n  %s\n", p.Text, p.Remedy)
 	}

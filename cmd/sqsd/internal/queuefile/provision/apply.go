@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/cmd/sqsd/internal/queuefile"
 	"sqsd/wire"
 )
@@ -45,7 +45,7 @@ type Options struct {
 	Withhold func(what string, id queuefile.ID)
 	// Exclusive is set if no other client can change the server meanwhile.
 	Exclusive bool
-	Rules     delivery.Rules
+	Rules     copies.Rules
 	// AllSubscriptions lists those of the server, which an update may affect. It may be nil.
 	AllSubscriptions func(context.Context) ([]queuefile.ID, error)
 }
@@ -184,7 +184,7 @@ func (a *applier) ensure(ctx context.Context, declared *queuefile.Definition) er
 	}
 
 	for _, d := range differences {
-		if d.affectsDelivery() {
+		if d.affectsCopies() {
 			a.updated[d.Of] = true
 			a.risks[d.Of] = append(a.risks[d.Of], a.riskOf(d))
 		}

@@ -27,7 +27,7 @@ func (d Difference) What() string {
 	return d.Name
 }
 
-func (d Difference) affectsDelivery() bool {
+func (d Difference) affectsCopies() bool {
 	return d.Name == wire.AttrPolicy || d.Name == wire.SizeLimitTag
 }
 

@@ -5,7 +5,7 @@
 //	steps.go     lets that work overlap
 //	compare.go   the changes that take an existing queue, topic or subscription to its definition
 //	loss.go      what those changes delete
-//	delivery.go  lets topics send to their queues, and predicts refused copies
+//	copies.go    lets topics send to their queues, and predicts refused copies
 //	export.go    turns what a server reports into definitions that sqsd accepts
 //	write.go     writes them as a queue list
 package provision

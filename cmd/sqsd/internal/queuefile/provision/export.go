@@ -224,7 +224,7 @@ func (e *exporter) addSubscription(ctx context.Context, topic *entry, s *queuefi
 	topic.Subscriptions = append(topic.Subscriptions, item)
 	for _, name := range s.Targets() {
 		policy := e.policyOfTarget(ctx, s.ID, name)
-		if !e.parsed.AllowsDelivery(s.Topic, name, policy, time.Now()) {
+		if !e.parsed.AllowsCopy(s.Topic, name, policy, time.Now()) {
 			item.Grant = new(false) // applying the list must not widen access
 		}
 	}

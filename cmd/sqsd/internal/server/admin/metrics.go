@@ -47,7 +47,8 @@ var (
 	diverged      = newDesc("sqsd_diverged_replicas", "Diverged replicas whose files are still in the data directory.")
 	lastBackup    = newDesc("sqsd_last_backup_timestamp_seconds", "When a complete backup through this node was last stored; 0 if never.")
 	tlsExpires    = newDesc("sqsd_certificate_expires_seconds", "Time until this node's earliest certificate expiry; +Inf if it has none.")
-	wouldBeDenied = prometheus.NewDesc("sqsd_would_be_denied_total", "Requests and deliveries that succeeded only because --access is log.",
+	wouldBeDenied = prometheus.NewDesc("sqsd_would_be_denied_total",
+		"Requests and topics' copies that succeeded only because --access is log.",
 		[]string{"kind"}, nil)
 	logDropped = prometheus.NewDesc("sqsd_log_lines_dropped_total", "Log lines dropped because standard error was blocked or failed.",
 		[]string{"kind"}, nil)
@@ -64,7 +65,7 @@ func newDesc(name, help string) *prometheus.Desc { return prometheus.NewDesc(nam
 func (c *nodeCollector) Describe(out chan<- *prometheus.Desc) {
 	prometheus.DescribeByCollect(c, out)
 	// The node may not lead a shard yet.
-	for _, d := range []*prometheus.Desc{shardFanOut.published, shardFanOut.copies, deliveriesPending, deliveriesStalled, unreachable} {
+	for _, d := range []*prometheus.Desc{shardFanOut.published, shardFanOut.copies, copiesPending, copiesStalled, unreachable} {
 		out <- d
 	}
 }
@@ -92,7 +93,7 @@ func (c *nodeCollector) Collect(out chan<- prometheus.Metric) {
 	counter(peerDropped, frames.Dropped)
 	counter(peerRequests, frames.DroppedRequests)
 
-	for kind, n := range map[string]uint64{"request": c.Audit.UnenforcedRequests.Load(), "delivery": c.Audit.UnenforcedDeliveries.Load()} {
+	for kind, n := range map[string]uint64{"request": c.Audit.UnenforcedRequests.Load(), "delivery": c.Audit.UnenforcedCopies.Load()} {
 		out <- prometheus.MustNewConstMetric(wouldBeDenied, prometheus.CounterValue, float64(n), kind)
 	}
 	c.collectDroppedLines(out)

@@ -33,9 +33,9 @@ var (
 	shardFanOut = newFanOutFamily("shard")
 	topicFanOut = newFanOutFamily("topic")
 
-	deliveriesPending = prometheus.NewDesc("sqsd_shard_deliveries_pending", "Copies of published messages that have not reached their queue.",
+	copiesPending = prometheus.NewDesc("sqsd_shard_deliveries_pending", "Copies of published messages that have not reached their queue.",
 		[]string{"shard"}, nil)
-	deliveriesStalled = prometheus.NewDesc("sqsd_shard_deliveries_stalled_seconds",
+	copiesStalled = prometheus.NewDesc("sqsd_shard_deliveries_stalled_seconds",
 		"Longest time for which a subscriber's shard has accepted no pending copy.", []string{"shard"}, nil)
 	topicsLeftOut      = newDesc("sqsd_topics_left_out", "Topics in shards led by this node whose metrics are omitted; see --metrics-queues.")
 	topicSubscriptions = prometheus.NewDesc("sqsd_topic_subscriptions", "Number of subscriptions.", []string{"topic"}, nil)
@@ -45,8 +45,8 @@ var (
 func collectFanOut(out chan<- prometheus.Metric, s *replica.Status) {
 	shard := strconv.Itoa(int(s.Shard))
 	shardFanOut.report(out, shard, s.FanOut)
-	out <- prometheus.MustNewConstMetric(deliveriesPending, prometheus.GaugeValue, float64(s.PendingDeliveries), shard)
-	out <- prometheus.MustNewConstMetric(deliveriesStalled, prometheus.GaugeValue, s.DeliveryStall.Seconds(), shard)
+	out <- prometheus.MustNewConstMetric(copiesPending, prometheus.GaugeValue, float64(s.PendingDeliveries), shard)
+	out <- prometheus.MustNewConstMetric(copiesStalled, prometheus.GaugeValue, s.DeliveryStall.Seconds(), shard)
 }
 
 // topicCollector reports on each topic of the shards that this node leads, up to a limit.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/node/control/gather"
 	"sqsd/node/queue"
 	"sqsd/node/replica"
@@ -44,7 +44,7 @@ type Catalog interface {
 // HandleTopics registers the route that lists the topics, or the named one, with their counters and subscriptions. It handles unreachable
 // shards as /queues does.
 func (n *Node) HandleTopics(mux *http.ServeMux, catalog Catalog) {
-	mux.Handle("GET /topics", n.listing(jsonHandler(func(r *http.Request) ([]delivery.Topic, error) {
+	mux.Handle("GET /topics", n.listing(jsonHandler(func(r *http.Request) ([]copies.Topic, error) {
 		all, err := catalog.Topics(r.Context())
 		name := r.FormValue("name")
 		all = slices.DeleteFunc(all, func(t queue.TopicStatus) bool { return name != "" && t.Name != name })
@@ -64,7 +64,7 @@ func (n *Node) HandleTopics(mux *http.ServeMux, catalog Catalog) {
 }
 
 // Topics lists the topics of the reachable shards.
-func (n *Node) Topics(ctx context.Context) ([]delivery.Topic, error) {
+func (n *Node) Topics(ctx context.Context) ([]copies.Topic, error) {
 	all, err := n.Gather.Topics(ctx)
 	return n.describeTopics(ctx, n.Gather, all), unlessPartial(err)
 }
@@ -79,15 +79,15 @@ func unlessPartial(err error) error {
 
 // describeTopics compares the subscriptions of topics with the cluster's queues. It reports a queue as missing only if all shards have
 // responded.
-func (n *Node) describeTopics(ctx context.Context, catalog Catalog, topics []queue.TopicStatus) []delivery.Topic {
+func (n *Node) describeTopics(ctx context.Context, catalog Catalog, topics []queue.TopicStatus) []copies.Topic {
 	if len(topics) == 0 { // saves the listing of all queues
 		return nil
 	}
 
 	queues, err := catalog.Queues(ctx, math.MaxInt, false)
 	isComplete := err == nil
-	rules := n.Authorizer.DeliveryRules(n.MaxQueueBytes())
-	list := make([]delivery.Topic, len(topics))
+	rules := n.Authorizer.CopyRules(n.MaxQueueBytes())
+	list := make([]copies.Topic, len(topics))
 	for i, t := range topics {
 		list[i] = rules.Describe(t, func(name string) (*queue.Status, bool) {
 			if i, exists := FindQueue(queues, name); exists {

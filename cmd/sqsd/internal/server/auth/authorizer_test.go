@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/cmd/sqsd/internal/server/auth/users"
 	"sqsd/node/access/iam"
 	"sqsd/wire"
@@ -75,8 +75,8 @@ func TestDenialIsRetryableWhileTheModeIsInDoubt(t *testing.T) {
 
 // The copy waits, so a report that it was dropped would invite a duplicate.
 func TestDeniedCopyIsNotReportedAsDroppedWhileTheModeIsInDoubt(t *testing.T) {
-	if got := New(Config{Mode: Enforce, inDoubt: true}).DeliveryRules(0).Enforcement; got != delivery.Possible {
-		t.Errorf("enforcement is %v, want %v", got, delivery.Possible)
+	if got := New(Config{Mode: Enforce, inDoubt: true}).CopyRules(0).Enforcement; got != copies.Possible {
+		t.Errorf("enforcement is %v, want %v", got, copies.Possible)
 	}
 }
 
@@ -95,7 +95,7 @@ func TestDenyThatCannotMatchIsAcceptedOnlyIfItIsStored(t *testing.T) {
 
 func TestDenialByAnUnparsablePolicyNamesTheElementAndItsReplacement(t *testing.T) {
 	const policy = `{"Statement":{"Effect":"Deny","Principal":"*","Action":"sqs:*","Condition":{"Bool":{"aws:PrincipalIsAWSService":false}}}}`
-	got := deliveryReason(iam.NewCache(testAccount).DecideDelivery("events", "jobs", policy, time.Time{}))
+	got := copyReason(iam.NewCache(testAccount).DecideCopy("events", "jobs", policy, time.Time{}))
 	const want = "the resource-based policy denies everything, because it cannot be parsed: statement 1: the condition key"
 	if !strings.HasPrefix(got, want) || !strings.Contains(got, "aws:SourceArn") {
 		t.Errorf("the reason is %q", got)

@@ -41,11 +41,11 @@ func (a *Authorizer) Explain(ctx context.Context, by *wire.Caller, action, queue
 		return a.explain(ctx, by, []iam.Permission{{Action: "sns:Subscribe", Name: topic, Endpoint: a.cfg().Policies.ARN(wire.Queue(queue))}})
 	case action == "SendMessage" && by.Identity == "":
 		policy, err := a.PolicyOf(ctx, wire.Queue(queue))
-		found := a.cfg().Policies.DecideDelivery(topic, queue, policy, a.cfg().Users.Now())
-		return Explanation{found.Effect == iam.Allow, deliveryReason(found), a.cfg().Mode}, err
+		found := a.cfg().Policies.DecideCopy(topic, queue, policy, a.cfg().Users.Now())
+		return Explanation{found.Effect == iam.Allow, copyReason(found), a.cfg().Mode}, err
 	}
 	return Explanation{}, wire.Errorf(wire.InvalidParameterValue,
-		"cannot test %q on both a queue and a topic: use Subscribe, or SendMessage without a key for the topic's deliveries", action)
+		"cannot test %q on both a queue and a topic: use Subscribe, or SendMessage without a key for the topic's copies", action)
 }
 
 // explain evaluates some permissions on one resource. It explains the first denied one, or else the first.

@@ -10,17 +10,17 @@ import (
 	"sqsd/wire"
 )
 
-// DeliveryAuditor returns the hook replica.Config.OnDeniedDelivery.
-func DeliveryAuditor(agreement *settings.Agreement, now func() time.Time, log *audit.Log) func(topic, queue, policy string) {
+// CopyAuditor returns the hook replica.Config.OnDeniedCopy.
+func CopyAuditor(agreement *settings.Agreement, now func() time.Time, log *audit.Log) func(topic, queue, policy string) {
 	return func(topic, queue, policy string) {
 		v := agreement.View()
-		log.Delivery(topic, queue, v.Access == settings.Enforced, func() string {
-			return deliveryReason(v.Policies.DecideDelivery(topic, queue, policy, now()))
+		log.DeniedCopy(topic, queue, v.Access == settings.Enforced, func() string {
+			return copyReason(v.Policies.DecideCopy(topic, queue, policy, now()))
 		})
 	}
 }
 
-func deliveryReason(f iam.Finding) string {
+func copyReason(f iam.Finding) string {
 	if f.Effect == iam.ImplicitDeny {
 		return "the queue has no policy that allows the topic"
 	}

@@ -138,7 +138,7 @@ func (c call) resendCopies(ctx context.Context, content wire.NewMessage, publish
 	c.run = newRun(Plan{}) // no seeded faults: the published message has drawn them
 	c.kind = wire.QueueKind
 	for _, m := range c.timelines.InQueues(publishedID) {
-		c.queue, content.MessageSystemAttributes = c.timelines.Delivery(m)
+		c.queue, content.MessageSystemAttributes = c.timelines.Destination(m)
 		c.resend(ctx, &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: c.queue}, NewMessage: content}, c.timelines.State(m).ID, 0)
 	}
 }

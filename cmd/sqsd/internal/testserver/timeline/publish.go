@@ -30,8 +30,8 @@ func (r *Recorder) publish(e *queue.Event) {
 	r.end(m) // a topic stores nothing
 }
 
-// deliver links a message that a queue has just stored to the published message of which it is a copy.
-func (r *Recorder) deliver(q *resourceLog, m *Message, e *queue.Event) {
+// linkCopy links a message that a queue has just stored to the published message of which it is a copy.
+func (r *Recorder) linkCopy(q *resourceLog, m *Message, e *queue.Event) {
 	m.Events[len(m.Events)-1].Detail = "by topic " + e.Topic
 	m.system = *e.System
 	published := r.byID[e.ID]
@@ -108,8 +108,8 @@ func (r *Recorder) InQueues(id string) []*Message {
 	}
 }
 
-// Delivery returns the queue that got a copy, and the copy's system attributes, from which its envelope is built.
-func (r *Recorder) Delivery(c *Message) (queueName string, system wire.MessageAttributes) {
+// Destination returns the queue that got a copy, and the copy's system attributes, from which its envelope is built.
+func (r *Recorder) Destination(c *Message) (queueName string, system wire.MessageAttributes) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return c.Queue, c.system

@@ -112,7 +112,7 @@ func (r *Recorder) Apply(e queue.Event) {
 		r.undelete(q, &e)
 	case e.Kind == queue.Acknowledged:
 		r.publish(&e)
-	case e.Kind == queue.Undelivered:
+	case e.Kind == queue.MissedCopy:
 		r.withhold(&e)
 	case e.Kind == queue.Cleared:
 		r.clear(q, &e)
@@ -188,7 +188,7 @@ func (r *Recorder) accept(to wire.Resource, e *queue.Event, kind Kind) (m *Messa
 func (r *Recorder) change(q *resourceLog, m *Message, e *queue.Event) {
 	switch e.Kind {
 	case queue.Published:
-		r.deliver(q, m, e)
+		r.linkCopy(q, m, e)
 	case queue.Received:
 		delete(r.byHandle, m.state.Handle)
 		r.byHandle[e.Handle] = m

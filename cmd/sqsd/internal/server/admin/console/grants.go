@@ -6,14 +6,14 @@ import (
 	"net/http"
 	"slices"
 
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/wire"
 )
 
-// queuePolicies is a [delivery.PolicyStore] whose requests are authorized and audited as the caller's.
+// queuePolicies is a [copies.PolicyStore] whose requests are authorized and audited as the caller's.
 type queuePolicies struct{ v *visit }
 
-// Policy implements [delivery.PolicyStore].
+// Policy implements [copies.PolicyStore].
 func (p queuePolicies) Policy(_ context.Context, name string) (policy string, exists bool, _ error) {
 	resp, err := p.v.do(&wire.GetQueueAttributesRequest{QueueRef: ref(name)})
 	if err == nil {
@@ -24,7 +24,7 @@ func (p queuePolicies) Policy(_ context.Context, name string) (policy string, ex
 	return policy, err == nil, nil
 }
 
-// SetPolicy implements [delivery.PolicyStore].
+// SetPolicy implements [copies.PolicyStore].
 func (p queuePolicies) SetPolicy(_ context.Context, name, policy string) error {
 	req := &wire.SetQueueAttributesRequest{QueueRef: ref(name), Attributes: wire.Pairs{{Name: wire.AttrPolicy, Value: policy}}}
 	if _, err := p.v.do(req); err != nil {
@@ -33,10 +33,10 @@ func (p queuePolicies) SetPolicy(_ context.Context, name, policy string) error {
 	return nil
 }
 
-func (v *visit) policyEditor() delivery.Editor { return delivery.Editor{Store: queuePolicies{v}} }
+func (v *visit) policyEditor() copies.Editor { return copies.Editor{Store: queuePolicies{v}} }
 
 // editedQueues returns the queues whose policies have changed, and the first failure.
-func editedQueues(edits []delivery.Edit) (changed []string, failure error) {
+func editedQueues(edits []copies.Edit) (changed []string, failure error) {
 	for _, e := range edits {
 		failure = cmp.Or(failure, e.Err)
 		if e.Err == nil {
@@ -91,7 +91,7 @@ func (v *visit) revokeUnused(h *topicHead, queues ...string) (notice string) {
 }
 
 // queuesOf returns the distinct queues and dead-letter queues of some subscriptions.
-func queuesOf(subscriptions ...delivery.Subscription) (all []string) {
+func queuesOf(subscriptions ...copies.Subscription) (all []string) {
 	for _, s := range subscriptions {
 		all = append(all, s.Queue)
 		if s.DeadLetterQueue != "" {

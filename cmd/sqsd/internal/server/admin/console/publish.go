@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/wire"
 )
 
@@ -21,14 +21,14 @@ type publishPage struct {
 
 // outcome is the subscriptions for which a dry run has the same result.
 type outcome struct {
-	Name     delivery.Outcome
-	Verdicts []delivery.Verdict
+	Name     copies.Outcome
+	Verdicts []copies.Verdict
 }
 
 // MayDryRun reports whether the caller may read the filter policies, which a dry run reveals.
 func (h *topicHead) MayDryRun() bool {
 	return h.May("GetSubscriptionAttributes") ||
-		!slices.ContainsFunc(h.Subscriptions, func(s delivery.Subscription) bool { return s.FilterPolicy != "" })
+		!slices.ContainsFunc(h.Subscriptions, func(s copies.Subscription) bool { return s.FilterPolicy != "" })
 }
 
 func publish(v *visit, h *topicHead) page {
@@ -83,15 +83,15 @@ func (v *visit) dryRun(f *publishPage, req *wire.PublishRequest) *wire.Error {
 	}
 
 	f.IsDryRun = true
-	for _, name := range []delivery.Outcome{delivery.Dropped, delivery.DeadLettered, delivery.Filtered, delivery.Delivered} {
-		if same := slices.DeleteFunc(slices.Clone(verdicts), func(v delivery.Verdict) bool { return v.Outcome != name }); len(same) > 0 {
+	for _, name := range []copies.Outcome{copies.Dropped, copies.DeadLettered, copies.Filtered, copies.Delivered} {
+		if same := slices.DeleteFunc(slices.Clone(verdicts), func(v copies.Verdict) bool { return v.Outcome != name }); len(same) > 0 {
 			f.Outcomes = append(f.Outcomes, outcome{name, same})
 		}
 	}
 	return nil
 }
 
-// attributesOf implements [delivery.Attributes].
+// attributesOf implements [copies.Attributes].
 func (v *visit) attributesOf(h *topicHead) wire.Pairs {
 	resp, err := v.do(&wire.GetTopicAttributesRequest{TopicRef: h.ref()})
 	if err != nil {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/wire"
 )
 
@@ -28,9 +28,9 @@ type subscriptionPage struct {
 	*topicHead
 	attributeForm
 	Queue    string
-	Grant    bool                   // grant the topic access to the queues that the user has entered
-	Regrant  bool                   // grant it to the queues that the subscription has already
-	Existing *delivery.Subscription // nil for a new one
+	Grant    bool                 // grant the topic access to the queues that the user has entered
+	Regrant  bool                 // grant it to the queues that the subscription has already
+	Existing *copies.Subscription // nil for a new one
 }
 
 func (v *visit) subscriptionPage(h *topicHead) (*subscriptionPage, page) {
@@ -41,8 +41,8 @@ func (v *visit) subscriptionPage(h *topicHead) (*subscriptionPage, page) {
 	return f, page{template: "subscription", title: h.Name, data: f}
 }
 
-func (h *topicHead) subscriptionOf(queueName string) *delivery.Subscription {
-	if i := slices.IndexFunc(h.Subscriptions, func(s delivery.Subscription) bool { return s.Queue == queueName }); i >= 0 {
+func (h *topicHead) subscriptionOf(queueName string) *copies.Subscription {
+	if i := slices.IndexFunc(h.Subscriptions, func(s copies.Subscription) bool { return s.Queue == queueName }); i >= 0 {
 		return &h.Subscriptions[i]
 	}
 	return nil
@@ -174,11 +174,11 @@ func (v *visit) isMissing(name string) bool {
 	return err != nil && err.Code == wire.QueueDoesNotExist
 }
 
-func (h *topicHead) subscriptionRef(s *delivery.Subscription) wire.SubscriptionRef {
+func (h *topicHead) subscriptionRef(s *copies.Subscription) wire.SubscriptionRef {
 	return wire.SubscriptionRef{TopicRef: h.ref(), ID: s.ID}
 }
 
-func (v *visit) subscriptionAttributes(h *topicHead, s *delivery.Subscription) (wire.Pairs, *wire.Error) {
+func (v *visit) subscriptionAttributes(h *topicHead, s *copies.Subscription) (wire.Pairs, *wire.Error) {
 	resp, err := v.do(&wire.GetSubscriptionAttributesRequest{SubscriptionRef: h.subscriptionRef(s)})
 	if err != nil {
 		return nil, err

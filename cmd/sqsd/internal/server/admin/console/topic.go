@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/node/queue"
 	"sqsd/wire"
 	"sqsd/wire/httpapi"
@@ -14,7 +14,7 @@ import (
 
 // topicHead is the header that all pages of a topic share.
 type topicHead struct {
-	delivery.Topic
+	copies.Topic
 	inspector
 	ARN    string
 	FIFO   bool
@@ -55,13 +55,13 @@ type topicPage struct {
 	*topicHead
 	pager
 	Charts  []chart
-	Rows    []*delivery.Subscription
+	Rows    []*copies.Subscription
 	Clients *clientList
 }
 
 func showTopic(v *visit, h *topicHead) page {
-	matches, pages := search(v, h.Subscriptions, func(s *delivery.Subscription) string { return s.Queue + " " + s.DeadLetterQueue })
-	slices.SortStableFunc(matches, func(a, b *delivery.Subscription) int { return cmp.Compare(urgency(b), urgency(a)) })
+	matches, pages := search(v, h.Subscriptions, func(s *copies.Subscription) string { return s.Queue + " " + s.DeadLetterQueue })
+	slices.SortStableFunc(matches, func(a, b *copies.Subscription) int { return cmp.Compare(urgency(b), urgency(a)) })
 
 	all := v.watch.trend(wire.Topic(h.Name))
 	charts := []chart{
@@ -75,7 +75,7 @@ func showTopic(v *visit, h *topicHead) page {
 }
 
 // urgency ranks subscriptions, so that those in trouble are on the first page.
-func urgency(s *delivery.Subscription) int {
+func urgency(s *copies.Subscription) int {
 	switch {
 	case s.QueueRefuses() || s.DeadLetterQueueRefuses() || s.StopsTopic():
 		return 3

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"slices"
 
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/cmd/sqsd/internal/server/admin"
 	"sqsd/node/control/health"
 	"sqsd/node/queue"
@@ -25,15 +25,15 @@ func (v *visit) topics() ([]queue.TopicStatus, error) {
 
 // inspector compares subscriptions with the queues that the caller may see.
 type inspector struct {
-	rules delivery.Rules
-	find  delivery.Lookup
+	rules copies.Rules
+	find  copies.Lookup
 }
 
 func (v *visit) inspector() inspector {
 	queues, err := v.watch.queues.get(v.Context())
 	cluster, _ := v.statusCache.get(v.Context())
 	isComplete := err == nil && len(queues) < maxQueues && len(cluster.Unknown) == 0 && len(cluster.AwaitingImport()) == 0
-	return inspector{v.cfg.Authorizer.DeliveryRules(v.cfg.MaxQueueBytes()), func(name string) (*queue.Status, bool) {
+	return inspector{v.cfg.Authorizer.CopyRules(v.cfg.MaxQueueBytes()), func(name string) (*queue.Status, bool) {
 		i, exists := admin.FindQueue(queues, name)
 		if exists && v.maySee(&queues[i]) {
 			return &queues[i].Status, false
@@ -42,7 +42,7 @@ func (v *visit) inspector() inspector {
 	}}
 }
 
-func (in inspector) describe(t queue.TopicStatus) delivery.Topic {
+func (in inspector) describe(t queue.TopicStatus) copies.Topic {
 	return in.rules.Describe(t, in.find)
 }
 
@@ -61,7 +61,7 @@ type topicList struct {
 }
 
 type topicRow struct {
-	delivery.Topic
+	copies.Topic
 	Rate float64 // messages published per second
 }
 
@@ -107,7 +107,7 @@ const maxDrops = 5
 type drop struct {
 	topicLink
 	queue.Copies
-	Causes []delivery.Problem
+	Causes []copies.Problem
 }
 
 // drops returns the subscriptions that have dropped a copy recently or would drop the next one too, latest first.
@@ -121,9 +121,9 @@ func (v *visit) drops(topics []queue.TopicStatus) (all []drop) {
 		for _, s := range in.describe(t).Subscriptions {
 			d := drop{topicLink: topicLink{t.Name, s.Queue}, Copies: s.Copies}
 			if s.QueueRefuses() && (s.DeadLetterQueue == "" || s.DeadLetterQueueRefuses()) {
-				d.Causes = slices.DeleteFunc(s.Problems, func(p delivery.Problem) bool { return p.When != delivery.Always })
+				d.Causes = slices.DeleteFunc(s.Problems, func(p copies.Problem) bool { return p.When != copies.Always })
 			} else if s.DroppedAt != 0 && -v.timeUntil(s.DroppedAt) < health.RecentDrop {
-				current := slices.DeleteFunc(slices.Clone(s.Problems), func(p delivery.Problem) bool {
+				current := slices.DeleteFunc(slices.Clone(s.Problems), func(p copies.Problem) bool {
 					return !slices.ContainsFunc(s.Refusals, p.SameCause)
 				})
 				d.Causes = append(current, s.PastCauses()...)

@@ -12,7 +12,7 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"sqsd/cmd/sqsd/internal/certs"
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/cmd/sqsd/internal/server/admin"
 	"sqsd/cmd/sqsd/internal/server/api/limit"
 	"sqsd/cmd/sqsd/internal/server/encrypt"
@@ -287,23 +287,23 @@ var checks = slices.Concat([]check{
 	{"a queue's access policy does not work as written", policyAdvice, false,
 		queues(func(_ *Facts, q *admin.Queue) string { return q.PolicyFault })},
 	{"a topic's access policy does not work as written", policyAdvice, false,
-		topics(func(t *delivery.Topic) string { return t.PolicyFault })},
+		topics(func(t *copies.Topic) string { return t.PolicyFault })},
 	{"a quota is reached, so its prefix rejects sends or new queues", quotaAdvice, true, quotas((*admin.Quota).IsReached)},
 	{"a quota is nearly reached", quotaAdvice, false, quotas((*admin.Quota).IsNear)},
 	{"a topic rejects messages because of a subscriber's size limit",
 		"make room for each subscription: until then, the topic's other subscribers do not get those messages either", true,
-		refusals(delivery.StopsTopic)},
+		refusals(copies.StopsTopic)},
 	{"a queue rejects sends because it has reached its size limit", sizeLimitAdvice, true,
 		limitedQueues((*admin.Queue).IsFull, "so the queues whose dead letters it takes reject sends too")},
 	{"a queue is near its size limit, at which it will reject sends", sizeLimitAdvice, false,
 		limitedQueues((*admin.Queue).IsNearlyFull, "and the limit will also stop the queues whose dead letters it takes")},
 	{"messages from topics are not reaching their queues",
-		"start the nodes that are down, and free disk space where it is low: the messages then arrive", true, stalledDeliveries},
+		"start the nodes that are down, and free disk space where it is low: the messages then arrive", true, stalledCopies},
 	{"a topic's messages go to a dead-letter queue, because a subscriber is full",
 		"make room in each subscriber, then run sqsd queue redrive on its subscription's dead-letter queue", false, overflows},
-	{"a queue refuses every message of a topic", refusalAdvice, false, refusals(delivery.Always)},
-	{"a queue will refuse every message of a topic once policies are enforced", refusalAdvice, false, refusals(delivery.IfEnforced)},
-	{"a queue refuses the largest messages of a topic", refusalAdvice, false, refusals(delivery.IfLarge)},
+	{"a queue refuses every message of a topic", refusalAdvice, false, refusals(copies.Always)},
+	{"a queue will refuse every message of a topic once policies are enforced", refusalAdvice, false, refusals(copies.IfEnforced)},
+	{"a queue refuses the largest messages of a topic", refusalAdvice, false, refusals(copies.IfLarge)},
 	{"messages in a paused queue will expire during the pause, or soon", "run sqsd queue resume, or raise MessageRetentionPeriod", false,
 		pausedQueues(true)},
 }, inactiveTags(), []check{

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/cmd/sqsd/internal/server/admin"
 	"sqsd/cmd/sqsd/internal/server/auth"
 	"sqsd/cmd/sqsd/internal/server/encrypt"
@@ -33,7 +33,7 @@ func well() *Facts {
 			{Name: "jobs", DeadLetterQueue: "dead", Visible: 5, Age: 60, Retention: 3600},
 			{Name: "dead", Retention: 3600},
 		},
-		TopicList: []delivery.Topic{{Name: "news", Subscriptions: make([]delivery.Subscription, 1)}},
+		TopicList: []copies.Topic{{Name: "news", Subscriptions: make([]copies.Subscription, 1)}},
 		Idle:      map[string]bool{},
 	}
 	f.Health = &health.Verdict{}
@@ -78,10 +78,10 @@ func TestEachCheckDetectsOnlyItsOwnProblem(t *testing.T) {
 		},
 		"messages from topics are not reaching their queues": func(f *Facts, _ *admin.Report, _ *admin.Queue) { f.Backlogs[0].Stalled = 60 },
 		"a topic's messages go to a dead-letter queue, because a subscriber is full": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
-			f.TopicList[0].Subscriptions[0].Problems = []delivery.Problem{{Cause: queue.Full, When: delivery.Always}}
+			f.TopicList[0].Subscriptions[0].Problems = []copies.Problem{{Cause: queue.Full, When: copies.Always}}
 		},
 		"a queue refuses every message of a topic": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
-			f.TopicList[0].Subscriptions[0].Problems = []delivery.Problem{{Cause: queue.NoQueue, When: delivery.Always}}
+			f.TopicList[0].Subscriptions[0].Problems = []copies.Problem{{Cause: queue.NoQueue, When: copies.Always}}
 		},
 		"topics are unavailable because their shard cannot serve": func(f *Facts, _ *admin.Report, _ *admin.Queue) {
 			f.Leaderless, f.QueueList = []topology.ShardID{topology.ShardOf("~news", 8)}, nil
@@ -276,13 +276,13 @@ func TestEachCheckDetectsOnlyItsOwnProblem(t *testing.T) {
 		q.Paused, q.Age = true, 2000
 	}
 	addDeliveryCases(spoil)
-	for problem, condition := range map[string]delivery.When{
-		"a queue will refuse every message of a topic once policies are enforced": delivery.IfEnforced,
-		"a queue refuses the largest messages of a topic":                         delivery.IfLarge,
-		"a topic rejects messages because of a subscriber's size limit":           delivery.StopsTopic,
+	for problem, condition := range map[string]copies.When{
+		"a queue will refuse every message of a topic once policies are enforced": copies.IfEnforced,
+		"a queue refuses the largest messages of a topic":                         copies.IfLarge,
+		"a topic rejects messages because of a subscriber's size limit":           copies.StopsTopic,
 	} {
 		spoil[problem] = func(f *Facts, _ *admin.Report, _ *admin.Queue) {
-			f.TopicList[0].Subscriptions[0].Problems = []delivery.Problem{{When: condition}}
+			f.TopicList[0].Subscriptions[0].Problems = []copies.Problem{{When: condition}}
 		}
 	}
 	causes := map[string]string{ // of problems that never occur alone
@@ -363,11 +363,11 @@ func TestLeaderlessShardIsReportedWithItsDownNodes(t *testing.T) {
 	}
 }
 
-func TestStalledDeliveriesNameTheSubscribersShards(t *testing.T) {
+func TestStalledCopiesNameTheSubscribersShards(t *testing.T) {
 	f := well()
 	f.Backlogs[0].Stalled, f.Backlogs[0].StalledBy = 60, []topology.ShardID{3, 7}
 	want := []string{"10 copies from shard 1 have waited 1m0s for shards 3, 7"}
-	if got := stalledDeliveries(f); !slices.Equal(got, want) {
+	if got := stalledCopies(f); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

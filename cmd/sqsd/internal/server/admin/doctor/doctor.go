@@ -5,7 +5,7 @@ package doctor
 import (
 	"cmp"
 
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/cmd/sqsd/internal/server/admin"
 	"sqsd/node/control/health"
 )
@@ -16,7 +16,7 @@ type Facts struct {
 	admin.Status
 	QueueList []admin.Queue // if empty, only nodes and shards are checked
 	Sizes     []admin.Queue // results of [admin.SizeOf], for the checks of sizes if QueueList is empty
-	TopicList []delivery.Topic
+	TopicList []copies.Topic
 	QuotaList []admin.Quota
 	Idle      map[string]bool // queues with a backlog and no receives while they were observed
 

@@ -7,14 +7,14 @@ import (
 	"slices"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/cmd/sqsd/internal/server/admin"
 )
 
 // Lister lists what the reachable shards store. It is a node, or a client of its admin API.
 type Lister interface {
 	Queues(context.Context) ([]admin.Queue, error)
-	Topics(context.Context) ([]delivery.Topic, error)
+	Topics(context.Context) ([]copies.Topic, error)
 	Quotas(context.Context) (admin.Quotas, error)
 }
 

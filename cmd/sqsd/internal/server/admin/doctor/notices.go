@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/cmd/sqsd/internal/server/admin"
 )
 
@@ -35,7 +35,7 @@ var notices = []check{
 		redriveCycles},
 	{"a dead-letter queue has a shorter retention period than its source, so it can delete messages sooner",
 		"raise its MessageRetentionPeriod above the source's with sqsd queue set", false, shortDeadLetterRetention},
-	{delivery.ChangedFilter, delivery.ChangedFilterAdvice, false, changedFilters},
+	{copies.ChangedFilter, copies.ChangedFilterAdvice, false, changedFilters},
 	{"a queue gets a topic's messages even above its MaximumMessageSize",
 		"if its consumers rely on that limit, lower the topic's MaximumMessageSize with sqsd topic set", false, exceededSizes},
 	{"some access keys work only on some nodes",
@@ -57,13 +57,13 @@ func soleBootstrapMembers(f *Facts) []string {
 }
 
 func changedFilters(f *Facts) []string {
-	return subscriptions(f, func(_ *delivery.Topic, s *delivery.Subscription) []string {
+	return subscriptions(f, func(_ *copies.Topic, s *copies.Subscription) []string {
 		return []string{when(s.FilterChange != "", "queue %s: %s", s.Queue, s.FilterChange)}
 	})
 }
 
 func exceededSizes(f *Facts) []string {
-	return subscriptions(f, func(t *delivery.Topic, s *delivery.Subscription) []string {
+	return subscriptions(f, func(t *copies.Topic, s *copies.Subscription) []string {
 		return []string{when(s.ExceededSize > 0, "queue %s: %d bytes, but the topic allows %d", s.Queue, s.ExceededSize, t.MaximumSize)}
 	})
 }

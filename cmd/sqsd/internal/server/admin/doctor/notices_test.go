@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/cmd/sqsd/internal/server/admin"
 )
 
@@ -37,9 +37,9 @@ func TestShortRetentionOfADeadLetterQueueIsANotice(t *testing.T) {
 }
 
 func TestQueueThatGetsCopiesAboveItsMaximumSizeIsANotice(t *testing.T) {
-	small := delivery.Subscription{ExceededSize: 1024}
+	small := copies.Subscription{ExceededSize: 1024}
 	small.Queue = "small"
-	found := Examine(&Facts{TopicList: []delivery.Topic{{Name: "news", MaximumSize: 4096, Subscriptions: []delivery.Subscription{small, {}}}}})
+	found := Examine(&Facts{TopicList: []copies.Topic{{Name: "news", MaximumSize: 4096, Subscriptions: []copies.Subscription{small, {}}}}})
 	want := []string{"topic news: queue small: 1024 bytes, but the topic allows 4096"}
 	if !slices.ContainsFunc(found, func(f Finding) bool { return f.Notice && slices.Equal(f.Where, want) }) {
 		t.Errorf("got %+v, want a notice of %q", found, want)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/dustin/go-humanize/english"
 
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/cmd/sqsd/internal/server/admin"
 	"sqsd/node/control/health"
 	"sqsd/node/queue"
@@ -19,7 +19,7 @@ import (
 // longStall is longer than a failover of a subscriber's shard.
 const longStall = 15 * time.Second
 
-func stalledDeliveries(f *Facts) (found []string) {
+func stalledCopies(f *Facts) (found []string) {
 	for _, b := range f.Backlogs {
 		if stalled := seconds(b.Stalled); stalled >= longStall {
 			found = append(found, fmt.Sprintf("%s from shard %d %s waited %v", english.Plural(int(b.Copies), "copy", ""), b.Shard,
@@ -52,7 +52,7 @@ func (f *Facts) shardOfTopic(name string) topology.ShardID {
 // as after an Unsubscribe.
 func droppedCopies(f *Facts) []string {
 	explained := map[topology.ShardID]bool{}
-	found := subscriptions(f, func(t *delivery.Topic, s *delivery.Subscription) []string {
+	found := subscriptions(f, func(t *copies.Topic, s *copies.Subscription) []string {
 		if len(s.Refusals) == 0 || time.Since(time.UnixMilli(int64(s.DroppedAt))) >= health.RecentDrop {
 			return nil
 		}
@@ -67,7 +67,7 @@ func droppedCopies(f *Facts) []string {
 			return ""
 		}
 		p.Shards = rest
-		suspects := topics(func(t *delivery.Topic) string {
+		suspects := topics(func(t *copies.Topic) string {
 			return when(t.Dropped > 0 && slices.Contains(rest, f.shardOfTopic(t.Name)), "%d in total", t.Dropped)
 		})(f)
 		return describe(f, p) + firstOf(suspects)
@@ -75,12 +75,12 @@ func droppedCopies(f *Facts) []string {
 }
 
 // refusals returns the check for the subscriptions whose queue or dead-letter queue refuses copies under a condition.
-func refusals(condition delivery.When) func(*Facts) []string {
+func refusals(condition copies.When) func(*Facts) []string {
 	return func(f *Facts) []string {
 		if len(f.AwaitingImport()) > 0 { // the import may restore the queues
 			return nil
 		}
-		return subscriptions(f, func(t *delivery.Topic, s *delivery.Subscription) (found []string) {
+		return subscriptions(f, func(t *copies.Topic, s *copies.Subscription) (found []string) {
 			for _, p := range s.Problems {
 				found = append(found, when(p.When == condition && !isOverflow(t, p), "%v", p))
 			}
@@ -90,12 +90,12 @@ func refusals(condition delivery.When) func(*Facts) []string {
 }
 
 // isOverflow reports whether a problem only diverts copies to a dead-letter queue that keeps them.
-func isOverflow(t *delivery.Topic, p delivery.Problem) bool {
-	return p.Cause == queue.Full && p.When == delivery.Always && t.KeepsOverflow()
+func isOverflow(t *copies.Topic, p copies.Problem) bool {
+	return p.Cause == queue.Full && p.When == copies.Always && t.KeepsOverflow()
 }
 
 func overflows(f *Facts) []string {
-	return subscriptions(f, func(t *delivery.Topic, s *delivery.Subscription) (found []string) {
+	return subscriptions(f, func(t *copies.Topic, s *copies.Subscription) (found []string) {
 		for _, p := range s.Problems {
 			found = append(found, when(isOverflow(t, p), "%v", p))
 		}
@@ -129,7 +129,7 @@ func firstOf(all []string) string {
 }
 
 // topics is like queues, for topics.
-func topics(wrong func(*delivery.Topic) string) func(*Facts) []string {
+func topics(wrong func(*copies.Topic) string) func(*Facts) []string {
 	return func(f *Facts) (found []string) {
 		for i := range f.TopicList {
 			if text := wrong(&f.TopicList[i]); text != "" {
@@ -141,7 +141,7 @@ func topics(wrong func(*delivery.Topic) string) func(*Facts) []string {
 }
 
 // subscriptions collects the texts that a function returns for each subscription, except empty ones.
-func subscriptions(f *Facts, wrong func(*delivery.Topic, *delivery.Subscription) []string) (found []string) {
+func subscriptions(f *Facts, wrong func(*copies.Topic, *copies.Subscription) []string) (found []string) {
 	for _, t := range f.TopicList {
 		for i := range t.Subscriptions {
 			for _, text := range wrong(&t, &t.Subscriptions[i]) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/node/codec"
 	"sqsd/node/control/health"
 	"sqsd/node/queue"
@@ -15,12 +15,12 @@ import (
 )
 
 // examineCopies returns the only finding for 2,000 topics whose subscriptions are in order now, as it is displayed.
-func examineCopies(t *testing.T, f *Facts, copies queue.Copies) string {
+func examineCopies(t *testing.T, f *Facts, counts queue.Copies) string {
 	t.Helper()
 	for i := range 2000 {
-		f.TopicList = append(f.TopicList, delivery.Rules{}.Describe(queue.TopicStatus{
-			Name: fmt.Sprint("t", i), FanOut: queue.FanOut{Dropped: copies.Dropped},
-			Subscriptions: []queue.SubscriptionStatus{{Queue: "jobs", DeadLetterQueue: "dead", Copies: copies}},
+		f.TopicList = append(f.TopicList, copies.Rules{}.Describe(queue.TopicStatus{
+			Name: fmt.Sprint("t", i), FanOut: queue.FanOut{Dropped: counts.Dropped},
+			Subscriptions: []queue.SubscriptionStatus{{Queue: "jobs", DeadLetterQueue: "dead", Copies: counts}},
 		}, func(string) (*queue.Status, bool) { return &queue.Status{}, false }))
 	}
 	found := Examine(f)
@@ -41,8 +41,8 @@ func TestOnlyARecentDropIsAttributedToItsSubscription(t *testing.T) {
 	} {
 		f := well()
 		f.Health = &health.Verdict{Problems: []health.Problem{{Kind: health.DroppedCopies, Shards: []topology.ShardID{3}}}}
-		copies := queue.Copies{Dropped: 2, DropCause: queue.NoQueue, DroppedAt: wire.Time(time.Now().Add(-age).UnixMilli())}
-		if got := examineCopies(t, f, copies); !strings.Contains(got, want) {
+		counts := queue.Copies{Dropped: 2, DropCause: queue.NoQueue, DroppedAt: wire.Time(time.Now().Add(-age).UnixMilli())}
+		if got := examineCopies(t, f, counts); !strings.Contains(got, want) {
 			t.Errorf("after %v: %s", age, got)
 		}
 	}
@@ -61,7 +61,7 @@ func TestFullSubscriberIsSaidToLoseCopiesOnlyInAFormatThatDropsThem(t *testing.T
 	for format, want := range map[codec.Format]string{codec.FormatKeptOverflow - 1: "is lost", codec.FormatKeptOverflow: "queue redrive"} {
 		f := well()
 		f.TopicList[0].Format = format
-		f.TopicList[0].Subscriptions[0].Problems = []delivery.Problem{{Cause: queue.Full, When: delivery.Always}}
+		f.TopicList[0].Subscriptions[0].Problems = []copies.Problem{{Cause: queue.Full, When: copies.Always}}
 		if found := Examine(f); len(found) != 1 || !strings.Contains(found[0].Advice, want) {
 			t.Errorf("format %d: %v", format, found)
 		}

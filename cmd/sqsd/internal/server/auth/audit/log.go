@@ -16,8 +16,8 @@ import (
 
 // Log is the audit log. It is safe for concurrent use.
 type Log struct {
-	// UnenforcedRequests and UnenforcedDeliveries count the denials that had no effect because policies are not enforced.
-	UnenforcedRequests, UnenforcedDeliveries atomic.Uint64
+	// UnenforcedRequests and UnenforcedCopies count the denials that had no effect because policies are not enforced.
+	UnenforcedRequests, UnenforcedCopies atomic.Uint64
 
 	// CallerName names the holder of an access key, or returns "". It may be nil, and must be set before the first request.
 	CallerName func(accessKey string) string

@@ -15,7 +15,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/cli/adminclient"
 	"sqsd/cmd/sqsd/internal/cli/cmdkit"
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/cmd/sqsd/internal/inorder"
 	"sqsd/node/access/iam"
 	"sqsd/node/queue"
@@ -78,7 +78,7 @@ func (s *session) subscriptionsOf(ctx context.Context, topic *string) ([]subscri
 }
 
 // reportedTopics returns the admin API's view of the topics that a parameter selects.
-func (s *session) reportedTopics(ctx context.Context, parameter, name string) (all []delivery.Topic, _ error) {
+func (s *session) reportedTopics(ctx context.Context, parameter, name string) (all []copies.Topic, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, cmdkit.AdviceTimeout)
 	defer cancel()
 	if err := s.admin.GetJSON(ctx, "/topics?partial=true&"+parameter+"="+url.QueryEscape(name), &all); err != nil {
@@ -87,12 +87,12 @@ func (s *session) reportedTopics(ctx context.Context, parameter, name string) (a
 	return all, nil
 }
 
-// deliveries describes some subscriptions of a topic. Only the admin API knows their counts, the access mode and the sizes of queues;
-// isComplete reports whether it was available. The IDs of the subscriptions show that it belongs to the same server. The description
-// is valid even if the request to the admin API fails with adminErr.
-func (s *session) deliveries(
+// describeSubscriptions describes some subscriptions of a topic. Only the admin API knows their counts, the access mode and the sizes of
+// queues; isComplete reports whether it was available. The IDs of the subscriptions show that it belongs to the same server. The
+// description is valid even if the request to the admin API fails with adminErr.
+func (s *session) describeSubscriptions(
 	ctx context.Context, topic *string, subscriptions []subscription,
-) (_ delivery.Topic, isComplete bool, adminErr error) {
+) (_ copies.Topic, isComplete bool, adminErr error) {
 	byID := map[string]queue.SubscriptionStatus{}
 	for _, a := range subscriptions {
 		byID[lastPart(a.arn())] = a.status()
@@ -100,7 +100,7 @@ func (s *session) deliveries(
 
 	topics, adminErr := s.reportedTopics(ctx, "name", lastPart(*topic))
 	for _, t := range topics {
-		var selected []delivery.Subscription
+		var selected []copies.Subscription
 		for _, reported := range t.Subscriptions {
 			if own, found := byID[reported.ID]; found {
 				reported.FilterPolicy, reported.FiltersBody = own.FilterPolicy, own.FiltersBody // the admin API omits them
@@ -113,7 +113,7 @@ func (s *session) deliveries(
 		}
 	}
 
-	return s.inferDeliveries(ctx, topic, slices.Collect(maps.Values(byID))), false, adminErr
+	return s.inferSubscriptions(ctx, topic, slices.Collect(maps.Values(byID))), false, adminErr
 }
 
 // warnOfAdminFailure explains an incomplete result. The admin API is optional, so its failure matters only to a user who has named it.
@@ -129,17 +129,17 @@ func (s *session) warnOfAdminFailure(cmd *cobra.Command, err error) {
 	cmdkit.Warn(cmd, warning)
 }
 
-// inferDeliveries describes subscriptions from the attributes and tags that the caller may read.
-func (s *session) inferDeliveries(ctx context.Context, topic *string, subscriptions []queue.SubscriptionStatus) delivery.Topic {
+// inferSubscriptions describes subscriptions from the attributes and tags that the caller may read.
+func (s *session) inferSubscriptions(ctx context.Context, topic *string, subscriptions []queue.SubscriptionStatus) copies.Topic {
 	region, account, name, _ := wire.ParseTopicARN(*topic)
 	status := queue.TopicStatus{Name: name, Subscriptions: subscriptions}
 	if attributes, err := s.topicAttributes(ctx, topic); err == nil {
-		status.MaximumSize = delivery.TopicSize(pairsOf(attributes))
+		status.MaximumSize = copies.TopicSize(pairsOf(attributes))
 	}
 
-	rules := delivery.Rules{Policies: iam.NewCache(iam.Account{ID: account, Region: region}), Enforcement: delivery.Possible}
+	rules := copies.Rules{Policies: iam.NewCache(iam.Account{ID: account, Region: region}), Enforcement: copies.Possible}
 	if s.keyless { // the server has accepted made-up credentials
-		rules.Enforcement = delivery.Unenforced
+		rules.Enforcement = copies.Unenforced
 	}
 
 	var names []string
@@ -173,18 +173,18 @@ func (s *session) readQueueStatus(ctx context.Context, name string) (*queue.Stat
 	if tagged, err := s.sqs.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: s.queueURL(name)}); err == nil {
 		tags = tagged.Tags
 	}
-	return delivery.QueueOf(pairsOf(attributes), pairsOf(tags)), nil
+	return copies.QueueOf(pairsOf(attributes), pairsOf(tags)), nil
 }
 
 // warnOfRefusals warns of whatever will make some subscriptions of a topic refuse copies.
 func (s *session) warnOfRefusals(cmd *cobra.Command, topic *string, subscriptions ...subscription) {
-	t, _, _ := s.deliveries(cmd.Context(), topic, subscriptions)
+	t, _, _ := s.describeSubscriptions(cmd.Context(), topic, subscriptions)
 	for _, each := range t.Subscriptions {
 		warnOfProblems(cmd, t.Name, each.Problems)
 	}
 }
 
-func warnOfProblems(cmd *cobra.Command, topic string, problems []delivery.Problem) {
+func warnOfProblems(cmd *cobra.Command, topic string, problems []copies.Problem) {
 	for _, p := range problems {
 		cmdkit.Warn(cmd, fmt.Sprintf("topic %s: %v", topic, p))
 	}

@@ -13,16 +13,16 @@ type route struct{ topic, queue string }
 
 // A publisher never learns of a denied copy, so denials continue until an operator acts, possibly for thousands of subscriptions.
 const (
-	deliveryInterval = time.Minute // between two lines for one route
-	maxRoutes        = 100         // any further routes share one line
+	routeInterval = time.Minute // between two lines for one route
+	maxRoutes     = 100         // any further routes share one line
 )
 
-// Delivery records a topic's copy that a queue's policy denies. It does not block, and calls reason only for a route's first denial.
-func (l *Log) Delivery(topic, queue string, isEnforced bool, reason func() string) {
+// DeniedCopy records a topic's copy that a queue's policy denies. It does not block, and calls reason only for a route's first denial.
+func (l *Log) DeniedCopy(topic, queue string, isEnforced bool, reason func() string) {
 	outcome := wire.AccessDenied.Query()
 	if !isEnforced {
 		outcome = wouldBeDenied
-		l.UnenforcedDeliveries.Add(1)
+		l.UnenforcedCopies.Add(1)
 	}
 
 	l.mu.Lock()
@@ -56,7 +56,7 @@ func (l *Log) logRouteAfter(delay time.Duration, r route, line []any) {
 
 		if count > 0 {
 			l.logger.Info("audit", append(line, "callers", count)...)
-			l.logRouteAfter(deliveryInterval, r, line)
+			l.logRouteAfter(routeInterval, r, line)
 		}
 	})
 }

@@ -20,21 +20,21 @@ type topicCopy struct {
 	isOverflow             bool   // it is a dead letter because of a size limit, and refusedBy takes it back if need be
 }
 
-// deliveryOutbox holds the copies from one shard's topics to a target shard, which may be the same shard.
-type deliveryOutbox struct {
+// copyOutbox holds the copies from one shard's topics to a target shard, which may be the same shard.
+type copyOutbox struct {
 	copies []*topicCopy // by number
 	handover
 }
 
-func (s *Spec) deliveriesTo(shard uint32) *deliveryOutbox {
-	if s.deliveries[shard] == nil {
-		s.deliveries[shard] = &deliveryOutbox{handover: handover{route: route{s.shard, shard, true}, base: s.base}}
+func (s *Spec) copiesTo(shard uint32) *copyOutbox {
+	if s.copyOutboxes[shard] == nil {
+		s.copyOutboxes[shard] = &copyOutbox{handover: handover{route: route{s.shard, shard, true}, base: s.base}}
 	}
-	return s.deliveries[shard]
+	return s.copyOutboxes[shard]
 }
 
 func (s *Spec) sendCopy(c topicCopy) {
-	h := s.deliveriesTo(s.entryShard(c.queue))
+	h := s.copiesTo(s.entryShard(c.queue))
 	h.copies = append(h.copies, &c)
 	s.holdIfBehind(&h.handover)
 }
@@ -52,13 +52,13 @@ func (c topicCopy) redirected() topicCopy {
 }
 
 func (s *Spec) forwardCopy(c topicCopy, from uint32) {
-	h := s.deliveriesTo(s.config.Sharding.Next(c.queue, from))
+	h := s.copiesTo(s.config.Sharding.Next(c.queue, from))
 	h.copies = slices.Insert(h.copies, len(h.copies)-h.held, &c)
 }
 
-// acceptDeliveries checks that a command carries exactly the next copies, and delivers each to its queue.
-func (s *Spec) acceptDeliveries(req *model.Accept, a reply) *model.Violation {
-	h := s.shards.sender(req.From, req.First).deliveriesTo(s.shard)
+// acceptCopies checks that a command carries exactly the next copies, and delivers each to its queue.
+func (s *Spec) acceptCopies(req *model.Accept, a reply) *model.Violation {
+	h := s.shards.sender(req.From, req.First).copiesTo(s.shard)
 	unseen, v := s.unseenTransfers(&h.handover, req)
 	if v != nil {
 		return v
@@ -97,12 +97,12 @@ func (s *Spec) acceptDeliveries(req *model.Accept, a reply) *model.Violation {
 
 // unexpectedCopy explains why a command's copies can never be accepted.
 func (s *Spec) unexpectedCopy(req *model.Accept) *model.Violation {
-	copies := s.shards.sender(req.From, req.First).deliveriesTo(s.shard).copies
+	copies := s.shards.sender(req.From, req.First).copiesTo(s.shard).copies
 	for _, got := range req.Transfers {
 		same := func(c *topicCopy) bool { return c.queue == got.Target && c.MessageID == got.MessageID }
 		switch {
 		case slices.ContainsFunc(copies, same):
-		case slices.ContainsFunc(s.shards.Spec(req.From).deliveriesTo(s.shard).copies, same):
+		case slices.ContainsFunc(s.shards.Spec(req.From).copiesTo(s.shard).copies, same):
 			return violated(model.FanOut, got.Target, got.MessageID,
 				"a copy that topic %s made after the recovery of shard %d arrived with a number from before it", got.Source, req.From)
 		default:
@@ -153,16 +153,16 @@ func (s *Spec) storeCopy(c *topicCopy) {
 	s.append(m)
 }
 
-// settleDeliveries forwards each unaccepted copy to its queue's next shard, sends it to its dead-letter queue, or drops it.
-func (s *Spec) settleDeliveries(req *model.Settle) *model.Violation {
-	h := s.deliveriesTo(req.To)
+// settleCopies forwards each unaccepted copy to its queue's next shard, sends it to its dead-letter queue, or drops it.
+func (s *Spec) settleCopies(req *model.Settle) *model.Violation {
+	h := s.copiesTo(req.To)
 	first := inEpoch(req.First)
 	end := first + len(req.Accepted)
 
 	want := lists.Map(h.outcomes[first:end], func(o outcome) bool { return o == taken })
 	if first > h.settled || !slices.Equal(req.Accepted, want) {
 		return violated(model.FanOut, "", "",
-			"the deliveries to %v were settled from number %d as %v, but %d were settled and the outcomes are %v",
+			"the copies for %v were settled from number %d as %v, but %d were settled and the outcomes are %v",
 			model.Shard(req.To), first, req.Accepted, h.settled, want)
 	}
 
@@ -183,10 +183,10 @@ func (s *Spec) settleDeliveries(req *model.Settle) *model.Violation {
 	return nil
 }
 
-// undelivered reports a copy that has not been settled.
-func (s *Spec) undelivered() *model.Violation {
-	for _, to := range slices.Sorted(maps.Keys(s.deliveries)) {
-		if h := s.deliveries[to]; h.settled < len(h.copies) {
+// unsettledCopy reports a copy that has not been settled.
+func (s *Spec) unsettledCopy() *model.Violation {
+	for _, to := range slices.Sorted(maps.Keys(s.copyOutboxes)) {
+		if h := s.copyOutboxes[to]; h.settled < len(h.copies) {
 			c := h.copies[h.settled]
 			return violated(model.FanOut, c.queue, c.MessageID, "published to topic %s at %d, and never delivered", c.topic, c.Published)
 		}
@@ -206,7 +206,7 @@ func (s *Spec) pendingCopies(a *model.Backup) (all []topicCopy) {
 		return slices.ContainsFunc(a.Missing, func(shard uint32) bool { return s.mayHold(shard, name) })
 	}
 
-	for to, h := range s.deliveries { // order: sorted below
+	for to, h := range s.copyOutboxes { // order: sorted below
 		for number := h.settled; number < len(h.copies); number++ {
 			c := *h.copies[number]
 			hasOutcome := number < s.shards.Spec(to).arrived(&h.handover) && !slices.Contains(a.Missing, to)

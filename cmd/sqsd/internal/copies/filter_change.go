@@ -1,4 +1,4 @@
-package delivery
+package copies
 
 // The texts for a subscription with a FilterChange. They do not quote its policy, because logs and the admin API must not.
 const (

@@ -1,4 +1,4 @@
-package delivery
+package copies
 
 import (
 	"cmp"
@@ -183,7 +183,7 @@ func (r Rules) problems(to route, find Lookup) (all []Problem) {
 	}
 
 	if r.Enforcement != Unenforced {
-		found := r.Policies.DecideDelivery(to.topic.Name, to.queue(), q.Policy, time.Now())
+		found := r.Policies.DecideCopy(to.topic.Name, to.queue(), q.Policy, time.Now())
 		denied := Problem{Cause: queue.Denied, When: IfEnforced, Statement: found.Statement, ParseError: found.ParseError}
 		if r.Enforcement == Enforced {
 			denied.When = Always
@@ -234,5 +234,5 @@ func withOverflow(own, deadLetters []Problem, hasDeadLetterQueue bool) (_, _ []P
 }
 
 func allows(policies *iam.Cache, topic, queueName, policy string) bool {
-	return policies.AllowsDelivery(topic, queueName, policy, time.Now())
+	return policies.AllowsCopy(topic, queueName, policy, time.Now())
 }

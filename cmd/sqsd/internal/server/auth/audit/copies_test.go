@@ -12,17 +12,17 @@ import (
 
 func because() string { return "no" }
 
-func TestDeniedDeliveriesDoNotFloodTheLog(t *testing.T) {
+func TestDeniedCopiesDoNotFloodTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
 		l := New(slog.New(slog.NewTextHandler(&log, nil)))
 		for range 11 {
 			for queue := range maxRoutes + 900 {
-				l.Delivery("news", strconv.Itoa(queue), false, because)
+				l.DeniedCopy("news", strconv.Itoa(queue), false, because)
 			}
 			time.Sleep(2 * rejectionInterval)
 		}
-		time.Sleep(3 * deliveryInterval)
+		time.Sleep(3 * routeInterval)
 		synctest.Wait()
 		for end, want := range map[string]int{"": 2 * (maxRoutes + 1), "=1": maxRoutes, "=10": maxRoutes, "=900": 1, "=9000": 1} {
 			if got := strings.Count(log.String(), end+"\n"); got != want {
@@ -35,7 +35,7 @@ func TestDeniedDeliveriesDoNotFloodTheLog(t *testing.T) {
 	})
 }
 
-func TestStalledLogDoesNotBlockDeliveries(t *testing.T) {
+func TestStalledLogDoesNotBlockCopies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		unread, w := io.Pipe()
 		defer unread.Close()

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"sqsd/cmd/sqsd/internal/delivery"
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/cmd/sqsd/internal/inorder"
 	"sqsd/cmd/sqsd/internal/queuefile"
 	"sqsd/node/queue"
@@ -21,7 +21,7 @@ func (a *applier) granted(queueName, policy string) (_ string, added []string, o
 		if a.skipped[queuefile.ID{Topic: topic}] || a.withheld[queuefile.ID{Topic: topic, Queue: queueName}] {
 			continue
 		}
-		wider, err := delivery.Grant(policy, a.queueARN(queueName), wire.TopicARN(a.file.Account.Region, a.file.Account.ID, topic))
+		wider, err := copies.Grant(policy, a.queueARN(queueName), wire.TopicARN(a.file.Account.Region, a.file.Account.ID, topic))
 		obstacle = cmp.Or(obstacle, err)
 		if wider != policy {
 			policy = wider
@@ -112,22 +112,22 @@ func (a *applier) grant(ctx context.Context) (failed error) {
 }
 
 // editPolicies adds the file's grants on the server. The edits overlap, so they leave the applier unchanged.
-func (a *applier) editPolicies(ctx context.Context, queues []string) (edits []delivery.Edit) {
+func (a *applier) editPolicies(ctx context.Context, queues []string) (edits []copies.Edit) {
 	if a.DryRun {
 		for _, name := range queues {
-			edits = append(edits, delivery.Edit{Queue: name})
+			edits = append(edits, copies.Edit{Queue: name})
 		}
 		return edits
 	}
 
-	editor := delivery.Editor{Store: serverPolicies{a.server}, Exclusive: a.Exclusive, AtOnce: a.server.AtOnce()}
+	editor := copies.Editor{Store: serverPolicies{a.server}, Exclusive: a.Exclusive, AtOnce: a.server.AtOnce()}
 	return editor.Apply(ctx, queues, func(queue, policy string) (string, error) {
 		policy, _, _ = a.granted(queue, policy) // an obstacle must not stop the other topics
 		return policy, nil
 	})
 }
 
-// serverPolicies implements [delivery.PolicyStore].
+// serverPolicies implements [copies.PolicyStore].
 type serverPolicies struct{ Server }
 
 func (s serverPolicies) Policy(ctx context.Context, queue string) (policy string, exists bool, _ error) {
@@ -213,7 +213,7 @@ func (a *applier) affectedSubscriptions(ctx context.Context) (all []*queuefile.D
 func (a *applier) riskOf(d Difference) string {
 	var lost []string
 	for _, arn := range wire.GrantedTopics(d.Is) {
-		if _, _, topic, _ := wire.ParseTopicARN(arn); !a.Rules.Policies.AllowsDelivery(topic, d.Of.Queue, d.Wanted, time.Now()) {
+		if _, _, topic, _ := wire.ParseTopicARN(arn); !a.Rules.Policies.AllowsCopy(topic, d.Of.Queue, d.Wanted, time.Now()) {
 			lost = append(lost, "topic "+topic)
 		}
 	}
@@ -234,7 +234,7 @@ func (a *applier) predictRefusals(ctx context.Context) {
 		if q == nil {
 			return nil, isMissing
 		}
-		return delivery.QueueOf(q.Attributes, q.Tags), false
+		return copies.QueueOf(q.Attributes, q.Tags), false
 	}
 
 	for _, s := range affected {

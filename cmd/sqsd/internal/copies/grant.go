@@ -1,4 +1,4 @@
-package delivery
+package copies
 
 import (
 	"fmt"
@@ -19,7 +19,7 @@ func Grant(policy, queueARN, topicARN string) (string, error) {
 		return policy, nil
 	}
 
-	if why := policies.DecideDelivery(topic, name, policy, time.Now()).ParseError; why != "" {
+	if why := policies.DecideCopy(topic, name, policy, time.Now()).ParseError; why != "" {
 		return policy, fmt.Errorf("the policy of queue %s denies topic %s, because sqsd cannot parse it: %s", name, topic, why)
 	}
 
