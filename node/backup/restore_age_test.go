@@ -96,7 +96,7 @@ func TestRestoreKeepsARetentionPeriodThatAClockStepHasRestarted(t *testing.T) {
 	sent := c.machines[0].Now()
 
 	corrected := wire.Time(time.Now().UnixMilli())
-	c.machines[0].Begin(queue.Stamp{Time: corrected, Reprieve: &queue.Reprieve{RestartedAt: corrected}})
+	c.machines[0].Begin(queue.Stamp{Time: corrected, ExpiryDeferral: &queue.ExpiryDeferral{RestartedAt: corrected}})
 	c.machines[0].Flush()
 
 	restored := newTestCluster(t, 2)

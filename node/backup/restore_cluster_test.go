@@ -72,7 +72,7 @@ func (c *testCluster) apply(shard topology.ShardID, req wire.Request) queue.Resu
 	}
 	stamp.Format = byte(c.format)
 	if c.lead > 0 {
-		stamp.Reprieve = &queue.Reprieve{Lead: wire.Time(c.lead.Milliseconds())}
+		stamp.ExpiryDeferral = &queue.ExpiryDeferral{Lead: wire.Time(c.lead.Milliseconds())}
 	}
 	copy(stamp.Seed[:], fmt.Sprint(c.calls))
 	m.Begin(stamp)

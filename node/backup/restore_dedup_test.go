@@ -35,7 +35,7 @@ func TestClockStepBeforeABackupDoesNotRenewDeduplicationIDs(t *testing.T) {
 
 	corrected := wire.Time(time.Now().UnixMilli())
 	for _, m := range c.machines {
-		m.Begin(queue.Stamp{Time: corrected, Reprieve: &queue.Reprieve{RestartedAt: corrected}})
+		m.Begin(queue.Stamp{Time: corrected, ExpiryDeferral: &queue.ExpiryDeferral{RestartedAt: corrected}})
 		m.Flush()
 	}
 

@@ -205,7 +205,7 @@ func (p *local) queues(w *writer) []queue.ShardSummary {
 			*record.Queue = q
 			record.Queue.LongDelays = m.HasScheduled(q.Name)
 			if w.leads {
-				record.Queue.Lead = m.Reprieve().Lead
+				record.Queue.Lead = m.ExpiryDeferral().Lead
 			}
 			w.line(record)
 		})

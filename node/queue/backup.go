@@ -59,12 +59,12 @@ func (m *Machine) HasScheduled(queueName string) bool {
 }
 
 func (m *Machine) backupQueue(c *catalog) BackupQueue {
-	return BackupQueue{Name: c.name, Attributes: ShiftPause(c.attributes, -m.reprieve.Lead), Tags: c.tags}
+	return BackupQueue{Name: c.name, Attributes: ShiftPause(c.attributes, -m.deferral.Lead), Tags: c.tags}
 }
 
-// withRestart returns a message with the retention period that it has in m, because a backup does not save the [Reprieve].
+// withRestart returns a message with the retention period that it has in m, because a backup does not save the [ExpiryDeferral].
 func (m *Machine) withRestart(r message) *message {
-	m.reprieve.restart(&r.header)
+	m.deferral.restart(&r.header)
 	return &r
 }
 

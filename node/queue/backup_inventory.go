@@ -110,7 +110,7 @@ func (v *Inventory) Fingerprint(ordinal uint64) []byte {
 	}
 	sum := v.q.newFingerprint()
 	sum.Write(record)
-	if at := v.m.reprieve.RestartedAt; at != 0 { // it changes the earlier messages in a backup
+	if at := v.m.deferral.RestartedAt; at != 0 { // it changes the earlier messages in a backup
 		sum.Write(binary.BigEndian.AppendUint64(nil, uint64(at)))
 	}
 	return sum.Sum(nil)

@@ -14,7 +14,7 @@ type BackupSend struct {
 	Queue           string    `json:"queue"` // a wire.Resource.Key
 	DeduplicationID string    `json:"deduplicationId"`
 	Group           string    `json:"group,omitempty"` // only if the queue deduplicated per message group
-	Sent            wire.Time `json:"sent"`            // by the clock, without the shard's [Reprieve.Lead]
+	Sent            wire.Time `json:"sent"`            // by the clock, without the shard's [ExpiryDeferral.Lead]
 	MessageID       string    `json:"id"`
 	Ordinal         uint64    `json:"ordinal"` // determines the sequence number
 }
@@ -64,7 +64,7 @@ func (b *SendBlock) Fingerprint() []byte {
 	e := &b.records[len(b.records)-1]
 	last := b.m.priorSend(b.q, e.group, e.id)
 	fingerprint := b.sum.Sum(last.id[:])
-	if lead := b.m.reprieve.Lead; lead != 0 {
+	if lead := b.m.deferral.Lead; lead != 0 {
 		fingerprint = binary.AppendVarint(fingerprint, int64(lead))
 	}
 	return fingerprint
@@ -74,7 +74,7 @@ func (b *SendBlock) Fingerprint() []byte {
 func (b *SendBlock) Read(f func(*BackupSend) (more bool)) (more bool) {
 	for _, e := range b.records {
 		s := b.m.priorSend(b.q, e.group, e.id)
-		sent := s.at - b.m.reprieve.Lead
+		sent := s.at - b.m.deferral.Lead
 		if b.m.err != nil || !f(&BackupSend{b.q.name, e.id, e.group, sent, s.id.String(), s.ordinal}) {
 			return false
 		}

@@ -59,7 +59,7 @@ func keySamples(*testing.T) []sample {
 		{"nodes", classKey(nil, shardKeyspace, classNodes)},
 		{"split", classKey(nil, shardKeyspace, classSplit)},
 		{"namespace", classKey(nil, shardKeyspace, classNamespace)},
-		{"reprieve", classKey(nil, shardKeyspace, classReprieve)},
+		{"reprieve", classKey(nil, shardKeyspace, classDeferral)},
 		{"recovery", classKey(nil, shardKeyspace, classRecovery)},
 		{"message", numberKey(nil, content, classMessage, 7)},
 		{"kept message", numberKey(nil, content, classKept, 7)},
@@ -154,7 +154,8 @@ func goldenRecords() []codec.Record {
 		&attempt{4, goldenSent, []uint64{7, 300}, receiveParameters{10, wire.Int(300)}},
 		&shard{now: goldenSent, limits: goldenLimits, checksum: 0xfeed}, countsRecord{sized}, &recovery{300, true},
 	}, goldenTopicRecords(), []codec.Record{countsRecord{bounded}, &outboxes{fanOut: FanOut{Dropped: 1}, droppedAt: goldenSent}},
-		goldenRefusalRecords(), []codec.Record{&Reprieve{goldenSent, goldenSent + 1, 300, false}, goldenSavedSends(0), countsRecord{imported}},
+		goldenRefusalRecords(),
+		[]codec.Record{&ExpiryDeferral{goldenSent, goldenSent + 1, 300, false}, goldenSavedSends(0), countsRecord{imported}},
 		[]codec.Record{countsRecord{retrying}}, goldenLimitRecords(), []codec.Record{&outboxEntry{isNew: true, Transfer: goldenMove()}},
 		goldenLongDelayRecords(), []codec.Record{&state{until: goldenSent, token: 1, hasSizedHandle: true}}, goldenKeptRecords())
 }

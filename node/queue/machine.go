@@ -86,9 +86,9 @@ type Machine struct {
 	// rescued has the messages that a [Rescue] adds to an export, by queue name. It is nil in all other uses.
 	rescued map[string][]rescued
 
-	// namespace and reprieve are replicated. Each is zero until a stamp sets it.
+	// namespace and deferral are replicated. Each is zero until a stamp sets it.
 	namespace Namespace
-	reprieve  Reprieve
+	deferral  ExpiryDeferral
 
 	// tombstones is replicated, and lists deleted queues in order of deletion. Expired tombstones stay until pruneTombstones reaches them.
 	tombstones []tombstone
@@ -224,8 +224,8 @@ func (m *Machine) Begin(s Stamp) {
 	if !s.Namespace.IsZero() {
 		m.setNamespace(s.Namespace)
 	}
-	if s.Reprieve != nil {
-		m.setReprieve(*s.Reprieve)
+	if s.ExpiryDeferral != nil {
+		m.setDeferral(*s.ExpiryDeferral)
 	}
 
 	changesInFlightLimit := s.Limits.MaxInFlight != m.limits.MaxInFlight

@@ -41,7 +41,7 @@ func (m *Machine) loadShard() {
 	m.get(classKey(m.key[:0], shardKeyspace, classSplit), &m.split)
 	m.get(classKey(m.key[:0], shardKeyspace, classNamespace), &m.namespace)
 	m.get(classKey(m.key[:0], shardKeyspace, classRecovery), &m.recovery)
-	m.get(classKey(m.key[:0], shardKeyspace, classReprieve), &m.reprieve)
+	m.get(classKey(m.key[:0], shardKeyspace, classDeferral), &m.deferral)
 
 	users := m.Users()
 	m.setUsers(users)

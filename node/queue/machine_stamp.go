@@ -25,8 +25,8 @@ type Stamp struct {
 	Format byte
 	// Namespace, unless it is zero, becomes the shard's namespace. It is encoded in the entry's header, from format 4.
 	Namespace Namespace
-	// Reprieve, unless it is nil, becomes the shard's reprieve. It is encoded in the entry's header, from format 6.
-	Reprieve *Reprieve
+	// ExpiryDeferral, unless it is nil, becomes the shard's expiry deferral. It is encoded in the entry's header, from format 6.
+	ExpiryDeferral *ExpiryDeferral
 }
 
 // key returns the seed, zero-padded to a ChaCha8 key.

@@ -40,7 +40,7 @@ func TestClockStepMovesReportedRetentionStart(t *testing.T) {
 	m := newMachine(newMemoryStore(), Config{})
 	send := &wire.SendMessageRequest{QueueRef: testRef, NewMessage: wire.NewMessage{MessageBody: "a"}}
 	round(m, 1000, &wire.CreateQueueRequest{QueueName: testRef.Name}, send)
-	m.Begin(Stamp{Time: 9000, Limits: DefaultLimits(), Format: newestFormat, Reprieve: &Reprieve{RestartedAt: 9000}})
+	m.Begin(Stamp{Time: 9000, Limits: DefaultLimits(), Format: newestFormat, ExpiryDeferral: &ExpiryDeferral{RestartedAt: 9000}})
 	m.Flush()
 	got := m.Read(&wire.PeekRequest{QueueRef: testRef}).Response.(*wire.PeekResponse).Messages[0]
 	if start, _ := got.Message.RetentionStart(); start != 9000 {

@@ -153,11 +153,11 @@ func (m *Machine) attributesDue(q *queue) wire.Time {
 		since = q.nextEndOfDelay()
 	}
 
-	if at := q.firstExpiry(&m.reprieve); at <= m.now && at == m.reprieve.expiry(q, wire.Time(q.oldest.second)) && m.err == nil {
+	if at := q.firstExpiry(&m.deferral); at <= m.now && at == m.deferral.expiry(q, wire.Time(q.oldest.second)) && m.err == nil {
 		s := m.mustBeStored(q, q.oldest.first) // q.oldest is only a lower bound, so tighten it
 		q.setOldest(s.ordinal, &s.header)
 	}
-	return min(since, q.firstExpiry(&m.reprieve))
+	return min(since, q.firstExpiry(&m.deferral))
 }
 
 // setBehind adds a queue to m.behind or removes it.
@@ -177,7 +177,7 @@ func (m *Machine) setBehind(q *queue, behind bool) {
 
 // schedule sets the timers of a queue.
 func (m *Machine) schedule(q *queue) {
-	due := q.nextDue(&m.reprieve)
+	due := q.nextDue(&m.deferral)
 	if m.stopsClock {
 		due = min(due, q.nextLegacyTimer())
 	}

@@ -66,7 +66,7 @@ func (a *age) parseKey(key []byte) {
 func (a *age) Code(c *codec.Coder) { c.Format(1) }
 
 // nextExpiry returns when the expiry timer is due. The timer is off while the queue is behind (machine_step.go).
-func (q *queue) nextExpiry(r *Reprieve) wire.Time {
+func (q *queue) nextExpiry(r *ExpiryDeferral) wire.Time {
 	if q.behind {
 		return never
 	}
@@ -74,7 +74,7 @@ func (q *queue) nextExpiry(r *Reprieve) wire.Time {
 }
 
 // firstExpiry returns a lower bound on the time at which the next message expires.
-func (q *queue) firstExpiry(r *Reprieve) wire.Time {
+func (q *queue) firstExpiry(r *ExpiryDeferral) wire.Time {
 	at := never
 	if q.entered() > 0 {
 		at = r.expiry(q, wire.Time(q.oldest.second))
@@ -123,7 +123,7 @@ func (b *expiryBudget) cost() int {
 // expire deletes expired messages within a budget, starting with those in queue.ages. It returns the number of transitions; a run of fresh
 // messages counts as one.
 func (m *Machine) expire(q *queue, left *expiryBudget) (n int) {
-	limit := m.now - q.retention - m.reprieve.Lead
+	limit := m.now - q.retention - m.deferral.Lead
 	if !m.isExpired(q, limit) {
 		return 0
 	}

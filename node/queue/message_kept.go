@@ -140,10 +140,12 @@ func (k *keptSpans) extend(period wire.Time) {
 	}
 }
 
-func (s *span) expiry(r *Reprieve) wire.Time { return r.expiryAfter(s.period, timeOfPosition(s.last)) }
+func (s *span) expiry(r *ExpiryDeferral) wire.Time {
+	return r.expiryAfter(s.period, timeOfPosition(s.last))
+}
 
 // nextExpiry returns when the next span expires, or never.
-func (k *keptSpans) nextExpiry(r *Reprieve) wire.Time {
+func (k *keptSpans) nextExpiry(r *ExpiryDeferral) wire.Time {
 	at := never
 	for i := range k.spans {
 		at = min(at, k.spans[i].expiry(r))
@@ -181,7 +183,7 @@ func (m *Machine) dropSpans(q *queue, matches func(*span) bool) (messages uint64
 
 // expireKept deletes the spans whose period has ended.
 func (m *Machine) expireKept(q *queue) {
-	if m.dropSpans(q, func(s *span) bool { return s.expiry(&m.reprieve) <= m.now }) > 0 {
+	if m.dropSpans(q, func(s *span) bool { return s.expiry(&m.deferral) <= m.now }) > 0 {
 		m.probe(ProbeKeptExpired)
 	}
 }

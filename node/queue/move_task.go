@@ -225,7 +225,7 @@ func (m *Machine) NextUrgent() (wire.Time, bool) {
 		if t := q.activeTask(); t != nil {
 			at = min(at, t.due())
 			if t.inFlight != 0 && !q.behind {
-				at = min(at, q.nextVisible(&m.reprieve))
+				at = min(at, q.nextVisible(&m.deferral))
 			}
 		}
 	}

@@ -95,7 +95,7 @@ func (p *Prefetch) scheduled(q *queue, ordinal uint64) *int {
 
 // dueExpiry prefetches up to limit expired messages if expiry may be due, and returns how many the entry may remove.
 func (p *Prefetch) dueExpiry(q *queue, limit int) int {
-	if q.firstExpiry(&p.m.reprieve) > p.now {
+	if q.firstExpiry(&p.m.deferral) > p.now {
 		return 0
 	}
 	p.expiry(q, p.now-q.retention, limit)

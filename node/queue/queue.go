@@ -165,7 +165,7 @@ func (q *queue) capacity(maxInFlight int) int {
 }
 
 // nextDue returns when the queue's next timer fires, or never.
-func (q *queue) nextDue(r *Reprieve) wire.Time {
+func (q *queue) nextDue(r *ExpiryDeferral) wire.Time {
 	due := min(q.nextExpiry(r), q.nextResume(), q.kept.nextExpiry(r))
 	if !q.behind {
 		due = min(due, q.nextTimeout())
@@ -181,7 +181,7 @@ func (q *queue) nextTimeout() wire.Time { return min(q.inFlight.nextEnd(), q.nex
 
 // nextVisible returns the earliest time at which another message may become receivable. That includes the expiry of an in-flight message,
 // which may be blocking its FIFO group or, at the in-flight limit, the whole queue.
-func (q *queue) nextVisible(r *Reprieve) wire.Time {
+func (q *queue) nextVisible(r *ExpiryDeferral) wire.Time {
 	if q.inFlight.len() > 0 {
 		return min(q.nextTimeout(), q.nextExpiry(r))
 	}

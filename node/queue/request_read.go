@@ -136,7 +136,7 @@ func (m *Machine) VisibilitySeconds(id ID) int32 {
 // NextVisible returns the earliest time at which another message of the queue may become receivable, if there is such a time.
 func (m *Machine) NextVisible(id ID) (wire.Time, bool) {
 	if q := m.queues[id]; q != nil {
-		at := q.nextVisible(&m.reprieve)
+		at := q.nextVisible(&m.deferral)
 		if q.isSuspended() && q.stored() > 0 {
 			at = q.nextResume()
 		}

@@ -197,11 +197,11 @@ type origin struct {
 	namespace Namespace
 	nonce     uint64
 	format    codec.Format
-	restarted wire.Time // see Reprieve.RestartedAt
+	restarted wire.Time // see ExpiryDeferral.RestartedAt
 }
 
 func (m *Machine) originOf(q *queue) origin {
-	return origin{m.currentNamespace(), q.nonce, m.format, m.reprieve.RestartedAt}
+	return origin{m.currentNamespace(), q.nonce, m.format, m.deferral.RestartedAt}
 }
 
 // describe builds the client's view of a message.

@@ -127,7 +127,7 @@ func (p *splitPair) split(t *rapid.T) {
 	later := wire.Time(rapid.SampledFrom([]int{0, 0, 1, 3000}).Draw(t, "later"))
 	p.both[0].names.Scan(func(_ string, q *queue) bool {
 		needsSteps := p.format >= byte(codec.FormatDueSteps) && p.limits.DueBatch < maxStep && q.nextTimeout() <= p.both[0].Now()+later
-		if needsSteps || q.activeTask() != nil || (q.delayed.count > 0 && q.isFIFO) || q.firstExpiry(&Reprieve{}) <= p.both[0].Now()+later {
+		if needsSteps || q.activeTask() != nil || (q.delayed.count > 0 && q.isFIFO) || q.firstExpiry(&ExpiryDeferral{}) <= p.both[0].Now()+later {
 			later = 0 // a clock jump would leave stepwise work behind the specification
 		}
 		return true

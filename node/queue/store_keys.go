@@ -14,7 +14,7 @@ var (
 	classNodes     = newClass('h', shardRecord, overwritten, formatFirst) // node registry
 	classNamespace = newClass('g', shardRecord, overwritten, formatFirst) // account and region
 	classRecovery  = newClass('b', shardRecord, overwritten, formatFirst) // state of the latest recovery
-	classReprieve  = newClass('E', shardRecord, overwritten, formatFirst) // postponement of expiry
+	classDeferral  = newClass('E', shardRecord, overwritten, formatFirst) // postponement of expiry
 	classSplit     = newClass('y', shardRecord, overwritten, formatFirst) // state of shard splits
 
 	classTombstone   = newClass('x', shardList, writtenOnce, formatFirst) // number(8): name of a deleted queue

@@ -212,7 +212,7 @@ func (m *Machine) addMoves(cmd *AcceptCommand, box outbox, maxBytes int) {
 			m.probe(ProbeWithdrawn)
 			o.Target = "" // no queue has this name, so the target shard rejects the transfer
 		}
-		m.reprieve.restart(&o.record.header)
+		m.deferral.restart(&o.record.header)
 		cmd.Transfers = append(cmd.Transfers, o.Transfer)
 		return true, err
 	})

@@ -393,7 +393,7 @@ func queryRows(s *workShard) {
 		methods   string
 		arguments []any
 	}{
-		{"Err Format Now Checksum Barrier Namespace Epoch AwaitsImport Reprieve NextDue NextUrgent FirstExpiry TakeExpired", nil},
+		{"Err Format Now Checksum Barrier Namespace Epoch AwaitsImport ExpiryDeferral NextDue NextUrgent FirstExpiry TakeExpired", nil},
 		{"Total MoveTasks BlockedNames FanOut DroppedAt Backlogs Transfers TransferTargets Sizes Users", nil},
 		{"Redirect SettledShards QueuesToMigrate SplitDone BytesToMigrate Copying CanFreeze", nil},
 		{"Lookup Oldest CountEmptyReceive AllowName CopyLag StatusOf", []any{s.q.Name}},

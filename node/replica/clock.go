@@ -69,7 +69,7 @@ func (r *Replica) now() wire.Time {
 }
 
 // adoptLead moves the leader's time to that of a queue which arrives from a shard whose time is far ahead. The queue would otherwise stay
-// frozen until this shard reaches that time. The next entry's reprieve records the lead, so no message expires early.
+// frozen until this shard reaches that time. The next entry's expiry deferral records the lead, so no message expires early.
 func (r *Replica) adoptLead(req wire.Request) {
 	chunk, ok := req.(*queue.IngestCommand)
 	if ok && !chunk.IsPrecopy() && chunk.Since-r.now() > timeOf(clocks.Agreement) {

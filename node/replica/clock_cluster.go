@@ -85,7 +85,7 @@ func (r *Replica) tickClusterTime() {
 	if t := r.time.get(); t.Source == clocks.Unknown || t.At/r.cfg.Tick != r.elapsed()/r.cfg.Tick {
 		r.decideTime()
 	}
-	r.time.record(r.machine.Reprieve(), max(r.machine.Now(), timeOf(r.time.get().Offset+r.elapsed())))
+	r.time.record(r.machine.ExpiryDeferral(), max(r.machine.Now(), timeOf(r.time.get().Offset+r.elapsed())))
 	r.warnOfDispute()
 }
 

@@ -10,11 +10,11 @@ import (
 
 // The leader postpones expiry while its time is in doubt. clocks.Postpone decides, and this file puts the decision into the log.
 
-// nextReprieve returns the reprieve that an entry with the given time must set, or nil if the shard's is up to date.
-func (r *Replica) nextReprieve(now wire.Time) *queue.Reprieve {
+// nextDeferral returns the expiry deferral that an entry with the given time must set, or nil if the shard's is up to date.
+func (r *Replica) nextDeferral(now wire.Time) *queue.ExpiryDeferral {
 	t := r.time.get()
 	s := clocks.Shard{
-		Reprieve: r.machine.Reprieve(), Previous: r.machine.Now(), Next: now, LedSince: r.clock.ledSince, At: r.elapsed(),
+		ExpiryDeferral: r.machine.ExpiryDeferral(), Previous: r.machine.Now(), Next: now, LedSince: r.clock.ledSince, At: r.elapsed(),
 		Stamped: r.clock.stampedTerm == r.lead.term, Adopted: r.clock.adopted, HoldFrom: r.clock.holdFrom,
 	}
 	if s.Previous == 0 || t.Source == clocks.Unknown {
@@ -22,11 +22,11 @@ func (r *Replica) nextReprieve(now wire.Time) *queue.Reprieve {
 	}
 
 	if int(r.cfg.Shard) >= r.cfg.Shards { // a split brings messages from before this shard existed
-		s.Reprieve = r.time.inherit(s.Reprieve, now)
+		s.ExpiryDeferral = r.time.inherit(s.ExpiryDeferral, now)
 	}
 
 	next := clocks.Postpone(t, r.cfg.expiryPolicy(), s)
-	if next == r.machine.Reprieve() {
+	if next == r.machine.ExpiryDeferral() {
 		return nil
 	}
 	return new(next)
@@ -36,8 +36,8 @@ func (c *Config) expiryPolicy() clocks.Policy {
 	return clocks.Policy{Hold: c.HoldExpiry, TrustOnlyClock: c.TrustClock}
 }
 
-// record notes a replica's reprieve for the shards that splits add. A hold that is dated after the replica's time is an operator's.
-func (s *SharedTime) record(own queue.Reprieve, now wire.Time) {
+// record notes a replica's expiry deferral for the shards that splits add. A hold that is dated after the replica's time is an operator's.
+func (s *SharedTime) record(own queue.ExpiryDeferral, now wire.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -49,9 +49,9 @@ func (s *SharedTime) record(own queue.Reprieve, now wire.Time) {
 	}
 }
 
-// inherit returns a reprieve with the latest times of any replica on this node. A hold by a clock that was ahead starts now, or it
+// inherit returns an expiry deferral with the latest times of any replica on this node. A hold by a clock that was ahead starts now, or it
 // would look like an operator's and last for as long as that clock's error.
-func (s *SharedTime) inherit(own queue.Reprieve, now wire.Time) queue.Reprieve {
+func (s *SharedTime) inherit(own queue.ExpiryDeferral, now wire.Time) queue.ExpiryDeferral {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -65,15 +65,15 @@ func (s *SharedTime) inherit(own queue.Reprieve, now wire.Time) queue.Reprieve {
 	return own
 }
 
-// updateReprieve proposes an entry if an idle shard's reprieve is out of date. It is called at every tick.
-func (r *Replica) updateReprieve() {
-	if r.lead.ready && r.nextReprieve(r.now()) != nil {
+// updateDeferral proposes an entry if an idle shard's expiry deferral is out of date. It is called at every tick.
+func (r *Replica) updateDeferral() {
+	if r.lead.ready && r.nextDeferral(r.now()) != nil {
 		r.service.enqueueTick()
 	}
 }
 
-// remainingHold returns how much longer a reprieve holds expiry, as far as this node knows.
-func (r *Replica) remainingHold(held queue.Reprieve) time.Duration {
+// remainingHold returns how much longer a deferral holds expiry, as far as this node knows.
+func (r *Replica) remainingHold(held queue.ExpiryDeferral) time.Duration {
 	t := r.time.get()
 	now := r.elapsed()
 	if held.HeldAt == 0 || t.Source == clocks.Unknown {
@@ -82,14 +82,14 @@ func (r *Replica) remainingHold(held queue.Reprieve) time.Duration {
 	return max(t.RemainingHold(r.cfg.expiryPolicy(), now), durationOf(held.HeldAt-held.Lead)-t.Offset-now)
 }
 
-// logReprieve explains a reprieve that this leader has proposed, if it affects any message.
-func (r *Replica) logReprieve(next *queue.Reprieve) {
+// logDeferral explains an expiry deferral that this leader has proposed, if it affects any message.
+func (r *Replica) logDeferral(next *queue.ExpiryDeferral) {
 	if next == nil {
 		return
 	}
 
 	first, any := r.machine.FirstExpiry()
-	switch old := r.machine.Reprieve(); {
+	switch old := r.machine.ExpiryDeferral(); {
 	case !any:
 	case next.Lead > old.Lead:
 		r.env.Host.Warnf(r.cfg.Shard, "queue time is %v ahead of the clock, so messages are kept that much longer",

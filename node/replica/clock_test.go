@@ -245,8 +245,8 @@ func TestAddedShardInheritsAFutureHoldOnlyFromAnOperator(t *testing.T) {
 		"an operator":           {50, 50, 100},
 	} {
 		var shared SharedTime
-		shared.record(queue.Reprieve{HeldAt: 100}, c.parentTime)
-		if got := shared.inherit(queue.Reprieve{}, c.ownTime).HeldAt; got != c.want {
+		shared.record(queue.ExpiryDeferral{HeldAt: 100}, c.parentTime)
+		if got := shared.inherit(queue.ExpiryDeferral{}, c.ownTime).HeldAt; got != c.want {
 			t.Errorf("%s: held at %d, want %d", name, got, c.want)
 		}
 	}
@@ -267,8 +267,8 @@ func TestAddedShardInheritsExpiryPostponement(t *testing.T) {
 		child.leader().service.enqueueTick()
 		child.settle()
 	}
-	want := parent.leader().machine.Reprieve().RestartedAt
-	if got := child.leader().machine.Reprieve().RestartedAt; got != want || want == 0 {
+	want := parent.leader().machine.ExpiryDeferral().RestartedAt
+	if got := child.leader().machine.ExpiryDeferral().RestartedAt; got != want || want == 0 {
 		t.Errorf("retention restarts at %d in the new shard, and at %d in its parent", got, want)
 	}
 }

@@ -48,7 +48,7 @@
 //   - A copy is a topic's message on its way to a subscribed queue. It waits in an outbox until that queue's shard accepts it.
 //   - A delivery hands a message to a consumer.
 //   - A window is a pool of bytes in package flow that bounds work in progress. An operation has room in it while it holds a ticket.
-//   - A reprieve is the part of a shard's state that postpones the expiry of messages while the time is in doubt.
+//   - An expiry deferral is the part of a shard's state that postpones the expiry of messages while the time is in doubt.
 //   - A probe is a named rare path. The simulator counts probes to show that its seeds reach them.
 //
 // # Related packages

@@ -105,7 +105,7 @@ func (r *Replica) Status() Status {
 	s.UpgradeOverdue = r.isUpgradeOverdue()
 	s.Skew = t.Skew
 	s.ClockDispute = r.clockDispute()
-	s.ExpiryHold = r.remainingHold(r.machine.Reprieve())
+	s.ExpiryHold = r.remainingHold(r.machine.ExpiryDeferral())
 	if t.Source != clocks.Unknown {
 		s.TimeAhead = max(0, durationOf(s.Time)-t.Offset-r.elapsed())
 		if r.lead.leading { // an idle shard's time is that of its next entry

@@ -61,7 +61,7 @@ func (r *Replica) onTick() {
 	// Clocks, and the expiry that depends on them.
 	r.keepClocksFresh()
 	r.pingOtherNodes()
-	r.updateReprieve()
+	r.updateDeferral()
 	r.logExpired(false)
 
 	// The disk's health.

@@ -335,7 +335,7 @@ func (s *service) proposeEntry(format codec.Format, namespace queue.Namespace, c
 		header.Stamp.Time = max(header.Stamp.Time, header.After)
 	}
 	header.Stamp.Limits = s.nextLimits(header.Stamp.Time)
-	header.Stamp.Reprieve = s.nextReprieve(header.Stamp.Time)
+	header.Stamp.ExpiryDeferral = s.nextDeferral(header.Stamp.Time)
 
 	if _, err := io.ReadFull(s.env.Random, header.Stamp.Seed[:]); err != nil {
 		s.fail(fmt.Errorf("read random bytes: %w", err))
@@ -365,7 +365,7 @@ func (s *service) proposeEntry(format codec.Format, namespace queue.Namespace, c
 		traceLink(s.Replica, c.q.base().from, commandKey{header.Stamp.Seed, i})
 		c.q.base().from.reached(s, stageInLog)
 	}
-	s.logReprieve(header.Stamp.Reprieve)
+	s.logDeferral(header.Stamp.ExpiryDeferral)
 
 	p.inFlight = append(p.inFlight, ownEntry{term: s.lead.term, time: header.Stamp.Time, proposed: s.elapsed(), commands: commands})
 	p.seq += uint64(len(commands))

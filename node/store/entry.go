@@ -65,17 +65,17 @@ func (h *EntryHeader) Code(c *codec.Coder) {
 	}
 
 	c.Time(&h.After)
-	if h.Format < codec.FormatReprieve {
+	if h.Format < codec.FormatExpiryDeferral {
 		return
 	}
 
-	setsReprieve := h.Stamp.Reprieve != nil
-	c.Bool(&setsReprieve)
-	if setsReprieve {
+	setsDeferral := h.Stamp.ExpiryDeferral != nil
+	c.Bool(&setsDeferral)
+	if setsDeferral {
 		if c.Reading() {
-			h.Stamp.Reprieve = &queue.Reprieve{}
+			h.Stamp.ExpiryDeferral = &queue.ExpiryDeferral{}
 		}
-		h.Stamp.Reprieve.Code(c)
+		h.Stamp.ExpiryDeferral.Code(c)
 	}
 }
 

@@ -22,10 +22,10 @@ func examples() []codectest.Example {
 	limited.Limits.PurgeWindow = 0
 	named := stamp
 	named.Namespace = queue.Namespace{Account: "123456789012", Region: "eu-west-1"}
-	reprieved := stamp
-	reprieved.Reprieve = &queue.Reprieve{HeldAt: stamp.Time, Lead: 300}
+	deferred := stamp
+	deferred.ExpiryDeferral = &queue.ExpiryDeferral{HeldAt: stamp.Time, Lead: 300}
 	unconfirmed := stamp
-	unconfirmed.Reprieve = &queue.Reprieve{HeldAt: stamp.Time, Unconfirmed: true}
+	unconfirmed.ExpiryDeferral = &queue.ExpiryDeferral{HeldAt: stamp.Time, Unconfirmed: true}
 	rejoined := topology.MemberID(3).Next()
 	meta := func() codec.Record { return &LogMeta{} }
 	members := func() codec.Record { return &topology.Members{} }
@@ -58,7 +58,7 @@ func examples() []codectest.Example {
 		{Name: "entry-header-4-pipelined", Decode: recodeHeader, Data: codec.Append(nil, &EntryHeader{
 			Format: codec.Format4, Proposer: 1, Boot: 99, Seq: 12, Stamp: stamp, Count: 2, After: stamp.Time - 1,
 		})},
-		{Name: "entry-header-6-reprieve", Data: header(codec.Format6, reprieved), Decode: recodeHeader},
+		{Name: "entry-header-6-reprieve", Data: header(codec.Format6, deferred), Decode: recodeHeader},
 		{Name: "entry-header-7-unconfirmed", Data: header(codec.Format7, unconfirmed), Decode: recodeHeader},
 		{Name: "entry-header-4-namespace", Data: header(codec.Format4, named), Decode: recodeHeader},
 	}

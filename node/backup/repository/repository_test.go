@@ -77,7 +77,7 @@ func TestIncrementalBackupReflectsRestartedRetention(t *testing.T) {
 	s.add()
 
 	s.now += month
-	s.m.Begin(queue.Stamp{Time: s.now, Reprieve: &queue.Reprieve{RestartedAt: s.now}})
+	s.m.Begin(queue.Stamp{Time: s.now, ExpiryDeferral: &queue.ExpiryDeferral{RestartedAt: s.now}})
 	s.do(&queue.TickCommand{})
 	s.wantCurrent(s.add())
 }

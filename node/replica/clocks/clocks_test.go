@@ -104,22 +104,22 @@ func TestPostponeAfterDowntime(t *testing.T) {
 	for name, c := range map[string]struct {
 		source   Source
 		policy   Policy
-		old      queue.Reprieve
+		old      queue.ExpiryDeferral
 		downtime time.Duration
 		held     bool
 	}{
 		"cluster":                  {source: Majority, downtime: 7 * day},
 		"cluster with a hold":      {source: Majority, policy: Policy{Hold: time.Hour}, downtime: 7 * day, held: true},
-		"majority ends a hold":     {source: Majority, old: queue.Reprieve{HeldAt: ms(written)}},
+		"majority ends a hold":     {source: Majority, old: queue.ExpiryDeferral{HeldAt: ms(written)}},
 		"minority":                 {source: Minority, downtime: 2 * time.Minute, held: true},
 		"minority is not trusted":  {source: Minority, policy: Policy{TrustOnlyClock: true}, downtime: day, held: true},
 		"single node":              {source: OnlyClock, downtime: 7 * day, held: true},
 		"single node reboots":      {source: OnlyClock, downtime: 5 * time.Minute},
 		"single node is trusted":   {source: OnlyClock, policy: Policy{TrustOnlyClock: true}, downtime: 7 * day},
-		"the same wrong clock too": {source: OnlyClock, old: queue.Reprieve{Lead: ms(5 * day)}, held: true},
+		"the same wrong clock too": {source: OnlyClock, old: queue.ExpiryDeferral{Lead: ms(5 * day)}, held: true},
 	} {
 		now := written + c.downtime
-		got := Postpone(Time{Source: c.source, Offset: now}, c.policy, Shard{Reprieve: c.old, Previous: ms(written), Next: ms(now)})
+		got := Postpone(Time{Source: c.source, Offset: now}, c.policy, Shard{ExpiryDeferral: c.old, Previous: ms(written), Next: ms(now)})
 		if (got.HeldAt != 0) != c.held || got.RestartedAt != 0 || got.Lead != 0 {
 			t.Errorf("%s: got %+v, want a hold: %t", name, got, c.held)
 		}
@@ -135,11 +135,11 @@ func TestSmallStepsOfAMinorityAddUpInABusyShard(t *testing.T) {
 			s.At += second
 			r.At, s.Previous, s.Next = s.At, s.Next, wire.Time((s.At + clock).Milliseconds())
 			now = Decide(now, r)
-			if s.Reprieve = Postpone(now, Policy{}, s); (s.Reprieve.RestartedAt != 0) != (clock > largeError) {
-				t.Errorf("after %v in steps of %v: %+v", clock, step, s.Reprieve)
+			if s.ExpiryDeferral = Postpone(now, Policy{}, s); (s.ExpiryDeferral.RestartedAt != 0) != (clock > largeError) {
+				t.Errorf("after %v in steps of %v: %+v", clock, step, s.ExpiryDeferral)
 			}
 		}
-		if s.Previous, s.Next = s.Next, s.Next+1; Postpone(now, Policy{}, s) != s.Reprieve {
+		if s.Previous, s.Next = s.Next, s.Next+1; Postpone(now, Policy{}, s) != s.ExpiryDeferral {
 			t.Errorf("steps of %v restart the retention twice", step)
 		}
 	}
@@ -170,7 +170,7 @@ func TestLeapExpiresCredentialsAtOnceAndMessagesOnlyIfTrusted(t *testing.T) {
 
 func TestLeaderDoesNotRestartRetentionForItsOwnUnconfirmedEntries(t *testing.T) {
 	for _, stamped := range []bool{false, true} {
-		s := Shard{Reprieve: queue.Reprieve{Unconfirmed: true}, Previous: 1, Next: wire.Time(day.Milliseconds()), Stamped: stamped}
+		s := Shard{ExpiryDeferral: queue.ExpiryDeferral{Unconfirmed: true}, Previous: 1, Next: wire.Time(day.Milliseconds()), Stamped: stamped}
 		if got := Postpone(Time{Source: Minority, Offset: day}, Policy{}, s); (got.RestartedAt == 0) != stamped {
 			t.Errorf("stamped: %t: got %+v", stamped, got)
 		}

@@ -20,7 +20,7 @@ type Policy struct {
 
 // Shard is a leader's view of its shard as it proposes an entry.
 type Shard struct {
-	Reprieve queue.Reprieve // the one in effect
+	ExpiryDeferral queue.ExpiryDeferral // the one in effect
 	// Previous and Next are the queue times of the latest applied entry and of the new one.
 	Previous, Next wire.Time
 	// LedSince and At are monotonic times: the start of the leadership, and now.
@@ -33,9 +33,9 @@ type Shard struct {
 	Adopted wire.Time
 }
 
-// Postpone returns the reprieve under which the new entry must be applied.
-func Postpone(t Time, p Policy, s Shard) queue.Reprieve {
-	old, next := s.Reprieve, s.Reprieve
+// Postpone returns the expiry deferral under which the new entry must be applied.
+func Postpone(t Time, p Policy, s Shard) queue.ExpiryDeferral {
+	old, next := s.ExpiryDeferral, s.ExpiryDeferral
 	// passedUntil returns how much time has passed, by this node's time, from the previous entry to a monotonic time.
 	passedUntil := func(at time.Duration) time.Duration { return t.Offset + at - duration(s.Previous-old.Lead) }
 	downtime := passedUntil(s.LedSince)

@@ -27,15 +27,15 @@ import (
 // The replay of the log makes the result of a repair uncertain, so the specification checks only which messages it keeps. The step before
 // the replay has an exact result: the checkpoint without what the lost records held. This file checks that step.
 
-// These are classes of keys; see node/queue/store_keys.go. A key's class follows its keyspace. A reprieve postpones the expiry of a shard's
-// messages while its time is in doubt, and may restart their retention periods.
+// These are classes of keys; see node/queue/store_keys.go. A key's class follows its keyspace. An expiry deferral postpones the expiry of a
+// shard's messages while its time is in doubt, and may restart their retention periods.
 const (
 	classOffset = 8
 
 	catalogKeys, counterKeys, timeKeys         = "q", "c", "s"
 	messageKeys, dedupKeys, subscriptionKeys   = "m", "d", "S"
 	messageStateKeys, moveTaskKeys, outboxKeys = "rvw", "kj", "op"
-	namespaceKeys, reprieveKeys, keptKeys      = "g", "E", "D"
+	namespaceKeys, deferralKeys, keptKeys      = "g", "E", "D"
 )
 
 // lostRecords have keys without the shard's prefix.
@@ -312,7 +312,7 @@ func (c *checkpointRepair) checkQueue(q queue.BackupQueue) error {
 		if got.InBackoff && c.want.isBehind[q.Name] {
 			want[i].InBackoff = true
 		}
-		if c.lost.hasAny(reprieveKeys) {
+		if c.lost.hasAny(deferralKeys) {
 			got, want[i] = withoutRetentionStart(got), withoutRetentionStart(want[i])
 		}
 

@@ -8,9 +8,9 @@ import (
 	"sqsd/wire"
 )
 
-// Reprieve postpones the expiry of a shard's messages while its time is in doubt. It is set by [Stamp.Reprieve], and the zero value
-// postpones nothing.
-type Reprieve struct {
+// ExpiryDeferral postpones the expiry of a shard's messages while its time is in doubt. It is set by [Stamp.ExpiryDeferral], and the zero
+// value postpones nothing.
+type ExpiryDeferral struct {
 	// HeldAt is when the leader last doubted the time, or the end of an operator's hold; 0 if there is no hold. Nothing expires until
 	// [ExpiryHold] after it, or the retention period if that is shorter.
 	HeldAt wire.Time
@@ -27,13 +27,13 @@ type Reprieve struct {
 const ExpiryHold = 10 * time.Minute
 
 // Code implements codec.Record. The first byte also encodes Unconfirmed.
-func (r *Reprieve) Code(c *codec.Coder) {
-	layout := codec.FormatReprieve
+func (r *ExpiryDeferral) Code(c *codec.Coder) {
+	layout := codec.FormatExpiryDeferral
 	if r.Unconfirmed {
 		layout = codec.FormatUnconfirmedTime
 	}
 	c.FormatUpTo((*byte)(&layout), byte(codec.FormatUnconfirmedTime))
-	if layout < codec.FormatReprieve {
+	if layout < codec.FormatExpiryDeferral {
 		c.Fail(codec.ErrNumber)
 	}
 	if c.Reading() {
@@ -46,12 +46,12 @@ func (r *Reprieve) Code(c *codec.Coder) {
 }
 
 // expiry returns when a message of q that was sent at the given time expires.
-func (r *Reprieve) expiry(q *queue, sent wire.Time) wire.Time {
+func (r *ExpiryDeferral) expiry(q *queue, sent wire.Time) wire.Time {
 	return r.expiryAfter(q.retention, sent)
 }
 
 // expiryAfter returns the end of a period that began at the given time.
-func (r *Reprieve) expiryAfter(period, start wire.Time) wire.Time {
+func (r *ExpiryDeferral) expiryAfter(period, start wire.Time) wire.Time {
 	at := start + period + r.Lead
 	if r.HeldAt != 0 {
 		at = max(at, r.HeldAt+min(period, wire.Time(ExpiryHold.Milliseconds())))
@@ -62,8 +62,8 @@ func (r *Reprieve) expiryAfter(period, start wire.Time) wire.Time {
 	return at
 }
 
-// restart writes a restarted retention period into a message for another shard, which may have no such reprieve.
-func (r *Reprieve) restart(h *header) {
+// restart writes a restarted retention period into a message for another shard, which may have no such expiry deferral.
+func (r *ExpiryDeferral) restart(h *header) {
 	if h.sent < r.RestartedAt && !h.hasLongDelay() {
 		h.firstSent = cmp.Or(h.firstSent, h.sent)
 		h.sent = r.RestartedAt
@@ -71,15 +71,15 @@ func (r *Reprieve) restart(h *header) {
 }
 
 func (m *Machine) isExpired(q *queue, sent wire.Time) bool {
-	return m.reprieve.expiry(q, sent) <= m.now
+	return m.deferral.expiry(q, sent) <= m.now
 }
 
-// Reprieve returns the shard's reprieve.
-func (m *Machine) Reprieve() Reprieve { return m.reprieve }
+// ExpiryDeferral returns the shard's expiry deferral.
+func (m *Machine) ExpiryDeferral() ExpiryDeferral { return m.deferral }
 
-func (m *Machine) setReprieve(r Reprieve) {
-	m.reprieve = r
-	m.put(classKey(m.key[:0], shardKeyspace, classReprieve), &m.reprieve)
+func (m *Machine) setDeferral(r ExpiryDeferral) {
+	m.deferral = r
+	m.put(classKey(m.key[:0], shardKeyspace, classDeferral), &m.deferral)
 	m.names.Scan(func(_ string, q *queue) bool {
 		if (q.stored() > 0 || len(q.kept.spans) > 0) && !m.isFrozen(q) {
 			m.markChanged(q)
@@ -92,9 +92,9 @@ func (m *Machine) setReprieve(r Reprieve) {
 func (m *Machine) FirstExpiry() (wire.Time, bool) {
 	first := never
 	m.names.Scan(func(_ string, q *queue) bool {
-		first = min(first, q.firstExpiry(&m.reprieve))
+		first = min(first, q.firstExpiry(&m.deferral))
 		if q.scheduled.messages > 0 {
-			first = min(first, m.reprieve.expiry(q, q.nextEndOfDelay()))
+			first = min(first, m.deferral.expiry(q, q.nextEndOfDelay()))
 		}
 		return true
 	})
