@@ -72,8 +72,8 @@ type Repair struct {
 	Backup
 	// Unreadable are prefixes of the message bodies that could not be read.
 	Unreadable []string
-	// SetAside are the messages in the backup file that the repair has written.
-	SetAside []BackupMessage
+	// Quarantined are the messages in the backup file that the repair has written.
+	Quarantined []BackupMessage
 	// Affected are the queues that the repair reported to the operator.
 	Affected []AffectedQueue
 	// Checkpoints are the states that the repair started from, by shard. A shard whose whole log was replayed has none.

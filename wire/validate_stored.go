@@ -35,12 +35,12 @@ func ValidateStored(req Request) *Error {
 			return err
 		}
 		defer exemptIf(isQueuePolicy, attributes, AttrPolicy)()
-		defer setAside(attributes, AttrPaused)()
+		defer hide(attributes, AttrPaused)()
 	}
 
 	for _, name := range SettingTags() {
 		if attributes != nil {
-			defer setAside(attributes, name)()
+			defer hide(attributes, name)()
 		}
 		if tags != nil {
 			defer exemptIf(isTagValue, tags, name)()
@@ -99,8 +99,8 @@ func namesDeadLetterQueue(redrivePolicy string) bool {
 	return isQueueARN(DeadLetterARN(Pairs{{AttrRedrivePolicy, redrivePolicy}}))
 }
 
-// setAside removes a pair, if it exists, until restore is called.
-func setAside(pairs *Pairs, name string) (restore func()) {
+// hide removes a pair, if it exists, until restore is called.
+func hide(pairs *Pairs, name string) (restore func()) {
 	value, found := pairs.Get(name)
 	if !found {
 		return func() {}

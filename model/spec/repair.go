@@ -18,13 +18,13 @@ func (g *cluster) checkRepair(r *model.Repair, log []model.Commit) *model.Violat
 		mayBeGone bool
 	}
 
-	aside := lists.Map(r.SetAside, func(m model.BackupMessage) string { return m.Body })
+	quarantined := lists.Map(r.Quarantined, func(m model.BackupMessage) string { return m.Body })
 
 	want := map[string][]expected{} // by body; messages that may be lost come last
 	g.eachAtBarrier(&r.Backup, func(s *Spec, m *message) {
 		same := want[m.content.MessageBody]
-		isAside := limits.maySetAside[m.queue.name] && slices.Contains(aside, m.content.MessageBody)
-		if isAside || mayHaveLost(r, m, s.now) || s.hasLostRecipient(r, m) {
+		isQuarantined := limits.mayQuarantine[m.queue.name] && slices.Contains(quarantined, m.content.MessageBody)
+		if isQuarantined || mayHaveLost(r, m, s.now) || s.hasLostRecipient(r, m) {
 			same = append(same, expected{m, true})
 		} else {
 			same = slices.Insert(same, 0, expected{m, false})

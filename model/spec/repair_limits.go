@@ -7,17 +7,17 @@ import (
 	"sqsd/wire"
 )
 
-// repairLimits names the queues in which a repair may set live messages aside or restore removed ones. It replays the end of the log on the
-// remains of a checkpoint, so commands may have other results than they had originally. The limits do not predict which. They follow from
-// the repair's report and from how queues are connected, as in "Repair" of docs/reference/recovery-rules.md:
+// repairLimits names the queues in which a repair may quarantine live messages or restore removed ones. It replays the end of the log on
+// the remains of a checkpoint, so commands may have other results than they had originally. The limits do not predict which. They follow
+// from the repair's report and from how queues are connected, as in "Repair" of docs/reference/recovery-rules.md:
 //
-//	a queue that                                            may set aside   may restore
+//	a queue that                                            may quarantine  may restore
 //	moves can connect to a reported queue or unnamed loss   any message     any message
 //	subscribes to a topic in the shard of a reported topic  none            any message
 //	is reported as ambiguous                                none            any message
 //	is reported otherwise                                   none            see mayBeLeftOver
 type repairLimits struct {
-	maySetAside, mayRestore map[string]bool
+	mayQuarantine, mayRestore map[string]bool
 }
 
 func (g *cluster) repairLimits(r *model.Repair, log []model.Commit) repairLimits {
@@ -37,7 +37,7 @@ func (g *cluster) repairLimits(r *model.Repair, log []model.Commit) repairLimits
 				for _, name := range link {
 					spreads = spreads || !diverged[name]
 					diverged[name] = true
-					l.maySetAside[name] = true
+					l.mayQuarantine[name] = true
 					l.mayRestore[name] = true
 				}
 			}

@@ -55,8 +55,8 @@ func TestRepairLimitsReachOnlyConnectedQueues(t *testing.T) {
 	log = append(log, model.Commit{At: model.Position{Shard: 1, Proposer: 1}, Request: far})
 
 	for name, c := range map[string]struct {
-		reported          model.AffectedQueue
-		setAside, restore string
+		reported             model.AffectedQueue
+		quarantined, restore string
 	}{
 		"unconnected queue": {model.AffectedQueue{Name: "alone"}, "", ""},
 		"ambiguous queue":   {model.AffectedQueue{Name: "alone", Ambiguous: true}, "", "alone"},
@@ -70,9 +70,9 @@ func TestRepairLimitsReachOnlyConnectedQueues(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l := newCluster(DefaultConfig).repairLimits(&model.Repair{Affected: []model.AffectedQueue{c.reported}}, log)
 			for _, q := range []string{"a", "b", "c", "alone", "subscriber", "neighbor", "distant"} {
-				setAside, restore := slices.Contains(strings.Fields(c.setAside), q), slices.Contains(strings.Fields(c.restore), q)
-				if l.maySetAside[q] != setAside || l.mayRestore[q] != restore {
-					t.Errorf("%s may set aside: %t, restore: %t; want %t, %t", q, l.maySetAside[q], l.mayRestore[q], setAside, restore)
+				quarantined, restore := slices.Contains(strings.Fields(c.quarantined), q), slices.Contains(strings.Fields(c.restore), q)
+				if l.mayQuarantine[q] != quarantined || l.mayRestore[q] != restore {
+					t.Errorf("%s may quarantine: %t, restore: %t; want %t, %t", q, l.mayQuarantine[q], l.mayRestore[q], quarantined, restore)
 				}
 			}
 		})

@@ -355,10 +355,10 @@ func (m *Machine) outboxEntry(to uint32, number uint64) (o outboxEntry, ok bool)
 // Queue calls f with every message of a queue, in send order, until f returns false.
 func (a *Backup) Queue(m *Machine, name string, f func(*BackupMessage) (more bool)) {
 	q := m.queueToBackUp(name)
-	rescued := rescuedMessages{name, m.rescued[name]}
+	salvaged := salvagedMessages{name, m.salvaged[name]}
 	hasMessages := q != nil && (q.stored() != 0 || len(a.returning[q]) > 0)
 	if !hasMessages || a.hasMigrated(m, q) {
-		rescued.emitBefore(maxPosition, f)
+		salvaged.emitBefore(maxPosition, f)
 		return
 	}
 
@@ -374,7 +374,7 @@ func (a *Backup) Queue(m *Machine, name string, f func(*BackupMessage) (more boo
 
 	m.eachMessage(q, 0, func(at *stored, r *message) bool {
 		emitReturning(at.ordinal)
-		more = more && rescued.emitBefore(position{uint64(at.enqueued), at.ordinal}, f)
+		more = more && salvaged.emitBefore(position{uint64(at.enqueued), at.ordinal}, f)
 		if !more {
 			return false
 		}
@@ -385,7 +385,7 @@ func (a *Backup) Queue(m *Machine, name string, f func(*BackupMessage) (more boo
 
 	emitReturning(q.next)
 	if more {
-		rescued.emitBefore(maxPosition, f)
+		salvaged.emitBefore(maxPosition, f)
 	}
 }
 

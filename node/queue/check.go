@@ -240,7 +240,7 @@ func (c *queueCheck) checkSets() error {
 // checkSet reads a set from the store and compares its first elements with those in memory.
 func checkSet[E comparable, P element[E]](c *queueCheck, s *set[E, P], check func(*E) error) error {
 	if s.count == 0 && s.cached() == 0 {
-		return nil // checkMessages finds stray keys
+		return nil // checkMessages finds orphaned keys
 	}
 
 	n := 0

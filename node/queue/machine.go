@@ -83,8 +83,8 @@ type Machine struct {
 	indexes indexes
 	// onDemand is nil unless the machine was opened for a backup. Such a machine has only some of its queues in memory.
 	onDemand *onDemand
-	// rescued has the messages that a [Rescue] adds to an export, by queue name. It is nil in all other uses.
-	rescued map[string][]rescued
+	// salvaged has the messages that a [Salvage] adds to an export, by queue name. It is nil in all other uses.
+	salvaged map[string][]salvaged
 
 	// namespace and deferral are replicated. Each is zero until a stamp sets it.
 	namespace Namespace

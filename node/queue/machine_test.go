@@ -82,7 +82,7 @@ func keysOf(s *memoryStore) (keys []string) {
 	return keys
 }
 
-func TestCheckDetectsMissingAndStrayKeys(t *testing.T) {
+func TestCheckDetectsMissingAndOrphanedKeys(t *testing.T) {
 	m, store := filled(t)
 	if err := m.Check(); err != nil {
 		t.Fatal(err)

@@ -177,7 +177,7 @@ func (r *Replay) AlignPending(m *Machine, shards []*Machine) {
 
 // EachUnproven calls f with the unsettled transfers of m that a [Backup] of the shards may omit without proof of their arrival: the target
 // has seen their numbers, but perhaps with other messages. That happens even on an intact state, if its last entries were never committed.
-func (r *Replay) EachUnproven(m *Machine, shards []*Machine, f func(Stray)) {
+func (r *Replay) EachUnproven(m *Machine, shards []*Machine, f func(Orphan)) {
 	m.eachTarget(shards, func(b outbox, _ *Machine, in inbox) {
 		base := m.recovery.base()
 		for n := b.first; n < b.next && base+n < in.next(); n++ {
@@ -194,7 +194,7 @@ func (r *Replay) EachUnproven(m *Machine, shards []*Machine, f func(Stray)) {
 				}
 			}
 
-			if s, ok := m.strayTransfer(b.to, n); ok && !r.originalsOf(m, b.to)[base+n].matches(&o.Transfer) {
+			if s, ok := m.orphanedTransfer(b.to, n); ok && !r.originalsOf(m, b.to)[base+n].matches(&o.Transfer) {
 				f(s)
 			}
 		}

@@ -18,8 +18,8 @@ type Replay struct {
 	Corrupt  []Corruption
 	// Recreated are the queues whose records were lost, so it is unknown which sends they originally rejected.
 	Recreated []string
-	// SetAside, if set, receives the messages that the replay removes or does not store; see repair_set_aside.go.
-	SetAside func(Stray)
+	// Quarantine, if set, receives the messages that the replay removes or does not store; see repair_quarantine.go.
+	Quarantine func(Orphan)
 	// EachAccept, if set, visits the AcceptCommands in another shard's log; see repair_outbox.go.
 	EachAccept func(shard uint32, visit func(*AcceptCommand))
 

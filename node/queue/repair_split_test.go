@@ -9,11 +9,11 @@ import (
 
 // splitRepair is a parent and its new shard, to which every queue migrates.
 type splitRepair struct {
-	t      *testing.T
-	stores [2]*memoryStore
-	shards [2]*Machine
-	replay [2]Replay
-	aside  []string // the bodies that were set aside
+	t           *testing.T
+	stores      [2]*memoryStore
+	shards      [2]*Machine
+	replay      [2]Replay
+	quarantined []string // the bodies that were quarantined
 }
 
 // newSplitRepair creates queues whose two messages have the queue's name as their body, and announces the split.
@@ -41,7 +41,7 @@ func (s *splitRepair) repair(shard uint32, lostKeys ...[]byte) {
 		return shard + 1
 	}
 	s.shards[shard], _ = repaired(s.t, s.stores[shard], Config{Shard: shard, ShardOf: func(string) uint32 { return 0 }, NextShard: next})
-	s.replay[shard] = Replay{SetAside: func(stray Stray) { s.aside = append(s.aside, stray.record.body) }}
+	s.replay[shard] = Replay{Quarantine: func(orphan Orphan) { s.quarantined = append(s.quarantined, orphan.record.body) }}
 	s.replay[shard].Begin(s.shards[shard])
 	s.replay[shard].Watch(s.shards[shard])
 }
@@ -148,8 +148,8 @@ func TestReconcileQuarantinesStaleCopyOfMigratedQueue(t *testing.T) {
 	s.reconcile()
 	s.want(0, 0)
 	s.want(1, 2, "a")
-	if place := s.shards[0].place("a"); place != Migrated || !slices.Equal(s.aside, []string{"a", "a"}) {
-		t.Errorf("the queue's place is %d, and %q are set aside", place, s.aside)
+	if place := s.shards[0].place("a"); place != Migrated || !slices.Equal(s.quarantined, []string{"a", "a"}) {
+		t.Errorf("the queue's place is %d, and %q are quarantined", place, s.quarantined)
 	}
 }
 

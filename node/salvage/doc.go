@@ -6,6 +6,6 @@
 //     rejoins and receives a snapshot instead.
 //
 // Both replay the raft log on top of the last checkpoint. If part of that checkpoint is lost, a logged command may have a different effect
-// than it had originally. Whatever such a replay removes is therefore set aside: an export includes it, and Rebuild returns it.
+// than it had originally. Whatever such a replay removes is therefore quarantined: an export includes it, and Rebuild returns it.
 // Entries behind a gap are not replayed at all. An export only extracts their messages and definitions.
 package salvage

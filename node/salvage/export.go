@@ -33,11 +33,11 @@ func (c Copy) hasData(cfg replica.Config) bool {
 	return c.LogErr != nil && HasData(cfg, Unreadable{}, c.State)
 }
 
-// Exported is the result of [Export]. A backup of its machines has all rescued messages.
+// Exported is the result of [Export]. A backup of its machines has all salvaged messages.
 type Exported struct {
 	Shards []Shard
-	// Rescued counts, by the index of their copy, the messages that the newest states lack. They may have been deleted since.
-	Rescued map[int]int
+	// Salvaged counts, by the index of their copy, the messages that the newest states lack. They may have been deleted since.
+	Salvaged map[int]int
 	// Recreated are the queues of which only messages were found. They have default attributes.
 	Recreated []string
 	// Format is the newest format of any shard.
@@ -91,7 +91,7 @@ func Export(cfg replica.Config, copies []Copy) (*Exported, error) {
 		}
 	}
 
-	return e, e.rescue()
+	return e, e.salvage()
 }
 
 // countShards returns the number of shards, including those added by splits. A corrupt node may have no trace of some of them.
@@ -157,19 +157,19 @@ func compareViews(a, b *view) int {
 	return cmp.Or(CompareCopies(a.machine, b.machine), cmp.Compare(x.term, y.term), cmp.Compare(x.index, y.index), flaws(b)-flaws(a))
 }
 
-func (e *Exported) rescue() (err error) {
-	r := queue.NewRescue(e.Machines())
+func (e *Exported) salvage() (err error) {
+	r := queue.NewSalvage(e.Machines())
 	for _, s := range e.Shards {
 		if s.Machine != nil {
 			lost := s.newest.losses(s.Machine)
-			s.rescueStates(r, lost)
+			s.salvageStates(r, lost)
 			from := queue.Source{Number: s.newest.remnant.number, Shard: s.Machine, Lost: lost}
-			s.newest.EachUnproven(s.Machine, e.Machines(), func(stray queue.Stray) { r.AddStray(from, stray) })
-			err = cmp.Or(err, s.rescueEntries(r, lost))
+			s.newest.EachUnproven(s.Machine, e.Machines(), func(orphan queue.Orphan) { r.AddOrphan(from, orphan) })
+			err = cmp.Or(err, s.salvageEntries(r, lost))
 		}
 	}
 
-	e.Rescued, e.Recreated = r.Finish()
+	e.Salvaged, e.Recreated = r.Finish()
 	for _, m := range e.Machines() {
 		e.Format = max(e.Format, m.Format())
 		err = cmp.Or(err, m.Err())
@@ -177,7 +177,7 @@ func (e *Exported) rescue() (err error) {
 	return err
 }
 
-func (s *Shard) rescueStates(r *queue.Rescue, lost func(string) bool) {
+func (s *Shard) salvageStates(r *queue.Salvage, lost func(string) bool) {
 	for _, v := range s.views {
 		from := queue.Source{Number: v.remnant.number, Shard: s.Machine, Lost: lost}
 		if v != s.newest {
@@ -192,14 +192,14 @@ func (s *Shard) rescueStates(r *queue.Rescue, lost func(string) bool) {
 			r.AddArrival(from)
 		}
 
-		for _, stray := range v.aside {
-			r.AddStray(from, stray)
+		for _, orphan := range v.quarantined {
+			r.AddOrphan(from, orphan)
 		}
 	}
 }
 
-// rescueEntries rescues the entries that no state has applied, and from the others what the states have lost since.
-func (s *Shard) rescueEntries(r *queue.Rescue, lost func(string) bool) error {
+// salvageEntries salvages the entries that no state has applied, and from the others what the states have lost since.
+func (s *Shard) salvageEntries(r *queue.Salvage, lost func(string) bool) error {
 	var all history
 	since := map[entry]wire.Time{}
 

@@ -118,7 +118,7 @@ func (w *workload) undeleteFirst() {
 	do(w.t, w.r, &wire.UndeleteRequest{QueueRef: refTo("q"), Messages: []wire.MessageRef{ref}})
 }
 
-func TestExportRescuesUndeletesAfterLogGap(t *testing.T) {
+func TestExportSalvagesUndeletesAfterLogGap(t *testing.T) {
 	d := continued(t, saved(t), 1_000_001, func(w *workload) {
 		w.keepTwo()
 		w.sendAll("q", "unreadable")
@@ -127,7 +127,7 @@ func TestExportRescuesUndeletesAfterLogGap(t *testing.T) {
 	wantBodies(t, export(t, withoutEntries(t, d, "unreadable")), "restored")
 }
 
-func TestExportRescuesUndeletesOfForkedReplica(t *testing.T) {
+func TestExportSalvagesUndeletesOfForkedReplica(t *testing.T) {
 	common := continued(t, saved(t), 1_000_001, (*workload).keepTwo)
 	older := continued(t, common, 1_020_000, (*workload).undeleteFirst)
 	newer := continued(t, common, 1_030_000, func(w *workload) { w.sendAll("q", "a", "b") })

@@ -28,7 +28,7 @@ func Read(cfg replica.Config, log, state disk.Reader) (m *queue.Machine, affecte
 		return nil, nil, err
 	}
 	e := Exported{Shards: []Shard{s}}
-	return s.Machine, s.Affected, errors.Join(s.Err, e.rescue())
+	return s.Machine, s.Affected, errors.Join(s.Err, e.salvage())
 }
 
 // Unreadable is a [CorruptStore] of which nothing can be read.

@@ -521,7 +521,7 @@ func TestRepairKeepsImportIntoLostQueue(t *testing.T) {
 	}
 }
 
-// discard is an Aside that keeps nothing.
+// discard is a Quarantine that keeps nothing.
 type discard struct{}
 
 func (discard) AddMessage(*queue.BackupMessage) {}

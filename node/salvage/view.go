@@ -18,8 +18,8 @@ type view struct {
 	machine *queue.Machine
 	history history // what the machine has applied; empty if that is unknown
 	redo
-	aside []queue.Stray
-	err   error // why the view may lack changes
+	quarantined []queue.Orphan
+	err         error // why the view may lack changes
 }
 
 // origin is the position of a new shard's empty state.
@@ -45,7 +45,7 @@ func (r *remnant) views(all []*remnant) ([]*view, error) {
 	}
 
 	saved, err := r.load(r.State, generation, h, applied.Index)
-	if err != nil && !isFatal(err) { // keep the checkpoint; the entries are rescued without being applied
+	if err != nil && !isFatal(err) { // keep the checkpoint; the entries are salvaged without being applied
 		r.err = cmp.Or(r.err, err)
 		saved, err = r.load(r.State, generation, h.before(applied.Index+1), applied.Index)
 	}
@@ -106,7 +106,7 @@ func (r *remnant) loadWithLosses(state disk.Reader, generation uint64, h history
 	v *view, err error,
 ) {
 	v = &view{remnant: r, history: h, err: r.shortfall(h, applied)}
-	v.SetAside = func(s queue.Stray) { v.aside = append(v.aside, s) }
+	v.Quarantine = func(s queue.Orphan) { v.quarantined = append(v.quarantined, s) }
 	s := store.NewReadOnlyState(state, r.cfg.Shard, generation)
 	v.state = s
 	if last := h.last(); last.boot != 0 {
@@ -150,7 +150,7 @@ func (r *remnant) loadWithLosses(state disk.Reader, generation uint64, h history
 		return v, err
 	}
 
-	v.SetAsideTransfers(v.machine)
+	v.QuarantineTransfers(v.machine)
 	found, err := v.ApplyMissedDeletes(s)
 	if found && err == nil {
 		_, err = repair()

@@ -91,7 +91,7 @@ func checkRepair(w *World, p *process, r engine.Random) {
 		old.holes = append(old.holes, simdisk.NewCorruption(old.Content, first, min(1000, first+oneOf(r, 1, 10, 100))))
 	}
 
-	hit, aside, err := rebuildState(p, log, old, made)
+	hit, quarantined, err := rebuildState(p, log, old, made)
 	p.printf("repairs its state: %d unreadable ranges, affected %+v, error %v", len(old.holes), hit, err)
 	if errors.Is(err, disk.ErrCorrupt) && old.gaps > 0 {
 		w.probe(probeRepairImpossible)
@@ -111,7 +111,7 @@ func checkRepair(w *World, p *process, r engine.Random) {
 		engine.Violate(model.NoSilentCorruption, "", "cannot repair the state of node %d: %v", p.id, err)
 	}
 
-	repair := model.Repair{SetAside: aside, Unreadable: old.bodies(), Checkpoints: old.checkpoints(log, len(all))}
+	repair := model.Repair{Quarantined: quarantined, Unreadable: old.bodies(), Checkpoints: old.checkpoints(log, len(all))}
 	if repair.Backup, err = readMachines(all); err != nil {
 		engine.Violate(model.AtomicMoves, "", "the repaired state of node %d has duplicate or missing messages: %v", p.id, err)
 	}
@@ -127,7 +127,8 @@ func checkRepair(w *World, p *process, r engine.Random) {
 	}
 
 	if len(hit) > 0 {
-		offline.CheckCorruptExport(config, log, old, offline.Repaired{Shards: all, Affected: hit, SetAside: aside}, w.seen.Log.Commands[:])
+		repaired := offline.Repaired{Shards: all, Affected: hit, Quarantined: quarantined}
+		offline.CheckCorruptExport(config, log, old, repaired, w.seen.Log.Commands[:])
 	}
 
 	repair.Barrier = w.plan.withAllShards(repair.Barrier)
@@ -236,7 +237,7 @@ func membersChanged(w *World) bool {
 		w.plan.cluster.spares > 0 || slices.ContainsFunc(w.seen.Members.Of[:], func(m topology.Members) bool { return len(m.Removed) > 0 })
 }
 
-// rebuildState repairs a state, and reads back the file of the messages that were set aside.
+// rebuildState repairs a state, and reads back the file of the quarantined messages.
 func rebuildState(p *process, log disk.Reader, old *holed, made offline.Store) ([]queue.Corruption, []model.BackupMessage, error) {
 	var buffer, file bytes.Buffer
 	spool := backup.NewSpool(&buffer, &buffer)
@@ -247,15 +248,15 @@ func rebuildState(p *process, log disk.Reader, old *holed, made offline.Store) (
 	if err != nil {
 		return affected, nil, err
 	}
-	aside, err := readBackup(file.Bytes())
-	return affected, aside.Messages, err
+	quarantined, err := readBackup(file.Bytes())
+	return affected, quarantined.Messages, err
 }
 
-// checkNothingDestroyed checks that each readable message of a corrupt checkpoint is in the repaired state or set aside. Few replays
+// checkNothingDestroyed checks that each readable message of a corrupt checkpoint is in the repaired state or quarantined. Few replays
 // remove a wrong message, but none can know that it has not.
 func checkNothingDestroyed(config replica.Config, log disk.Reader, old *holed, repair *model.Repair, shards int) {
 	kept := map[string]bool{}
-	for _, m := range slices.Concat(repair.Messages, repair.SetAside) {
+	for _, m := range slices.Concat(repair.Messages, repair.Quarantined) {
 		kept[m.Body] = true
 	}
 

@@ -123,16 +123,16 @@ func followSend(p *process, to topology.NodeID, shard topology.ShardID, frame []
 
 // repairFollower compares the results of a repair's replay with the original ones.
 type repairFollower struct {
-	salvage.Aside
+	salvage.Quarantine
 	process *process
 	differs map[string]bool
 }
 
-func followRepair(p *process, aside salvage.Aside) salvage.Aside {
+func followRepair(p *process, quarantine salvage.Quarantine) salvage.Quarantine {
 	if p.world.follow == nil {
-		return aside
+		return quarantine
 	}
-	return repairFollower{aside, p, map[string]bool{}}
+	return repairFollower{quarantine, p, map[string]bool{}}
 }
 
 // Replayed implements salvage.ReplayObserver.

@@ -65,7 +65,7 @@ func TestManuallyRecreatedMarkerMustMatchInitialShardCount(t *testing.T) {
 	}
 }
 
-func TestExportRescuesStateWithoutLogAndMarker(t *testing.T) {
+func TestExportSalvagesStateWithoutLogAndMetadata(t *testing.T) {
 	skipIfShort(t)
 	dir, _ := stoppedWithQueues(t, 2, 3)
 	for _, name := range []string{markerName, "log", "ballast"} {

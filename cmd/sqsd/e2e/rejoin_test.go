@@ -143,7 +143,7 @@ func TestCorruptMajorityKeepsItsData(t *testing.T) {
 			t.Errorf("node %d ended with %v: %s", i+1, state, nodes[i].stderr)
 		}
 		if _, err := os.Stat(filepath.Join(m.Dirs[i], "set-aside")); err == nil || strings.Contains(nodes[i].stderr.String(), "panic") {
-			t.Errorf("node %d has set its data aside: %s", i+1, nodes[i].stderr)
+			t.Errorf("node %d has quarantined its data: %s", i+1, nodes[i].stderr)
 		}
 	}
 }

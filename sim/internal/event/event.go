@@ -64,7 +64,7 @@ type Bus struct {
 	RolledBack        Feed[Rollback]
 	Discarded         Feed[model.Commit] // a command that the rollback undoes
 	ShardsImported    Feed[Import]
-	Quarantined       Feed[topology.NodeID] // a machine sets its data aside to rejoin; Wiped follows
+	Quarantined       Feed[topology.NodeID] // a machine quarantines its data to rejoin; Wiped follows
 	QuarantineDeleted Feed[topology.NodeID]
 
 	// Clients.

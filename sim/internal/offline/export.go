@@ -51,9 +51,9 @@ func CheckLostStores(config replica.Config, log, state *memdisk.Content) {
 
 // Repaired is the result of a repair of all shards.
 type Repaired struct {
-	Shards   []*queue.Machine
-	Affected []queue.Corruption
-	SetAside []model.BackupMessage
+	Shards      []*queue.Machine
+	Affected    []queue.Corruption
+	Quarantined []model.BackupMessage
 }
 
 // CheckCorruptExport checks that an export of a corrupt state has the same content as its repair, if both report the same losses. They need
@@ -90,11 +90,11 @@ func compareExport(initialShards, shard int, exported []*queue.Machine, repaired
 			}
 		}
 
-		// A corrupt shard may keep or recreate a queue that the later shard has deleted. A repair that finds the deletion sets this stale
-		// copy aside, and an export includes what a repair sets aside.
+		// A corrupt shard may keep or recreate a queue that the later shard has deleted. A repair that finds the deletion quarantines this stale
+		// copy, and an export includes what a repair quarantines.
 		for _, c := range commits[later] {
 			if req, ok := c.Request.(*wire.DeleteQueueRequest); ok && c.Err == nil && isOwner(req.Name) && want[req.Name] == nil {
-				dropSetAside(got, req.Name, repaired.SetAside)
+				dropQuarantined(got, req.Name, repaired.Quarantined)
 			}
 		}
 	}
@@ -105,10 +105,10 @@ func compareExport(initialShards, shard int, exported []*queue.Machine, repaired
 	}
 }
 
-// dropSetAside removes the messages of a queue that the repair has set aside.
-func dropSetAside(messages map[string][]wire.PeekedMessage, name string, aside []model.BackupMessage) {
+// dropQuarantined removes the messages of a queue that the repair has quarantined.
+func dropQuarantined(messages map[string][]wire.PeekedMessage, name string, quarantined []model.BackupMessage) {
 	messages[name] = slices.DeleteFunc(messages[name], func(m wire.PeekedMessage) bool {
-		return slices.ContainsFunc(aside, func(a model.BackupMessage) bool { return a.Queue == name && a.ID == m.Message.MessageID })
+		return slices.ContainsFunc(quarantined, func(a model.BackupMessage) bool { return a.Queue == name && a.ID == m.Message.MessageID })
 	})
 	if len(messages[name]) == 0 {
 		delete(messages, name)

@@ -30,13 +30,13 @@ func TestExportMayKeepStaleCopyQuarantinedByRepair(t *testing.T) {
 		names[topology.OwnerOf(name, 1, 2)] = name
 	}
 	for what, c := range map[string]struct {
-		owner                        topology.ShardID
-		deletedLater, setAside, pass bool
+		owner                           topology.ShardID
+		deletedLater, quarantined, pass bool
 	}{
-		"the new shard has deleted the queue": {owner: 1, deletedLater: true, setAside: true, pass: true},
+		"the new shard has deleted the queue": {owner: 1, deletedLater: true, quarantined: true, pass: true},
 		"the repair has destroyed the copy":   {owner: 1, deletedLater: true},
-		"the queue has not migrated yet":      {owner: 1, setAside: true},
-		"the queue never migrates":            {owner: 0, deletedLater: true, setAside: true},
+		"the queue has not migrated yet":      {owner: 1, quarantined: true},
+		"the queue never migrates":            {owner: 0, deletedLater: true, quarantined: true},
 	} {
 		t.Run(what, func(t *testing.T) {
 			ref := wire.QueueRef{Name: names[c.owner]}
@@ -47,9 +47,9 @@ func TestExportMayKeepStaleCopyQuarantinedByRepair(t *testing.T) {
 			if c.deletedLater {
 				commits[1] = []model.Commit{{Request: &wire.DeleteQueueRequest{QueueRef: ref}}}
 			}
-			if c.setAside {
+			if c.quarantined {
 				id := sent.Response.(*wire.SendMessageResponse).MessageID
-				repaired.SetAside = []model.BackupMessage{{BackupState: model.BackupState{Queue: ref.Name, ID: id}}}
+				repaired.Quarantined = []model.BackupMessage{{BackupState: model.BackupState{Queue: ref.Name, ID: id}}}
 			}
 			v := engine.Catch(func() { compareExport(1, 0, []*queue.Machine{parent, child}, repaired, commits) })
 			if (v == nil) != c.pass {

@@ -96,8 +96,8 @@ func (v *Server) repairState() error {
 		r := wire.ResourceOf(d.Queue)
 		v.logger.Error("disk corruption affected a "+r.Kind.String(), r.Kind.String(), r.Name, "impact", d.String())
 	}
-	if file := repair.AsideFile(v.cfg.DataDir); file != "" {
-		v.logger.Warn("the repair set messages aside; most are duplicates or were deleted, and sqsd import restores them", "file", file)
+	if file := repair.QuarantineFile(v.cfg.DataDir); file != "" {
+		v.logger.Warn("the repair quarantined messages; most are duplicates or were deleted, and sqsd import restores them", "file", file)
 	}
 	v.logger.Warn("repaired the state store; the corrupt copy stays in state.damaged until you delete it", "affected_queues", len(r.Queues))
 	return nil

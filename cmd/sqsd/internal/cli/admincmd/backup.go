@@ -321,9 +321,9 @@ stale or corrupt, the command writes the rest and exits with 1.
 			if len(got.Stale) > 0 {
 				fmt.Fprintf(w, "shards %v come from removed replicas and may be stale: add the data directories of other nodes\n", got.Stale)
 			}
-			for _, dir := range slices.Sorted(maps.Keys(got.Rescued)) {
-				fmt.Fprintf(w, "rescued %s from damaged, forked or old data in %s: some may be duplicates or have been deleted\n",
-					english.Plural(got.Rescued[dir], "message", ""), dir)
+			for _, dir := range slices.Sorted(maps.Keys(got.Salvaged)) {
+				fmt.Fprintf(w, "salvaged %s from damaged, forked or old data in %s: some may be duplicates or have been deleted\n",
+					english.Plural(got.Salvaged[dir], "message", ""), dir)
 			}
 			for _, file := range got.Backups {
 				fmt.Fprintf(w, "%s may have other messages: import it separately\n", file)

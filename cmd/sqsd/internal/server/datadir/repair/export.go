@@ -30,8 +30,8 @@ type ExportResult struct {
 	Missing []topology.ShardID `json:"missing,omitempty"`
 	// Stale are the shards whose newest copy is on a node that had been removed from them.
 	Stale []topology.ShardID `json:"stale,omitempty"`
-	// Rescued counts, by directory, the messages that the newest state of their shard lacks. They may have been deleted since.
-	Rescued map[string]int `json:"rescued,omitempty"`
+	// Salvaged counts, by directory, the messages that the newest state of their shard lacks. They may have been deleted since.
+	Salvaged map[string]int `json:"rescued,omitempty"`
 	// Backups are backup files in the directories, whose messages the export does not include.
 	Backups []string `json:"backups,omitempty"`
 	// Corruption describes the data that could not be read.
@@ -65,9 +65,9 @@ func Export(paths []string, account, region string, out io.Writer) (*ExportResul
 		return nil, fmt.Errorf("found no readable shard in %s: run sqsd check, or export the data of other nodes", strings.Join(paths, ", "))
 	}
 
-	got := &ExportResult{Rescued: map[string]int{}, Backups: from.backups, Corruption: from.problems}
-	for i, n := range found.Rescued {
-		got.Rescued[from.paths[i]] = n
+	got := &ExportResult{Salvaged: map[string]int{}, Backups: from.backups, Corruption: from.problems}
+	for i, n := range found.Salvaged {
+		got.Salvaged[from.paths[i]] = n
 	}
 	for i, s := range found.Shards {
 		got.describe(topology.ShardID(i), s, from.first.Cluster == (cluster.ID{}))

@@ -66,8 +66,8 @@ func TestIncompleteStoreIsNeverInstalled(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// A directory in the place of the messages that are set aside fails the last step.
-	if err := errors.Join(log.Close(), os.MkdirAll(filepath.Join(state, asideName, "obstacle"), 0o700)); err != nil {
+	// A directory in the place of the quarantined messages fails the last step.
+	if err := errors.Join(log.Close(), os.MkdirAll(filepath.Join(state, quarantineName, "obstacle"), 0o700)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Run(dir, replica.Config{Shards: 1}, 1<<30); err == nil {

@@ -51,8 +51,8 @@ func (s *sources) openAll(paths []string) error {
 			}
 		case strings.HasPrefix(name, datadir.DivergedPrefix):
 			s.backups = append(s.backups, path)
-		case exists(filepath.Join(path, asideName)):
-			s.backups = append(s.backups, filepath.Join(path, asideName))
+		case exists(filepath.Join(path, quarantineName)):
+			s.backups = append(s.backups, filepath.Join(path, quarantineName))
 		}
 	}
 	return nil

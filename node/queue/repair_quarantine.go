@@ -10,13 +10,13 @@ import (
 )
 
 // The log names the targets of commands by position, so a replay on a repaired state cannot prove that it removes or rejects the same
-// messages as the original run. It therefore sets all of them aside. Watching the store covers every command, timer and step alike.
+// messages as the original run. It therefore quarantines all of them. Watching the store covers every command, timer and step alike.
 
-// Watch passes each message that m removes from now on to r.SetAside. It also begins the replay, because timers and move tasks may run
+// Watch passes each message that m removes from now on to r.Quarantine. It also begins the replay, because timers and move tasks may run
 // before the first command.
 func (r *Replay) Watch(m *Machine) {
 	m.replay = r
-	if r.SetAside != nil {
+	if r.Quarantine != nil {
 		m.store.Store = &watchedStore{Store: m.store.Store, machine: m, replay: r}
 	}
 }
@@ -29,39 +29,39 @@ func (m *Machine) unwatched() Store {
 	return m.store.Store
 }
 
-// Apply applies a command to a watched machine, and sets aside the command's messages that the machine does not store.
+// Apply applies a command to a watched machine, and quarantines the command's messages that the machine does not store.
 func (r *Replay) Apply(m *Machine, cmd wire.Request) {
 	r.written = map[string]int{}
 	if result := m.Apply(cmd, r.Observer != nil); r.Observer != nil {
 		r.Observer(result)
 	}
 
-	if r.SetAside == nil {
+	if r.Quarantine == nil {
 		return
 	}
 	for _, s := range r.carried.extract(m, m.command, cmd) {
 		r.written[s.record.body]--
 		if r.written[s.record.body] < 0 {
-			r.SetAside(s)
+			r.Quarantine(s)
 		}
 	}
 }
 
-// SetAsideEntry sets aside what an entry from before the checkpoint has added to the given queues, whose records of it may be lost.
-func (r *Replay) SetAsideEntry(m *Machine, at Stamp, commands []wire.Request, lost func(queueName string) bool) {
+// QuarantineEntry quarantines what an entry from before the checkpoint has added to the given queues, whose records of it may be lost.
+func (r *Replay) QuarantineEntry(m *Machine, at Stamp, commands []wire.Request, lost func(queueName string) bool) {
 	x := extractor{wants: lost}
 	x.beginEntry(at)
 	for i, cmd := range commands {
 		for _, s := range x.extract(m, i+1, cmd) {
-			r.SetAside(s)
+			r.Quarantine(s)
 		}
 	}
 }
 
-// SetAsideTransfers must follow the replay. The target of a pending transfer may have accepted another message under its number.
-func (r *Replay) SetAsideTransfers(m *Machine) {
-	if r.SetAside != nil {
-		m.eachStrayTransfer(r.SetAside)
+// QuarantineTransfers must follow the replay. The target of a pending transfer may have accepted another message under its number.
+func (r *Replay) QuarantineTransfers(m *Machine) {
+	if r.Quarantine != nil {
+		m.eachOrphanedTransfer(r.Quarantine)
 	}
 }
 
@@ -86,32 +86,32 @@ func (s *watchedStore) Set(key, value []byte) {
 }
 
 // Delete implements Store.
-func (s *watchedStore) Delete(key []byte) { s.Store.Delete(s.setAsideKey(key)) }
+func (s *watchedStore) Delete(key []byte) { s.Store.Delete(s.quarantineKey(key)) }
 
 // SingleDelete implements Store.
-func (s *watchedStore) SingleDelete(key []byte) { s.Store.SingleDelete(s.setAsideKey(key)) }
+func (s *watchedStore) SingleDelete(key []byte) { s.Store.SingleDelete(s.quarantineKey(key)) }
 
 // DeleteRange implements Store.
 func (s *watchedStore) DeleteRange(lo, hi []byte) {
-	s.setAsideRange(lo, hi)
+	s.quarantineRange(lo, hi)
 	s.Store.DeleteRange(lo, hi)
 }
 
-// setAsideKey returns a copy of the key, because reading may overwrite the machine's key buffer.
-func (s *watchedStore) setAsideKey(key []byte) []byte {
+// quarantineKey returns a copy of the key, because reading may overwrite the machine's key buffer.
+func (s *watchedStore) quarantineKey(key []byte) []byte {
 	key = bytes.Clone(key)
 	switch key[prefixLen-1] {
 	case classMessage:
-		s.setAsideRange(key, append(key, 0))
+		s.quarantineRange(key, append(key, 0))
 	case classOutboxEntry:
-		if stray, ok := s.machine.strayTransfer(binary.BigEndian.Uint32(key[prefixLen:]), lastNumber(key)); ok {
-			s.replay.SetAside(stray)
+		if orphan, ok := s.machine.orphanedTransfer(binary.BigEndian.Uint32(key[prefixLen:]), lastNumber(key)); ok {
+			s.replay.Quarantine(orphan)
 		}
 	}
 	return key
 }
 
-func (s *watchedStore) setAsideRange(lo, hi []byte) {
+func (s *watchedStore) quarantineRange(lo, hi []byte) {
 	q := s.owner(lastNumber(lo[:8]))
 	if q == nil { // the keys are a copy: of a queue that was rebuilt, or that another shard still serves
 		return
@@ -120,7 +120,7 @@ func (s *watchedStore) setAsideRange(lo, hi []byte) {
 	s.machine.each(lo, hi, func(key, value []byte) (more bool, err error) {
 		if r := new(message); IsMessage(key) {
 			if err = codec.Read(value, r); err == nil {
-				s.replay.SetAside(newStray(q.name, lastNumber(key), r))
+				s.replay.Quarantine(newOrphan(q.name, lastNumber(key), r))
 			}
 		}
 		return true, err

@@ -11,26 +11,26 @@ import (
 	"sqsd/wire"
 )
 
-// Rescue adds to the shards of an export what only other copies or unapplied log entries have. It never removes a message. Definitions
+// Salvage adds to the shards of an export what only other copies or unapplied log entries have. It never removes a message. Definitions
 // become part of the machines, but messages appear only in their [Backup].
-type Rescue struct {
+type Salvage struct {
 	shards   []*Machine
-	messages map[string][]rescued // by queue
-	names    map[string]string    // maps an arrivalName to the queue's name
+	messages map[string][]salvaged // by queue
+	names    map[string]string     // maps an arrivalName to the queue's name
 	carried  extractor
 }
 
-// rescued refers to a message. Another copy may contribute a whole backlog, so bodies are read when they are written out.
-type rescued struct {
-	at     position // see Stray
+// salvaged refers to a message. Another copy may contribute a whole backlog, so bodies are read when they are written out.
+type salvaged struct {
+	at     position // see Orphan
 	key    digest
 	source int
 	load   func() *BackupMessage
 }
 
-// NewRescue starts a rescue for machines in shard order, whose stores are never committed.
-func NewRescue(shards []*Machine) *Rescue {
-	r := &Rescue{shards: shards, messages: map[string][]rescued{}, names: map[string]string{}}
+// NewSalvage starts a salvage for machines in shard order, whose stores are never committed.
+func NewSalvage(shards []*Machine) *Salvage {
+	r := &Salvage{shards: shards, messages: map[string][]salvaged{}, names: map[string]string{}}
 	for _, m := range shards {
 		if s := m.split; s.keyspace != 0 {
 			r.nameArrival(m.config.next(s.name), s.migration, s.name)
@@ -39,39 +39,39 @@ func NewRescue(shards []*Machine) *Rescue {
 	return r
 }
 
-func (r *Rescue) nameArrival(shard uint32, migration uint64, name string) {
+func (r *Salvage) nameArrival(shard uint32, migration uint64, name string) {
 	r.names[arrivalName(shard, migration, wire.IsFIFO(name))] = name
 }
 
-// Source is a copy of a shard that contributes to a rescue.
+// Source is a copy of a shard that contributes to a salvage.
 type Source struct {
-	// Number identifies the source in the result of [Rescue.Finish].
+	// Number identifies the source in the result of [Salvage.Finish].
 	Number int
 	// Shard is the machine that the export has chosen for the shard.
 	Shard *Machine
 	// Since is the time from which Shard may lack what the source has. If it lacks something earlier, that has been deleted.
 	Since wire.Time
-	// Lost reports whether Shard lost records of a queue or topic; the empty key means transfers. Their messages are rescued despite Since.
+	// Lost reports whether Shard lost records of a queue or topic; the empty key means transfers. Their messages are salvaged despite Since.
 	Lost func(key string) bool
 }
 
 func (s *Source) wants(key string, added wire.Time) bool { return added >= s.Since || s.Lost(key) }
 
-// AddStray adds one message.
-func (r *Rescue) AddStray(from Source, s Stray) {
+// AddOrphan adds one message.
+func (r *Salvage) AddOrphan(from Source, s Orphan) {
 	if from.wants(s.queue, s.record.enqueued) {
 		r.add(from, s)
 	}
 }
 
-func (r *Rescue) add(from Source, s Stray) {
-	r.messages[s.queue] = append(r.messages[s.queue], rescued{s.at, s.record.digest(), from.Number, s.Message})
+func (r *Salvage) add(from Source, s Orphan) {
+	r.messages[s.queue] = append(r.messages[s.queue], salvaged{s.at, s.record.digest(), from.Number, s.Message})
 }
 
 func (r *message) digest() digest { return digestOf(r.id, r.body) }
 
 // AddCopy adds the queues, topics and messages of another copy of a shard. Its store must stay open until the backup is written.
-func (r *Rescue) AddCopy(from Source, other *Machine) {
+func (r *Salvage) AddCopy(from Source, other *Machine) {
 	if other.split.ingested > from.Shard.split.ingested { // a migrated queue keeps the times of its former shard
 		from.Since = 0
 	}
@@ -86,7 +86,7 @@ func (r *Rescue) AddCopy(from Source, other *Machine) {
 		return true
 	})
 
-	other.eachStrayTransfer(func(s Stray) {
+	other.eachOrphanedTransfer(func(s Orphan) {
 		if from.wants(s.queue, s.record.enqueued) || from.Lost("") {
 			r.add(from, s)
 		}
@@ -95,7 +95,7 @@ func (r *Rescue) AddCopy(from Source, other *Machine) {
 	from.Shard.check(other.err)
 }
 
-func (r *Rescue) addStored(from Source, other *Machine, q *queue) {
+func (r *Salvage) addStored(from Source, other *Machine, q *queue) {
 	deleted := from.keptBefore(q.name) // if the other copy has one of these, it has been undeleted there
 	other.eachMessage(q, 0, func(at *stored, record *message) bool {
 		if !from.wants(q.name, at.enqueued) && !deleted[record.id] {
@@ -110,7 +110,7 @@ func (r *Rescue) addStored(from Source, other *Machine, q *queue) {
 			from.Shard.check(other.err)
 			return other.withRestart(record).toBackup(q.name, s.first, s.receives, other.now)
 		}
-		r.messages[q.name] = append(r.messages[q.name], rescued{position{uint64(at.enqueued), ordinal}, record.digest(), from.Number, load})
+		r.messages[q.name] = append(r.messages[q.name], salvaged{position{uint64(at.enqueued), ordinal}, record.digest(), from.Number, load})
 		return true
 	})
 }
@@ -133,7 +133,7 @@ func (s *Source) keptBefore(queueName string) map[messageID]bool {
 	return ids
 }
 
-func (r *Rescue) copyDefinition(from Source, q *queue) {
+func (r *Salvage) copyDefinition(from Source, q *queue) {
 	if _, known := holder(r.shards, q.name); known != nil && !from.Lost(q.name) {
 		return
 	}
@@ -150,7 +150,7 @@ func (r *Rescue) copyDefinition(from Source, q *queue) {
 }
 
 // define returns a queue or topic, which it creates in m if no shard has it. A backup does not record the shard of a queue.
-func (r *Rescue) define(m *Machine, c catalog) (*Machine, *queue) {
+func (r *Salvage) define(m *Machine, c catalog) (*Machine, *queue) {
 	if m, q := holder(r.shards, c.name); q != nil {
 		return m, q
 	}
@@ -169,11 +169,11 @@ func (r *Rescue) define(m *Machine, c catalog) (*Machine, *queue) {
 }
 
 // AddArrival adds the messages of a partly ingested queue, for a shard whose log may have lost the rest of the migration.
-func (r *Rescue) AddArrival(from Source) {
+func (r *Salvage) AddArrival(from Source) {
 	if m, a := from.Shard, from.Shard.split.arriving; a.number != 0 {
 		q := &queue{catalog: catalog{keyspace: a.keyspace}, counts: counts{next: math.MaxUint64}}
 		m.eachMessage(q, 0, func(at *stored, record *message) bool {
-			r.add(from, newStray(arrivalName(m.config.Shard, a.number, record.dedup != ""), at.ordinal, record))
+			r.add(from, newOrphan(arrivalName(m.config.Shard, a.number, record.dedup != ""), at.ordinal, record))
 			return true
 		})
 	}
@@ -181,7 +181,7 @@ func (r *Rescue) AddArrival(from Source) {
 
 // AddEntry adds the messages and definitions in a log entry. It ignores the commands that receive, move or remove messages: without the
 // preceding entries, their positions would select the wrong ones.
-func (r *Rescue) AddEntry(from Source, at Stamp, commands []wire.Request) {
+func (r *Salvage) AddEntry(from Source, at Stamp, commands []wire.Request) {
 	m := from.Shard
 	wants := func(key string) bool { return from.wants(key, at.Time) }
 	r.carried.beginEntry(at)
@@ -206,7 +206,7 @@ func (r *Rescue) AddEntry(from Source, at Stamp, commands []wire.Request) {
 }
 
 // redefine applies a command that creates a queue or topic. If the command is newer than m, it may also change one.
-func (r *Rescue) redefine(m *Machine, cmd wire.Request, isNewer bool) {
+func (r *Salvage) redefine(m *Machine, cmd wire.Request, isNewer bool) {
 	switch c := cmd.(type) {
 	case *wire.CreateQueueRequest:
 		attributes := m.initialAttributes(c)
@@ -240,7 +240,7 @@ func (r *Rescue) redefine(m *Machine, cmd wire.Request, isNewer bool) {
 
 // Finish attaches the messages that the shards lack to their queues, and returns their number by source. It also returns the queues whose
 // attributes no source has.
-func (r *Rescue) Finish() (counts map[int]int, recreated []string) {
+func (r *Salvage) Finish() (counts map[int]int, recreated []string) {
 	for _, standIn := range slices.Sorted(maps.Keys(r.messages)) {
 		if name, ok := r.names[standIn]; ok {
 			r.messages[name] = append(r.messages[name], r.messages[standIn]...)
@@ -255,11 +255,11 @@ func (r *Rescue) Finish() (counts map[int]int, recreated []string) {
 		}
 		m, q := r.define(r.shards[0], catalog{name: name, attributes: Definition(r.shards, name).Attributes})
 
-		if m.rescued == nil {
-			m.rescued = map[string][]rescued{}
+		if m.salvaged == nil {
+			m.salvaged = map[string][]salvaged{}
 		}
-		m.rescued[name] = m.lacking(q, r.messages[name])
-		for _, s := range m.rescued[name] {
+		m.salvaged[name] = m.lacking(q, r.messages[name])
+		for _, s := range m.salvaged[name] {
 			counts[s.source]++
 		}
 	}
@@ -272,7 +272,7 @@ func (r *Rescue) Finish() (counts map[int]int, recreated []string) {
 }
 
 // lacking returns the candidates that a queue does not have, once each and in send order.
-func (m *Machine) lacking(q *queue, candidates []rescued) (all []rescued) {
+func (m *Machine) lacking(q *queue, candidates []salvaged) (all []salvaged) {
 	known := map[digest]position{}
 	m.eachMessage(q, 0, func(at *stored, r *message) bool {
 		known[r.digest()] = position{uint64(at.enqueued), at.ordinal}
@@ -293,20 +293,20 @@ func (m *Machine) lacking(q *queue, candidates []rescued) (all []rescued) {
 		}
 	}
 
-	slices.SortStableFunc(all, func(a, b rescued) int {
+	slices.SortStableFunc(all, func(a, b salvaged) int {
 		return cmp.Or(cmp.Compare(a.at.first, b.at.first), cmp.Compare(a.at.second, b.at.second))
 	})
 	return all
 }
 
-// rescuedMessages merges the rescued messages of a queue into its backup.
-type rescuedMessages struct {
+// salvagedMessages merges the salvaged messages of a queue into its backup.
+type salvagedMessages struct {
 	queue string
-	rest  []rescued
+	rest  []salvaged
 }
 
 // emitBefore calls f with the remaining messages before a position, until f returns false.
-func (r *rescuedMessages) emitBefore(end position, f func(*BackupMessage) bool) (more bool) {
+func (r *salvagedMessages) emitBefore(end position, f func(*BackupMessage) bool) (more bool) {
 	for more = true; more && len(r.rest) > 0 && r.rest[0].at.before(end); r.rest = r.rest[1:] {
 		next := r.rest[0].load()
 		next.Queue = r.queue

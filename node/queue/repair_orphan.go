@@ -12,8 +12,8 @@ import (
 	"sqsd/wire"
 )
 
-// Stray is a readable message that a repair or an export has found outside the queues that it keeps.
-type Stray struct {
+// Orphan is a readable message that a repair or an export has found outside the queues that it keeps.
+type Orphan struct {
 	queue  string
 	at     position // when it entered the queue, and its ordinal or noOrdinal
 	record message
@@ -21,29 +21,29 @@ type Stray struct {
 
 const noOrdinal = math.MaxUint64
 
-// Message returns the stray as a message that was never received.
-func (s *Stray) Message() *BackupMessage { return s.record.toBackup(s.queue, 0, 0, s.record.enqueued) }
+// Message returns the orphan as a message that was never received.
+func (s *Orphan) Message() *BackupMessage { return s.record.toBackup(s.queue, 0, 0, s.record.enqueued) }
 
-func newStray(queueName string, ordinal uint64, r *message) Stray {
-	return Stray{queueName, position{uint64(r.enqueued), ordinal}, *r}
+func newOrphan(queueName string, ordinal uint64, r *message) Orphan {
+	return Orphan{queueName, position{uint64(r.enqueued), ordinal}, *r}
 }
 
-// strayTransfer assigns an outbox entry to the queue that it left, or to its target if it left none. ok is false for a filler.
-func (m *Machine) strayTransfer(to uint32, number uint64) (s Stray, ok bool) {
+// orphanedTransfer assigns an outbox entry to the queue that it left, or to its target if it left none. ok is false for a filler.
+func (m *Machine) orphanedTransfer(to uint32, number uint64) (s Orphan, ok bool) {
 	var o outboxEntry
 	if !m.get(outboxEntryKey(nil, to, number), &o) || !m.loadRecord(&o, to, number) || o.Target == "" {
 		return s, false
 	}
 	if o.Reason == DeadLetter || o.Reason == Redrive {
-		return newStray(o.Source, o.ordinal, &o.record), true
+		return newOrphan(o.Source, o.ordinal, &o.record), true
 	}
-	return newStray(o.Target, noOrdinal, new(o.messageFor(o.Target))), true
+	return newOrphan(o.Target, noOrdinal, new(o.messageFor(o.Target))), true
 }
 
-func (m *Machine) eachStrayTransfer(f func(Stray)) {
+func (m *Machine) eachOrphanedTransfer(f func(Orphan)) {
 	for _, b := range m.outboxes.boxes {
 		for n := b.first; n < b.next; n++ {
-			if s, ok := m.strayTransfer(b.to, n); ok {
+			if s, ok := m.orphanedTransfer(b.to, n); ok {
 				f(s)
 			}
 		}
@@ -101,7 +101,7 @@ type extractor struct {
 	random *rand.ChaCha8
 	seen   map[digest]wire.Time
 	wants  func(queueName string) bool // nil for all queues
-	found  []Stray
+	found  []Orphan
 }
 
 func (x *extractor) beginEntry(at Stamp) {
@@ -116,7 +116,7 @@ func (x *extractor) newID(key idKey) messageID {
 }
 
 // extract returns the messages in the next command of the entry, whose number counts from 1. m supplies delays and subscriptions.
-func (x *extractor) extract(m *Machine, number int, cmd wire.Request) []Stray {
+func (x *extractor) extract(m *Machine, number int, cmd wire.Request) []Orphan {
 	x.command = number
 	x.found = nil
 	switch c := cmd.(type) {
@@ -142,7 +142,7 @@ func (x *extractor) extract(m *Machine, number int, cmd wire.Request) []Stray {
 		for _, k := range c.Keys {
 			if r := new(message); k.Key != "" && k.Key[0] == classMessage && codec.Read([]byte(k.Value), r) == nil {
 				name := cmp.Or(c.QueueName(), arrivalName(m.config.Shard, c.Number, r.dedup != ""))
-				x.add(newStray(name, lastNumber([]byte(k.Key)), r))
+				x.add(newOrphan(name, lastNumber([]byte(k.Key)), r))
 			}
 		}
 	}
@@ -150,7 +150,7 @@ func (x *extractor) extract(m *Machine, number int, cmd wire.Request) []Stray {
 }
 
 // add adds a message, unless its queue has recently got the same body under the same retry key.
-func (x *extractor) add(s Stray, retryKey ...any) {
+func (x *extractor) add(s Orphan, retryKey ...any) {
 	if x.wants != nil && !x.wants(s.queue) {
 		return
 	}
@@ -184,7 +184,7 @@ func (x *extractor) send(m *Machine, name string, by *wire.Caller, o *wire.NewMe
 	r := x.newMessage(o, wire.IsFIFO(name), key)
 	r.sender = senderOf(by)
 	if wire.IsFIFO(name) {
-		x.add(newStray(name, noOrdinal, r), r.group, r.dedup)
+		x.add(newOrphan(name, noOrdinal, r), r.group, r.dedup)
 		return
 	}
 
@@ -193,7 +193,7 @@ func (x *extractor) send(m *Machine, name string, by *wire.Caller, o *wire.NewMe
 		delay = o.DelaySeconds.Or(q.delay)
 	}
 	r.due += wire.Time(delay) * second
-	x.add(newStray(name, noOrdinal, r))
+	x.add(newOrphan(name, noOrdinal, r))
 }
 
 // undelete adds the named messages that m still keeps. No backup has those, so the command is all that shows that they are needed.
@@ -204,7 +204,7 @@ func (x *extractor) undelete(m *Machine, req *wire.UndeleteRequest) {
 	}
 	for _, ref := range req.Messages {
 		if k, _, found := m.findKept(q, ref); found {
-			x.add(newStray(q.name, k.ordinal, &k.message))
+			x.add(newOrphan(q.name, k.ordinal, &k.message))
 		}
 	}
 }
@@ -239,7 +239,7 @@ func (x *extractor) publish(m *Machine, req *wire.PublishRequest, e *wire.Publis
 			v.notification = n.Encode()
 		}
 		if !s.dropsForAttributes(e, x.format) {
-			x.add(newStray(s.queue, noOrdinal, new(v.messageFor(s.queue))), r.id)
+			x.add(newOrphan(s.queue, noOrdinal, new(v.messageFor(s.queue))), r.id)
 		}
 	}
 }
@@ -274,5 +274,5 @@ func (x *extractor) accept(v *Transfer, number uint64, key idKey) {
 		}
 	}
 
-	x.add(newStray(v.Target, noOrdinal, &r), retryKey...)
+	x.add(newOrphan(v.Target, noOrdinal, &r), retryKey...)
 }

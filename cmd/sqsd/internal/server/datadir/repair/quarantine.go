@@ -17,18 +17,18 @@ import (
 	"sqsd/node/task/goroutine"
 )
 
-// asideName is the backup of the messages that a repair has set aside. It is written into the old store, and so moves and stays with it.
-const asideName = "set-aside.jsonl"
+// quarantineName is the backup of the quarantined messages. It is written into the old store, and so moves and stays with that store.
+const quarantineName = "set-aside.jsonl"
 
-// AsideFile returns the path of the backup that the latest repair has written, or "" if it set no message aside.
-func AsideFile(dir string) string {
-	if path := filepath.Join(dir, damagedDir, asideName); exists(path) {
+// QuarantineFile returns the path of the backup that the latest repair has written, or "" if it quarantined no message.
+func QuarantineFile(dir string) string {
+	if path := filepath.Join(dir, damagedDir, quarantineName); exists(path) {
 		return path
 	}
 	return ""
 }
 
-// rebuildInto fills the new state store, and durably saves the messages that are set aside.
+// rebuildInto fills the new state store, and durably saves the quarantined messages.
 func rebuildInto(to store.Backend, dir string, cfg replica.Config, log disk.Reader, from salvage.CorruptStore) ([]queue.Corruption, error) {
 	buffer, err := os.CreateTemp(filepath.Join(dir, partialDir), "spool")
 	if err != nil {
@@ -44,7 +44,7 @@ func rebuildInto(to store.Backend, dir string, cfg replica.Config, log disk.Read
 	}
 
 	var written backup.Summary
-	path := filepath.Join(dir, stateDir, asideName)
+	path := filepath.Join(dir, stateDir, quarantineName)
 	err = datadir.WriteFile(path, 0o600, func(w io.Writer) (err error) {
 		header := backup.NewHeader(goroutine.Runtime{}, cmp.Or(stored.Account, cfg.Account), cmp.Or(stored.Region, cfg.Region))
 		written, err = backup.Write(w, header, []backup.Part{spool}, backup.Options{})
