@@ -48,7 +48,7 @@ func (d *Daemon) bootstrap(ctx context.Context) error {
 	}
 	for ; ctx.Err() == nil && !d.Peers.Admitted(); d.Peers.AwaitProgress(ctx) {
 		if found := d.Peers.Existing(); found != nil {
-			if err := d.updateMarker(func(m *Marker) { m.Existing = found }); err != nil {
+			if err := d.updateMetadata(func(m *Metadata) { m.Existing = found }); err != nil {
 				return err
 			}
 			return existsError(found)
@@ -58,7 +58,7 @@ func (d *Daemon) bootstrap(ctx context.Context) error {
 			continue
 		}
 		if id, ok := d.Peers.ChooseCluster(); ok {
-			if err := d.updateMarker(func(m *Marker) { m.Cluster, m.Provisional = id, false }); err != nil {
+			if err := d.updateMetadata(func(m *Metadata) { m.Cluster, m.Provisional = id, false }); err != nil {
 				return err
 			}
 			d.cfg.Logger.Info("found no existing cluster; bootstrapping a new one", "cluster", id)
@@ -76,9 +76,9 @@ func existsError(found *peers.Existing) error {
 func (d *Daemon) bootstrapEarly() error {
 	switch {
 	case d.Peers.Admitted():
-	case d.Marker.Existing != nil:
-		return existsError(d.Marker.Existing)
-	case len(d.Marker.BootstrapMembers) == 1:
+	case d.Metadata.Existing != nil:
+		return existsError(d.Metadata.Existing)
+	case len(d.Metadata.BootstrapMembers) == 1:
 		defer d.cfg.AnswerProbes(func(h peers.Hello) peers.Hello {
 			_, _ = d.Peers.CheckHello(h) // the table notes the sender's cluster
 			reply := peers.Anonymous()
@@ -119,7 +119,7 @@ func (d *Daemon) search(ctx context.Context) {
 		}
 
 		listen := d.cfg.Search.Listen
-		if len(d.Marker.BootstrapMembers) == 1 {
+		if len(d.Metadata.BootstrapMembers) == 1 {
 			listen = d.cfg.Search.Alone
 		}
 		_ = task.Sleep(ctx, d.rt, listen)

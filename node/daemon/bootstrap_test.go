@@ -21,14 +21,14 @@ func (emptyDisk) Log(post func(func())) disk.Store {
 
 type writableDirectory struct{ Directory }
 
-func (writableDirectory) UpdateMarker(Marker) error { return nil }
+func (writableDirectory) UpdateMetadata(Metadata) error { return nil }
 
 // The member found its cluster while it was storing the ID of a new one, and restarted before it could join.
 func TestSoleBootstrapMemberRemembersExistingClusterAfterRestart(t *testing.T) {
 	d := New(Config{Address: "a:1", Runtime: goroutine.Runtime{}})
 	d.dir = writableDirectory{}
-	d.Marker = Marker{Node: 1, BootstrapMembers: []topology.NodeID{1}, Cluster: cluster.ID{1, 15: 1}}
-	d.Marker.Existing = &peers.Existing{Cluster: cluster.ID{2, 15: 1}}
+	d.Metadata = Metadata{Node: 1, BootstrapMembers: []topology.NodeID{1}, Cluster: cluster.ID{1, 15: 1}}
+	d.Metadata.Existing = &peers.Existing{Cluster: cluster.ID{2, 15: 1}}
 	if err := d.OpenPeers(emptyDisk{}); !errors.Is(err, peers.ErrClusterExists) || d.Peers.Admitted() {
 		t.Errorf("error %v, admitted %t", err, d.Peers.Admitted())
 	}
@@ -65,7 +65,7 @@ func TestSeedProbeRevealsClusterIDOnlyToRebuiltMembers(t *testing.T) {
 			return reply, nil
 		}
 		d := New(Config{Address: "d:4", Probe: probe, Runtime: goroutine.Runtime{}})
-		d.Marker = Marker{Node: 4, Cluster: own}
+		d.Metadata = Metadata{Node: 4, Cluster: own}
 		d.dir = writableDirectory{}
 		if err := d.OpenPeers(emptyDisk{}); err != nil {
 			t.Fatal(err)

@@ -12,7 +12,7 @@ import (
 	"sqsd/node/topology"
 )
 
-// A node keeps probing those addresses in its settings and its marker at which it has no connected peer. It thereby finds peers that have
+// A node keeps probing those addresses in its settings and its metadata at which it has no connected peer. It thereby finds peers that have
 // moved, tells rebuilt bootstrap members that their cluster exists, and detects a second cluster.
 
 // discoverEvery is the interval of these probes. It equals that of the clock readings, so that an idle node wakes up no more often.
@@ -21,7 +21,7 @@ const discoverEvery = 600 * time.Millisecond
 // seed is an address to probe.
 type seed struct {
 	address    string
-	configured bool          // it is in the current settings, and not only in the marker
+	configured bool          // it is in the current settings, and not only in the metadata
 	probing    atomic.Bool   // a probe is in flight
 	reached    atomic.Uint64 // the node of this cluster that the latest probe reached, or 0
 }
@@ -30,7 +30,7 @@ type seed struct {
 func (d *Daemon) discover(ctx context.Context) {
 	var seeds []*seed
 	configured := d.configuredAddresses()
-	for _, address := range d.distinctOthers(slices.Concat(configured, slices.Sorted(maps.Values(d.Marker.Peers)))) {
+	for _, address := range d.distinctOthers(slices.Concat(configured, slices.Sorted(maps.Values(d.Metadata.Peers)))) {
 		seeds = append(seeds, &seed{address: address, configured: slices.Contains(configured, address)})
 	}
 
@@ -50,7 +50,7 @@ func (d *Daemon) discover(ctx context.Context) {
 	}
 }
 
-// recordContacts keeps the marker's addresses current, because all nodes that the settings name may have been replaced.
+// recordContacts keeps the addresses in the metadata current, because all nodes that the settings name may have been replaced.
 func (d *Daemon) recordContacts() {
 	stored := d.stored.get()
 	recorded := slices.Sorted(maps.Values(stored.Peers))
@@ -61,7 +61,7 @@ func (d *Daemon) recordContacts() {
 	if slices.Equal(contacts, stored.Contacts) || !d.Peers.Admitted() || d.isLowOnDisk() {
 		return
 	}
-	if err := d.updateMarker(func(m *Marker) { m.Contacts = contacts }); err != nil {
+	if err := d.updateMetadata(func(m *Metadata) { m.Contacts = contacts }); err != nil {
 		d.cfg.Logger.Debug("cannot record the peers' addresses in sqsd.json; will retry", "reason", err)
 	}
 }
@@ -78,7 +78,7 @@ func (d *Daemon) connectedAddresses() (connected []string, all bool) {
 }
 
 func (d *Daemon) isConnected(id topology.NodeID) bool {
-	return id == d.Marker.Node || d.network.Reaches(id)
+	return id == d.Metadata.Node || d.network.Reaches(id)
 }
 
 // probeSeed returns the connected node of this cluster that is at a seed, or 0. An address that the settings no longer name may have

@@ -18,6 +18,6 @@ func (d *Daemon) mayBeFenced() bool {
 	}
 	lost := d.Peers.Lost()
 	return slices.ContainsFunc(d.Peers.Known().IDs(), func(id topology.NodeID) bool {
-		return id != d.Marker.Node && !slices.Contains(lost, id) && !d.network.Reaches(id)
+		return id != d.Metadata.Node && !slices.Contains(lost, id) && !d.network.Reaches(id)
 	})
 }

@@ -31,7 +31,7 @@ func TestStartingNodeMayBeFencedUntilAllPeersConnectOrTimeOut(t *testing.T) {
 		want    bool
 	}{{nil, 0, true}, {[]topology.NodeID{2}, time.Second, true}, {[]topology.NodeID{2, 3}, 0, false}, {nil, contactWithin, false}} {
 		d := New(Config{Address: "d:4", Runtime: stoppedClock{now: c.uptime}})
-		d.Marker = Marker{Node: 4, Cluster: cluster.ID{1, 15: 1}, Peers: cluster.Peers{2: "b:2", 3: "c:3"}}
+		d.Metadata = Metadata{Node: 4, Cluster: cluster.ID{1, 15: 1}, Peers: cluster.Peers{2: "b:2", 3: "c:3"}}
 		d.dir = writableDirectory{}
 		if err := d.OpenPeers(emptyDisk{}); err != nil {
 			t.Fatal(err)

@@ -27,13 +27,13 @@ const fullDiskInterval = 5 * time.Second
 // rejoinIfDiskFull makes this node rejoin when that is the only way for it to catch up. The decision is durable and final, because a node
 // that stopped halfway would stay outside the shards that it has left.
 func (d *Daemon) rejoinIfDiskFull(ctx context.Context) {
-	if !d.Marker.Leaving && !d.awaitFullDisk(ctx) {
+	if !d.Metadata.Leaving && !d.awaitFullDisk(ctx) {
 		return
 	}
 
 	d.cfg.Logger.Warn("leaving the cluster to rejoin with an empty data directory", "reason", ErrNoSpaceForSnapshot)
 	for {
-		err := d.updateMarker(func(m *Marker) { m.Leaving = true })
+		err := d.updateMetadata(func(m *Metadata) { m.Leaving = true })
 		if err == nil {
 			err = d.Members.Leave(ctx)
 		}
@@ -64,7 +64,7 @@ func (d *Daemon) awaitFullDisk(ctx context.Context) bool {
 		s := d.Survey(ctx) // space may be freed meanwhile
 		var others []Report
 		for _, id := range d.Members.LatestView().Expected() {
-			if r := (Report{}); id != d.Marker.Node {
+			if r := (Report{}); id != d.Metadata.Node {
 				_ = json.Unmarshal(s.Details(id), &r) // it stays empty if the peer did not respond
 				others = append(others, r)
 			}

@@ -96,7 +96,7 @@ func (d *Daemon) serve(groups []replica.Status) (isLastResort bool, reason error
 // version, and may have no peer left to ask. That of another shard stops waiting for its peers, because no other node can serve the shard.
 func (d *Daemon) isInformed(all []replica.Status, control *replica.Status) bool {
 	home := cmp.Or(control, &all[0])
-	leadsAlone := func(s replica.Status) bool { return s.Leading && s.Members.IsOnly(d.Marker.Node) }
+	leadsAlone := func(s replica.Status) bool { return s.Leading && s.Members.IsOnly(d.Metadata.Node) }
 	if d.Members.IsInformed() || leadsAlone(*home) {
 		return true
 	}
@@ -151,5 +151,5 @@ func (d *Daemon) othersVote(s replica.Status) bool {
 	if s.Members.IsEmpty() {
 		return s.Shard != topology.ControlShard
 	}
-	return slices.ContainsFunc(s.Members.Voters, func(id topology.NodeID) bool { return id != d.Marker.Node })
+	return slices.ContainsFunc(s.Members.Voters, func(id topology.NodeID) bool { return id != d.Metadata.Node })
 }

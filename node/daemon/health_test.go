@@ -10,7 +10,7 @@ import (
 // Only a single-node server may shut down without waiting for its load balancers.
 func TestOthersVoteIsFalseOnlyForSingleNodeServer(t *testing.T) {
 	var d Daemon
-	d.Marker.Node = 1
+	d.Metadata.Node = 1
 	for _, c := range []struct {
 		name   string
 		shard  topology.ShardID

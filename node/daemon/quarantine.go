@@ -39,8 +39,8 @@ const (
 
 // quarantineFacts are the inputs of the decision about quarantined data.
 type quarantineFacts struct {
-	self, owner topology.NodeID   // owner is Marker.QuarantineOf
-	handedOver  bool              // Marker.HandedOver: the node left all its shards before the quarantine, to free space
+	self, owner topology.NodeID   // owner is Metadata.QuarantineOf
+	handedOver  bool              // Metadata.HandedOver: the node left all its shards before the quarantine, to free space
 	lost        []topology.NodeID // the nodes that this node knows to be declared lost
 	registry    *controller.Registry
 	shards      []host.Total // of all shards in registry, or nil unless each has confirmed its quorum
@@ -78,7 +78,9 @@ func (d *Daemon) reviewQuarantine(ctx context.Context, joined *atomic.Bool) {
 	d.cfg.Logger.Info("the old data is quarantined in set-aside until every shard has a quorum without it")
 	var old lineages
 	for warned := false; task.Pause(ctx, d.rt, quarantineInterval); {
-		f := quarantineFacts{self: d.Marker.Node, owner: d.Marker.QuarantineOf, handedOver: d.Marker.HandedOver, registry: d.Members.Registry()}
+		f := quarantineFacts{
+			self: d.Metadata.Node, owner: d.Metadata.QuarantineOf, handedOver: d.Metadata.HandedOver, registry: d.Members.Registry(),
+		}
 		if !f.handedOver && (joined.Load() || d.disk.Space() != replica.SpaceOK) {
 			f.shards = d.confirmShards(ctx)
 		}
@@ -146,7 +148,7 @@ func (d *Daemon) keepQuarantine(why string) error {
 		return nil
 	}
 	d.logKept(why)
-	return d.updateMarker(func(m *Marker) { m.KeepQuarantine = true })
+	return d.updateMetadata(func(m *Metadata) { m.KeepQuarantine = true })
 }
 
 func (d *Daemon) logKept(why string) {

@@ -21,7 +21,7 @@ func (d *Daemon) readQuarantine() (lineages, error) {
 	err := d.dir.ReadQuarantine(func(log, state disk.Reader) error {
 		for shard := range topology.ShardID(topology.MaxShards) {
 			// A node that left for space has run beside its leaders. It gives up its tail like any follower, or its disk would stay full.
-			l, err := store.ReadLineage(log, state, shard, codec.NewestFormat, !d.Marker.HandedOver)
+			l, err := store.ReadLineage(log, state, shard, codec.NewestFormat, !d.Metadata.HandedOver)
 			if err != nil {
 				return err
 			}

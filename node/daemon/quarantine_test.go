@@ -65,20 +65,20 @@ func TestQuarantineWaitsForReplicaWithItsEntries(t *testing.T) {
 }
 
 func TestQuarantineKeptAtRejoin(t *testing.T) {
-	member, next := Marker{Node: 3, BootstrapMembers: []topology.NodeID{1, 2, 3}}, Marker{Node: 4, Predecessors: []topology.NodeID{3}}
+	member, next := Metadata{Node: 3, BootstrapMembers: []topology.NodeID{1, 2, 3}}, Metadata{Node: 4, Predecessors: []topology.NodeID{3}}
 	for name, c := range map[string]struct {
 		failure   error
-		old, next Marker
+		old, next Metadata
 		served    bool
 		want      string
 	}{
-		"corrupt store":               {disk.ErrCorrupt, member, next, true, ""},
-		"declared lost":               {identity.ErrDeclaredLost, member, next, true, keptForRecovery},
-		"empty disk":                  {identity.ErrDataLost, member, next, false, ""},
-		"second bootstrap":            {identity.ErrDataLost, member, next, true, keptForBootstrap},
-		"old ID never assigned":       {disk.ErrCorrupt, Marker{Node: 6}, next, true, keptForOrigin},
-		"corrupt marker":              {disk.ErrCorrupt, Marker{}, next, true, ""},
-		"corrupt marker, new address": {disk.ErrCorrupt, Marker{}, Marker{Node: 4}, true, keptForOrigin},
+		"corrupt store":                 {disk.ErrCorrupt, member, next, true, ""},
+		"declared lost":                 {identity.ErrDeclaredLost, member, next, true, keptForRecovery},
+		"empty disk":                    {identity.ErrDataLost, member, next, false, ""},
+		"second bootstrap":              {identity.ErrDataLost, member, next, true, keptForBootstrap},
+		"old ID never assigned":         {disk.ErrCorrupt, Metadata{Node: 6}, next, true, keptForOrigin},
+		"corrupt metadata":              {disk.ErrCorrupt, Metadata{}, next, true, ""},
+		"corrupt metadata, new address": {disk.ErrCorrupt, Metadata{}, Metadata{Node: 4}, true, keptForOrigin},
 	} {
 		if got := reasonToKeep(c.failure, c.old, c.next, c.served); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
@@ -86,33 +86,33 @@ func TestQuarantineKeptAtRejoin(t *testing.T) {
 	}
 }
 
-// markerDir records the latest marker, or fails with err.
-type markerDir struct {
+// metadataDir records the latest metadata, or fails with err.
+type metadataDir struct {
 	Directory
-	marker Marker
-	err    error
+	metadata Metadata
+	err      error
 }
 
-func (d *markerDir) UpdateMarker(m Marker) error {
-	d.marker = m
+func (d *metadataDir) UpdateMetadata(m Metadata) error {
+	d.metadata = m
 	return d.err
 }
 
-func TestMarkerUpdatesAccumulate(t *testing.T) {
-	var s storedMarker
-	dir := &markerDir{}
-	err := errors.Join(s.update(dir, func(m *Marker) { m.KeepQuarantine = true }), s.update(dir, func(m *Marker) { m.Leaving = true }))
-	if err != nil || !dir.marker.KeepQuarantine || !dir.marker.Leaving {
-		t.Errorf("stored %+v, error %v", dir.marker, err)
+func TestMetadataUpdatesAccumulate(t *testing.T) {
+	var s storedMetadata
+	dir := &metadataDir{}
+	err := errors.Join(s.update(dir, func(m *Metadata) { m.KeepQuarantine = true }), s.update(dir, func(m *Metadata) { m.Leaving = true }))
+	if err != nil || !dir.metadata.KeepQuarantine || !dir.metadata.Leaving {
+		t.Errorf("stored %+v, error %v", dir.metadata, err)
 	}
 }
 
 // Otherwise a retried recovery would proceed although the mark is not durable.
-func TestMarkerUnchangedAfterFailedUpdate(t *testing.T) {
-	var s storedMarker
-	err := s.update(&markerDir{err: disk.ErrNoSpace}, func(m *Marker) { m.KeepQuarantine = true })
+func TestMetadataUnchangedAfterFailedUpdate(t *testing.T) {
+	var s storedMetadata
+	err := s.update(&metadataDir{err: disk.ErrNoSpace}, func(m *Metadata) { m.KeepQuarantine = true })
 	if !errors.Is(err, disk.ErrNoSpace) || s.get().KeepQuarantine {
-		t.Errorf("marker %+v, error %v", s.get(), err)
+		t.Errorf("metadata %+v, error %v", s.get(), err)
 	}
 }
 

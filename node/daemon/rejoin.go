@@ -20,15 +20,15 @@ import (
 // log entries. The node therefore requests a new ID, as a new node does, and starts with an empty directory. It quarantines the old data
 // only after it has the new ID; quarantine.go decides whether that data is ever deleted.
 
-// Claim reads the node's marker. A new node first obtains its ID from the cluster, which can take until ctx ends.
+// Claim reads the node's metadata. A new node first obtains its ID from the cluster, which can take until ctx ends.
 func (d *Daemon) Claim(ctx context.Context, dir Directory) (err error) {
 	d.dir = dir
-	defer func() { d.stored.marker, d.stored.copied = d.Marker, d.Marker }()
-	if err := d.restoreMarker(); err != nil {
+	defer func() { d.stored.metadata, d.stored.copied = d.Metadata, d.Metadata }()
+	if err := d.restoreMetadata(); err != nil {
 		return err
 	}
 
-	if d.Marker, err = dir.Claim(); err == nil && d.Marker.EmptyQuarantine {
+	if d.Metadata, err = dir.Claim(); err == nil && d.Metadata.EmptyQuarantine {
 		return d.dropEmptyQuarantine()
 	}
 	if !errors.Is(err, ErrNew) {
@@ -41,10 +41,10 @@ func (d *Daemon) Claim(ctx context.Context, dir Directory) (err error) {
 		return fmt.Errorf("cannot join the cluster: %w", err)
 	}
 
-	if err := errors.Join(dir.StageMarker(m), dir.CommitMarker()); err != nil {
+	if err := errors.Join(dir.StageMetadata(m), dir.CommitMetadata()); err != nil {
 		return err
 	}
-	d.Marker, err = dir.Claim()
+	d.Metadata, err = dir.Claim()
 	return err
 }
 
@@ -53,13 +53,13 @@ func (d *Daemon) dropEmptyQuarantine() error {
 	if err := d.dir.DropQuarantine(); err != nil {
 		return err
 	}
-	d.Marker.EmptyQuarantine = false
-	return d.dir.UpdateMarker(d.Marker)
+	d.Metadata.EmptyQuarantine = false
+	return d.dir.UpdateMetadata(d.Metadata)
 }
 
 // IsUnusableData reports whether err means that the node must not continue with its data.
 func IsUnusableData(err error) bool {
-	return errors.Is(err, disk.ErrCorrupt) || errors.Is(err, ErrMarkerCorrupt) || identity.IsFenced(err) ||
+	return errors.Is(err, disk.ErrCorrupt) || errors.Is(err, ErrMetadataCorrupt) || identity.IsFenced(err) ||
 		errors.Is(err, ErrNoSpaceForSnapshot)
 }
 
@@ -69,7 +69,7 @@ func (d *Daemon) HasPeers() bool { return d.cfg.Address != "" && len(d.others())
 // Rejoin obtains a new node ID and stages an empty data directory for it, which the next start uses. The caller must have closed the
 // node's connections, or at least begun to.
 func (d *Daemon) Rejoin(ctx context.Context, reason error) error {
-	if d.Peers != nil && !identity.IsFenced(reason) && isSoleSurvivor(d.Marker.Node, d.Peers.Known(), d.Peers.Lost()) {
+	if d.Peers != nil && !identity.IsFenced(reason) && isSoleSurvivor(d.Metadata.Node, d.Peers.Known(), d.Peers.Lost()) {
 		return fmt.Errorf("%w\n%w", reason, ErrSoleSurvivor)
 	}
 
@@ -88,25 +88,25 @@ func (d *Daemon) Rejoin(ctx context.Context, reason error) error {
 
 	mayHaveServed := d.Peers == nil || len(d.Peers.Missing()) == 0
 	m.EmptyQuarantine = errors.Is(reason, peers.ErrClusterExists)
-	if why := reasonToKeep(reason, d.Marker, m, mayHaveServed); why != "" && !m.EmptyQuarantine {
+	if why := reasonToKeep(reason, d.Metadata, m, mayHaveServed); why != "" && !m.EmptyQuarantine {
 		m.KeepQuarantine = true
 		d.logKept(why)
 	}
 
 	// The previous members at this address were this node.
-	m.QuarantineOf = d.Marker.Node
+	m.QuarantineOf = d.Metadata.Node
 	m.FormerIDs = append(m.FormerIDs, m.Predecessors...)
 	m.Predecessors = nil
 	m.HandedOver = errors.Is(reason, ErrNoSpaceForSnapshot)
-	return d.dir.StageMarker(m)
+	return d.dir.StageMetadata(m)
 }
 
 // clusterToRejoin returns the only cluster that a node may rejoin, or zero if it may be any.
-func (m Marker) clusterToRejoin(reason error) cluster.ID {
+func (m Metadata) clusterToRejoin(reason error) cluster.ID {
 	switch {
 	case m.Existing != nil:
 		return m.Existing.Cluster
-	case m.Provisional, errors.Is(reason, identity.ErrDataLost): // the marker's ID may be that of a cluster that never ran
+	case m.Provisional, errors.Is(reason, identity.ErrDataLost): // the stored ID may be that of a cluster that never ran
 		return cluster.ID{}
 	}
 	return m.Cluster
@@ -121,9 +121,9 @@ func isSoleSurvivor(self topology.NodeID, known cluster.Peers, lost []topology.N
 	})
 }
 
-// reasonToKeep returns why a rejoining node must keep its old data whatever the state of the shards, or "". old is zero if the marker was
+// reasonToKeep returns why a rejoining node must keep its old data whatever the state of the shards, or "". old is zero if the metadata was
 // corrupt. mayHaveServed is false if the node was still waiting for other bootstrap members.
-func reasonToKeep(failure error, old, next Marker, mayHaveServed bool) string {
+func reasonToKeep(failure error, old, next Metadata, mayHaveServed bool) string {
 	switch {
 	case errors.Is(failure, identity.ErrDeclaredLost):
 		return keptForRecovery
@@ -135,15 +135,15 @@ func reasonToKeep(failure error, old, next Marker, mayHaveServed bool) string {
 	return ""
 }
 
-// join requests a node ID in the given cluster, or in any cluster if the ID is zero. It returns the data directory's new marker.
-func (d *Daemon) join(ctx context.Context, of cluster.ID) (Marker, error) {
+// join requests a node ID in the given cluster, or in any cluster if the ID is zero. It returns the data directory's new metadata.
+func (d *Daemon) join(ctx context.Context, of cluster.ID) (Metadata, error) {
 	others := d.others()
-	former := slices.Clone(d.Marker.FormerIDs)
+	former := slices.Clone(d.Metadata.FormerIDs)
 	if len(others) == 0 {
-		return Marker{}, errors.New("no peer address is known: pass one with --join")
+		return Metadata{}, errors.New("no peer address is known: pass one with --join")
 	}
 
-	for _, id := range []topology.NodeID{d.Marker.Node, d.cfg.Node} {
+	for _, id := range []topology.NodeID{d.Metadata.Node, d.cfg.Node} {
 		if id != 0 {
 			former = append(former, id)
 		}
@@ -154,14 +154,14 @@ func (d *Daemon) join(ctx context.Context, of cluster.ID) (Marker, error) {
 		Address: d.cfg.Address, Cluster: of, Account: own.Account, Region: own.Region, Shards: d.cfg.Shards, FormerIDs: former,
 	}, d.cfg.Logger)
 	former = slices.DeleteFunc(former, func(id topology.NodeID) bool { return id == got.Node }) // --id may name an ID that was unused
-	return Marker{
+	return Metadata{
 		Node: got.Node, Shards: got.Shards, Cluster: got.Cluster, Peers: got.Peers, FormerIDs: former, Predecessors: got.Predecessors,
 	}, err
 }
 
 // others returns the known addresses of peers.
 func (d *Daemon) others() []string {
-	all := slices.Concat(d.configuredAddresses(), slices.Sorted(maps.Values(d.Marker.Peers)), d.stored.get().Contacts)
+	all := slices.Concat(d.configuredAddresses(), slices.Sorted(maps.Values(d.Metadata.Peers)), d.stored.get().Contacts)
 	if found := d.stored.get().Existing; found != nil {
 		all = append(all, found.Addresses...)
 	}
@@ -180,10 +180,10 @@ func (d *Daemon) completeJoin(ctx context.Context) {
 		d.rt.Go(func() { d.reviewQuarantine(ctx, &joined) })
 	}
 
-	err := d.Members.CompleteJoin(ctx, d.Marker.FormerIDs)
+	err := d.Members.CompleteJoin(ctx, d.Metadata.FormerIDs)
 	joined.Store(true)
 	if err == nil {
-		err = d.Members.RemovePredecessors(ctx, d.Marker.Predecessors)
+		err = d.Members.RemovePredecessors(ctx, d.Metadata.Predecessors)
 	}
 	if err != nil && ctx.Err() == nil {
 		d.cfg.Logger.Warn("cannot finish joining the cluster", "reason", err)

@@ -56,7 +56,7 @@ func (d *Daemon) Starting() error {
 func (d *Daemon) awaitCatchUp(ctx context.Context) {
 	state := &d.health.startup
 	gate := verdict.Gate{Collector: d.Members.Collector(survey.Detailed)}
-	gate.Former = slices.Concat(d.Marker.FormerIDs, d.Marker.Predecessors)
+	gate.Former = slices.Concat(d.Metadata.FormerIDs, d.Metadata.Predecessors)
 
 	isLeaving := func() bool { return d.stored.get().Leaving && len(d.Peers.Known()) > 1 } // the last node cannot leave
 	canServe := func() bool {

@@ -16,7 +16,7 @@ func (d *Daemon) zoneOf(id topology.NodeID) string {
 	if d.openedAt.Load() != nil { // the first replicas open before the reconciler exists
 		registered = d.Members.ZoneOf(id)
 	}
-	if id == d.Marker.Node {
+	if id == d.Metadata.Node {
 		return cmp.Or(registered, d.cfg.Zone)
 	}
 	return registered

@@ -9,7 +9,7 @@
 // Numbers in keys are big-endian, so keys sort numerically.
 //
 //	log store    'c'                             the cluster's settings (package settings)
-//	             'd'                             the data directory's marker, in JSON (package daemon)
+//	             'd'                             a copy of the node metadata, in JSON (package daemon)
 //	             'i'                             the node's identity (package identity)
 //	             'l' shard(4) 'e' index(8)       a raft entry; its data starts with an EntryHeader
 //	             'l' shard(4) 'h'                raft's hard state

@@ -31,8 +31,8 @@ const (
 // IdentityKey is the key of the node's identity record in the log store.
 const IdentityKey = "i"
 
-// MarkerKey is the key of the copy of sqsd.json in the log store. Releases up to 0.4.0 keep it, but neither read nor update it.
-const MarkerKey = "d"
+// MetadataKey is the key of the copy of sqsd.json in the log store. Releases up to 0.4.0 keep it, but neither read nor update it.
+const MetadataKey = "d"
 
 func logPrefix(g topology.ShardID) []byte {
 	return binary.BigEndian.AppendUint32([]byte{logSpace}, uint32(g))

@@ -15,12 +15,12 @@ func outcomeOf(name, doc string, machine int) *calls.Outcome {
 func someOutcomes() []*calls.Outcome {
 	return []*calls.Outcome{
 		outcomeOf("Replica.onTick", "", 1), outcomeOf("Log.append", "", 1), outcomeOf("Host.route", "", 1), outcomeOf("Log.trim", "", 2),
-		outcomeOf("Daemon.recordContacts", "recordContacts keeps the marker's addresses current.", 1),
+		outcomeOf("Daemon.recordContacts", "recordContacts keeps the metadata's addresses current.", 1),
 	}
 }
 
 func TestFunctionsAreRankedByKeywordsFromViolationAndCheck(t *testing.T) {
-	for text, c := range map[string]checkSource{"the marker lacks an address": {}, "node 1 cannot rejoin": {uses: "Contacts"}} {
+	for text, c := range map[string]checkSource{"the metadata lacks an address": {}, "node 1 cannot rejoin": {uses: "Contacts"}} {
 		q := CallQuery{Text: text}
 		if got := q.rank(someOutcomes(), c)[0].Name; got != "Daemon.recordContacts" {
 			t.Errorf("%s: %s is first", text, got)
@@ -30,12 +30,12 @@ func TestFunctionsAreRankedByKeywordsFromViolationAndCheck(t *testing.T) {
 
 func TestCheckIsFoundByItsFormatString(t *testing.T) {
 	checks = []checkSource{
-		{file: "short.go", messages: []string{"the marker of node %d"}},
-		{file: "long.go", messages: []string{"the marker of node %d lacks %q"}},
-		{file: "other.go", messages: []string{"the marker of node %d has another cluster"}},
+		{file: "short.go", messages: []string{"the metadata of node %d"}},
+		{file: "long.go", messages: []string{"the metadata of node %d lacks %q"}},
+		{file: "other.go", messages: []string{"the metadata of node %d has another cluster"}},
 	}
 	defer func() { checks = nil }()
-	if got := checkOf(`the marker of node 1 lacks "n6"`).file; got != "long.go" {
+	if got := checkOf(`the metadata of node 1 lacks "n6"`).file; got != "long.go" {
 		t.Errorf("got %q", got)
 	}
 }

@@ -37,7 +37,7 @@ func (c *causes) awaitsAdmission(p *process) bool {
 // awaitsShutdown reports whether a node has been removed, but faults have kept the operator from learning that and stopping it.
 func (c *causes) awaitsShutdown(p *process) bool {
 	w := c.world
-	id := p.marker.Node
+	id := p.metadata.Node
 	isRemoved := w.seen.Registry.Latest.Is(id, controller.Removed)
 	if w.seen.Registry.Latest.Version == 0 { // without a registry, every node has every shard
 		isRemoved = p.wasReady && !slices.ContainsFunc(w.groups(), func(g int) bool { return w.seen.Members.Of[g].IsMember(id) })

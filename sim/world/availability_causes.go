@@ -269,7 +269,7 @@ func (c *causes) seeMachine(p *process) {
 	see(p.disk.Space() == replica.SpaceFull, fullDiskCause)
 
 	for shard, m := range p.replicas {
-		if m.status.Last < c.shards[shard].committed && w.seen.Members.Of[shard].IsVoter(p.marker.Node) && c.mayLag(p, shard) {
+		if m.status.Last < c.shards[shard].committed && w.seen.Members.Of[shard].IsVoter(p.metadata.Node) && c.mayLag(p, shard) {
 			c.seen = append(c.seen, cause{what: lagCause, at: p, shard: shard})
 		}
 	}

@@ -134,14 +134,14 @@ func TestDepartureAfterUndrainIsExcusedOnlyByRecentFullDisk(t *testing.T) {
 	s.causes.note(p, nil, fullDiskCause)
 	s.Until(s.Now()+catchingUp+time.Second, nil)
 	s.seen.Registry.Latest = &controller.Registry{Nodes: []controller.Node{{ID: 2, State: controller.Leaving}}}
-	decision := daemon.Marker{Node: 2, Leaving: true}
-	if s.leavers.noteMarker(p, decision); s.unlessActive(2) == "" {
+	decision := daemon.Metadata{Node: 2, Leaving: true}
+	if s.leavers.noteMetadata(p, decision); s.unlessActive(2) == "" {
 		t.Error("a disk that was full long ago excuses the departure")
 	}
 	if s.causes.note(p, nil, fullDiskCause); s.unlessActive(2) == "" {
 		t.Error("a full disk excuses a departure that the node has not decided")
 	}
-	if s.leavers.noteMarker(p, decision); s.unlessActive(2) != "" {
+	if s.leavers.noteMetadata(p, decision); s.unlessActive(2) != "" {
 		t.Error("a node with a full disk may not leave")
 	}
 }

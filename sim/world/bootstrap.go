@@ -213,11 +213,11 @@ func (b *bootstraps) noteID(p *process, id cluster.ID) {
 	b.first = cmp.Or(b.first, id)
 
 	// A survivor's probe may reach only one member. That suffices, because a cluster begins only when all members have its ID.
-	isLast := !slices.ContainsFunc(w.processes[:w.plan.cluster.nodes], func(q *process) bool { return q != p && q.marker.Cluster != id })
+	isLast := !slices.ContainsFunc(w.processes[:w.plan.cluster.nodes], func(q *process) bool { return q != p && q.metadata.Cluster != id })
 	isKnown := func(q *process) bool {
 		isInJoin := int(q.id) > w.plan.cluster.nodes && p.toldAddresses[q.id-1] == q.address() // not a member that has just rejoined
 		canFind := isInJoin || (isLast && w.network.connects(p, q))
-		return q.marker.Cluster == b.first && !q.hasLostData() && canFind
+		return q.metadata.Cluster == b.first && !q.hasLostData() && canFind
 	}
 
 	switch {

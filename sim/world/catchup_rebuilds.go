@@ -38,7 +38,7 @@ func mayLoseReplica(w *World, id topology.NodeID, e event.Members) bool {
 	}
 	p := w.byNode(id)
 	switch {
-	case p.isAbandoned(), p.marker.Leaving, w.absence.hasLimited(p), w.faults.divergence.explains(lostZone{p, e}):
+	case p.isAbandoned(), p.metadata.Leaving, w.absence.hasLimited(p), w.faults.divergence.explains(lostZone{p, e}):
 		return true
 	case w.plan.cluster.placement.replicas == 0:
 		return false
@@ -50,9 +50,9 @@ func mayLoseReplica(w *World, id topology.NodeID, e event.Members) bool {
 const brieflyFull = 4 * time.Second
 
 // checkLeaving checks a node's decision to rejoin with an empty disk: that is still short of space, and has not only just filled up.
-func (p *process) checkLeaving(next daemon.Marker) {
+func (p *process) checkLeaving(next daemon.Metadata) {
 	w := p.world
-	if !next.Leaving || p.marker.Leaving {
+	if !next.Leaving || p.metadata.Leaving {
 		return
 	}
 	wasFull := func(c *cause) bool {

@@ -75,7 +75,7 @@ func checkCaughtUp(w *World, leader *process, shard int) {
 	s := leader.status(shard)
 	for _, id := range s.Members.Voters {
 		p := w.byNode(id)
-		if p.marker.Node != id || !p.isSound() { // the voter is not running, or may have lost what it had acknowledged
+		if p.metadata.Node != id || !p.isSound() { // the voter is not running, or may have lost what it had acknowledged
 			continue
 		}
 		if has := p.status(shard).Last; has < s.Last {

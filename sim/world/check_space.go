@@ -45,7 +45,7 @@ func unlessSparedReplica(p *process, since time.Duration, e event.Members) strin
 	w := p.world
 	replicas := w.plan.cluster.placement.replicas
 	from := w.Now() - lateRequest
-	switch id := p.marker.Node; {
+	switch id := p.metadata.Node; {
 	case replicas == 0, e.Shard == topology.ControlShard: // only shards with a replication factor are checked
 		return ""
 	case !e.After.IsLearner(id), e.Before.IsMember(id): // the change does not add this node
@@ -62,7 +62,7 @@ func unlessSparedReplica(p *process, since time.Duration, e event.Members) strin
 func unlessRefused(p *process, since time.Duration, e event.Command) string {
 	w := p.world
 	copies, isTransfer := e.Request.(*queue.AcceptCommand)
-	if e.At.Proposer != p.marker.Node || (!wire.IsSend(e.Request) && !(isTransfer && copies.HasCopies())) {
+	if e.At.Proposer != p.metadata.Node || (!wire.IsSend(e.Request) && !(isTransfer && copies.HasCopies())) {
 		return ""
 	}
 

@@ -201,7 +201,7 @@ func (t *activities) inProgress(shard int) activitySet {
 	now.set(formatUpgrade, w.seen.Formats.UpgradedAt[shard] == engine.Forever && len(w.plan.cluster.old) > 0 &&
 		!slices.ContainsFunc(w.processes, func(p *process) bool { return p.isOld() && p.inCluster() }))
 	now.set(fullDisk, slices.ContainsFunc(w.processes, func(p *process) bool {
-		return p.disk.Space() != replica.SpaceOK && p.open && w.seen.Members.Of[shard].IsMember(p.marker.Node)
+		return p.disk.Space() != replica.SpaceOK && p.open && w.seen.Members.Of[shard].IsMember(p.metadata.Node)
 	}))
 
 	for a, until := range s.until {

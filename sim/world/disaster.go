@@ -79,9 +79,9 @@ type disaster struct {
 func newDisaster(w *World) *disaster {
 	d := &disaster{world: w, restorable: restorable{}, chosen: map[topology.ShardID]topology.NodeID{}}
 	w.on.Recovering.Subscribe(func(r event.Replica) {
-		d.chosen[r.Shard] = w.machine(r.Machine).marker.Node
+		d.chosen[r.Shard] = w.machine(r.Machine).metadata.Node
 		for _, p := range w.processes {
-			if slices.Contains(d.confirmed, p.marker.Node) {
+			if slices.Contains(d.confirmed, p.metadata.Node) {
 				d.condemn(p)
 			}
 		}
@@ -121,10 +121,10 @@ func (d *disaster) noteWait(e event.Command) {
 // isPossible reports whether some machines can be lost now. A voter must survive whose address all nodes know.
 func (d *disaster) isPossible(victims []topology.NodeID) bool {
 	w := d.world
-	isIntact := func(p *process) bool { return w.isCurrent(p.marker.Node) && (p.loss == nil || p.loss.rejoined) }
+	isIntact := func(p *process) bool { return w.isCurrent(p.metadata.Node) && (p.loss == nil || p.loss.rejoined) }
 	survives := func(p *process) bool {
 		return isIntact(p) && !w.plan.joins(p.id) && !slices.Contains(victims, p.id) &&
-			(d.strikes == 0 || slices.Contains(w.voters(), p.marker.Node))
+			(d.strikes == 0 || slices.Contains(w.voters(), p.metadata.Node))
 	}
 
 	return d.strikes < 2 && !d.running && w.allAdmitted() && slices.ContainsFunc(w.operator.staying(), survives) &&
@@ -148,7 +148,7 @@ func (d *disaster) strike(e FaultEvent) {
 
 	for i, machine := range append([]topology.NodeID{e.Node}, e.Side...) {
 		p := w.machine(machine)
-		d.ids = append(d.ids, p.marker.Node)
+		d.ids = append(d.ids, p.metadata.Node)
 		d.lost = lists.AppendNew(d.lost, p)
 		if i > 0 || !e.State || !p.corruptState() {
 			p.retire("lost in a disaster")
@@ -177,7 +177,7 @@ func (p *process) corruptState() bool {
 }
 
 func (p *process) comeBack() {
-	if p.retired && !slices.Contains(p.world.seen.Members.Removed, p.marker.Node) {
+	if p.retired && !slices.Contains(p.world.seen.Members.Removed, p.metadata.Node) {
 		p.retired = false
 		p.start()
 		p.world.operator.resumeUndrain(p)
@@ -204,7 +204,7 @@ func (d *disaster) isRecovery(e event.Members) bool {
 
 // condemn notes that a declared node must stop and rejoin, if it has not yet.
 func (d *disaster) condemn(p *process) {
-	if (p.loss == nil || p.loss.rejoined) && d.isDeclared(p.marker.Node) {
+	if (p.loss == nil || p.loss.rejoined) && d.isDeclared(p.metadata.Node) {
 		p.loss = &dataLoss{expected: identity.ErrDeclaredLost}
 	}
 }
@@ -229,13 +229,13 @@ type fencedResponse struct {
 func (r fencedResponse) isFromSoleVoter() bool {
 	p := r.at
 	w := r.at.world
-	id := r.at.marker.Node
+	id := r.at.metadata.Node
 	confirms := func(v voters) bool { return len(v.ids) <= 2 && slices.Contains(v.ids, id) }
 	hasTold := func(q *process) bool {
 		hinders := func(f *cause) bool {
 			return f.to > w.Now()-recoveryTime && (f.involves(q) || (f.involves(p) && f.what != lostDataCause))
 		}
-		c := p.transport.to(q.marker.Node)
+		c := p.transport.to(q.metadata.Node)
 		return c != nil && slices.Contains(c.addresses, q.address()) && !w.disaster.running && !slices.ContainsFunc(w.causes.all, hinders)
 	}
 
@@ -351,7 +351,7 @@ func (f *faults) corruptSoleReplica() {
 	w := f.world
 	for _, p := range w.cluster() {
 		others := slices.DeleteFunc(w.sound(), func(q *process) bool { return q == p })
-		hasOnly := func(m topology.Members) bool { return slices.Equal(m.Voters, []topology.NodeID{p.marker.Node}) }
+		hasOnly := func(m topology.Members) bool { return slices.Equal(m.Voters, []topology.NodeID{p.metadata.Node}) }
 		needs := func(m topology.Members) bool {
 			return !hasOnly(m) && countVoters(m, others) < check.Quorum(len(m.Voters))
 		}

@@ -82,7 +82,7 @@ func (d *disaster) confirm(plan *recovery.Plan) adminCommand {
 		return at.daemon.Recovery.Recover(ctx, recovery.Confirmation{Lost: plan.Lost, Shards: plan.ShardIDs(), Empty: true}, progress)
 	}, func(*process) string {
 		survivors := slices.DeleteFunc(w.sound(), func(p *process) bool {
-			return !slices.Contains(voters, p.marker.Node) || slices.Contains(plan.Lost, p.marker.Node)
+			return !slices.Contains(voters, p.metadata.Node) || slices.Contains(plan.Lost, p.metadata.Node)
 		})
 		w.on.fenced.Publish(fencing{plan.Lost, survivors})
 		return w.unlessRecovered(plan, survivors)
@@ -243,7 +243,7 @@ func checkSoleVoters(w *World) {
 		}
 
 		for _, q := range w.sound() {
-			c := p.transport.to(q.marker.Node)
+			c := p.transport.to(q.metadata.Node)
 			if c == nil || c.peer != nil || !slices.Contains(c.addresses, q.address()) || w.disaster.isDeclared(c.to) {
 				continue
 			}
@@ -266,7 +266,7 @@ func (c *causes) couldMeet(p, q *process) bool {
 // awaitsPeers reports whether a machine has just opened as the sole voter of a group, and lacks a connection to some peer.
 func (p *process) awaitsPeers() bool {
 	w := p.world
-	isOwn := func(m topology.Members) bool { return len(m.Voters) == 1 && m.Voters[0] == p.marker.Node }
+	isOwn := func(m topology.Members) bool { return len(m.Voters) == 1 && m.Voters[0] == p.metadata.Node }
 	return w.Now() < p.openedAt+peerWait && slices.ContainsFunc(p.transport.outgoing, func(c *connection) bool { return c.peer == nil }) &&
 		slices.ContainsFunc(w.seen.Members.Of[:], isOwn)
 }

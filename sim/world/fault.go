@@ -99,7 +99,7 @@ var faultKinds = []*faultKind{
 	faultStutter, faultAllStutter,
 	faultRebuild, faultMoveAll,
 	faultLogDamage,
-	faultBadMarker, faultVanish,
+	faultBadMetadata, faultVanish,
 	faultOtherSettings,
 	faultHang,
 }

@@ -123,7 +123,7 @@ func emptyDisk() *diskCopy { return &diskCopy{log: memdisk.New(), state: memdisk
 
 // restore replaces the contents of a stopped node's stores.
 func (p *process) restore(c *diskCopy) {
-	p.marker = c.marker
+	p.metadata = c.metadata
 	p.staged = nil
 	p.quarantine = nil
 	p.files = directoryFaults{}
@@ -297,7 +297,7 @@ var faultLogDamage = &faultKind{
 		}
 
 		p.noteLoss()
-		old := p.marker.Node
+		old := p.metadata.Node
 		isMember := func(group int) bool { return w.seen.Members.Of[group].IsMember(old) }
 		w.operator.await(func() bool { return p.loss.rejoined && !slices.ContainsFunc(w.groups(), isMember) }, w.operator.job(p.id))
 	},

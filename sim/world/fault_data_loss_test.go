@@ -64,7 +64,7 @@ func TestNodeRejoinsUnderNewIDAfterDataLoss(t *testing.T) {
 			s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 			p := s.follower()
 			before := &diskCopy{
-				boot: p.boot, at: s.Now(), marker: p.marker, log: p.disk.Log.Durable().Clone(), state: p.disk.State.Durable().Clone(),
+				boot: p.boot, at: s.Now(), metadata: p.metadata, log: p.disk.Log.Durable().Clone(), state: p.disk.State.Durable().Clone(),
 			}
 			s.sendSome(t)
 			c.lie(s, p, before)
@@ -75,7 +75,7 @@ func TestNodeRejoinsUnderNewIDAfterDataLoss(t *testing.T) {
 			if v := s.finish(); v != nil {
 				t.Fatal(v)
 			}
-			if id := p.marker.Node; id == p.id || !s.seen.Members.Of[0].IsVoter(id) {
+			if id := p.metadata.Node; id == p.id || !s.seen.Members.Of[0].IsVoter(id) {
 				t.Errorf("node %d has the ID %d, and the voters are %v", p.id, id, s.seen.Members.Of[0].Voters)
 			}
 		})
@@ -87,7 +87,9 @@ func TestNodeContinuesAfterHarmlessRollback(t *testing.T) {
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 	s.Until(s.Now()+time.Second, nil)
 	p := s.follower()
-	before := &diskCopy{boot: p.boot, at: s.Now(), marker: p.marker, log: p.disk.Log.Durable().Clone(), state: p.disk.State.Durable().Clone()}
+	before := &diskCopy{
+		boot: p.boot, at: s.Now(), metadata: p.metadata, log: p.disk.Log.Durable().Clone(), state: p.disk.State.Durable().Clone(),
+	}
 	s.faults.rollBack(FaultEvent{Kind: faultRollback, Node: p.id, Duration: time.Second}, before, 2)
 	s.Until(s.Now()+200*time.Millisecond, nil)
 	s.sendSome(t)

@@ -17,28 +17,28 @@ import (
 	"sqsd/sim/internal/engine"
 )
 
-// Fault model of the data directory: a node restarts with a marker that is corrupt, stale or missing, or with a leftover staged marker. It
+// Fault model of the data directory: a node restarts with metadata that is corrupt, stale or missing, or with leftover staged metadata. It
 // must continue with its identity and its data, whatever the state of other nodes. The directory of a running node may also vanish,
 // and is put back once the node has stopped; faultDiskLoss covers one that never returns.
 //
-// The marker is spared while it is the only record of the node's identity: before the node has first opened its stores, and after they
+// The metadata is spared while it is the only record of the node's identity: before the node has first opened its stores, and after they
 // have lost data.
 //
-// Blind spots: writes of the marker never fail.
+// Blind spots: writes of the metadata never fail.
 
 // directoryFaults is the state of these faults for one data directory.
 type directoryFaults struct {
-	opened   bool          // a node has opened its stores
-	history  [][]byte      // all versions of the marker
-	staged   []byte        // the latest staged marker that was committed
-	damage   *markerDamage // nil if the files are intact
-	vanished uint64        // the boot that has lost the directory, or 0
+	opened   bool            // a node has opened its stores
+	history  [][]byte        // all versions of the metadata
+	staged   []byte          // the latest staged metadata that was committed
+	damage   *metadataDamage // nil if the files are intact
+	vanished uint64          // the boot that has lost the directory, or 0
 }
 
-// markerDamage is the content of the marker and of a leftover staged marker, which is nil if there is none.
-type markerDamage struct{ file, staged []byte }
+// metadataDamage is the content of the metadata and of leftover staged metadata, which is nil if there is none.
+type metadataDamage struct{ file, staged []byte }
 
-var faultBadMarker = &faultKind{
+var faultBadMetadata = &faultKind{
 	name: "bad marker", about: "the node restarts with a corrupt, stale or missing sqsd.json",
 	fields: []string{"count", "for"}, disconnects: true,
 	draw: func(f *faults, e *FaultEvent) { e.Count = f.random.Between(1, 1<<20) },
@@ -52,14 +52,14 @@ var faultBadMarker = &faultKind{
 		}
 
 		f.happens(e)
-		p.crash("its marker is damaged")
-		p.files.damage = p.drawMarkerDamage(engine.NewNumberedRandom(f.world.plan.environment(), "marker", e.Count))
+		p.crash("its metadata is damaged")
+		p.files.damage = p.drawMetadataDamage(engine.NewNumberedRandom(f.world.plan.environment(), "marker", e.Count))
 		f.restart(p, e.Duration)
 	},
 }
 
-func (p *process) drawMarkerDamage(r engine.Random) *markerDamage {
-	file := p.marker.Encode()
+func (p *process) drawMetadataDamage(r engine.Random) *metadataDamage {
+	file := p.metadata.Encode()
 	switch r.Between(0, 6) {
 	case 0:
 		file = nil
@@ -73,49 +73,49 @@ func (p *process) drawMarkerDamage(r engine.Random) *markerDamage {
 	case 4:
 		file = oneOf(r, append(p.files.history, file)...)
 	case 5: // without a checksum, as an older release or an operator writes it
-		m := p.marker
+		m := p.metadata
 		m.Format = 1
 		m.Shards += r.Between(0, 1)
 		file, _ = json.Marshal(m)
 	case 6:
-		return &markerDamage{file, oneOf(r, p.files.staged, file[:len(file)/2])}
+		return &metadataDamage{file, oneOf(r, p.files.staged, file[:len(file)/2])}
 	}
-	return &markerDamage{file: file}
+	return &metadataDamage{file: file}
 }
 
 // Inspect implements daemon.Directory.
-func (d directory) Inspect(visit func(daemon.MarkerEvidence) error) error {
-	if d.marker.Node == 0 {
+func (d directory) Inspect(visit func(daemon.MetadataEvidence) error) error {
+	if d.metadata.Node == 0 {
 		return nil
 	}
 	if d.loss != nil && !d.loss.rejoined {
 		d.files.damage = nil
 	}
 
-	e := daemon.MarkerEvidence{File: d.markerFile(), Log: d.disk.Log.Durable()}
+	e := daemon.MetadataEvidence{File: d.metadataFile(), Log: d.disk.Log.Durable()}
 	if damage := d.files.damage; damage != nil && damage.staged != nil && e.CheckStaged(damage.staged) == nil {
-		engine.Violate(model.NoSilentCorruption, "", "node %d quarantines intact data for the leftover staged marker %s", d.id, damage.staged)
+		engine.Violate(model.NoSilentCorruption, "", "node %d quarantines intact data for the leftover staged metadata %s", d.id, damage.staged)
 	}
 	return visit(e)
 }
 
-func (p *process) markerFile() []byte {
+func (p *process) metadataFile() []byte {
 	if p.files.damage != nil {
 		return p.files.damage.file
 	}
-	return p.marker.Encode()
+	return p.metadata.Encode()
 }
 
-// setMarker records a write of the marker file.
-func (p *process) setMarker(m daemon.Marker) {
-	p.marker = m
+// setMetadata records a write of the metadata file.
+func (p *process) setMetadata(m daemon.Metadata) {
+	p.metadata = m
 	p.files.damage = nil
 	p.files.history = append(p.files.history, m.Encode())
 }
 
-// checkMarkerKept checks that a marker which the node reads or writes has everything that it wrote before.
-func (p *process) checkMarkerKept(m daemon.Marker) {
-	want := p.marker
+// checkMetadataKept checks that the metadata which the node reads or writes has everything that it wrote before.
+func (p *process) checkMetadataKept(m daemon.Metadata) {
+	want := p.metadata
 	want.Contacts = m.Contacts // see checkContacts
 
 	if want.Provisional && !m.Provisional {
@@ -128,7 +128,7 @@ func (p *process) checkMarkerKept(m daemon.Marker) {
 	want.EmptyQuarantine = want.EmptyQuarantine && m.EmptyQuarantine
 
 	if !bytes.Equal(m.Encode(), want.Encode()) {
-		engine.Violate(model.NoSilentCorruption, "", "node %d uses another marker than it had written: %v", p.id, model.Compare("", m, want))
+		engine.Violate(model.NoSilentCorruption, "", "node %d uses other metadata than it had written: %v", p.id, model.Compare("", m, want))
 	}
 }
 
@@ -173,15 +173,15 @@ func (d directory) CheckFiles() error {
 	return nil
 }
 
-// checkLegacyMarker presents a node's directory as releases up to 0.4.0 leave it: the marker has neither a checksum nor a copy in the log.
-// An upgrade must accept the true shard count, whatever splits have followed, and reject one that the cluster has never had.
-func checkLegacyMarker(p *process) {
+// checkLegacyMetadata presents a node's directory as releases up to 0.4.0 leave it: the metadata has neither a checksum nor a copy in the
+// log. An upgrade must accept the true shard count, whatever splits have followed, and reject one that the cluster has never had.
+func checkLegacyMetadata(p *process) {
 	resolve := func(shards int) error {
-		m := p.marker
+		m := p.metadata
 		m.Format = 1
 		m.Shards = shards
 		file, _ := json.Marshal(m)
-		_, _, err := daemon.MarkerEvidence{
+		_, _, err := daemon.MetadataEvidence{
 			File: file, Log: legacyStore{p.disk.Log.Visible}, State: func() disk.Reader { return legacyStore{p.disk.State.Visible} },
 		}.Resolve()
 		return err
@@ -189,21 +189,21 @@ func checkLegacyMarker(p *process) {
 
 	c := &p.world.plan.cluster
 	if err := resolve(c.first()); err != nil {
-		engine.Violate(model.Durable, "", "node %d would reject its intact marker after an upgrade: %v", p.id, err)
+		engine.Violate(model.Durable, "", "node %d would reject its intact metadata after an upgrade: %v", p.id, err)
 	}
 	if resolve(c.shards+1) == nil {
-		engine.Violate(model.NoSilentCorruption, "", "node %d would accept a marker with %d shards after an upgrade, but its data has %d",
+		engine.Violate(model.NoSilentCorruption, "", "node %d would accept metadata with %d shards after an upgrade, but its data has %d",
 			p.id, c.shards+1, c.first())
 	}
 }
 
-// legacyStore is an intact store without a copy of the marker.
+// legacyStore is an intact store without a copy of the metadata.
 type legacyStore struct{ disk.Reader }
 
 func (legacyStore) Gaps() int { return 0 }
 
 func (s legacyStore) Get(key []byte) ([]byte, error) {
-	if string(key) == shardstore.MarkerKey {
+	if string(key) == shardstore.MetadataKey {
 		return nil, disk.ErrNotFound
 	}
 	return s.Reader.Get(key)

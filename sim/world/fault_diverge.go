@@ -39,7 +39,7 @@ var faultDiverge = &faultKind{
 		w := f.world
 		p := f.victim(e)
 		if f.divergence != nil || !w.operator.isIdle() || !w.operator.isRedundant() || !p.open ||
-			!w.seen.Members.Of[e.Shard].IsVoter(p.marker.Node) {
+			!w.seen.Members.Of[e.Shard].IsVoter(p.metadata.Node) {
 			return
 		}
 
@@ -120,7 +120,7 @@ func (d *divergence) isOver() bool {
 	s := p.status(int(d.shard))
 	if s.Diverged && p.boot == d.noticedIn {
 		if log := w.seen.Log.Commands[d.shard]; len(log) > 0 {
-			if at := log[len(log)-1].At; at.Proposer == uint64(p.marker.Node) && at.Index > d.last+1 {
+			if at := log[len(log)-1].At; at.Proposer == uint64(p.metadata.Node) && at.Index > d.last+1 {
 				engine.Violate(model.NoSilentCorruption, "", "node %d proposed %v after it knew that its replica had diverged", p.id, at)
 			}
 		}
@@ -145,7 +145,7 @@ func (d *divergence) hasSpread(shard int) bool { return d != nil && int(d.shard)
 
 // explains reports whether a node has removed its replica because that had diverged.
 func (d *divergence) explains(l lostZone) bool {
-	isOutvoted := d != nil && d.shard == l.Shard && slices.Contains(d.outvoted, l.Before.ID(l.dropped.marker.Node))
+	isOutvoted := d != nil && d.shard == l.Shard && slices.Contains(d.outvoted, l.Before.ID(l.dropped.metadata.Node))
 	return isOutvoted || d.isAt(l.dropped, int(l.Shard))
 }
 

@@ -28,7 +28,7 @@ var faultRedeliver = &faultKind{
 	inject: func(f *faults, e FaultEvent) {
 		p := f.victim(e)
 		boot := p.boot
-		id := p.marker.Node
+		id := p.metadata.Node
 		copies := f.echoes.of(p)
 		happens := f.happensOnce(e)
 		if p.alive {
@@ -39,7 +39,7 @@ var faultRedeliver = &faultKind{
 		f.restart(p, e.Duration)
 
 		f.at(f.world.Now()+e.Duration+e.Delay, func() {
-			if p.boot != boot+1 || f.rolledBack != nil || p.marker.Node != id {
+			if p.boot != boot+1 || f.rolledBack != nil || p.metadata.Node != id {
 				return
 			}
 			f.echoes.repeats = true

@@ -34,7 +34,9 @@ var faultRollback = &faultKind{
 			return
 		}
 
-		copied := &diskCopy{boot: p.boot, at: w.Now(), marker: p.marker, log: p.disk.Log.Durable().Clone(), state: p.disk.State.Durable().Clone()}
+		copied := &diskCopy{
+			boot: p.boot, at: w.Now(), metadata: p.metadata, log: p.disk.Log.Durable().Clone(), state: p.disk.State.Durable().Clone(),
+		}
 		const tries = 100
 		f.at(w.Now()+e.Age, func() { f.rollBack(e, copied, tries) })
 	},
@@ -44,7 +46,7 @@ var faultRollback = &faultKind{
 type diskCopy struct {
 	boot       uint64
 	at         time.Duration
-	marker     daemon.Marker
+	metadata   daemon.Metadata
 	log, state *memdisk.Content
 }
 

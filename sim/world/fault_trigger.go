@@ -184,8 +184,8 @@ func (f *faults) seeSync(p *process, shard int) {
 	})
 }
 
-// seeMarkerWrite may crash a node that has just recorded a step of a join or a rejoin, so that it must resume from there.
-func (f *faults) seeMarkerWrite(p *process) {
+// seeMetadataWrite may crash a node that has just recorded a step of a join or a rejoin, so that it must resume from there.
+func (f *faults) seeMetadataWrite(p *process) {
 	const crashPercent = 30
 	plan := &f.world.plan
 	r := engine.NewNumberedRandom(plan.environment(), "marker writes", int(f.world.Now()/time.Microsecond))

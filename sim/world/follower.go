@@ -154,10 +154,10 @@ func checkOneRoundTrip(w *World) {
 	w.on.Responded.Subscribe(func(e event.Response) {
 		at := e.Result.At
 		p := w.machine(e.Machine)
-		if _, isSend := e.Op.Request.(*wire.SendMessageRequest); !isSend || e.Result.Err != nil || at.Read || at.Proposer == p.marker.Node {
+		if _, isSend := e.Op.Request.(*wire.SendMessageRequest); !isSend || e.Result.Err != nil || at.Read || at.Proposer == p.metadata.Node {
 			return
 		}
-		if s := p.status(int(at.Shard)); len(s.Members.Voters) > 3 || !s.Members.IsVoter(p.marker.Node) {
+		if s := p.status(int(at.Shard)); len(s.Members.Voters) > 3 || !s.Members.IsVoter(p.metadata.Node) {
 			return
 		}
 

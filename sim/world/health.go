@@ -147,8 +147,8 @@ func (v *verdicts) survey(at *process, then func(unfounded *health.Problem)) {
 			v.checkLeaderless(at, s, verdict)
 			v.outages.noteVerdict(at, verdict, facts)
 			for _, p := range w.cluster() {
-				v.checkStop(at, s, facts, p.marker.Node)
-				v.checkStop(at, s, facts, p.marker.Node, v.anyNode().marker.Node)
+				v.checkStop(at, s, facts, p.metadata.Node)
+				v.checkStop(at, s, facts, p.metadata.Node, v.anyNode().metadata.Node)
 			}
 		}
 		then(unfounded)
@@ -341,7 +341,7 @@ func (f *healthFacts) sample() {
 }
 
 // defects returns the reasons why the cluster is not healthy now. A node ID is current if a machine of the cluster, running or not, has it
-// and has not staged another marker for its next start. A copy is a topic's message on its way to a subscribed queue.
+// and has not staged other metadata for its next start. A copy is a topic's message on its way to a subscribed queue.
 func (f *healthFacts) defects() (all []defect) {
 	w := f.world
 	registry := w.seen.Registry.Latest
@@ -391,8 +391,8 @@ func (f *healthFacts) defects() (all []defect) {
 
 		if w.isCurrent(n.ID) {
 			p := w.byNode(n.ID)
-			see(p.quarantine != nil && p.marker.KeepQuarantine, health.KeepsData, "node %d keeps quarantined data", n.ID)
-			see(p.quarantine != nil && !p.marker.KeepQuarantine, health.Rejoining, "node %d has quarantined data", n.ID)
+			see(p.quarantine != nil && p.metadata.KeepQuarantine, health.KeepsData, "node %d keeps quarantined data", n.ID)
+			see(p.quarantine != nil && !p.metadata.KeepQuarantine, health.Rejoining, "node %d has quarantined data", n.ID)
 			see(n.State == controller.Active && !n.Replicated, health.Joining, "node %d waits for its replicas", n.ID)
 			see(p.status(0).Drained, health.Drained, "node %d is drained", n.ID)
 		}

@@ -137,7 +137,7 @@ func checkCapacity(p *process) {
 	}
 
 	for _, peer := range w.cluster() {
-		id := peer.marker.Node
+		id := peer.metadata.Node
 		compareRoute(fmt.Sprint("node ", peer.id), 0, id)
 		compare(fmt.Sprint("response window for node ", peer.id), window,
 			func(c *flow.Controller) bool { return c.ResponseWindow(id).Try(queue, size) != nil })

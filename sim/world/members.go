@@ -253,7 +253,7 @@ func checkRemovals(w *World) {
 func checkRemoval(w *World, leader *process, s *replica.Status, id topology.NodeID) {
 	stay := lists.Filter(s.Members.Voters, func(v topology.NodeID) bool { return v != id })
 	alive := lists.Filter(stay, func(v topology.NodeID) bool {
-		return v == leader.marker.Node || w.Now()-w.network.lastContact(leader, w.byNode(v)) <= w.noticeTime()
+		return v == leader.metadata.Node || w.Now()-w.network.lastContact(leader, w.byNode(v)) <= w.noticeTime()
 	})
 
 	if len(alive) < check.Quorum(len(stay)) {

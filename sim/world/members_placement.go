@@ -78,8 +78,8 @@ func (l lostVoter) hasCause() bool {
 	p := l.dropped
 	w := l.dropped.world
 	cannotWait := w.causes.hadNoSpace(p) || w.Now() < w.leavers.irreplaceableUntil || w.leavers.tooFewAfterReplacement()
-	return (cannotWait && w.leavers.mayLeave(p.marker.Node)) ||
-		w.operator.keepsTooFew() || w.disaster.isDeclared(p.marker.Node) || w.faults.divergence.explains(lostZone(l))
+	return (cannotWait && w.leavers.mayLeave(p.metadata.Node)) ||
+		w.operator.keepsTooFew() || w.disaster.isDeclared(p.metadata.Node) || w.faults.divergence.explains(lostZone(l))
 }
 
 // staleDecision is how long after its reason has ended a decision of the controller may take effect.
@@ -93,7 +93,7 @@ type leavers struct {
 
 	replacedUntil map[topology.NodeID]time.Duration // when a failed node stopped counting as replaced, or engine.Forever
 
-	outgrown []topology.NodeID // see noteMarker
+	outgrown []topology.NodeID // see noteMetadata
 	// A removal that was requested while too few nodes stayed can take effect until irreplaceableUntil, although one has rejoined.
 	// The mutant place-removed-before-the-next-votes still fails the check.
 	irreplaceableUntil time.Duration
@@ -137,20 +137,20 @@ func (l *leavers) noteReplacements(r *controller.Registry) {
 
 // mayCountAsReplaced reports whether some node may still act on a registry in which p is replaced.
 func (l *leavers) mayCountAsReplaced(p *process) bool {
-	return l.replacedUntil[p.marker.Node] > max(0, l.world.Now()-staleDecision)
+	return l.replacedUntil[p.metadata.Node] > max(0, l.world.Now()-staleDecision)
 }
 
 // tooFewAfterReplacement reports whether fewer nodes than the replication factor stay, because a failed one has been replaced. A leaving
 // node does not wait for its return ("Node loss" in docs/reference/cluster-rules.md).
 func (l *leavers) tooFewAfterReplacement() bool {
 	w := l.world
-	staying := slices.DeleteFunc(w.cluster(), func(p *process) bool { return l.mayCountAsReplaced(p) || l.mayLeave(p.marker.Node) })
+	staying := slices.DeleteFunc(w.cluster(), func(p *process) bool { return l.mayCountAsReplaced(p) || l.mayLeave(p.metadata.Node) })
 	return slices.ContainsFunc(w.cluster(), l.mayCountAsReplaced) && len(staying) < w.replicationFactor()
 }
 
-// noteMarker records a node's decision to rejoin with an empty disk, if it has just lacked space. That decision is final.
-func (l *leavers) noteMarker(p *process, next daemon.Marker) {
-	if next.Leaving && !p.marker.Leaving && !p.hadSpace(l.world.Now()-catchingUp) {
+// noteMetadata records a node's decision to rejoin with an empty disk, if it has just lacked space. That decision is final.
+func (l *leavers) noteMetadata(p *process, next daemon.Metadata) {
+	if next.Leaving && !p.metadata.Leaving && !p.hadSpace(l.world.Now()-catchingUp) {
 		l.outgrown = append(l.outgrown, next.Node)
 	}
 }
@@ -186,7 +186,7 @@ func checkVoterChange(w *World, e event.Members) {
 		p := w.byNode(id)
 		switch {
 		case e.Before.IsEmpty() || e.Before.IsVoter(id):
-		case p == nil || (p.marker.Node == id && p.restored[e.Shard] == 0):
+		case p == nil || (p.metadata.Node == id && p.restored[e.Shard] == 0):
 			engine.Violate(model.Live, "", "node %d is a voter of %v but has not received the shard's state", id, model.Shard(e.Shard))
 		case slices.Contains(w.seen.Members.Removed, id):
 			engine.Violate(model.Live, "", "node %d became a voter of %v after the operator was told that it is removed", id, model.Shard(e.Shard))
@@ -251,7 +251,7 @@ func imbalance(w *World) string {
 // votingShards returns the number of shards in which the node is a voter.
 func (p *process) votingShards() int {
 	w := p.world
-	return lists.Count(w.seen.Members.Of[:w.shards()], func(m topology.Members) bool { return m.IsVoter(p.marker.Node) })
+	return lists.Count(w.seen.Members.Of[:w.shards()], func(m topology.Members) bool { return m.IsVoter(p.metadata.Node) })
 }
 
 // Zone returns a machine's failure domain, or "" in runs without zones.

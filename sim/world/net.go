@@ -67,13 +67,13 @@ func (n *network) send(from, to topology.NodeID, shard topology.ShardID, frame [
 	}
 
 	w.follow.Left(frame)
-	id := target.marker.Node
+	id := target.metadata.Node
 	sentAt := w.Now()
 	deliver := func() {
 		if w.Now()-sentAt > lateFrame {
 			w.causes.noteLateFrame(w.machine(from), boot, target, frame)
 		}
-		if target.marker.Node == id { // the connection was to that node
+		if target.metadata.Node == id { // the connection was to that node
 			if w.follow != nil && target.accepts(from, boot) != 0 {
 				w.follow.Arrived(frame)
 			}
@@ -287,7 +287,7 @@ func (w *World) reportEnd(ended *process) {
 		}
 		if !w.plan.faultFree && r.Chance(wrongNodePercent) {
 			machine = oneOf(r, w.cluster()...)
-			gone = machine.marker.Node
+			gone = machine.metadata.Node
 		}
 
 		p.after(late, func() {

@@ -128,7 +128,7 @@ func (t *transport) Send(to topology.NodeID, shard topology.ShardID, frame []byt
 	p := t.process
 	w := t.process.world
 	followSend(p, to, shard, frame)
-	if to == p.marker.Node {
+	if to == p.metadata.Node {
 		w.network.send(p.id, p.id, shard, frame)
 		return
 	}
@@ -286,7 +286,7 @@ func (p *process) isStill(h peers.Hello) bool {
 // checkRejection checks that a node has a good reason to reject a hello.
 func (p *process) checkRejection(peer *process, h peers.Hello, err error) {
 	isEarly := h.Cluster.IsProvisional() || errors.Is(err, peers.ErrBootstrapping)
-	if err == nil || isEarly || (errors.Is(err, peers.ErrOtherNode) && h.To != p.marker.Node) {
+	if err == nil || isEarly || (errors.Is(err, peers.ErrOtherNode) && h.To != p.metadata.Node) {
 		return
 	}
 
@@ -307,7 +307,7 @@ func (p *process) accepts(from topology.NodeID, boot uint64) topology.NodeID {
 	case !p.open || !p.reachable():
 		return 0
 	case from == p.id && boot == p.boot:
-		return p.marker.Node
+		return p.metadata.Node
 	case !p.daemon.Peers.Admitted():
 		return 0
 	}

@@ -75,7 +75,7 @@ func floodNarrowLink(t *testing.T, budget, responses int) (s *scenario, follower
 	}
 	leader, others := s.leaderAndOthers()
 	for range responses {
-		leader.transport.Send(others[0].marker.Node, 0, linktest.Frame(replica.RequestFrame, size).Body)
+		leader.transport.Send(others[0].metadata.Node, 0, linktest.Frame(replica.RequestFrame, size).Body)
 	}
 	return s, others[0], arrived
 }

@@ -29,13 +29,13 @@ import (
 // process is a machine and its node, across all boots.
 type process struct {
 	world *World
-	// id numbers the machine in plans and traces. It is also the ID of a bootstrap member; any other node's ID is in its marker.
+	// id numbers the machine in plans and traces. It is also the ID of a bootstrap member; any other node's ID is in its metadata.
 	id         topology.NodeID
 	hardware   hardwareClock
 	settings   nodeSettings
 	disk       *simdisk.Disk
-	marker     daemon.Marker     // the marker of its data directory; zero if the directory is empty
-	staged     *daemon.Marker    // takes effect at the next start
+	metadata   daemon.Metadata   // the metadata of its data directory; zero if the directory is empty
+	staged     *daemon.Metadata  // takes effect at the next start
 	quarantine *quarantine       // the data from before a rejoin, if the data directory has it
 	ids        []topology.NodeID // every node ID that it has had
 	files      directoryFaults

@@ -79,7 +79,7 @@ func (p *process) knows(q *process) bool {
 
 // hasAnnouncedAddress reports whether any controller must know a node's address: it is registered, or all peers have met the node there.
 func (p *process) hasAnnouncedAddress() bool {
-	n := p.world.seen.Registry.Latest.Node(p.marker.Node)
+	n := p.world.seen.Registry.Latest.Node(p.metadata.Node)
 	hasNotMet := func(q *process) bool { return q != p && q.metAddresses[p.id-1] != p.address() }
 	return p.moves == 0 || (n != nil && n.Address == p.address()) || !slices.ContainsFunc(p.world.cluster(), hasNotMet)
 }

@@ -75,7 +75,7 @@ func (p *process) openDaemon() error {
 	d := p.daemon
 	ctx := context.Background()
 	dir := directory{p}
-	if err := errors.Join(dir.CommitMarker(), d.Claim(ctx, dir)); err != nil {
+	if err := errors.Join(dir.CommitMetadata(), d.Claim(ctx, dir)); err != nil {
 		return err
 	}
 	if err := p.disk.LogError(); err != nil {
@@ -189,42 +189,42 @@ func (p *process) rejoin(reason error) {
 // directory implements daemon.Directory. Its writes are atomic and durable at once.
 type directory struct{ *process }
 
-func (d directory) Claim() (daemon.Marker, error) {
+func (d directory) Claim() (daemon.Metadata, error) {
 	w := d.world
 	switch cfg := d.daemonConfig(); {
-	case d.marker.Node != 0:
+	case d.metadata.Node != 0:
 	case w.plan.joins(d.id):
-		return d.marker, daemon.ErrNew
+		return d.metadata, daemon.ErrNew
 	default:
-		m := daemon.BootstrapMarker(d.id, w.plan.cluster.first(), cfg.Peers)
+		m := daemon.BootstrapMetadata(d.id, w.plan.cluster.first(), cfg.Peers)
 		maps.DeleteFunc(m.Peers, func(_ topology.NodeID, address string) bool { return address == "" }) // only simulated settings can lack one
-		d.setMarker(m)
+		d.setMetadata(m)
 		d.ids = append(d.ids, d.id)
 	}
-	m, err := daemon.DecodeMarker(d.markerFile())
+	m, err := daemon.DecodeMetadata(d.metadataFile())
 	if err == nil {
-		d.checkMarkerKept(m)
+		d.checkMetadataKept(m)
 	}
 	return m, err
 }
 
-func (d directory) UpdateMarker(m daemon.Marker) error {
+func (d directory) UpdateMetadata(m daemon.Metadata) error {
 	d.checkEncoding(m)
-	d.checkMarkerKept(m)
+	d.checkMetadataKept(m)
 	d.checkLeaving(m)
-	d.world.leavers.noteMarker(d.process, m)
-	if d.marker.Provisional && !m.Provisional {
+	d.world.leavers.noteMetadata(d.process, m)
+	if d.metadata.Provisional && !m.Provisional {
 		d.world.bootstraps.noteID(d.process, m.Cluster)
 	}
-	changed := !bytes.Equal(m.Encode(), d.marker.Encode()) && slices.Equal(m.Contacts, d.marker.Contacts) // all nodes write those at once
-	d.setMarker(m)
+	changed := !bytes.Equal(m.Encode(), d.metadata.Encode()) && slices.Equal(m.Contacts, d.metadata.Contacts) // all nodes write those at once
+	d.setMetadata(m)
 	if changed {
-		d.world.faults.seeMarkerWrite(d.process)
+		d.world.faults.seeMetadataWrite(d.process)
 	}
 	return nil
 }
 
-func (d directory) StageMarker(m daemon.Marker) error {
+func (d directory) StageMetadata(m daemon.Metadata) error {
 	d.checkEncoding(m)
 	w := d.world
 	if other := w.byNode(m.Node); other != nil || !w.plan.joins(m.Node) {
@@ -235,29 +235,29 @@ func (d directory) StageMarker(m daemon.Marker) error {
 	w.record(Event{Kind: EventAssigned, Node: d.id, Number: uint64(m.Node)})
 	d.staged = &m
 	d.ids = append(d.ids, m.Node)
-	w.faults.seeMarkerWrite(d.process)
+	w.faults.seeMetadataWrite(d.process)
 	return nil
 }
 
-// checkEncoding checks that a marker survives the encoding in which a real directory stores it.
-func (d directory) checkEncoding(m daemon.Marker) {
-	text := func(m daemon.Marker) string { // the same for nil and empty lists
+// checkEncoding checks that metadata survives the encoding in which a real directory stores it.
+func (d directory) checkEncoding(m daemon.Metadata) {
+	text := func(m daemon.Metadata) string { // the same for nil and empty lists
 		existing := m.Existing
 		m.Existing = nil
 		m.Format = 0
 		return fmt.Sprintf("%+v %+v", m, existing)
 	}
-	if got, err := daemon.DecodeMarker(m.Encode()); err != nil || text(got) != text(m) {
-		engine.Violate(model.Live, "", "node %d writes the marker %s, but would read %s (error: %v)", d.id, text(m), text(got), err)
+	if got, err := daemon.DecodeMetadata(m.Encode()); err != nil || text(got) != text(m) {
+		engine.Violate(model.Live, "", "node %d writes the metadata %s, but would read %s (error: %v)", d.id, text(m), text(got), err)
 	}
 }
 
-func (d directory) CommitMarker() error {
+func (d directory) CommitMetadata() error {
 	staged := d.staged
 	if staged == nil {
 		return nil
 	}
-	if d.marker.Node != 0 {
+	if d.metadata.Node != 0 {
 		d.world.probe(probeRejoined)
 		history := d.files.history
 		old := d.readableData()
@@ -274,7 +274,7 @@ func (d directory) CommitMarker() error {
 
 	d.staged = nil
 	d.files.staged = staged.Encode()
-	d.setMarker(*staged)
+	d.setMetadata(*staged)
 	return nil
 }
 

@@ -144,7 +144,7 @@ func (o *operator) isPossible(t memberTask) bool {
 		return o.isRedundant()
 	case t.back != 0:
 		return left >= max(1, c.placement.replicas)
-	case t.lost != 0 && !o.isRedundant(), t.returns && !w.seen.Registry.HasStarted(w.machine(t.lost).marker.Node):
+	case t.lost != 0 && !o.isRedundant(), t.returns && !w.seen.Registry.HasStarted(w.machine(t.lost).metadata.Node):
 		return false
 	default:
 		return len(t.removed()) == 0 || (left >= fewest && w.allCanFind(staying))
@@ -236,7 +236,7 @@ func (o *operator) join(p *process) {
 func (o *operator) wipe(p *process) {
 	w := o.world
 	done := o.job(p.id)
-	old := p.marker.Node
+	old := p.metadata.Node
 	address := p.address()
 	announced := p.hasAnnouncedAddress()
 	p.crash("disk lost")
@@ -342,7 +342,7 @@ func (o *operator) drain(p *process, lasts time.Duration) {
 
 // setDrained drains or undrains a running node without a command.
 func (p *process) setDrained(drained bool) {
-	c := memberCommand{name: "drain", machine: p, id: p.marker.Node}
+	c := memberCommand{name: "drain", machine: p, id: p.metadata.Node}
 	if !drained {
 		c.name = "end drain"
 		p.world.operator.undrainedAt[p] = p.world.Now()
@@ -359,7 +359,7 @@ func (o *operator) undrain(p *process, then func()) {
 			o.leftEmptied = append(o.leftEmptied, p)
 			return nil
 		}
-		return o.change(ctx, at, "undrain", p.marker.Node)
+		return o.change(ctx, at, "undrain", p.metadata.Node)
 	}, then)
 }
 

@@ -118,7 +118,7 @@ func (p *process) unlessDrained() string {
 // unlessJoined is the postcondition of a new node's first readiness.
 func unlessJoined(p *process) string {
 	w := p.world
-	id := p.marker.Node
+	id := p.metadata.Node
 	if w.seen.Registry.Latest.Node(id) == nil && !slices.Contains(w.seen.Members.Of[0].Known(), id) && !w.disaster.running {
 		return fmt.Sprintf("neither the node registry nor shard 0 knows its ID %d", id)
 	}
@@ -187,7 +187,7 @@ func mustChange(at *process, name string, machine *process) {
 
 // command returns an "sqsd members" command for the node that a machine has when the command runs.
 func (o *operator) command(name string, machine *process) adminCommand {
-	return func(ctx context.Context, at *process) error { return o.change(ctx, at, name, machine.marker.Node) }
+	return func(ctx context.Context, at *process) error { return o.change(ctx, at, name, machine.metadata.Node) }
 }
 
 // mustSucceed allows a command some retries, because leaders and replicas may still be moving.
@@ -216,7 +216,7 @@ func listMembers(_ context.Context, at *process) error {
 		return err
 	}
 	for _, p := range w.cluster() {
-		want := membership.MemberStatus{ID: p.marker.Node, Address: p.daemonConfig().Address, Zone: w.plan.Zone(p.id)}
+		want := membership.MemberStatus{ID: p.metadata.Node, Address: p.daemonConfig().Address, Zone: w.plan.Zone(p.id)}
 		want.Voter = p.votingShards()
 		want.Leads = lists.Count(groupsOf(w.shards(), false), p.leads)
 		if !slices.Contains(got.Nodes, want) {

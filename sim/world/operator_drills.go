@@ -153,7 +153,7 @@ func (o *operator) invalidCommands() []invalidCommand {
 func (d *disaster) tryLosingSurvivor(ctx context.Context, at *process, plan *recovery.Plan) {
 	const tryPercent = 30
 	w := d.world
-	id := at.marker.Node
+	id := at.metadata.Node
 	if !w.plan.drills || at.isAbandoned() || d.isDeclared(id) || !w.operator.drills.Chance(tryPercent) {
 		return
 	}

@@ -47,7 +47,7 @@ func (t *failoverTrial) fillDisksInTurn(leader *process, shard int) bool {
 	before := w.seen.Members.Of[shard]
 
 	for _, a.absent = range w.having(shard) {
-		member := before.ID(a.absent.marker.Node)
+		member := before.ID(a.absent.metadata.Node)
 		// Where shards count as large, the trial's own messages make the controller move replicas.
 		wasMoved := func() bool { return w.plan.cluster.placement.large && !w.seen.Members.Of[shard].Has(member) }
 		a.absent.fillDiskBriefly(r)
@@ -86,7 +86,7 @@ func (a *absenceTrial) fillDiskDuringSnapshot() {
 	p := a.absent
 	r := w.stream("briefly full disk in a snapshot")
 
-	member := w.seen.Members.Of[a.shard].ID(p.marker.Node)
+	member := w.seen.Members.Of[a.shard].ID(p.metadata.Node)
 	stop := a.keepSending(r, a.others())
 	a.limitDisk()
 	w.Until(w.Now()+time.Second, nil)
@@ -131,7 +131,7 @@ type failedDeletion struct {
 func (f *failedDeletion) attempt(p *process) error {
 	switch now := p.world.Now(); {
 	case f.of != p:
-	case p.marker.EmptyQuarantine: // the disk was replaced, and this is the data of an abandoned bootstrap
+	case p.metadata.EmptyQuarantine: // the disk was replaced, and this is the data of an abandoned bootstrap
 	case f.at == 0:
 		f.at = now
 		return disk.ErrNoSpace

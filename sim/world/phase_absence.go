@@ -85,7 +85,7 @@ func (t *failoverTrial) missWrites(leader *process, shard int) bool {
 		a.awaitCaughtUp("before its absence", recoveryTime)
 		w.Until(w.Now()+10*w.plan.cluster.tick, nil) // heartbeats spread its position
 		w.on.SnapshotStarted.Subscribe(func(e event.SnapshotStart) {
-			if int(e.Shard) == shard && e.To.Node() == a.absent.marker.Node {
+			if int(e.Shard) == shard && e.To.Node() == a.absent.metadata.Node {
 				a.snapshots++
 			}
 		})

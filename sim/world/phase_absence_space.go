@@ -75,7 +75,7 @@ func (a *absenceTrial) outgrowDisk() {
 		return
 	}
 
-	old := w.seen.Members.Of[a.shard].ID(p.marker.Node)
+	old := w.seen.Members.Of[a.shard].ID(p.metadata.Node)
 	a.limitDisk()
 	w.Until(w.Now()+time.Second, nil) // a heartbeat announces the size
 	a.throttled = false
@@ -94,7 +94,7 @@ func (a *absenceTrial) overflowDisk(r engine.Random) {
 	w := a.world
 	others := a.others()
 	p := others[0]
-	member := w.seen.Members.Of[a.shard].ID(a.absent.marker.Node)
+	member := w.seen.Members.Of[a.shard].ID(a.absent.metadata.Node)
 	if p.leads(a.shard) {
 		p = others[1]
 	}

@@ -45,7 +45,7 @@ func convergePhase(w *World) {
 // checkForgotten waits until nodes without a replica of a shard have deleted its data, which frees space for other shards.
 func checkForgotten(w *World, shard int) {
 	has := func(p *process) bool {
-		return !w.seen.Members.Of[shard].IsMember(p.marker.Node) && p.status(shard).Applied > 0
+		return !w.seen.Members.Of[shard].IsMember(p.metadata.Node) && p.status(shard).Applied > 0
 	}
 	if !w.Until(w.Now()+recoveryTime, func() bool { return !slices.ContainsFunc(w.cluster(), has) }) {
 		engine.Violate(model.Live, "", "a node that was removed from %v still holds its data after %v", model.Shard(shard), recoveryTime)

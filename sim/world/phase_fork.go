@@ -110,7 +110,7 @@ func (p *process) rejoinForked(common replica.Status, commitLags bool) bool {
 			engine.Violate(model.OneBadNode, "", "node %d has deleted its quarantined replica of %v, whose committed entries the leader lacks",
 				p.id, model.Shard(common.Shard))
 		}
-		if !p.loss.rejoined || !p.marker.KeepQuarantine {
+		if !p.loss.rejoined || !p.metadata.KeepQuarantine {
 			return fmt.Sprintf("node %d has not rejoined and marked its forked data as kept", p.id)
 		}
 		return ""
@@ -193,7 +193,7 @@ func (p *process) quarantinesLostCommand() bool {
 	for shard, terms := range p.world.seen.Log.Terms {
 		for _, e := range commandsIn(p.quarantine.log, topology.ShardID(shard)) {
 			if e.GetIndex() >= uint64(len(terms)) || terms[e.GetIndex()] != e.GetTerm() {
-				return !p.marker.HandedOver
+				return !p.metadata.HandedOver
 			}
 		}
 	}

@@ -325,7 +325,7 @@ func crashBesideFullDisk(w *World, nodes []*process) bool {
 }
 
 func countVoters(m topology.Members, among []*process) int {
-	return lists.Count(among, func(p *process) bool { return m.IsVoter(p.marker.Node) })
+	return lists.Count(among, func(p *process) bool { return m.IsVoter(p.metadata.Node) })
 }
 
 // checkControlPlane runs at the end of an outage that leaves the node registry a quorum, as the loss of two nodes of five or more must. The
@@ -381,7 +381,7 @@ func checkControlPlane(w *World, r engine.Random, healthy []*process) {
 		return fmt.Sprintf("node %d cannot be removed during the outage: %v", p.id, err)
 	})
 
-	w.on.NodeRemoved.Publish(p.marker.Node)
+	w.on.NodeRemoved.Publish(p.metadata.Node)
 	o.retire(p, done)
 	if anyLost {
 		w.probe(probeJoinsInOutage)

@@ -50,7 +50,7 @@ func awaitSpace(w *World, p *process) {
 		switch {
 		case w.outgrown == nil:
 			w.probe(probeRejoinedForSpace)
-		case p.open && !p.marker.Leaving && (p.messages() == 0 || slices.ContainsFunc(w.cluster(), holdsMessages)):
+		case p.open && !p.metadata.Leaving && (p.messages() == 0 || slices.ContainsFunc(w.cluster(), holdsMessages)):
 			w.outgrown = nil
 			w.deletion.of = nil
 			p.disk.LowUntil = w.Now()
@@ -66,7 +66,7 @@ func awaitSpace(w *World, p *process) {
 // messages returns the number of messages in the shards in which a machine votes.
 func (p *process) messages() (n int) {
 	for shard, m := range p.members {
-		if p.open && p.world.seen.Members.Of[shard].IsVoter(p.marker.Node) {
+		if p.open && p.world.seen.Members.Of[shard].IsVoter(p.metadata.Node) {
 			sum, _ := m.replica.Total()
 			n += sum.Visible + sum.InFlight + sum.Delayed
 		}
@@ -82,7 +82,7 @@ func awaitQuarantinesReviewed(w *World) {
 			mayKeep := w.disaster.strikes > 0 || w.bootstraps.rebuilt[p] || (p.loss != nil && p.loss.expected == identity.ErrDataLost)
 			switch {
 			case p.quarantine == nil: // it is deleted
-			case p.marker.KeepQuarantine && (mayKeep || p.quarantine.lostCommit || p.quarantinesLostCommand()): // it is kept for a reason
+			case p.metadata.KeepQuarantine && (mayKeep || p.quarantine.lostCommit || p.quarantinesLostCommand()): // it is kept for a reason
 			default:
 				return fmt.Sprintf("node %d has not deleted its quarantined data", p.id)
 			}

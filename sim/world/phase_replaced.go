@@ -36,7 +36,7 @@ func outliveMachines(w *World) bool {
 	for _, dead := range nodes[survivors:] {
 		crashForOutage(dead)
 		w.operator.awaitEnd(func() string {
-			hasReplica := func(group int) bool { return w.seen.Members.Of[group].IsMember(dead.marker.Node) }
+			hasReplica := func(group int) bool { return w.seen.Members.Of[group].IsMember(dead.metadata.Node) }
 			if slices.ContainsFunc(w.groups(), hasReplica) {
 				return fmt.Sprintf("node %d is down and still has a replica", dead.id)
 			}

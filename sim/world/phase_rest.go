@@ -25,7 +25,7 @@ func restPhase(w *World) {
 
 	checkIdle(w)
 	checkContacts(w)
-	checkLegacyMarker(voterInTurn(w, 0))
+	checkLegacyMetadata(voterInTurn(w, 0))
 	awaitQuarantinesReviewed(w)
 	checkLeaks(w)
 	checkCreditReturned(w)
@@ -55,10 +55,10 @@ func checkContacts(w *World) {
 	for _, p := range w.cluster() {
 		for _, q := range w.cluster() {
 			knows := func() bool {
-				return slices.Contains(p.marker.Contacts, q.address()) || slices.Contains(slices.Sorted(maps.Values(p.marker.Peers)), q.address())
+				return slices.Contains(p.metadata.Contacts, q.address()) || slices.Contains(slices.Sorted(maps.Values(p.metadata.Peers)), q.address())
 			}
 			if p != q && !w.Until(w.Now()+recoveryTime, knows) {
-				engine.Violate(model.OneBadNode, "", "the marker of node %d lacks the address of node %d", p.id, q.id)
+				engine.Violate(model.OneBadNode, "", "the metadata of node %d lacks the address of node %d", p.id, q.id)
 			}
 		}
 	}

@@ -167,7 +167,7 @@ func (p *process) firstBehind(indexes map[int]uint64) int {
 	w := p.world
 	for _, g := range w.groups() {
 		m := w.seen.Members.Of[g]
-		if votes := m.IsVoter(p.marker.Node); (votes && p.status(g).Applied < indexes[g]) || (!votes && len(m.Voters) == 2) {
+		if votes := m.IsVoter(p.metadata.Node); (votes && p.status(g).Applied < indexes[g]) || (!votes && len(m.Voters) == 2) {
 			return g
 		}
 	}

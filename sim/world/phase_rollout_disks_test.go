@@ -45,11 +45,11 @@ func TestNewDiskThatFailsAtItsPromotionCostsNoQuorum(t *testing.T) {
 			p := s.cluster()[2]
 			r := s.report(s.guard(func() {
 				for range 3 {
-					former := p.marker.Node
+					former := p.metadata.Node
 					p.rebuild()
 					p.learnAddresses()
 					p.start()
-					if !s.Until(s.Now()+replaceTime, func() bool { return p.marker.Node > former && s.seen.Members.Of[0].IsVoter(p.marker.Node) }) {
+					if !s.Until(s.Now()+replaceTime, func() bool { return p.metadata.Node > former && s.seen.Members.Of[0].IsVoter(p.metadata.Node) }) {
 						t.Errorf("the successor of node %d does not vote; shard 0 has %v", former, s.seen.Members.Of[0])
 						return
 					}

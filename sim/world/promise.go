@@ -222,7 +222,7 @@ func checkMemberPromises(w *World) {
 
 	enforce(removed, &w.on.readiness, func(id topology.NodeID, since time.Duration, e readiness) string {
 		switch from := e.began - removalNoticed; {
-		case e.machine.marker.Node != id || from < since:
+		case e.machine.metadata.Node != id || from < since:
 		case e.err != nil:
 			w.probe(probeRemovedUnready)
 		case w.plan.faultFree || w.wasAllConnected(since):
@@ -246,7 +246,7 @@ func checkFencing(w *World) {
 		for _, id := range e.lost {
 			lost.begin(id)
 			for _, p := range e.survivors {
-				fenced.begin(fence{p.marker.Node, id})
+				fenced.begin(fence{p.metadata.Node, id})
 			}
 		}
 	})
@@ -264,7 +264,7 @@ func checkFencing(w *World) {
 		return ""
 	})
 	enforce(fenced, &w.on.Opened, func(f fence, _ time.Duration, machine topology.NodeID) string {
-		if p := w.machine(machine); p.marker.Node == f.survivor && !p.isAbandoned() && !slices.Contains(p.daemon.Peers.Lost(), f.lost) {
+		if p := w.machine(machine); p.metadata.Node == f.survivor && !p.isAbandoned() && !slices.Contains(p.daemon.Peers.Lost(), f.lost) {
 			return fmt.Sprintf("node %d has restarted and accepts node %d", p.id, f.lost)
 		}
 		return ""

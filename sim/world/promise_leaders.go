@@ -152,7 +152,7 @@ func (l *leaderPromises) checkTargetRuns(leader, to *process, group topology.Sha
 
 	switch {
 	case !leader.healed || leader.staysFaulty: // the leader has faults of its own
-	case !l.wasWilling(leader, from) || leader.daemon.Fitness.IsSlow(leader.marker.Node): // it is unfit to lead
+	case !l.wasWilling(leader, from) || leader.daemon.Fitness.IsSlow(leader.metadata.Node): // it is unfit to lead
 	case w.causes.votersSince(group) >= from: // the voters have just changed
 	case w.plan.link.Bandwidth != 0 || leader.resumedAt >= from: // a slow link or a pause may have delayed the target's frames
 	default:
@@ -195,7 +195,7 @@ func (l *leaderPromises) unlessYielded(p *process, since time.Duration, e event.
 
 // unlessSpared checks that no willing leader transfers leadership to a machine once it must know that the machine is unfit.
 func (l *leaderPromises) unlessSpared(p *process, since time.Duration, m event.RaftMessage) string {
-	if m.Kind != raftpb.MsgTimeoutNow || m.To.Node() != p.marker.Node {
+	if m.Kind != raftpb.MsgTimeoutNow || m.To.Node() != p.metadata.Node {
 		return ""
 	}
 	w := l.world

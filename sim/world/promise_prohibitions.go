@@ -65,7 +65,7 @@ func (withoutEntries) Scan(_, _ []byte, _ func(key, value []byte) bool) error { 
 // replaced or damaged.
 func (w *World) syncedLog(shard topology.ShardID, id topology.MemberID) *store.Log {
 	p := w.byNode(id.Node())
-	if p == nil || p.marker.Node != id.Node() || (p.loss != nil && !p.loss.rejoined) {
+	if p == nil || p.metadata.Node != id.Node() || (p.loss != nil && !p.loss.rejoined) {
 		return nil
 	}
 
@@ -183,7 +183,7 @@ func balancingDuringSnapshot(w *World, e event.Probe) string {
 func (p *process) mayAvoidLeading(shard topology.ShardID) bool {
 	s := p.member(int(shard)).replica.Status()
 	return s.Drained || s.Diverged || p.disk.Space() != replica.SpaceOK || p.world.causes.hadNoSpace(p) ||
-		p.daemon.Fitness.IsSlow(p.marker.Node)
+		p.daemon.Fitness.IsSlow(p.metadata.Node)
 }
 
 // unthrottledSnapshot: a snapshot never exceeds --move-rate while the other voters are up.

@@ -213,7 +213,7 @@ func unlessReady(p *process, _ time.Duration, e readiness) string {
 
 	w := p.world
 	from := e.began - calmTime
-	n := w.seen.Registry.Latest.Node(p.marker.Node)
+	n := w.seen.Registry.Latest.Node(p.metadata.Node)
 	isRecent := func(c *cause) bool {
 		return c.to >= from && (c.what != downtime || c.from >= from || c.to != engine.Forever)
 	}
@@ -237,7 +237,7 @@ func unlessReady(p *process, _ time.Duration, e readiness) string {
 // isJoiningOrLeaving includes a node that became ready before a new or recovered registry listed it as joining.
 func (e readiness) isJoiningOrLeaving() bool {
 	w := e.machine.world
-	id := e.machine.marker.Node
+	id := e.machine.metadata.Node
 	return w.leavers.mayLeave(id) || (!w.seen.Registry.Latest.Node(id).Replicated && w.plan.joins(id) && w.causes.follows(catchingUp))
 }
 
@@ -276,7 +276,7 @@ func isCutOff(p *process, since time.Duration) bool {
 
 // checkReplicatedFirst checks that a new node of a cluster without a replication factor is ready only once it votes in the initial shards.
 func checkReplicatedFirst(w *World, p *process) {
-	n := w.seen.Registry.Latest.Node(p.marker.Node)
+	n := w.seen.Registry.Latest.Node(p.metadata.Node)
 	if n == nil || w.leavers.asked[n.ID] || p.boot > 1 || !w.plan.faultFree || w.plan.cluster.placement.replicas > 0 {
 		return
 	}
@@ -352,7 +352,7 @@ func checkFirstReady(w *World, p *process) {
 		switch {
 		case s.Leader != 0 || p.member(shard).hadLeader: // it has found a leader
 			continue
-		case !isMember(&s) || !w.seen.Members.Of[shard].IsVoter(p.marker.Node): // it need not wait for this shard
+		case !isMember(&s) || !w.seen.Members.Of[shard].IsVoter(p.metadata.Node): // it need not wait for this shard
 			continue
 		case len(leaders) == 0: // there was none to find
 			continue

@@ -83,7 +83,7 @@ func checkReasons(w *World) {
 		r.followStart(s)
 
 		for _, q := range all {
-			if q != nil && s.Leader == r.marker.Node && s.Format < check.ServedFormat {
+			if q != nil && s.Leader == r.metadata.Node && s.Format < check.ServedFormat {
 				q.oldLeaderAt = w.Now()
 			}
 		}
@@ -178,15 +178,15 @@ func (r *readyRecord) mayBeOpening() bool { return !r.open || r.openedAt >= r.be
 
 func (r *readyRecord) mayBeRemoved() bool {
 	w := r.world
-	id := r.marker.Node
-	return w.leavers.asked[id] || w.leavers.mayLeave(id) || w.disaster.strikes > 0 || r.marker.Leaving
+	id := r.metadata.Node
+	return w.leavers.asked[id] || w.leavers.mayLeave(id) || w.disaster.strikes > 0 || r.metadata.Leaving
 }
 
 func (r *readyRecord) mayBeNew() bool {
 	w := r.world
 	since := r.began - calmTime
 	isShort := func(g int) bool { return len(w.having(g)) < w.plan.votersOf(g, len(w.cluster())) }
-	if n := w.seen.Registry.Latest.Node(r.marker.Node); n != nil && n.Replicated {
+	if n := w.seen.Registry.Latest.Node(r.metadata.Node); n != nil && n.Replicated {
 		return !r.hasNothingToAwait()
 	}
 	return !r.hasNothingToAwait() || !w.wasAllConnected(since) || w.verdicts.history.changedAt > since ||
@@ -196,7 +196,7 @@ func (r *readyRecord) mayBeNew() bool {
 // isNew covers a node that has joined a cluster with a node registry, and votes nowhere although a shard has too few replicas.
 func (r *readyRecord) isNew() bool {
 	w := r.world
-	id := r.marker.Node
+	id := r.metadata.Node
 	votes := func(g int) bool { return w.seen.Members.Of[g].IsVoter(id) }
 	n := w.seen.Registry.Latest.Node(id)
 	if n == nil || n.State != controller.Active || n.Replicated { // the registry does not list it as joining

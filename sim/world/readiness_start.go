@@ -45,7 +45,7 @@ func (r *readyRecord) followStart(s *replica.Status) {
 		r.terms[s.Shard] = s.Term
 		r.termAt = w.Now()
 	}
-	if (s.Applied < w.causes.shards[s.Shard].committed || s.Diverged) && w.seen.Members.Of[s.Shard].IsMember(r.marker.Node) {
+	if (s.Applied < w.causes.shards[s.Shard].committed || s.Diverged) && w.seen.Members.Of[s.Shard].IsMember(r.metadata.Node) {
 		r.behindAt = w.Now()
 	}
 
@@ -58,7 +58,7 @@ func (r *readyRecord) followStart(s *replica.Status) {
 // checkSignal checks that a node has caught up in each group that it could tell to be working since an instant.
 func (r *readyRecord) checkSignal(since time.Duration) {
 	w := r.world
-	id := r.marker.Node
+	id := r.metadata.Node
 	wasFull := func(c *cause) bool {
 		return c.at == r.process && c.what == fullDiskCause && c.overlaps(r.startedAt, r.openedAt+checkEvery)
 	}
@@ -104,7 +104,7 @@ func (r *readyRecord) steadyLeader(group int, since time.Duration) *process {
 // in its reach or no quorum. One of the node's own shards must have had a leader, or any shard if it has none.
 func (r *readyRecord) hasNothingToAwait() bool {
 	w := r.world
-	id := r.marker.Node
+	id := r.metadata.Node
 	since := r.began - readyTime - w.plan.promptness()
 	if !r.hasRunSince(since) || max(r.behindAt, w.verdicts.history.changedAt) > since || r.mayBeRemoved() {
 		return false

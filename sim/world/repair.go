@@ -69,7 +69,7 @@ func (p *process) positionOf(shard int, m *queue.Machine) (at model.Position, is
 func (p *process) repairConfig() replica.Config {
 	w := p.world
 	config := w.plan.config(p.id)
-	config.Node = p.marker.Node
+	config.Node = p.metadata.Node
 	config.Shards = w.plan.cluster.first()
 	config.Format = codec.NextFormat
 	config.Account, config.Region = account, region
@@ -402,7 +402,7 @@ func checkExport(w *World, r engine.Random) {
 			if s.Applied == 0 || (s.Applied == 1 && !store.HasShard(p.disk.Log.Visible, topology.ShardID(shard))) { // a new shard has yet to write
 				return true
 			}
-			return s.Applied+1 < uint64(len(w.seen.Log.Terms[shard])) || !slices.Contains(s.Members.Voters, p.marker.Node) ||
+			return s.Applied+1 < uint64(len(w.seen.Log.Terms[shard])) || !slices.Contains(s.Members.Voters, p.metadata.Node) ||
 				!slices.Equal(s.Members.Voters, w.seen.Members.Of[shard].Voters) || w.faults.divergence.isAt(p, shard)
 		})
 		if len(voters) == 0 {

@@ -88,12 +88,12 @@ func (w *World) machineOf(id topology.NodeID) *process {
 // isCurrent reports whether a node of the cluster has an ID now.
 func (w *World) isCurrent(id topology.NodeID) bool {
 	p := w.byNode(id)
-	return p != nil && p.inCluster() && p.marker.Node == id && p.staged == nil
+	return p != nil && p.inCluster() && p.metadata.Node == id && p.staged == nil
 }
 
 // having returns the voters of a shard.
 func (w *World) having(shard int) []*process {
-	return slices.DeleteFunc(w.cluster(), func(p *process) bool { return !w.seen.Members.Of[shard].IsVoter(p.marker.Node) })
+	return slices.DeleteFunc(w.cluster(), func(p *process) bool { return !w.seen.Members.Of[shard].IsVoter(p.metadata.Node) })
 }
 
 // sound returns the nodes that are up and have intact disks.

@@ -21,7 +21,7 @@ func TestNodeWithoutALogRejoinsAfterItsFirstPeersWereReplaced(t *testing.T) {
 			s.Until(s.Now()+5*time.Second, nil)
 		}
 	}
-	if !s.machine(1).retired || !s.machine(3).retired || !s.Until(s.Now()+recoveryTime, func() bool { return p.marker.Node == 6 }) {
-		t.Errorf("the node has the ID %d, want 6 after the removal of nodes 1 and 3", p.marker.Node)
+	if !s.machine(1).retired || !s.machine(3).retired || !s.Until(s.Now()+recoveryTime, func() bool { return p.metadata.Node == 6 }) {
+		t.Errorf("the node has the ID %d, want 6 after the removal of nodes 1 and 3", p.metadata.Node)
 	}
 }

@@ -124,11 +124,11 @@ func misconfiguration(name, what string, fixed mistakes) *faultKind {
 // bootstrapped with two others.
 func (p *process) canBeOutvoted() bool {
 	w := p.world
-	survives := func(q *process) bool { return q != p && !slices.Contains(w.disaster.ids, q.marker.Node) }
+	survives := func(q *process) bool { return q != p && !slices.Contains(w.disaster.ids, q.metadata.Node) }
 	if w.seen.Leaders.Elections == 0 {
 		return w.plan.cluster.nodes >= 3 && slices.ContainsFunc(w.processes[:w.plan.cluster.nodes], survives)
 	}
-	return slices.ContainsFunc(w.cluster(), func(q *process) bool { return survives(q) && slices.Contains(w.voters(), q.marker.Node) })
+	return slices.ContainsFunc(w.cluster(), func(q *process) bool { return survives(q) && slices.Contains(w.voters(), q.metadata.Node) })
 }
 
 // correctIfAlone corrects a node before a removal or a recovery makes it the whole cluster.

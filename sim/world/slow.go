@@ -165,9 +165,9 @@ func checkSlowNodes(w *World) {
 		if w.causes.mustHaveYielded(p, w.Now(), w.Now()) {
 			checkYielded(w, p)
 		}
-		if p.daemon.Fitness.IsSlow(p.marker.Node) && !w.causes.mayBeSlow(p) {
+		if p.daemon.Fitness.IsSlow(p.metadata.Node) && !w.causes.mayBeSlow(p) {
 			engine.Violate(model.Live, "", "node %d gives up leadership for a slow %s, although it was no slower than its peers", p.id,
-				p.daemon.Fitness.SlowNodes()[p.marker.Node])
+				p.daemon.Fitness.SlowNodes()[p.metadata.Node])
 		}
 	}
 	w.After(5*w.plan.cluster.tick, func() { checkSlowNodes(w) })

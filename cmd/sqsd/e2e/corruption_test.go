@@ -211,7 +211,7 @@ func TestCorruptSingleNodeServesIntactDataOrGivesAdvice(t *testing.T) {
 		{"log: latest segment missing", "log/*.seg", latest, remove},
 		{"log: all segments missing", "log/*.seg", every, remove},
 		{"log: segments cut short", "log/*.seg", every, func(data []byte) []byte { return data[:10] }},
-		{"marker of the directory", "sqsd.json", latest, flip(0.4)},
+		{"node metadata", "sqsd.json", latest, flip(0.4)},
 	})
 }
 

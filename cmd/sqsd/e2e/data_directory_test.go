@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestMarkerIsRestoredFromTheLog(t *testing.T) {
+func TestMetadataIsRestoredFromTheLog(t *testing.T) {
 	p := start(t, "--data-dir", shortDir(t), "--shards", "2")
 	send(t, p.client(), createQueue(t, p.client(), "jobs"), "kept")
 	waitSegments(t, p.dir)
@@ -19,10 +19,10 @@ func TestMarkerIsRestoredFromTheLog(t *testing.T) {
 		name, file string
 		content    []byte
 	}{
-		{"missing", markerName, nil},
-		{"flipped", markerName, bytes.Replace(intact[markerName], []byte(`"shards": 2`), []byte(`"shards": 3`), 1)},
-		{"recreated wrongly", markerName, []byte(`{"format":1,"node":1,"shards":8,"founders":[1]}`)},
-		{"corrupt staged marker", "next.json", []byte("{")},
+		{"missing", metadataName, nil},
+		{"flipped", metadataName, bytes.Replace(intact[metadataName], []byte(`"shards": 2`), []byte(`"shards": 3`), 1)},
+		{"recreated wrongly", metadataName, []byte(`{"format":1,"node":1,"shards":8,"founders":[1]}`)},
+		{"corrupt staged metadata", "next.json", []byte("{")},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := shortDir(t)
@@ -30,7 +30,7 @@ func TestMarkerIsRestoredFromTheLog(t *testing.T) {
 			fileTree{c.file: nil}.write(t, dir)
 			change(t, filepath.Join(dir, c.file), func([]byte) []byte { return c.content })
 			said, _ := runCLI(t, "check", dir)
-			wantParts(t, said, c.file, "it repairs the marker", "the data is corrupt")
+			wantParts(t, said, c.file, "it repairs the node metadata", "the data is corrupt")
 			p := start(t, "--data-dir", dir)
 			p.waitLog(t, c.file)
 			wantCounters(t, p.client(), new("jobs"), 1, 0)

@@ -25,8 +25,8 @@ const (
 	thisVersion = "this"
 )
 
-// markerName is the name of a data directory's marker file.
-const markerName = "sqsd.json"
+// metadataName is the name of a data directory's metadata file.
+const metadataName = "sqsd.json"
 
 // buildDir holds the binaries that tests build.
 var buildDir string

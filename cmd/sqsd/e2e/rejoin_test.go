@@ -27,12 +27,12 @@ func TestNodeWithUnusableDataRejoinsAutomatically(t *testing.T) {
 	}{
 		{"the state is damaged", func(t *testing.T) { corruptFiles(t, filepath.Join(dir, "state"), "*.sst") }},
 		{"the log is damaged", func(t *testing.T) { corruptLog(t, dir) }},
-		{"the marker and its copy are damaged", func(t *testing.T) {
-			must(t, os.WriteFile(filepath.Join(dir, markerName), []byte("{"), 0o600))
+		{"the metadata and its copy are damaged", func(t *testing.T) {
+			must(t, os.WriteFile(filepath.Join(dir, metadataName), []byte("{"), 0o600))
 			corruptLog(t, dir)
 		}},
 		{"only the state is left", func(t *testing.T) {
-			must(t, os.Remove(filepath.Join(dir, markerName)))
+			must(t, os.Remove(filepath.Join(dir, metadataName)))
 			must(t, os.RemoveAll(filepath.Join(dir, "log")))
 		}},
 		{"the disk is empty", func(t *testing.T) { must(t, os.RemoveAll(dir)) }},

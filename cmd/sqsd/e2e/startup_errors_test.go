@@ -156,12 +156,12 @@ func TestCorruptDataDirectoryIsRejected(t *testing.T) {
 		damage func(t *testing.T, dir string)
 		says   string
 	}{
-		{"marker and its copy", func(t *testing.T, dir string) {
-			must(t, os.WriteFile(filepath.Join(dir, markerName), []byte("{"), 0o644))
+		{"metadata and its copy", func(t *testing.T, dir string) {
+			must(t, os.WriteFile(filepath.Join(dir, metadataName), []byte("{"), 0o644))
 			must(t, os.RemoveAll(filepath.Join(dir, "log")))
 		}, "sqsd.json is corrupt"},
-		{"marker of a newer version", func(t *testing.T, dir string) {
-			must(t, os.WriteFile(filepath.Join(dir, markerName), []byte(`{"format":3,"node":1,"shards":8}`), 0o644))
+		{"metadata of a newer version", func(t *testing.T, dir string) {
+			must(t, os.WriteFile(filepath.Join(dir, metadataName), []byte(`{"format":3,"node":1,"shards":8}`), 0o644))
 		}, "has format 3"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

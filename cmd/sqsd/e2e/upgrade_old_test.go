@@ -175,12 +175,12 @@ func TestOldReleaseGetsLeadershipBackFromANodeThatWasUpgradedByMistake(t *testin
 	send(t, old.client(), url, "a")
 }
 
-// Only the marker of format 6 and later has a checksum and a copy.
-func TestOldReleaseMarkerWithTooManyShardsIsRejected(t *testing.T) {
+// Only the metadata of format 6 and later has a checksum and a copy.
+func TestOldReleaseMetadataWithTooManyShardsIsRejected(t *testing.T) {
 	old := startProgram(t, oldRelease(t, "0.1.0").program, "--data-dir", shortDir(t), "--shards", "2")
 	createQueue(t, old.client(), nameInShard("q%d", queueKey, 0, 2))
 	old.wantStop(t)
-	change(t, filepath.Join(old.dir, markerName), func(data []byte) []byte {
+	change(t, filepath.Join(old.dir, metadataName), func(data []byte) []byte {
 		return bytes.Replace(data, []byte(`"shards": 2`), []byte(`"shards": 3`), 1)
 	})
 

@@ -14,9 +14,9 @@ type directory struct {
 	claim datadir.Claim
 }
 
-func (d directory) Claim() (daemon.Marker, error) {
+func (d directory) Claim() (daemon.Metadata, error) {
 	err := d.Dir.Claim(d.claim)
-	return d.Marker, err
+	return d.Metadata, err
 }
 
 // storage implements [daemon.Disk].

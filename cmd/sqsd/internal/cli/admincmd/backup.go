@@ -212,8 +212,8 @@ encryption keys that it needs. The exit code is 1 if anything is corrupt, or if 
 			err = s.output.Print(cmd, found, func(w io.Writer) {
 				log, state := found.Verdicts()
 				fmt.Fprintf(w, "log\t%s\nstate\t%s\n", log, state)
-				if found.Marker != "" {
-					fmt.Fprintf(w, "marker\t%s\n", found.Marker)
+				if found.Metadata != "" {
+					fmt.Fprintf(w, "metadata\t%s\n", found.Metadata)
 				}
 				for _, d := range found.Queues {
 					fmt.Fprintf(w, "queue %s\t%s\n", d.Queue, d)

@@ -21,7 +21,7 @@ import (
 	"sqsd/node/topology/cluster"
 )
 
-// SocketName is the name of the admin socket. A node that waits to join has it before it has a marker.
+// SocketName is the name of the admin socket. A node that waits to join has it before it has metadata.
 const SocketName = "admin.sock"
 
 const lockName = "LOCK"
@@ -37,8 +37,8 @@ type Claim struct {
 
 // Dir is a locked data directory.
 type Dir struct {
-	Marker
-	// Defects describes what [Open] or [OpenStopped] has found wrong with the marker files. A start repairs all of it, unless
+	Metadata
+	// Defects describes what [Open] or [OpenStopped] has found wrong with the node metadata. A start repairs all of it, unless
 	// Node is 0.
 	Defects []string
 	// DeletedBallast is true if [Open] has found the disk full, and has deleted the ballast file.
@@ -47,11 +47,11 @@ type Dir struct {
 	live    *liveFS
 	path    string
 	lock    io.Closer
-	editing sync.Mutex // serializes changes of the marker file
-	stored  Marker     // the latest content of that file
+	editing sync.Mutex // serializes changes of the metadata file
+	stored  Metadata   // the latest content of that file
 }
 
-// Open locks the directory, and creates it if necessary. It commits a staged marker that an earlier process left behind.
+// Open locks the directory, and creates it if necessary. It commits staged metadata that an earlier process left behind.
 func Open(path string) (*Dir, error) {
 	if err := pebbledisk.MakeDir(vfs.Default, path); err != nil {
 		return nil, fmt.Errorf("cannot create data directory %q: %w", path, explainMkdir(err))
@@ -66,7 +66,7 @@ func Open(path string) (*Dir, error) {
 	}
 
 	d := &Dir{path: path, lock: lock, live: newLiveFS()}
-	err = d.freeBallast() // first, because a rejoin and the repair of the marker need space too
+	err = d.freeBallast() // first, because a rejoin and the repair of the metadata need space too
 	if err == nil {
 		err = d.resumeCommit()
 	}
@@ -76,16 +76,16 @@ func Open(path string) (*Dir, error) {
 	return d, nil
 }
 
-// readMarker tolerates any editor's encoding, because a startup error can tell the operator to recreate the file.
-func readMarker(dir string) ([]byte, error) {
-	content, err := text.ReadFile(filepath.Join(dir, markerName), 1<<20)
+// readMetadata tolerates any editor's encoding, because a startup error can tell the operator to recreate the file.
+func readMetadata(dir string) ([]byte, error) {
+	content, err := text.ReadFile(filepath.Join(dir, metadataName), 1<<20)
 	return []byte(content), err
 }
 
-// OpenStopped locks the existing directory of a stopped node, whichever node owns it. If both the marker and the log are lost, the
+// OpenStopped locks the existing directory of a stopped node, whichever node owns it. If both the metadata and the log are lost, the
 // owner is unknown: Node is 0, and Shards is an estimate that suffices to read the state store.
 func OpenStopped(path string) (*Dir, error) {
-	if _, err := readMarker(path); pebbledisk.IsDenied(err) {
+	if _, err := readMetadata(path); pebbledisk.IsDenied(err) {
 		return nil, fmt.Errorf("cannot read data directory %q: %w", path, err)
 	} else if !isDataDir(path) {
 		return nil, fmt.Errorf("%q is not a data directory: %w", path, err)
@@ -100,16 +100,16 @@ func OpenStopped(path string) (*Dir, error) {
 	}
 
 	d := &Dir{path: path, lock: lock}
-	err = d.Inspect(func(e daemon.MarkerEvidence) (err error) {
+	err = d.Inspect(func(e daemon.MetadataEvidence) (err error) {
 		var defect error
-		if d.Marker, defect, err = e.Resolve(); defect != nil {
+		if d.Metadata, defect, err = e.Resolve(); defect != nil {
 			d.Defects = append(d.Defects, defect.Error())
 		}
 		d.checkStaged(e)
 		return err
 	})
 
-	if found := (*markerError)(nil); errors.Is(err, errLogLost) && errors.As(err, &found) {
+	if found := (*metadataError)(nil); errors.Is(err, errLogLost) && errors.As(err, &found) {
 		d.Shards = max(1, found.shards.Max)
 		d.Defects = append(d.Defects, found.Error())
 		err = nil
@@ -125,9 +125,9 @@ func OpenStopped(path string) (*Dir, error) {
 // Close unlocks the directory.
 func (d *Dir) Close() error { return d.lock.Close() }
 
-// Claim verifies that the directory belongs to the node, or writes the marker if the directory is new.
+// Claim verifies that the directory belongs to the node, or writes the metadata if the directory is new.
 func (d *Dir) Claim(c Claim) error {
-	data, err := readMarker(d.path)
+	data, err := readMetadata(d.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		if err := d.checkEmpty(); err != nil {
 			return err
@@ -140,17 +140,17 @@ func (d *Dir) Claim(c Claim) error {
 			return fmt.Errorf("data directory %q is new, and --id %d is given without --peers: add --peers to start a cluster; "+
 				"omit --id to join one with --join or to run a single-node server", d.path, c.Node)
 		}
-		return d.setMarker(newMarker(c))
+		return d.setMetadata(newMetadata(c))
 	}
 	if err != nil {
 		return fmt.Errorf("data directory %q: %w", d.path, err)
 	}
 
-	m, err := daemon.DecodeMarker(data)
+	m, err := daemon.DecodeMetadata(data)
 	if err != nil {
 		return fmt.Errorf("data directory %q: %w", d.path, err)
 	}
-	d.Marker = m
+	d.Metadata = m
 	d.stored = m
 
 	grows := d.Cluster == (cluster.ID{}) && slices.Equal(c.Peers.IDs(), d.BootstrapMembers)
@@ -159,10 +159,10 @@ func (d *Dir) Claim(c Claim) error {
 	}
 	m.Peers = c.Peers
 	m.Cluster = cluster.New(c.Peers, m.Shards).Unique(rand.Reader).WithLineageOf(m.Server)
-	return d.setMarker(m)
+	return d.setMetadata(m)
 }
 
-// compare rejects settings that differ from the marker. With grows, a single-node server becomes a cluster of one node.
+// compare rejects settings that differ from the metadata. With grows, a single-node server becomes a cluster of one node.
 func (d *Dir) compare(c Claim, grows bool) error {
 	var differences []string
 	differ := func(name string, was, is any) {
@@ -210,28 +210,28 @@ func (d *Dir) checkEmpty() error {
 		return fmt.Errorf("data directory %q: %w", d.path, err)
 	}
 
-	own := []string{lockName, SocketName, markerName + ".new", nextName, nextName + ".new", QuarantineDir}
+	own := []string{lockName, SocketName, metadataName + ".new", nextName, nextName + ".new", QuarantineDir}
 	for _, e := range entries {
 		if !slices.Contains(own, e.Name()) && !isSystemFile(e.Name()) {
 			return fmt.Errorf("data directory %q contains %q but no %s, so it does not belong to sqsd: choose another --data-dir",
-				d.path, e.Name(), markerName)
+				d.path, e.Name(), metadataName)
 		}
 	}
 	return nil
 }
 
-// setMarker replaces the marker atomically and durably.
-func (d *Dir) setMarker(m Marker) error {
-	if err := d.write(markerName, m); err != nil {
+// setMetadata replaces the metadata atomically and durably.
+func (d *Dir) setMetadata(m Metadata) error {
+	if err := d.write(metadataName, m); err != nil {
 		return fmt.Errorf("data directory %q: %w", d.path, err)
 	}
-	d.Marker = m
+	d.Metadata = m
 	d.stored = m
 	return nil
 }
 
-// write writes a marker to a file.
-func (d *Dir) write(file string, m Marker) error {
+// write writes metadata to a file.
+func (d *Dir) write(file string, m Metadata) error {
 	return WriteFile(filepath.Join(d.path, file), 0o644, Bytes(m.Encode()))
 }
 

@@ -46,10 +46,10 @@ func TestSecretFileIsPrivateDespiteExistingFile(t *testing.T) {
 	}
 }
 
-// A server may be killed at any moment while it replaces the marker.
+// A server may be killed at any moment while it replaces the metadata.
 func TestUnusableDataIsQuarantinedCompletely(t *testing.T) {
 	alone := Claim{Address: "c:1"}
-	joined := daemon.Marker{Node: 4, Shards: 8, Cluster: cluster.New(somePeers, 8), FormerIDs: []topology.NodeID{3}}
+	joined := daemon.Metadata{Node: 4, Shards: 8, Cluster: cluster.New(somePeers, 8), FormerIDs: []topology.NodeID{3}}
 	for moved := range 4 { // files moved before the server is killed
 		path := t.TempDir()
 		d, err := Open(path)
@@ -58,11 +58,11 @@ func TestUnusableDataIsQuarantinedCompletely(t *testing.T) {
 		for _, store := range []string{"log", "state"} {
 			must(t, os.Mkdir(filepath.Join(path, store), 0o700))
 		}
-		must(t, d.StageMarker(joined))
+		must(t, d.StageMetadata(joined))
 		if moved > 0 {
 			must(t, os.Mkdir(d.quarantineDir(), 0o700))
 		}
-		for _, name := range []string{"log", markerName, "state"}[:moved] {
+		for _, name := range []string{"log", metadataName, "state"}[:moved] {
 			must(t, os.Rename(filepath.Join(path, name), filepath.Join(d.quarantineDir(), name)))
 		}
 		must(t, d.Close())
@@ -74,7 +74,7 @@ func TestUnusableDataIsQuarantinedCompletely(t *testing.T) {
 		if d.Node != 4 {
 			t.Errorf("it is the directory of node %d", d.Node)
 		}
-		for _, name := range []string{"log", markerName, "state"} {
+		for _, name := range []string{"log", metadataName, "state"} {
 			if _, err := os.Stat(filepath.Join(d.quarantineDir(), name)); err != nil {
 				t.Error(err)
 			}
@@ -96,8 +96,8 @@ func TestQuarantineSurvivesLaterRejoins(t *testing.T) {
 	d := openDir(t)
 	for _, data := range []string{"first", "second", "third"} {
 		must(t, os.WriteFile(filepath.Join(d.path, "log"), []byte(data), 0o600))
-		must(t, d.StageMarker(Marker{}))
-		must(t, d.CommitMarker())
+		must(t, d.StageMetadata(Metadata{}))
+		must(t, d.CommitMetadata())
 	}
 	must(t, d.DropQuarantine())
 	latest, all := d.Quarantines()
@@ -114,8 +114,8 @@ func TestQuarantineSurvivesLaterRejoins(t *testing.T) {
 
 func TestQuarantineAbsentOnNewNode(t *testing.T) {
 	d := openDir(t)
-	must(t, d.StageMarker(Marker{}))
-	must(t, d.CommitMarker())
+	must(t, d.StageMetadata(Metadata{}))
+	must(t, d.CommitMetadata())
 	if _, all := d.Quarantines(); len(all) > 0 {
 		t.Errorf("a new node has quarantined %q", all)
 	}
@@ -144,8 +144,8 @@ func TestSystemFilesAreLeftAlone(t *testing.T) {
 		must(t, os.WriteFile(filepath.Join(d.path, name), nil, 0o600))
 	}
 	must(t, d.Claim(Claim{Shards: 1}))
-	must(t, d.StageMarker(d.Marker))
-	must(t, d.CommitMarker())
+	must(t, d.StageMetadata(d.Metadata))
+	must(t, d.CommitMetadata())
 	for _, name := range names {
 		if _, err := os.Stat(filepath.Join(d.path, name)); err != nil {
 			t.Errorf("after a rejoin: %v", err)

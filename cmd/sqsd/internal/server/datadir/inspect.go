@@ -22,7 +22,7 @@ const (
 )
 
 // Inspect implements daemon.Directory.
-func (d *Dir) Inspect(visit func(daemon.MarkerEvidence) error) error {
+func (d *Dir) Inspect(visit func(daemon.MetadataEvidence) error) error {
 	if !isDataDir(d.path) {
 		return nil
 	}
@@ -32,8 +32,8 @@ func (d *Dir) Inspect(visit func(daemon.MarkerEvidence) error) error {
 	return nil
 }
 
-func (d *Dir) inspect(visit func(daemon.MarkerEvidence) error) error {
-	file, err := readMarker(d.path)
+func (d *Dir) inspect(visit func(daemon.MetadataEvidence) error) error {
+	file, err := readMetadata(d.path)
 	if pebbledisk.IsDenied(err) {
 		return err
 	}
@@ -41,7 +41,7 @@ func (d *Dir) inspect(visit func(daemon.MarkerEvidence) error) error {
 	state := lazyState{dir: d.path}
 	defer state.close()
 	log, logErr := d.openEvidenceLog(file)
-	e := daemon.MarkerEvidence{File: file, Segments: hasSegments(d.path), LogErr: logErr, State: state.open}
+	e := daemon.MetadataEvidence{File: file, Segments: hasSegments(d.path), LogErr: logErr, State: state.open}
 	if logErr == nil {
 		defer log.Close()
 		e.Log, e.LogErr = log, log.Skipped
@@ -55,20 +55,20 @@ func (d *Dir) inspect(visit func(daemon.MarkerEvidence) error) error {
 	case !e.HasAllShards():
 		err = fmt.Errorf("%w, and %w", err, errLogLost)
 	}
-	return &markerError{err, e.InitialShards(true)}
+	return &metadataError{err, e.InitialShards(true)}
 }
 
-// openEvidenceLog opens the log store, which may hold gigabytes. It reads only the marker's copy if that determines the marker.
+// openEvidenceLog opens the log store, which may hold gigabytes. It reads only the copy of the node metadata, if that suffices.
 func (d *Dir) openEvidenceLog(file []byte) (*pebbledisk.Salvaged, error) {
 	dir := filepath.Join(d.path, logDir)
-	log, err := pebbledisk.SalvageLogKey(vfs.Default, dir, store.MarkerKey)
+	log, err := pebbledisk.SalvageLogKey(vfs.Default, dir, store.MetadataKey)
 	if err != nil {
 		return nil, err
 	}
 
-	copied, _ := log.Get([]byte(store.MarkerKey)) // a missing copy does not decode
-	if _, err := daemon.DecodeMarker(copied); err == nil {
-		if _, _, err := (daemon.MarkerEvidence{File: file, Log: log}).Resolve(); err == nil {
+	copied, _ := log.Get([]byte(store.MetadataKey)) // a missing copy does not decode
+	if _, err := daemon.DecodeMetadata(copied); err == nil {
+		if _, _, err := (daemon.MetadataEvidence{File: file, Log: log}).Resolve(); err == nil {
 			return log, nil
 		}
 	}
@@ -108,9 +108,9 @@ func isDataDir(path string) bool {
 
 	log, state := has(logDir, lockName), has(stateDir, lockName)
 	switch {
-	case has(markerName):
+	case has(metadataName):
 		return true
-	case has(QuarantineDir, markerName) || has(QuarantineDir, logDir, lockName): // a rejoin has quarantined the data
+	case has(QuarantineDir, metadataName) || has(QuarantineDir, logDir, lockName): // a rejoin has quarantined the data
 		return true
 	case log && state:
 		return true
@@ -123,7 +123,7 @@ func isDataDir(path string) bool {
 func hasShardState(path string) bool {
 	state := lazyState{dir: path}
 	defer state.close()
-	return daemon.MarkerEvidence{State: state.open}.InitialShards(true).Max > 0
+	return daemon.MetadataEvidence{State: state.open}.InitialShards(true).Max > 0
 }
 
 func hasSegments(path string) bool {

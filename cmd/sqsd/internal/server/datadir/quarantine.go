@@ -30,10 +30,10 @@ const (
 
 // quarantinedNames are the entries that belong to one node ID. All others stay where they are, because the quarantine is deleted once the
 // cluster has its messages, and an operator may keep backups or keys in the directory.
-var quarantinedNames = []string{markerName, logDir, stateDir, PartialStateDir, NewStateDir, KeyUsesName, lastBackupName, lastRepairName}
+var quarantinedNames = []string{metadataName, logDir, stateDir, PartialStateDir, NewStateDir, KeyUsesName, lastBackupName, lastRepairName}
 
-// StageMarker stages a new marker, which takes effect at [Dir.CommitMarker] or the next [Open].
-func (d *Dir) StageMarker(m Marker) error {
+// StageMetadata stages new metadata, which takes effect at [Dir.CommitMetadata] or the next [Open].
+func (d *Dir) StageMetadata(m Metadata) error {
 	slices.Sort(m.FormerIDs)
 	m.FormerIDs = slices.Compact(m.FormerIDs)
 	err := d.clearQuarantine()
@@ -58,7 +58,7 @@ func (d *Dir) clearQuarantine() error {
 	}
 }
 
-// resumeCommit commits or discards a staged marker that an earlier process has left behind.
+// resumeCommit commits or discards staged metadata that an earlier process has left behind.
 func (d *Dir) resumeCommit() error {
 	next := filepath.Join(d.path, nextName)
 	if _, err := os.Stat(next); errors.Is(err, fs.ErrNotExist) {
@@ -68,7 +68,7 @@ func (d *Dir) resumeCommit() error {
 		return nil // the file belongs to another program, and Claim rejects the directory
 	}
 
-	err := d.inspect(func(e daemon.MarkerEvidence) error {
+	err := d.inspect(func(e daemon.MetadataEvidence) error {
 		if d.checkStaged(e) {
 			return nil
 		}
@@ -77,11 +77,11 @@ func (d *Dir) resumeCommit() error {
 	if err != nil {
 		return fmt.Errorf("data directory %q: %w", d.path, err)
 	}
-	return d.CommitMarker()
+	return d.CommitMetadata()
 }
 
-// checkStaged returns false, and notes the defect, if there is a staged marker that must be discarded.
-func (d *Dir) checkStaged(e daemon.MarkerEvidence) bool {
+// checkStaged returns false, and notes the defect, if there is staged metadata that must be discarded.
+func (d *Dir) checkStaged(e daemon.MetadataEvidence) bool {
 	staged, err := os.ReadFile(filepath.Join(d.path, nextName))
 	if errors.Is(err, fs.ErrNotExist) {
 		return true
@@ -92,9 +92,9 @@ func (d *Dir) checkStaged(e daemon.MarkerEvidence) bool {
 	return err == nil
 }
 
-// CommitMarker quarantines the node's data and installs the staged marker, if there is one. The stores must be closed. It is
+// CommitMetadata quarantines the node's data and installs the staged metadata, if there is any. The stores must be closed. It is
 // idempotent, so it can be retried after a crash.
-func (d *Dir) CommitMarker() error {
+func (d *Dir) CommitMetadata() error {
 	next := filepath.Join(d.path, nextName)
 	if _, err := os.Stat(next); errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -116,7 +116,7 @@ func (d *Dir) CommitMarker() error {
 
 	if err == nil {
 		_ = os.Remove(d.quarantineDir()) // succeeds only if it is empty, as on a new node
-		err = os.Rename(next, filepath.Join(d.path, markerName))
+		err = os.Rename(next, filepath.Join(d.path, metadataName))
 	}
 	if err == nil {
 		err = pebbledisk.SyncDir(vfs.Default, d.path)

@@ -75,8 +75,8 @@ func TestRejoinQuarantinesOnlyTheFilesOfTheNode(t *testing.T) {
 		must(t, os.WriteFile(filepath.Join(d.path, name), nil, 0o600))
 	}
 
-	must(t, d.StageMarker(d.Marker))
-	must(t, d.CommitMarker())
+	must(t, d.StageMetadata(d.Metadata))
+	must(t, d.CommitMetadata())
 	must(t, d.DropQuarantine())
 
 	for _, name := range slices.Concat(own, foreign) {

@@ -28,7 +28,7 @@ func TestLockFileCreationErrorIsNotReportedAsInUse(t *testing.T) {
 		t.Skip("Windows has no EISDIR")
 	}
 	dir := t.TempDir()
-	err := errors.Join(os.Mkdir(filepath.Join(dir, lockName), 0o700), os.WriteFile(filepath.Join(dir, markerName), nil, 0o600))
+	err := errors.Join(os.Mkdir(filepath.Join(dir, lockName), 0o700), os.WriteFile(filepath.Join(dir, metadataName), nil, 0o600))
 	if err != nil {
 		t.Fatal(err)
 	}

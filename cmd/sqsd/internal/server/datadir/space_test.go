@@ -98,7 +98,7 @@ func TestRejoinIsCommittedOnAFullDisk(t *testing.T) {
 	d, err := Open(dir)
 	must(t, err)
 	must(t, d.Claim(Claim{Shards: 1}))
-	must(t, d.StageMarker(Marker{Node: 4, Shards: 1, Cluster: cluster.ID{1, 15: 1}, Peers: cluster.Peers{2: "b:2"}}))
+	must(t, d.StageMetadata(Metadata{Node: 4, Shards: 1, Cluster: cluster.ID{1, 15: 1}, Peers: cluster.Peers{2: "b:2"}}))
 	must(t, d.Close())
 
 	fillDisk(t, dir)
@@ -121,7 +121,7 @@ func TestBallastOfAnotherProgramIsKeptOnAFullDisk(t *testing.T) {
 	}
 }
 
-// Without the marker and one of the stores, the ballast file is what tells a data directory from another program's.
+// Without the metadata and one of the stores, the ballast file is what tells a data directory from another program's.
 func TestDamagedDirectoryIsRecognizedOnAFullDisk(t *testing.T) {
 	for _, remaining := range []string{logDir, stateDir} {
 		t.Run(remaining, func(t *testing.T) {

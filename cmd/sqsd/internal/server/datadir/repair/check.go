@@ -23,8 +23,8 @@ import (
 
 // Findings is the result of checking a node's data.
 type Findings struct {
-	// Marker describes what is wrong with sqsd.json; it is empty if nothing is.
-	Marker string `json:"marker,omitempty"`
+	// Metadata describes what is wrong with sqsd.json; it is empty if nothing is.
+	Metadata string `json:"marker,omitempty"`
 	// Log and State describe corruption in each store; they are empty if there is none.
 	Log   string `json:"log"`
 	State string `json:"state"`
@@ -37,7 +37,7 @@ type Findings struct {
 }
 
 // IsIntact reports whether the check found no corruption.
-func (f *Findings) IsIntact() bool { return f.Marker == "" && f.hasIntactStores() }
+func (f *Findings) IsIntact() bool { return f.Metadata == "" && f.hasIntactStores() }
 
 func (f *Findings) hasIntactStores() bool { return f.Log == "" && f.State == "" && len(f.Queues) == 0 }
 
@@ -62,7 +62,7 @@ func Check(path string) (*Findings, error) {
 	}
 	defer dir.Close()
 
-	f := &Findings{Marker: strings.Join(dir.Defects, "; ")}
+	f := &Findings{Metadata: strings.Join(dir.Defects, "; ")}
 	if err := f.check(path, dir.Shards); err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func Check(path string) (*Findings, error) {
 		f.Next = fmt.Sprintf(`start a cluster node with --join or --peers, and it rejoins. On a single-node server, restore a backup, or `+
 			`save the readable data with "sqsd export %s FILE"`, text.ShellQuote(path))
 	case f.hasIntactStores():
-		f.Next = "start the server: it repairs the marker, and no data is lost"
+		f.Next = "start the server: it repairs the node metadata, and no data is lost"
 	case !alone:
 		f.Next = fmt.Sprintf(`start the node: it rejoins the cluster and copies the data from its peers. If they are lost, do not recover `+
 			`from this node: run "sqsd export %s FILE", and import FILE into a new cluster`, text.ShellQuote(path))

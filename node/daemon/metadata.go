@@ -15,9 +15,9 @@ import (
 	"sqsd/node/topology/cluster"
 )
 
-// Marker identifies the owner of a data directory. It is the content of sqsd.json.
+// Metadata is the node metadata, which identifies the owner of a data directory. It is the content of sqsd.json.
 //
-// Under one node ID, a marker only moves forward. [Daemon.Rejoin] replaces it with that of a member with a new ID:
+// Under one node ID, the metadata only moves forward. [Daemon.Rejoin] replaces it with that of a member with a new ID:
 //
 //	bootstrap --> Provisional --finds a running cluster--> Existing --> rejoin
 //	                   |                                      ^
@@ -33,7 +33,7 @@ import (
 //	KeepQuarantine   only by an operator; a recovery or a fork can set this later
 //	HandedOver       once running replicas have its committed entries
 //	none of them     once every shard has also had a quorum without it; see quarantine.go
-type Marker struct {
+type Metadata struct {
 	Format int             `json:"format"`
 	Node   topology.NodeID `json:"node"`
 	Shards int             `json:"shards"`
@@ -47,7 +47,7 @@ type Marker struct {
 	Existing *peers.Existing `json:"existing,omitzero"`
 	// BootstrapMembers are the nodes that bootstrapped the cluster or single-node server. It is empty if this node joined later.
 	BootstrapMembers []topology.NodeID `json:"founders,omitempty"`
-	// Peers are the peer addresses that were known when the marker was written.
+	// Peers are the peer addresses that were known when the metadata was written.
 	Peers cluster.Peers `json:"peers,omitempty"`
 	// Contacts are the addresses of current peers that Peers lacks. A node whose log is unreadable needs them to rejoin.
 	Contacts []string `json:"contacts,omitempty"`
@@ -55,7 +55,7 @@ type Marker struct {
 	FormerIDs []topology.NodeID `json:"was,omitempty"`
 	// Predecessors are the members that had this node's address when it joined.
 	Predecessors []topology.NodeID `json:"before,omitempty"`
-	// QuarantineOf is the ID under which the node wrote its quarantined data. It is 0 if that is unknown: the old marker was corrupt, or a
+	// QuarantineOf is the ID under which the node wrote its quarantined data. It is 0 if that is unknown: the old metadata was corrupt, or a
 	// release up to 0.3.0 quarantined the data.
 	QuarantineOf topology.NodeID `json:"setAsideOf,omitzero"`
 	// HandedOver means that the node had left all its shards before the quarantine, so that their other replicas had all of the data.
@@ -69,11 +69,11 @@ type Marker struct {
 }
 
 // Joined reports whether the node joined an existing cluster.
-func (m Marker) Joined() bool { return len(m.BootstrapMembers) == 0 }
+func (m Metadata) Joined() bool { return len(m.BootstrapMembers) == 0 }
 
-// BootstrapMarker returns the marker of a bootstrap member, or of a single-node server if there are no peers.
-func BootstrapMarker(id topology.NodeID, shards int, bootstrap cluster.Peers) Marker {
-	m := Marker{Format: firstMarkerFormat, Node: id, Shards: shards, Peers: bootstrap, BootstrapMembers: []topology.NodeID{id}}
+// BootstrapMetadata returns the metadata of a bootstrap member, or of a single-node server if there are no peers.
+func BootstrapMetadata(id topology.NodeID, shards int, bootstrap cluster.Peers) Metadata {
+	m := Metadata{Format: firstMetadataFormat, Node: id, Shards: shards, Peers: bootstrap, BootstrapMembers: []topology.NodeID{id}}
 	if len(bootstrap) > 0 {
 		m.BootstrapMembers = bootstrap.IDs()
 		m.Cluster = cluster.New(bootstrap, shards)
@@ -82,42 +82,42 @@ func BootstrapMarker(id topology.NodeID, shards int, bootstrap cluster.Peers) Ma
 	return m
 }
 
-// storedMarker is the marker as it is on the disk. It serializes updates, so that one does not undo another.
-type storedMarker struct {
-	mu     sync.Mutex
-	marker Marker
-	copied Marker // the latest version that was sent to the log store
+// storedMetadata is the metadata as it is on the disk. It serializes updates, so that one does not undo another.
+type storedMetadata struct {
+	mu       sync.Mutex
+	metadata Metadata
+	copied   Metadata // the latest version that was sent to the log store
 }
 
-func (s *storedMarker) get() Marker {
+func (s *storedMetadata) get() Metadata {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.marker
+	return s.metadata
 }
 
-func (s *storedMarker) update(dir Directory, change func(*Marker)) error {
+func (s *storedMetadata) update(dir Directory, change func(*Metadata)) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	next := s.marker
+	next := s.metadata
 	change(&next)
-	if err := dir.UpdateMarker(next); err != nil {
+	if err := dir.UpdateMetadata(next); err != nil {
 		return err
 	}
-	s.marker = next
+	s.metadata = next
 	return nil
 }
 
-func (s *storedMarker) updateCopy(log disk.Store, change func(*Marker), done func(error)) {
+func (s *storedMetadata) updateCopy(log disk.Store, change func(*Metadata), done func(error)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	change(&s.copied)
 	var b disk.Batch
-	b.Set([]byte(store.MarkerKey), s.copied.Encode())
+	b.Set([]byte(store.MetadataKey), s.copied.Encode())
 	log.Sync(&b, done)
 }
 
-// updateMarker durably changes the marker's copy, and then the file. See marker_verify.go.
-func (d *Daemon) updateMarker(change func(*Marker)) error {
+// updateMetadata durably changes the copy in the log store, and then the file. See metadata_verify.go.
+func (d *Daemon) updateMetadata(change func(*Metadata)) error {
 	synced := task.NewMailbox[error](d.rt)
 	d.stored.updateCopy(d.disk.Log(func(complete func()) { complete() }), change, func(err error) { synced.Put(err) })
 	if err, _ := synced.Take(context.Background()); err != nil {
@@ -133,16 +133,16 @@ var ErrNew = errors.New("is new")
 
 // Directory is the node's data directory.
 type Directory interface {
-	// Claim returns the marker, which it first writes if the settings bootstrap a new cluster. If the marker contradicts the settings, it
+	// Claim returns the metadata, which it first writes if the settings bootstrap a new cluster. If the metadata contradicts the settings, it
 	// is returned with an error. The error wraps [ErrNew] if the node has to join.
-	Claim() (Marker, error)
-	// UpdateMarker durably replaces the marker, and keeps the data.
-	UpdateMarker(Marker) error
-	// StageMarker durably stages a new marker, which takes effect at CommitMarker or the next start. Data that is still quarantined
+	Claim() (Metadata, error)
+	// UpdateMetadata durably replaces the metadata, and keeps the data.
+	UpdateMetadata(Metadata) error
+	// StageMetadata durably stages new metadata, which takes effect at CommitMetadata or the next start. Data that is still quarantined
 	// from an earlier rejoin is kept under another name.
-	StageMarker(Marker) error
-	// CommitMarker quarantines the directory's content and installs the staged marker. The stores must be closed.
-	CommitMarker() error
+	StageMetadata(Metadata) error
+	// CommitMetadata quarantines the directory's content and installs the staged metadata. The stores must be closed.
+	CommitMetadata() error
 	// DropQuarantine deletes the data that the latest rejoin has quarantined.
 	DropQuarantine() error
 	// KeepDiverged saves a diverged replica, as write produces it, until an operator deletes it.
@@ -150,7 +150,7 @@ type Directory interface {
 	// Kept names corrupt, diverged and quarantined data. It includes that of the latest rejoin only if withLatest is set.
 	Kept(withLatest bool) []string
 	// Inspect calls visit, unless the directory is new. The stores must be closed.
-	Inspect(visit func(MarkerEvidence) error) error
+	Inspect(visit func(MetadataEvidence) error) error
 	// CheckFiles returns an error if a file that the stores have open was deleted, replaced or truncated.
 	CheckFiles() error
 	// Quarantines returns the path of the data that the latest rejoin has quarantined, or "" if there is none, and the paths of all

@@ -29,25 +29,25 @@ func stoppedWithQueues(t *testing.T, initial, final int) (dir string, queues []s
 	return p.dir, queues
 }
 
-// dropMarkerCopy leaves the log as releases up to 0.4.0 wrote it.
-func dropMarkerCopy(t *testing.T, dir string) {
+// dropMetadataCopy leaves the log as releases up to 0.4.0 wrote it.
+func dropMetadataCopy(t *testing.T, dir string) {
 	d, err := pebbledisk.OpenDisk(pebbledisk.Settings{Dir: dir})
 	must(t, err)
 	var b disk.Batch
-	b.Delete([]byte(store.MarkerKey))
+	b.Delete([]byte(store.MetadataKey))
 	synced := make(chan error, 1)
 	d.Shard(func(f func()) { go f() }).Log.Sync(&b, func(err error) { synced <- err })
 	must(t, <-synced)
 	must(t, d.Close())
 }
 
-func TestManuallyRecreatedMarkerMustMatchInitialShardCount(t *testing.T) {
+func TestManuallyRecreatedMetadataMustMatchInitialShardCount(t *testing.T) {
 	skipIfShort(t)
 	for _, c := range []struct{ initial, final int }{{3, 3}, {2, 4}} {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
 			dir, queues := stoppedWithQueues(t, c.initial, c.final)
-			dropMarkerCopy(t, dir)
-			file, args := filepath.Join(dir, markerName), onAnyPort([]string{"--data-dir", dir})
+			dropMetadataCopy(t, dir)
+			file, args := filepath.Join(dir, metadataName), onAnyPort([]string{"--data-dir", dir})
 			must(t, os.Remove(file))
 			_, said := try(t, args...)
 			recipe := regexp.MustCompile(`\{"format.*\}`).FindString(said)
@@ -68,13 +68,13 @@ func TestManuallyRecreatedMarkerMustMatchInitialShardCount(t *testing.T) {
 func TestExportSalvagesStateWithoutLogAndMetadata(t *testing.T) {
 	skipIfShort(t)
 	dir, _ := stoppedWithQueues(t, 2, 3)
-	for _, name := range []string{markerName, "log", "ballast"} {
+	for _, name := range []string{metadataName, "log", "ballast"} {
 		must(t, os.RemoveAll(filepath.Join(dir, name)))
 	}
 	_, said := try(t, onAnyPort([]string{"--data-dir", dir})...)
-	wantParts(t, said, markerName, "the log is missing", "sqsd export")
+	wantParts(t, said, metadataName, "the log is missing", "sqsd export")
 	said, _ = runCLI(t, "check", dir)
-	wantParts(t, said, markerName, "the log is missing", "sqsd export")
+	wantParts(t, said, metadataName, "the log is missing", "sqsd export")
 	said, _ = runCLI(t, "export", dir, filepath.Join(t.TempDir(), "saved.jsonl"))
 	wantParts(t, said, "3 queues and 3 messages", "may be missing")
 }

@@ -28,8 +28,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func TestMarkerFormatIsFixed(t *testing.T) {
-	joined := daemon.Marker{Node: 5, Shards: 16, Cluster: cluster.New(somePeers, 16), Peers: somePeers, FormerIDs: []topology.NodeID{3, 4},
+func TestMetadataFormatIsFixed(t *testing.T) {
+	joined := daemon.Metadata{Node: 5, Shards: 16, Cluster: cluster.New(somePeers, 16), Peers: somePeers, FormerIDs: []topology.NodeID{3, 4},
 		Predecessors:   []topology.NodeID{3},
 		KeepQuarantine: true}
 	for name, c := range map[string]Claim{
@@ -43,7 +43,7 @@ func TestMarkerFormatIsFixed(t *testing.T) {
 		d, err := Open(dir)
 		must(t, err)
 		if err = d.Claim(c); errors.Is(err, daemon.ErrNew) {
-			must(t, errors.Join(d.StageMarker(joined), d.Close()))
+			must(t, errors.Join(d.StageMetadata(joined), d.Close()))
 			d, err = Open(dir)
 			must(t, err)
 			err = d.Claim(c)
@@ -51,16 +51,16 @@ func TestMarkerFormatIsFixed(t *testing.T) {
 		switch name {
 		case "marker-alone.json": // as releases up to 0.8.0 create it
 			d.Server = cluster.ID{}
-			must(t, d.UpdateMarker(d.Marker))
+			must(t, d.UpdateMetadata(d.Metadata))
 		case "marker-cluster.json":
 			d.Provisional = false
-			must(t, d.UpdateMarker(d.Marker))
+			must(t, d.UpdateMetadata(d.Metadata))
 		case "marker-existing.json":
 			d.Existing = &peers.Existing{Cluster: cluster.ID{1}, Addresses: []string{"d.example.org:9325"}}
-			must(t, d.UpdateMarker(d.Marker))
+			must(t, d.UpdateMetadata(d.Metadata))
 		}
 		must(t, errors.Join(err, d.Close()))
-		got, err := os.ReadFile(filepath.Join(dir, markerName))
+		got, err := os.ReadFile(filepath.Join(dir, metadataName))
 		must(t, err)
 		golden := filepath.Join("testdata", "checksum", name)
 		if *rewrite {
@@ -69,29 +69,29 @@ func TestMarkerFormatIsFixed(t *testing.T) {
 		want, err := os.ReadFile(golden)
 		must(t, err)
 		if string(got) != string(want) {
-			t.Errorf("%s: the marker is now\n%s\nwant\n%s", name, got, want)
+			t.Errorf("%s: the metadata is now\n%s\nwant\n%s", name, got, want)
 		}
 		released, err := os.ReadFile(filepath.Join("testdata", name)) // as releases up to 0.4.0 write it
 		must(t, err)
 		for _, data := range [][]byte{want, released} {
-			if m, err := daemon.DecodeMarker(data); err != nil || !reflect.DeepEqual(m, d.Marker) {
-				t.Errorf("%s is read as %+v, %v; want %+v", name, m, err, d.Marker)
+			if m, err := daemon.DecodeMetadata(data); err != nil || !reflect.DeepEqual(m, d.Metadata) {
+				t.Errorf("%s is read as %+v, %v; want %+v", name, m, err, d.Metadata)
 			}
 		}
 	}
 }
 
-func TestMarkerWithAServerIDIsFixed(t *testing.T) {
+func TestMetadataWithAServerIDIsFixed(t *testing.T) {
 	want, err := os.ReadFile(filepath.Join("testdata", "checksum", "marker-server.json"))
 	must(t, err)
-	m, err := daemon.DecodeMarker(want)
+	m, err := daemon.DecodeMetadata(want)
 	if err != nil || m.Server != (cluster.ID{0x22, 0x04, 0x93, 0xb4}) || string(m.Encode()) != string(want) {
-		t.Errorf("the marker is read as %+v, %v, and written as\n%s", m, err, m.Encode())
+		t.Errorf("the metadata is read as %+v, %v, and written as\n%s", m, err, m.Encode())
 	}
 }
 
-func TestBadMarkerIsRejected(t *testing.T) {
-	for _, c := range []struct{ name, marker, says string }{
+func TestBadMetadataIsRejected(t *testing.T) {
+	for _, c := range []struct{ name, metadata, says string }{
 		{"no JSON", `{`, "is corrupt"},
 		{"newer", `{"format":3,"node":1,"shards":8}`, "has format 3, but this sqsd supports formats up to 2"},
 		{"no node", `{"format":1,"shards":8,"founders":[1]}`, "is corrupt"},
@@ -101,18 +101,18 @@ func TestBadMarkerIsRejected(t *testing.T) {
 		{"cluster misspelt", `{"format":1,"node":1,"shards":9,"cluster":"9"}`, "invalid cluster ID"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if m, err := daemon.DecodeMarker([]byte(c.marker)); err == nil || !strings.Contains(err.Error(), c.says) {
+			if m, err := daemon.DecodeMetadata([]byte(c.metadata)); err == nil || !strings.Contains(err.Error(), c.says) {
 				t.Errorf("read as %+v, %v; want an error that says %q", m, err, c.says)
 			}
 		})
 	}
 }
 
-func FuzzParseMarker(f *testing.F) {
+func FuzzParseMetadata(f *testing.F) {
 	f.Add([]byte(`{"format":1,"node":1,"shards":8,"founders":[1]}`))
 	f.Add([]byte(`{"format":"1"}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		m, err := daemon.DecodeMarker(data)
+		m, err := daemon.DecodeMetadata(data)
 		if err != nil {
 			return
 		}
@@ -122,14 +122,14 @@ func FuzzParseMarker(f *testing.F) {
 	})
 }
 
-func TestUpdateMarkerKeepsSegmentsFormat(t *testing.T) {
+func TestUpdateMetadataKeepsSegmentsFormat(t *testing.T) {
 	d, err := Open(t.TempDir())
 	must(t, err)
 	defer d.Close()
 	must(t, d.Claim(Claim{}))
 	must(t, d.AllowSegments())
-	must(t, d.UpdateMarker(d.Marker))
-	if must(t, d.Claim(Claim{})); d.Format != daemon.SegmentsMarkerFormat {
-		t.Errorf("the marker has format %d", d.Format)
+	must(t, d.UpdateMetadata(d.Metadata))
+	if must(t, d.Claim(Claim{})); d.Format != daemon.SegmentsMetadataFormat {
+		t.Errorf("the metadata has format %d", d.Format)
 	}
 }
