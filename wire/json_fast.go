@@ -171,7 +171,7 @@ func (r *jsonReader) names() (names Names) {
 // jsonReader reads a subset of JSON. Once it has declined, it has no more input, and its results mean nothing.
 type jsonReader struct {
 	in []byte
-	// free is the rest of the memory that all decoded strings share. It has room for those that remain in the input.
+	// free is the rest of the memory that all decoded strings share. It has space for those that remain in the input.
 	free     []byte
 	declined bool
 }

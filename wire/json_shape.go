@@ -11,9 +11,9 @@ const (
 	MaxJSONDepth = 64
 	// maxFilterDepth replaces it for a filter policy, which AWS allows 150 levels of keys.
 	maxFilterDepth = 160
-	// maxJSONValues leaves room for the largest request, which selects [MaxMovePositions] messages.
+	// maxJSONValues allows the largest request, which selects [MaxMovePositions] messages.
 	maxJSONValues = 2 * MaxMovePositions
-	// maxPolicyValues replaces it for a policy, whose statements take 200 bytes each. A topic's policy has room for 2,000 account IDs.
+	// maxPolicyValues replaces it for a policy, whose statements take 200 bytes each. A topic's policy can list 2,000 account IDs.
 	maxPolicyValues = 4000
 )
 

@@ -32,7 +32,7 @@ type PeekResponse struct {
 	More bool
 	// Omitted counts the messages before the last one returned that the request's Find has left out.
 	Omitted int `json:",omitzero"`
-	// EvictedThrough is set in a peek of deleted messages if some that it would select may have been erased to make room. They were deleted
+	// EvictedThrough is set in a peek of deleted messages if some that it would select may have been erased to free space. They were deleted
 	// up to this time.
 	EvictedThrough Time `json:",omitzero"`
 }

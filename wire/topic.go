@@ -16,7 +16,7 @@ const (
 	MaxTopicPolicyBytes     = 30 << 10
 	DefaultTopicMessageSize = 256 << 10
 	MaxSubjectLength        = 100
-	// MaxPublishAttributes leaves room for the subject, which is stored as an attribute (sqsd).
+	// MaxPublishAttributes reserves one for the subject, which is stored as an attribute (sqsd).
 	MaxPublishAttributes = MaxPairs - 1
 	// TopicPageSize is the length of a page of topics or subscriptions.
 	TopicPageSize = 100

@@ -20,7 +20,7 @@ func TestDeliveryLimits(t *testing.T) {
 		{Name: "at the rate", Calls: limited(rate, "1/5s", briefly(3, empty), briefly(7, second))},
 		{Name: "within the burst", Calls: limited(rate, "1/5s burst=2", briefly(3, second))},
 		{Name: "rate may have changed", Calls: limited(rate, "1/5s", Lost(3, Tagged(rate, "off")), briefly(4, second))},
-		{Name: "delete makes room", Calls: limited(inFlight, "1", briefly(3, DeleteMessage("q", "m1#1").OK()), briefly(4, second))},
+		{Name: "delete frees a slot", Calls: limited(inFlight, "1", briefly(3, DeleteMessage("q", "m1#1").OK()), briefly(4, second))},
 
 		{Name: "above the rate", Calls: limited(rate, "1/5s", briefly(6, second)), Violates: model.Linearizable},
 		{Name: "above the in-flight limit", Calls: limited(inFlight, "1", briefly(6, second)), Violates: model.Linearizable},
@@ -52,14 +52,14 @@ func TestOnlyHeartbeatsKeepTheirPlaceInTheLimit(t *testing.T) {
 	now, extend := SetAttributes("q", wire.AttrRetryNow, "true").OK(), ChangedInMode(wire.VisibilityExtend, "m1#1", 20)
 	runCases(t, []Case{
 		{Name: "heartbeat holds", Calls: after("heartbeat", "", empty)},
-		{Name: "retry makes room", Calls: after("retry", "", second)},
+		{Name: "retry frees a slot", Calls: after("retry", "", second)},
 		{Name: "retry is ended", Calls: after("retry", "", now, again)},
 		{Name: "extension holds again", Calls: after("retry", "", extend, empty)},
-		{Name: "failure makes room", Calls: after("heartbeat", wire.VisibilityFail, second)},
+		{Name: "failure frees a slot", Calls: after("heartbeat", wire.VisibilityFail, second)},
 		{Name: "failure is ended", Calls: after("heartbeat", wire.VisibilityFail, now, again)},
 
-		{Name: "heartbeat makes room", Calls: after("heartbeat", "", second), Violates: model.Linearizable},
-		{Name: "extension makes room", Calls: after("retry", wire.VisibilityExtend, second), Violates: model.Linearizable},
+		{Name: "heartbeat frees a slot", Calls: after("heartbeat", "", second), Violates: model.Linearizable},
+		{Name: "extension frees a slot", Calls: after("retry", wire.VisibilityExtend, second), Violates: model.Linearizable},
 		{Name: "retry holds", Calls: after("retry", "", empty), Violates: model.PromptDelivery},
 		{Name: "retry is early", Calls: after("retry", "", again), Violates: model.ExclusiveDelivery},
 		{Name: "failure holds", Calls: after("heartbeat", wire.VisibilityFail, empty), Violates: model.PromptDelivery},

@@ -32,9 +32,9 @@ func TestBackoffFreesTheInFlightLimit(t *testing.T) {
 	runScenarios(t, []scenario{
 		{"limit is exceeded", story(start, at(999, second)), model.Linearizable},
 		{"backoff uses up the limit", story(start, at(1000, empty)), model.PromptDelivery},
-		{"timeout makes room", story(start, at(999, empty), at(1000, second)), ""},
-		{"retry makes room", story(start, at(1, ChangedInMode(wire.VisibilityRetry, "m1#1", 9), second)), ""},
-		{"defer makes room", story(start, at(1, ChangedInMode(wire.VisibilityDefer, "m1#1", 9), second)), ""},
+		{"timeout frees a slot", story(start, at(999, empty), at(1000, second)), ""},
+		{"retry frees a slot", story(start, at(1, ChangedInMode(wire.VisibilityRetry, "m1#1", 9), second)), ""},
+		{"defer frees a slot", story(start, at(1, ChangedInMode(wire.VisibilityDefer, "m1#1", 9), second)), ""},
 	})
 }
 
@@ -56,6 +56,6 @@ func TestNewRateInheritsSpentTokens(t *testing.T) {
 	runScenarios(t, []scenario{
 		{"delivery is early", halfway("1/s", at(599, second)), model.Linearizable},
 		{"delivery is late", halfway("1/s", at(600, empty)), model.PromptDelivery},
-		{"larger burst makes room", halfway("1/s burst=2", at(100, second)), ""},
+		{"larger burst frees a slot", halfway("1/s burst=2", at(100, second)), ""},
 	})
 }

@@ -35,7 +35,7 @@ func (r *restorer) overwrites(shard topology.ShardID) bool {
 // comparison is how one queue or topic differs from the backup.
 type comparison struct {
 	differences []Difference
-	excessTags  []string // the keys of the backup's tags for which there is no room
+	excessTags  []string // the keys of the backup's tags that exceed the limit on tags
 }
 
 // compare adds the settings that differ between the cluster and the backup. after has their values after the import.

@@ -25,7 +25,7 @@ func (c *comparison) compareTags(of wire.Resource, current, saved wire.Pairs, ke
 	return set, after
 }
 
-// excessTags returns the keys of the added tags for which there is no room. Tags that configure a queue get room first.
+// excessTags returns the keys of the added tags that exceed the limit on tags. Tags that configure a queue are kept first.
 func excessTags(current, added wire.Pairs) (keys []string) {
 	for _, settings := range []bool{true, false} {
 		for _, t := range added {

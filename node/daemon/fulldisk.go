@@ -48,7 +48,7 @@ func (d *Daemon) rejoinIfDiskFull(ctx context.Context) {
 	}
 }
 
-// awaitFullDisk waits until only a rejoin can make room for a snapshot. It returns false if ctx ends first.
+// awaitFullDisk waits until only a rejoin can free space for a snapshot. It returns false if ctx ends first.
 func (d *Daemon) awaitFullDisk(ctx context.Context) bool {
 	for ctx.Err() == nil {
 		if !d.mayRejoinForSpace() {
@@ -81,7 +81,7 @@ func (d *Daemon) mayRejoinForSpace() bool {
 	return err == nil && rejoinMayHelp(d.disk.Space(), all)
 }
 
-// rejoinMayHelp reports whether the disk is full. With more space than that, makeRoomForSnapshots replaces single replicas. A forked
+// rejoinMayHelp reports whether the disk is full. With more space than that, freeSpaceForSnapshots replaces single replicas. A forked
 // replica rules out the rejoin, which would free nothing: the peers lack some of its messages.
 func rejoinMayHelp(space replica.Space, replicas []replica.Status) bool {
 	return space == replica.SpaceFull && !slices.ContainsFunc(replicas, func(s replica.Status) bool { return s.Forked })

@@ -11,7 +11,7 @@ func TestFullNodeRejoinsOnlyIfDroppingLocalStateFreesEnoughSpace(t *testing.T) {
 	full := DiskUsage{State: 90, Free: 4, Reserve: 10}
 	for _, c := range []struct {
 		name     string
-		room     DiskUsage
+		usage    DiskUsage
 		messages [3]int // of node 1, which asks, and the others
 		want     bool
 	}{
@@ -20,7 +20,7 @@ func TestFullNodeRejoinsOnlyIfDroppingLocalStateFreesEnoughSpace(t *testing.T) {
 		{"one of the others has much", full, [3]int{9, 1, 9}, false},
 		{"the others have nothing", full, [3]int{9, 0, 0}, true},
 		{"a snapshot does not fit beside, but in place of the state", DiskUsage{State: 90, Free: 60, Reserve: 10}, [3]int{9, 9, 9}, true},
-		{"the disk has just got room again", DiskUsage{State: 90, Free: 200, Reserve: 10}, [3]int{9, 9, 9}, false},
+		{"the disk has just got free space again", DiskUsage{State: 90, Free: 200, Reserve: 10}, [3]int{9, 9, 9}, false},
 		{"others fill the disk", DiskUsage{State: 1, Free: 4, Reserve: 10}, [3]int{9, 0, 0}, false},
 		{"the others are of a release that does not say", full, [3]int{9, unknown, unknown}, false},
 	} {
@@ -30,7 +30,7 @@ func TestFullNodeRejoinsOnlyIfDroppingLocalStateFreesEnoughSpace(t *testing.T) {
 				reports[i].Messages = &n
 			}
 		}
-		if got := c.room.fitsOnlyInPlace(reports[0], reports[1:]); got != c.want {
+		if got := c.usage.fitsOnlyInPlace(reports[0], reports[1:]); got != c.want {
 			t.Errorf("%s: fits: %t, want %t", c.name, got, c.want)
 		}
 	}

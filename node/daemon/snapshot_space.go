@@ -8,9 +8,9 @@ import (
 	"sqsd/node/task"
 )
 
-// makeRoomForSnapshots removes each replica whose snapshot fits on the disk only in its place. The leader accepts a removal only if the
+// freeSpaceForSnapshots removes each replica whose snapshot fits on the disk only in its place. The leader accepts a removal only if the
 // other voters are an up-to-date quorum. The replica is then deleted, and the controller adds an empty one.
-func (d *Daemon) makeRoomForSnapshots(ctx context.Context) {
+func (d *Daemon) freeSpaceForSnapshots(ctx context.Context) {
 	for d.blocked.Wait(ctx, d.running) {
 		before := d.blockingReplicas()
 		// A removal cannot be undone, and another program may need the space only briefly.

@@ -150,7 +150,7 @@ func (c *call) handOver(ctx context.Context) replica.Result {
 	return c.result
 }
 
-// admit reserves room for a send in the window of its current shard's leader, and reports whether it had to wait. A redirected send
+// admit reserves capacity for a send in the window of its current shard's leader, and reports whether it had to wait. A redirected send
 // first leaves its previous window, so that windows cannot deadlock.
 func (c *call) admit(ctx context.Context, control *flow.Controller, arrived time.Duration) (waited bool, err *wire.Error) {
 	if control == nil || !wire.IsSend(c.Request) || control.Covers(c.ticket, c.shard, c.Request) {

@@ -204,7 +204,7 @@ func (m *Machine) dropUncountedKept(q *queue) {
 	}
 }
 
-// EvictCommand makes room for new messages: it deletes a queue's spans of kept messages that end at or before a position. The leader
+// EvictCommand frees space for new messages: it deletes a queue's spans of kept messages that end at or before a position. The leader
 // proposes it.
 type EvictCommand struct {
 	wire.Caller

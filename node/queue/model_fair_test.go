@@ -15,7 +15,7 @@ import (
 func TestSpecFairQueues(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := newPair(t, "a", "b")
-		p.limits.MaxInFlight = rapid.SampledFrom([]int{p.limits.MaxInFlight, 1000}).Draw(t, "room for waits")
+		p.limits.MaxInFlight = rapid.SampledFrom([]int{p.limits.MaxInFlight, 1000}).Draw(t, "in-flight limit")
 		p.resetSpec()
 		retention := wire.Pair{Name: wire.AttrMessageRetentionPeriod, Value: "60"}
 		policy := wire.Pair{Name: wire.AttrRedrivePolicy, Value: redriveTo("b", rapid.SampledFrom([]int{1, 2, 1000}).Draw(t, "receives"))}

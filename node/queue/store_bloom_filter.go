@@ -13,7 +13,7 @@ import (
 const (
 	// maxFilterBytes bounds all filters of a shard. A queue whose filter does not fit reads from the store.
 	maxFilterBytes = 16 << 20
-	// A new filter has room for between minHeadroom and maxHeadroom times the current keys.
+	// A new filter has capacity for between minHeadroom and maxHeadroom times the current keys.
 	minHeadroom, maxHeadroom = 2, 4
 	// missesPerPage is the number of lookups of absent keys that cost as much as scanning Config.PageKeys keys.
 	missesPerPage = 2
@@ -128,7 +128,7 @@ func (m *Machine) needsFilter(id filterID, keys int) bool {
 }
 
 func (m *Machine) newFilter(id filterID, keys int) *keyFilter {
-	share := (maxFilterBytes - m.filters.bytes) / 2 // leave room for other filters
+	share := (maxFilterBytes - m.filters.bytes) / 2 // leave memory for other filters
 	f := &keyFilter{words: make([]uint64, (min(max(share, minHeadroom*keys), maxHeadroom*keys)+7)/8)}
 	m.filters.byClass[id] = f
 	m.filters.bytes += f.capacity()

@@ -51,7 +51,7 @@ func TestDeletionsInAnyOrderMergeIntoOneGap(t *testing.T) {
 	}
 }
 
-func TestFullGapsMakeRoomWhenTheOldestMessageAdvances(t *testing.T) {
+func TestFullGapsRegainCapacityWhenTheOldestMessageAdvances(t *testing.T) {
 	const end = 2 * maxGaps * gapBlock
 	var all gaps
 	for ordinal := uint64(0); ordinal < end; ordinal += gapBlock {

@@ -7,7 +7,7 @@ import (
 	"sqsd/wire"
 )
 
-// limitedSubscriber is a queue on shard 1 with room for three copies.
+// limitedSubscriber is a queue on shard 1 with space for three copies.
 type limitedSubscriber struct{ *fanOutCluster }
 
 // newCaughtUpSubscriber returns a subscriber that has just received the 20 copies of an outage.

@@ -11,8 +11,8 @@
   let view = views.focus, name = 'focus';
 
   function around([from, to]) {
-    const room = Math.max(0.2, (to - from) * 0.05);
-    return [Math.max(0, Math.min(from, data.from) - room), Math.min(data.end, to + room)];
+    const margin = Math.max(0.2, (to - from) * 0.05);
+    return [Math.max(0, Math.min(from, data.from) - margin), Math.min(data.end, to + margin)];
   }
 
   function element(parent, tag, attributes, text) {

@@ -44,5 +44,5 @@ func (a *availability) isSlowedByLimits(op *operation) bool {
 	if !op.Unknown {
 		return !a.world.plan.hasRealisticLimits()
 	}
-	return !a.world.plan.hasRealisticEntries() && saysLogBacklog.matches(op.unavailable) && op.hasWaitedForRoom()
+	return !a.world.plan.hasRealisticEntries() && saysLogBacklog.matches(op.unavailable) && op.hasWaitedForCapacity()
 }

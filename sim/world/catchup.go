@@ -201,11 +201,11 @@ func (g *groupLog) leader() *replicaCopy {
 // couldReplicate reports whether a replica has led since an instant, and no fault has kept it from replicating to another.
 func (r *replicaCopy) couldReplicate(to *replicaCopy, since time.Duration) bool {
 	w := r.world
-	return r.ledSince < since && !w.absence.isThrottled(r.group, since) && to.hadRoom(since) && w.wasSteady(r.at, to.at, since)
+	return r.ledSince < since && !w.absence.isThrottled(r.group, since) && to.hadFreeSpace(since) && w.wasSteady(r.at, to.at, since)
 }
 
-// hadRoom reports whether a replica's disk has had space for anything since an instant.
-func (r *replicaCopy) hadRoom(since time.Duration) bool {
+// hadFreeSpace reports whether a replica's disk has had space for anything since an instant.
+func (r *replicaCopy) hadFreeSpace(since time.Duration) bool {
 	return r.at.disk.Space() == replica.SpaceOK && r.at.hadSpace(since) && !r.world.absence.hasLimited(r.at)
 }
 

@@ -131,7 +131,7 @@ func (r *replicaCopy) checkCutOff(id topology.NodeID) {
 	applied := r.status.Applied
 	earlier, wasMember := r.hints[id]
 	has := min(r.reached[id], cmp.Or(earlier, r.start), cmp.Or(r.readHint(id), r.start))
-	if !wasMember || has < r.start || !r.hadRoom(w.Now()) {
+	if !wasMember || has < r.start || !r.hadFreeSpace(w.Now()) {
 		return
 	}
 

@@ -121,7 +121,7 @@ func (r *replicaCopy) checkSnapshot(to topology.MemberID) {
 // mayRepeat reports whether a snapshot has had a reason to leave its receiver behind.
 func (r *replicaCopy) mayRepeat(t *sentSnapshot, to *replicaCopy) bool {
 	w := r.world
-	if t.receiver != to || to.status.Term > r.term || !to.hadRoom(t.began) {
+	if t.receiver != to || to.status.Term > r.term || !to.hadFreeSpace(t.began) {
 		return true
 	}
 	return (w.Now() > t.began+stallTicks*w.plan.cluster.tick && r.wasDisturbed(to, t.began)) ||
@@ -161,7 +161,7 @@ func (r *replicaCopy) checkChunk(e event.Chunk) {
 		return
 	case w.plan.promptness() >= 3*w.plan.cluster.tick: // even a prompt acknowledgement may be too late
 		return
-	case to.status.Term != r.term, !to.hadRoom(since), r.wasDisturbed(to, t.began): // a fault explains it
+	case to.status.Term != r.term, !to.hadFreeSpace(since), r.wasDisturbed(to, t.began): // a fault explains it
 		return
 	}
 

@@ -394,7 +394,7 @@ func (a *availability) isExplainedByLoad(op *operation) bool {
 		return !op.Unknown && (a.competesWithLoad(op, since, now) || op.outrunsCopies())
 	case saysLogBacklog.matches(op.unavailable) && a.offeredCommandBytes(op)+w.plan.transferBytes() > w.plan.pendingLimit():
 		return true
-	case !op.hasWaitedForRoom():
+	case !op.hasWaitedForCapacity():
 		return false
 	case publishes: // the copy window is the only pool that the clients of different nodes share
 		return a.competesWithLoad(op, now, now) || op.outrunsCopies()
@@ -402,8 +402,8 @@ func (a *availability) isExplainedByLoad(op *operation) bool {
 	return w.clients.underPressure(op.node, now, now)
 }
 
-// hasWaitedForRoom reports whether an operation that has just ended took as long as a node must wait before it sheds load.
-func (op *operation) hasWaitedForRoom() bool {
+// hasWaitedForCapacity reports whether an operation that has just ended took as long as a node must wait before it sheds load.
+func (op *operation) hasWaitedForCapacity() bool {
 	w := op.client.world
 	return w.Now()-time.Duration(op.Call) >= w.plan.cluster.callTimeout*2/5
 }

@@ -147,7 +147,7 @@ func (s *teamsTrial) failMessages(n int) {
 	}
 }
 
-// reachQuota gives team A room for one more message and one more queue. It has two dead letters, two queues and a topic.
+// reachQuota gives team A quota for one more message and one more queue. It has two dead letters, two queues and a topic.
 func (s *teamsTrial) reachQuota() {
 	const crashPercent = 50
 	const lastQueue = "team-a-last"

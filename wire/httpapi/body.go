@@ -94,7 +94,7 @@ func bodyTooLong(limit int64) *wire.Error {
 // bufferStep bounds how far a buffer exceeds the memory that its request has reserved.
 const bufferStep = 32 << 10
 
-// bufferSizes are the capacities of pooled buffers, up to that for the largest message. The first leaves room for a message within
+// bufferSizes are the capacities of pooled buffers, up to that for the largest message. The first fits a message within
 // smallBody, so that most responses need no flow control.
 var bufferSizes = func() []int {
 	sizes := []int{smallBody * 3 / 4, bufferStep / 2}

@@ -65,7 +65,7 @@ type BundledCall struct {
 // BundleResponse has a result for each call, in the same order.
 type BundleResponse struct{ Results []BundledResult }
 
-// BundledResult is the response that a call would have got alone. It is zero if the bundle has no room or time for it.
+// BundledResult is the response that a call would have got alone. It is zero if the bundle has no space or time for it.
 type BundledResult struct {
 	Status int
 	// QueryError is the header [QueryErrorHeader].

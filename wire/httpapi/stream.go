@@ -176,7 +176,7 @@ func (s *stream) pieces(yield func([]byte) bool) {
 	defer pieceBuffers.Put(buffer)
 	piece := buffer[:0]
 
-	makeRoom := func() bool {
+	freeSpace := func() bool {
 		if len(piece) < pieceBytes {
 			return true
 		}
@@ -187,7 +187,7 @@ func (s *stream) pieces(yield func([]byte) bool) {
 
 	for _, g := range s.segments {
 		for step := range slices.Chunk(g.binary, stepBytes) {
-			if !makeRoom() {
+			if !freeSpace() {
 				return
 			}
 			piece = base64.StdEncoding.AppendEncode(piece, step)
@@ -195,7 +195,7 @@ func (s *stream) pieces(yield func([]byte) bool) {
 
 		for step := range textSteps(g.text) {
 			switch {
-			case !makeRoom():
+			case !freeSpace():
 				return
 			case g.verbatim:
 				piece = append(piece, step...)

@@ -208,7 +208,7 @@ func TestKeptMessagesGiveWayToAQuota(t *testing.T) {
 	}
 
 	p.waitLog(t, "that queue shop-q kept, because its quota is full")
-	eventually(t, func() bool { return strings.Contains(p.users(t, "queue show shop-q"), "erased early to make room") })
+	eventually(t, func() bool { return strings.Contains(p.users(t, "queue show shop-q"), "erased early to free space") })
 	wantParts(t, p.users(t, "queue show shop-q"), "kept after their delete")
 	wantParts(t, p.users(t, "quota list"), "0 B of 1.0 MiB (and ")
 	printed, _ := p.tryUsers(t, "doctor")

@@ -64,7 +64,7 @@ type route struct {
 	class  trafficClass
 }
 
-// trafficClass separates the windows of a route. A Publish holds its room while it waits for transfers, so it must not delay those, or
+// trafficClass separates the windows of a route. A Publish holds its capacity while it waits for transfers, so it must not delay those, or
 // sends.
 type trafficClass uint8
 
@@ -195,8 +195,8 @@ func (c *Controller) sendWindow(shard topology.ShardID, class trafficClass) *Poo
 // The file call_deadline.go of package replica has the rest of a request's timeline.
 func Patience(callTimeout time.Duration) time.Duration { return 2 * callTimeout }
 
-// AdmitSend waits until the window of a shard's leader has room for a send, and reports whether it had to wait. It rejects a send whose
-// [Patience] is over even if there is room, because the client's retry might then come too late to be deduplicated.
+// AdmitSend waits until the window of a shard's leader has capacity for a send, and reports whether it had to wait. It rejects a send whose
+// [Patience] is over even if there is capacity, because the client's retry might then come too late to be deduplicated.
 func (c *Controller) AdmitSend(ctx context.Context, shard topology.ShardID, req wire.Request) (t *Ticket, waited bool, err *wire.Error) {
 	return c.AdmitSendAfter(ctx, req.By().Waited, shard, req)
 }

@@ -65,9 +65,9 @@ func (m *Meter) IsWithinQuota(queueName string) bool {
 // script holds. A leader cannot tell those sends from a producer's, nor the script's receives from a monitor's. The allowance is therefore
 // small, and receives renew it only once per period. It lapses two periods after its last renewal.
 const (
-	replayRoom   = 1 << 20 // or the size limit, if that is lower
-	maxHeldBytes = wire.MaxReceiveMessages * wire.MaxMessageBytes
-	replayPeriod = time.Minute
+	replayAllowance = 1 << 20 // or the size limit, if that is lower
+	maxHeldBytes    = wire.MaxReceiveMessages * wire.MaxMessageBytes
+	replayPeriod    = time.Minute
 )
 
 // replay is the state of a full dead-letter queue.
@@ -86,7 +86,7 @@ func (r *replay) update(q FullQueue, limit uint64, isFirst bool, now time.Durati
 	age := now - r.renewedAt
 	isDue := r.ceiling == 0 || age >= replayPeriod
 	if isReceivedFrom && isDue {
-		r.ceiling = r.bytes + min(replayRoom, limit) + min(q.InFlightBytes, maxHeldBytes)
+		r.ceiling = r.bytes + min(replayAllowance, limit) + min(q.InFlightBytes, maxHeldBytes)
 		r.renewedAt = now
 	} else if age >= 2*replayPeriod {
 		r.ceiling = 0

@@ -43,8 +43,8 @@ func TestNodeThatStartsOnLowSpaceCountsFromItsFirstMeasurement(t *testing.T) {
 // withReplay starts a test with a full dead-letter queue that a client receives from, and a source with a backlog.
 func withReplay(t *testing.T, test func(*testing.T, *cluster, *Meter)) {
 	withMeter(t, nil, func(t *testing.T, c *cluster, m *Meter) {
-		c.set("jobs", "failed", 50*replayRoom, 0)
-		c.set("failed", "", 90*replayRoom, 10*replayRoom)
+		c.set("jobs", "failed", 50*replayAllowance, 0)
+		c.set("failed", "", 90*replayAllowance, 10*replayAllowance)
 		m.SizeOf("failed")
 		c.change(func(r *Report) { r.Full = []FullQueue{{Name: "failed", InFlightBytes: 1}} })
 		test(t, c, m)
@@ -54,8 +54,8 @@ func withReplay(t *testing.T, test func(*testing.T, *cluster, *Meter)) {
 func TestReplayNeedsNoConsumer(t *testing.T) {
 	withReplay(t, func(t *testing.T, c *cluster, m *Meter) {
 		for moved := range uint64(80) {
-			c.set("failed", "", (90-moved)*replayRoom, 10*replayRoom)
-			c.set("jobs", "failed", (50+moved)*replayRoom, 0)
+			c.set("failed", "", (90-moved)*replayAllowance, 10*replayAllowance)
+			c.set("jobs", "failed", (50+moved)*replayAllowance, 0)
 			time.Sleep(lag)
 			if !m.AdmitsReplay("failed") {
 				t.Fatalf("the replay stops after %d MiB", moved)
@@ -64,14 +64,14 @@ func TestReplayNeedsNoConsumer(t *testing.T) {
 	})
 }
 
-func TestMonitorOfDeadLettersRenewsTheRoomOncePerPeriod(t *testing.T) {
+func TestMonitorOfDeadLettersRenewsTheAllowanceOncePerPeriod(t *testing.T) {
 	withReplay(t, func(t *testing.T, c *cluster, m *Meter) {
 		const periods = 10
 		var sent uint64
 		for range periods * replayPeriod / lag {
 			if m.AdmitsReplay("failed") {
 				sent++
-				c.set("failed", "", (90+2*sent)*replayRoom, 10*replayRoom)
+				c.set("failed", "", (90+2*sent)*replayAllowance, 10*replayAllowance)
 			}
 			time.Sleep(lag)
 		}
@@ -82,11 +82,11 @@ func TestMonitorOfDeadLettersRenewsTheRoomOncePerPeriod(t *testing.T) {
 	})
 }
 
-func TestReplayHasRoomForTheBatchThatItHolds(t *testing.T) {
+func TestAllowanceCoversTheBatchThatAReplayHolds(t *testing.T) {
 	withReplay(t, func(t *testing.T, c *cluster, m *Meter) {
-		c.change(func(r *Report) { r.Full = []FullQueue{{Name: "failed", InFlightBytes: 5 * replayRoom}} })
+		c.change(func(r *Report) { r.Full = []FullQueue{{Name: "failed", InFlightBytes: 5 * replayAllowance}} })
 		time.Sleep(replayPeriod)
-		c.set("jobs", "failed", 55*replayRoom, 0)
+		c.set("jobs", "failed", 55*replayAllowance, 0)
 		time.Sleep(lag)
 
 		if !m.AdmitsReplay("failed") {
@@ -95,7 +95,7 @@ func TestReplayHasRoomForTheBatchThatItHolds(t *testing.T) {
 	})
 }
 
-func TestRoomLapsesUntilTheNextReceive(t *testing.T) {
+func TestAllowanceLapsesUntilTheNextReceive(t *testing.T) {
 	withReplay(t, func(t *testing.T, c *cluster, m *Meter) {
 		c.change(func(r *Report) { r.Full = []FullQueue{{Name: "failed", Received: 1}} })
 		time.Sleep(2 * replayPeriod)
@@ -105,7 +105,7 @@ func TestRoomLapsesUntilTheNextReceive(t *testing.T) {
 
 		c.change(func(r *Report) { r.Full = []FullQueue{{Name: "failed", Received: 2}} })
 		if !m.AdmitsReplay("failed") {
-			t.Error("a receive without a visibility timeout gives no room")
+			t.Error("a receive without a visibility timeout gives no allowance")
 		}
 	})
 }

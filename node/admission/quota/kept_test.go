@@ -20,7 +20,7 @@ func TestLargestKeepersGiveWayToAQuota(t *testing.T) {
 	}
 }
 
-func TestDeletesSinceTheMeasurementMakeRoomForThemselves(t *testing.T) {
+func TestDeletesSinceTheMeasurementFreeTheirOwnSpace(t *testing.T) {
 	report := Report{Catalog: []Entry{{Key: "q"}}, Bytes: []uint64{990}, Kept: []KeptQueue{{"q", 20}}}
 	var m Meter
 	m.latest.Store(newUsage([]Quota{{MaxBytes: 1000}}, history{}.with([]Report{report}, 0)))

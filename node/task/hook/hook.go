@@ -20,7 +20,7 @@ const (
 	ShortListing  Point = "short-listing"  // a listing first asks each shard for one name
 	FilterMiss    Point = "filter-miss"    // a Publish misses the cache of filters
 
-	FullWindow     Point = "full-window"     // an operation or transfer queues for room in its window
+	FullWindow     Point = "full-window"     // an operation or transfer queues for capacity in its window
 	WithholdCredit Point = "withhold-credit" // a response queues for memory
 
 	EarlySave       Point = "early-save"       // the write buffer goes to the state store before it is full

@@ -73,7 +73,7 @@ func (r *refusals) noteCommitted(e event.Command) {
 func (r *refusals) check(t *queue.Transfer, why queue.Cause, at model.Position) {
 	const lateMillis = 250
 	wasFull := r.sizes.WasAtLimit(t.Target, time.Duration(at.Time-r.env.Epoch)*time.Millisecond-r.env.ClockError())
-	wasFull = wasFull && !r.sizes.hasHadRoom(t.Target, r.published[t.MessageID()])
+	wasFull = wasFull && !r.sizes.hasStayedBelowLimit(t.Target, r.published[t.MessageID()])
 	if !wasFull && (why == queue.Full || (t.IsRefused() && !r.env.EnforcesPolicies)) {
 		engine.Violate(model.FanOut, t.Target, "the leader refused a message from topic %s, although the queue was below its size limit",
 			t.Source)

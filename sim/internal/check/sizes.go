@@ -15,9 +15,9 @@ import (
 // Sizes checks each accepted send against the size limit, and the sizes that its queue had meanwhile. Replicas report those sizes, and
 // the specification checks samples of them.
 type Sizes struct {
-	env     *env
-	history map[string][]sizeAt // by queue; empty in runs without size thresholds
-	room    map[string]room     // by queue; valid while it is below its limit
+	env        *env
+	history    map[string][]sizeAt   // by queue; empty in runs without size thresholds
+	belowLimit map[string]belowLimit // by queue; valid while it is below its limit
 }
 
 // sizeAt is the size of a queue from an instant on.
@@ -31,18 +31,18 @@ type sizeAt struct {
 	deadLetterQueue string
 }
 
-// room is a period in which a queue is below its size limit.
-type room struct {
+// belowLimit is a period in which a queue is below its size limit.
+type belowLimit struct {
 	from         replica.Position
 	acknowledged time.Duration // when a client first had the response to a command in it, or engine.Forever
 }
 
 func checkSizes(env *env) *Sizes {
-	s := &Sizes{env, map[string][]sizeAt{}, map[string]room{}}
+	s := &Sizes{env, map[string][]sizeAt{}, map[string]belowLimit{}}
 	if env.MaxQueueBytes > 0 || env.SmallQueueBytes > 0 {
 		env.on.GroupAdvanced.Subscribe(s.follow)
 		env.on.Responded.Subscribe(s.check)
-		env.on.Responded.Subscribe(s.noteRoom)
+		env.on.Responded.Subscribe(s.noteBelowLimit)
 	}
 	return s
 }
@@ -91,25 +91,25 @@ func (s *Sizes) follow(e event.Progress) {
 		if (i >= 0 || last.shard == shard) && now != last {
 			s.history[name] = append(s.history[name], now)
 			if now.full || last.full || last.shard != shard {
-				s.room[name] = room{replica.Position{Shard: e.Shard, Index: e.Status.Applied}, engine.Forever}
+				s.belowLimit[name] = belowLimit{replica.Position{Shard: e.Shard, Index: e.Status.Applied}, engine.Forever}
 			}
 		}
 	}
 }
 
-func (s *Sizes) noteRoom(e event.Response) {
+func (s *Sizes) noteBelowLimit(e event.Response) {
 	name := e.Op.Request.Resource().Key()
 	at := e.Result.At
-	r, found := s.room[name]
+	r, found := s.belowLimit[name]
 	if found && !at.Read && at.Shard == r.from.Shard && at.Index >= r.from.Index {
-		s.room[name] = room{r.from, min(r.acknowledged, s.env.Now())}
+		s.belowLimit[name] = belowLimit{r.from, min(r.acknowledged, s.env.Now())}
 	}
 }
 
-// hasHadRoom reports whether a queue has been below its limit ever since a response before an instant. No leader may ignore that.
-func (s *Sizes) hasHadRoom(queue string, before time.Duration) bool {
+// hasStayedBelowLimit reports whether a queue has been below its limit ever since a response before an instant. No leader may ignore that.
+func (s *Sizes) hasStayedBelowLimit(queue string, before time.Duration) bool {
 	all := s.history[queue]
-	return len(all) > 0 && !all[len(all)-1].full && s.room[queue].acknowledged < before
+	return len(all) > 0 && !all[len(all)-1].full && s.belowLimit[queue].acknowledged < before
 }
 
 // since returns the sizes that a leader may have seen in a queue since an instant.

@@ -153,7 +153,7 @@ func (v view) hidden(as wire.MessageState, applies bool) (all []end) {
 	return all
 }
 
-// backoffStarts returns the ends of the timeouts that receives have set, which make room under an in-flight limit. A peek omits them.
+// backoffStarts returns the ends of the timeouts that receives have set, which free a slot under an in-flight limit. A peek omits them.
 func (v view) backoffStarts() (all []end) {
 	for _, m := range v.messages {
 		if receive := v.issuer(m.Message.ReceiptHandle); receive != nil && v.hasLimits && v.hasBackoff() && !m.InBackoff {

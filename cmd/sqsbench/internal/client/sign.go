@@ -76,11 +76,11 @@ func (s *Signer) appendHeaders(b []byte, host string, p protocol, invocation str
 		}
 	}
 
-	var room [512]byte
+	var buffer [512]byte
 	const canonical = "POST\n/\n\n%scontent-length:%d\ncontent-type:%s\nhost:%s\nx-amz-date:%s\n%s\n%s\n%x"
-	request := sha256.Sum256(fmt.Appendf(room[:0], canonical, first, len(payload), p.contentType, host, now.date, more, names,
+	request := sha256.Sum256(fmt.Appendf(buffer[:0], canonical, first, len(payload), p.contentType, host, now.date, more, names,
 		sha256.Sum256(payload)))
-	signature := mac(now.key, fmt.Appendf(room[:0], "AWS4-HMAC-SHA256\n%s\n%s\n%x", now.date, now.scope, request))
+	signature := mac(now.key, fmt.Appendf(buffer[:0], "AWS4-HMAC-SHA256\n%s\n%s\n%x", now.date, now.scope, request))
 
 	return fmt.Appendf(b, "\r\nX-Amz-Date: %s\r\nAuthorization: AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%x",
 		now.date, s.credentials.AccessKeyID, now.scope, names, signature)

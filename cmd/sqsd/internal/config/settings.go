@@ -61,7 +61,7 @@ func (s *Settings) addServerSettings() {
 	s.addPath("data-dir", &s.DataDir, "./sqsd-data", "`directory` that holds this node's data")
 	s.add("listen", anyText(&s.Listen), "127.0.0.1:9324", "`host:port` of the SQS endpoint")
 	s.add("public-url", s.setPublicURL, "", "base `URL` of queue URLs (default: the address that the client used)")
-	// The default leaves room for a few thousand long-polling workers, each of which holds a connection.
+	// The default allows a few thousand long-polling workers, each of which holds a connection.
 	s.add("max-connections", count(&s.MaxConnections, maxConnections), "10000",
 		"maximum `number` of connections to --listen; at the limit, a new connection replaces an idle one or waits")
 	s.add("memory-budget", s.setMemoryBudget, "",

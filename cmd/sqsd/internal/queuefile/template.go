@@ -219,8 +219,8 @@ func resourceName(at tree.Pos, id string, resource *tree.Value, nameProperty, fi
 	}
 
 	const hash = 8 // CDK ends its long IDs with a hash that makes them unique
-	if room := wire.MaxQueueNameLength - len(suffix); len(id) > room {
-		id = id[:room-hash] + id[len(id)-hash:]
+	if longest := wire.MaxQueueNameLength - len(suffix); len(id) > longest {
+		id = id[:longest-hash] + id[len(id)-hash:]
 	}
 	return at.NewString(id + suffix)
 }

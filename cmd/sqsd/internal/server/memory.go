@@ -28,7 +28,7 @@ const (
 )
 
 const (
-	// MinMemoryBudget leaves room for the largest request and the largest response.
+	// MinMemoryBudget fits the largest request and the largest response.
 	MinMemoryBudget = 32 << 20
 	// maxDefaultBudget caps the default, because more memory only lets more requests wait inside the node.
 	maxDefaultBudget = 1 << 30

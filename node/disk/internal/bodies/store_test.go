@@ -251,7 +251,7 @@ func TestBodiesDoNotMoveWhileASnapshotKeepsTheirFiles(t *testing.T) {
 	n.free = 4 * segmentBytes
 	n.settle()
 	if got := n.inline(); got > 0 {
-		t.Errorf("%d bodies are stored twice, on a disk with room for %d", got, n.free/bodyBytes)
+		t.Errorf("%d bodies are stored twice, on a disk with space for %d", got, n.free/bodyBytes)
 	}
 
 	n.must(view.Close())

@@ -107,7 +107,7 @@ func (s *Store) refer(raw *disk.Batch, key, value []byte, origin *disk.Origin) b
 	return true
 }
 
-// locate returns a reference without its checksum, if the body is in a linked segment and the store has room for it.
+// locate returns a reference without its checksum, if the body is in a linked segment and the store has space for it.
 func (s *Store) locate(origin *disk.Origin) (r reference, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -76,7 +76,7 @@ func printKept(w io.Writer, k admin.Kept) {
 	}
 	if k.Evicted > 0 {
 		age := time.Duration(k.EvictedAge) * time.Second
-		fmt.Fprintf(w, "erased early to make room\t%s, the latest %v ago\n", messageCount(int(k.Evicted)), age)
+		fmt.Fprintf(w, "erased early to free space\t%s, the latest %v ago\n", messageCount(int(k.Evicted)), age)
 	}
 }
 

@@ -101,7 +101,7 @@ func newQuotaDesc(name, help string) *prometheus.Desc {
 
 var (
 	quotaBytes     = newQuotaDesc("bytes", "Size of the prefix's queues and their dead-letter queues, in the whole cluster.")
-	quotaKeptBytes = newQuotaDesc("kept_bytes", "Size of the deleted messages that those queues keep, in the room that the others leave.")
+	quotaKeptBytes = newQuotaDesc("kept_bytes", "Size of the deleted messages that those queues keep, in the space that the others leave.")
 	quotaMaxBytes  = newQuotaDesc("max_bytes", "Size at which the prefix's queues reject sends; absent if there is no limit.")
 	quotaQueues    = newQuotaDesc("queues", "Queues and topics with the prefix, in the whole cluster.")
 	quotaMaxQueues = newQuotaDesc("max_queues", "Number of queues and topics that the prefix may have; absent if there is no limit.")

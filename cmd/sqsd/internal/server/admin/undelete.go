@@ -22,7 +22,7 @@ const (
 type Kept struct {
 	Messages uint64 `json:"keptMessages,omitzero"`
 	Size     uint64 `json:"keptBytes,omitzero"`
-	// Evicted counts those that were erased early to make room, the latest EvictedAge seconds ago.
+	// Evicted counts those that were erased early to free space, the latest EvictedAge seconds ago.
 	Evicted    uint64  `json:"keptEvicted,omitzero"`
 	EvictedAge float64 `json:"keptEvictedAgeSeconds,omitzero"`
 }

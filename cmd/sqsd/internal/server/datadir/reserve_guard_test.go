@@ -11,14 +11,14 @@ import (
 )
 
 func TestGuardedCopyStopsBeforeTheReserve(t *testing.T) {
-	const total, room = 100 << 20, 10 << 20
+	const total, free = 100 << 20, 10 << 20
 	var stored bytes.Buffer
-	g := &ReserveGuard{Reader: bytes.NewReader(make([]byte, 2*room)), usage: func(string) (vfs.DiskUsage, error) {
-		return vfs.DiskUsage{TotalBytes: total, AvailBytes: reserveOf(total) + room - uint64(stored.Len())}, nil
+	g := &ReserveGuard{Reader: bytes.NewReader(make([]byte, 2*free)), usage: func(string) (vfs.DiskUsage, error) {
+		return vfs.DiskUsage{TotalBytes: total, AvailBytes: reserveOf(total) + free - uint64(stored.Len())}, nil
 	}}
 	n, err := io.Copy(&stored, g)
-	if n > room || n < room-guardStep || err == nil || !strings.Contains(err.Error(), "reserves 25 MiB") {
-		t.Errorf("copied %d bytes into a room of %d: %v", n, room, err)
+	if n > free || n < free-guardStep || err == nil || !strings.Contains(err.Error(), "reserves 25 MiB") {
+		t.Errorf("copied %d bytes into %d of free space: %v", n, free, err)
 	}
 }
 

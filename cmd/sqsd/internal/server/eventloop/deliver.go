@@ -31,7 +31,7 @@ func (s *Loops) Deliver(ctx context.Context, from topology.NodeID, frames []tran
 	}
 
 	for _, l := range full {
-		l.awaitRoom(ctx, s.cfg.Budget/8/len(loops))
+		l.awaitCapacity(ctx, s.cfg.Budget/8/len(loops))
 	}
 }
 
@@ -85,8 +85,8 @@ func (l *loop) hasEnded() bool {
 	}
 }
 
-// awaitRoom waits for the loop's next turn if the inbox still holds limit bytes.
-func (l *loop) awaitRoom(ctx context.Context, limit int) {
+// awaitCapacity waits for the loop's next turn if the inbox still holds limit bytes.
+func (l *loop) awaitCapacity(ctx context.Context, limit int) {
 	l.mu.Lock()
 	if l.frames.throttled >= limit && l.frames.taken == nil {
 		l.frames.taken = make(chan struct{})

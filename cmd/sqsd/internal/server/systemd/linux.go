@@ -107,7 +107,7 @@ func StoredListener(address string) (kept net.Listener, removed bool) {
 // nameOf returns the FDNAME for an address. systemd does not allow colons in it.
 func nameOf(address string) string { return "listen-" + strings.ReplaceAll(address, ":", "_") }
 
-// notifyTimeout limits the wait for room in the socket of a systemd that has stalled.
+// notifyTimeout limits the wait for space in the socket of a systemd that has stalled.
 const notifyTimeout = time.Second
 
 // notify sends a state to systemd. rights is a control message with file descriptors, or nil.

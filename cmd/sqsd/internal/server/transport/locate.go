@@ -221,7 +221,7 @@ func remote(conn net.Conn) netip.AddrPort {
 	return at
 }
 
-// notify leaves a token in a channel with room for one.
+// notify leaves a token in a channel with a capacity of one.
 func notify(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:

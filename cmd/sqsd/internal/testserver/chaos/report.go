@@ -13,7 +13,7 @@ import (
 	"sqsd/cmd/sqsd/internal/testserver/timeline"
 )
 
-// A short report leaves room on one screen for the test's own output.
+// A short report leaves space on one screen for the test's own output.
 const (
 	shortReport = 9 // lines of timelines
 	shortCopies = 4 // copies of one published message

@@ -71,8 +71,8 @@ const maxQuotaLinks = 20
 
 // tightQuotas returns the caller's quotas that are reached or nearly so, as last measured.
 func (v *visit) tightQuotas() []admin.Quota {
-	hasRoom := func(q admin.Quota) bool { return !q.IsNear() && !q.IsReached() }
-	return v.visibleQuotas(slices.DeleteFunc(admin.QuotasOf(v.cfg.Meter.Totals()), hasRoom))
+	isFarFromLimit := func(q admin.Quota) bool { return !q.IsNear() && !q.IsReached() }
+	return v.visibleQuotas(slices.DeleteFunc(admin.QuotasOf(v.cfg.Meter.Totals()), isFarFromLimit))
 }
 
 // visibleQuotas returns the quotas that apply to the caller's queues. It hides a largest queue that the caller may not see.

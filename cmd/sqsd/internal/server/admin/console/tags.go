@@ -88,7 +88,7 @@ func (c *tagChange) check(h *queueHead) *wire.Error {
 	return cmp.Or(wire.CheckNewTags(&c.set, nil), wire.ValidateContent(&c.set), tooMany)
 }
 
-// changeTags applies a change. It removes tags last, so that a failure loses none, unless the new ones need their room.
+// changeTags applies a change. It removes tags last, so that a failure loses none, unless the new ones would exceed the limit beside them.
 func (v *visit) changeTags(c *tagChange) *wire.Error {
 	var requests []wire.Request
 	if len(c.set.Tags) > 0 {

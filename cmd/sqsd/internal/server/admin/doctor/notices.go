@@ -42,7 +42,7 @@ var notices = []check{
 		"unless they are meant to be node-local, add them to all --credentials files or remove them from all", false, partialProfiles},
 }
 
-// evictionNoticeTime covers a queue that needs the room only at its daily peak.
+// evictionNoticeTime covers a queue that needs the space only at its daily peak.
 const evictionNoticeTime = 24 * time.Hour
 
 func recentEviction(_ *Facts, q *admin.Queue) string {

@@ -118,7 +118,7 @@ func TestEvictionPrefersUnauthenticatedThenLongestIdle(t *testing.T) {
 			synctest.Wait()
 			for _, name := range names {
 				if gone := clients[name].SetReadDeadline(time.Now()) != nil; gone != (name == want) {
-					t.Errorf("when %q should make room: %q is gone: %v", want, name, gone)
+					t.Errorf("when %q should give way: %q is gone: %v", want, name, gone)
 				}
 			}
 			names = slices.DeleteFunc(names, func(name string) bool { return name == want })
@@ -202,7 +202,7 @@ func TestNewConnectionsWaitWhileAllAreBusy(t *testing.T) {
 		first.Release(true)
 		<-p.accepted
 		if first.Hold() {
-			t.Error("a connection is held that has made room")
+			t.Error("a connection is held that has given way")
 		}
 		must(t, first.Close()) // as the HTTP server does
 	})

@@ -40,7 +40,7 @@ func HasHungUp(conn net.Conn) (yes bool) {
 }
 
 // AwaitHangUp blocks like a read, but consumes no input. It returns true once either side has closed the connection, and false at the read
-// deadline. A peer's close is not visible while its data waits for room in the receive buffer.
+// deadline. A peer's close is not visible while its data waits for space in the receive buffer.
 func AwaitHangUp(conn net.Conn) bool {
 	raw := rawConn(conn)
 	return raw != nil && awaitHangUp(raw)
