@@ -25,7 +25,7 @@ func encryptedQueues(t *testing.T, queues ...string) *Machine {
 			}
 			commands = append(commands, send)
 		}
-		round(m, 1000, commands...)
+		applyRound(m, 1000, commands...)
 	}
 	return m
 }

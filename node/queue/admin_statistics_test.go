@@ -23,11 +23,12 @@ func TestStatisticsCounters(t *testing.T) {
 	fifo.Attributes = fifo.Attributes.With(wire.AttrRedrivePolicy, redriveTo("d.fifo", 1))
 	dead := createFIFO()
 	dead.QueueName = "d.fifo"
-	got := round(m, 1000, dead, fifo, sendToGroup("a", "one"), sendToGroup("a", "one"), sendToGroup("b", "two"), sendToGroup("c", "three"),
+	got := applyRound(m, 1000, dead, fifo,
+		sendToGroup("a", "one"), sendToGroup("a", "one"), sendToGroup("b", "two"), sendToGroup("c", "three"),
 		&wire.ReceiveMessageRequest{QueueRef: fifoRef}).Response.(*wire.ReceiveMessageResponse)
-	round(m, 1000, &wire.DeleteMessageRequest{QueueRef: fifoRef, ReceiptHandle: got.Messages[0].ReceiptHandle},
+	applyRound(m, 1000, &wire.DeleteMessageRequest{QueueRef: fifoRef, ReceiptHandle: got.Messages[0].ReceiptHandle},
 		&wire.ReceiveMessageRequest{QueueRef: fifoRef, VisibilityTimeout: wire.Int(0)})
-	round(m, 2000, &wire.ReceiveMessageRequest{QueueRef: fifoRef, MaxNumberOfMessages: wire.Int(10)})
+	applyRound(m, 2000, &wire.ReceiveMessageRequest{QueueRef: fifoRef, MaxNumberOfMessages: wire.Int(10)})
 	want := Status{Name: fifoRef.Name, InFlight: 1, Bytes: 3, Retention: 4 * 24 * 3600 * second, DeadLetterQueue: "d.fifo", Next: 4,
 		MaximumSize: wire.MaxMessageBytes, MaxReceives: 1, Statistics: Statistics{
 			Sent: 4, Received: 3, Deleted: 1, SentBytes: 3 + 3 + 3 + 5, Duplicates: 1, DeadLettered: 1,
@@ -38,7 +39,7 @@ func TestStatisticsCounters(t *testing.T) {
 	if s := statusOf(m, "d.fifo"); s.Visible != 1 || s.Sent != 0 || m.Oldest("d.fifo") != 2000 {
 		t.Errorf("dead letters: %+v", s)
 	}
-	round(m, 2000+14*24*3600*second)
+	applyRound(m, 2000+14*24*3600*second)
 	if s := statusOf(m, fifoRef.Name); s.Expired != 1 || m.Oldest(fifoRef.Name) != 0 {
 		t.Errorf("after all messages expired: got %+v", s)
 	}
@@ -46,7 +47,7 @@ func TestStatisticsCounters(t *testing.T) {
 
 func TestStatusCountsReadyGroupsAndReportsTheQuota(t *testing.T) {
 	m := openMachine(t)
-	round(m, 1000, createFIFO(), sendToGroup("a", "1"), sendToGroup("a", "2"), sendToGroup("b", "3"), sendToGroup("b", "4"),
+	applyRound(m, 1000, createFIFO(), sendToGroup("a", "1"), sendToGroup("a", "2"), sendToGroup("b", "3"), sendToGroup("b", "4"),
 		&wire.ReceiveMessageRequest{QueueRef: fifoRef})
 	if s := statusOf(m, fifoRef.Name); s.ReadyGroups != 1 || s.AtQuota {
 		t.Errorf("with one of two groups blocked: got %+v", s)
@@ -84,7 +85,7 @@ func TestStatisticsSurvivePurgeAndRestart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	round(m, 1000, createFIFO(), sendToGroup("a", "one"), &wire.PurgeQueueRequest{QueueRef: fifoRef})
+	applyRound(m, 1000, createFIFO(), sendToGroup("a", "one"), &wire.PurgeQueueRequest{QueueRef: fifoRef})
 	if m, err = Open(store, Config{}); err != nil {
 		t.Fatal(err)
 	}
@@ -96,7 +97,7 @@ func TestStatisticsSurvivePurgeAndRestart(t *testing.T) {
 func TestTotalIncludesDeletedQueues(t *testing.T) {
 	m := openMachine(t)
 	send := &wire.SendMessageRequest{QueueRef: testRef, NewMessage: wire.NewMessage{MessageBody: "one"}}
-	round(m, 1000, &wire.CreateQueueRequest{QueueName: testRef.Name}, send, send, &wire.DeleteQueueRequest{QueueRef: testRef},
+	applyRound(m, 1000, &wire.CreateQueueRequest{QueueName: testRef.Name}, send, send, &wire.DeleteQueueRequest{QueueRef: testRef},
 		createFIFO(), sendToGroup("a", "one"))
 	sum, queues := m.Total()
 	if queues != 1 || sum.Visible != 1 || sum.Sent != 3 || sum.SentBytes != 9 {

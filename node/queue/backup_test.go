@@ -37,7 +37,7 @@ func restored(t *testing.T, at wire.Time, queues []BackupQueue, messages []Backu
 		t.Fatal(err)
 	}
 	for _, q := range queues {
-		round(m, at, &wire.CreateQueueRequest{QueueName: q.Name, Attributes: q.Attributes, Tags: q.Tags})
+		applyRound(m, at, &wire.CreateQueueRequest{QueueName: q.Name, Attributes: q.Attributes, Tags: q.Tags})
 	}
 	cmd := &AcceptCommand{From: uint32(ImportRoute(0))}
 	for i := range messages {
@@ -48,7 +48,7 @@ func restored(t *testing.T, at wire.Time, queues []BackupQueue, messages []Backu
 		cmd.Transfers = append(cmd.Transfers, move)
 	}
 	for range 2 {
-		round(m, at, cmd)
+		applyRound(m, at, cmd)
 		if err := m.Check(); err != nil {
 			t.Fatal(err)
 		}
@@ -70,11 +70,11 @@ func TestBackupRoundTrip(t *testing.T) {
 	// Delays and retention periods continue from their original start.
 	retention := 345_600 * second
 	oldest := slices.MinFunc(messages, func(a, b BackupMessage) int { return cmp.Compare(a.Sent, b.Sent) }).Sent
-	round(back, oldest+retention-1, &TickCommand{})
+	applyRound(back, oldest+retention-1, &TickCommand{})
 	if _, all := backUp(t, back); len(all) != len(messages) {
 		t.Errorf("%d messages before the oldest expires, want %d", len(all), len(messages))
 	}
-	round(back, m.Now()+retention, &TickCommand{})
+	applyRound(back, m.Now()+retention, &TickCommand{})
 	if _, left := backUp(t, back); len(left) != 0 {
 		t.Errorf("%+v have not expired", left)
 	}
@@ -90,14 +90,14 @@ func TestRestoreKeepsDeduplication(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	round(m, 1000, &wire.CreateQueueRequest{QueueName: "q.fifo"}, send)
+	applyRound(m, 1000, &wire.CreateQueueRequest{QueueName: "q.fifo"}, send)
 	queues, messages := backUp(t, m)
 	back := restored(t, 2000, queues, messages)
-	round(back, 1000+dedupInterval-1, send)
+	applyRound(back, 1000+dedupInterval-1, send)
 	if _, all := backUp(t, back); len(all) != 1 {
 		t.Errorf("%d messages, want the one that was sent", len(all))
 	}
-	round(back, 1000+dedupInterval, send)
+	applyRound(back, 1000+dedupInterval, send)
 	if _, all := backUp(t, back); len(all) != 2 {
 		t.Errorf("got %d messages after the deduplication window, want 2", len(all))
 	}

@@ -18,7 +18,7 @@ func BenchmarkFIFO(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
-			round(m, 1, createFIFO())
+			applyRound(m, 1, createFIFO())
 			receive := &wire.ReceiveMessageRequest{QueueRef: fifoRef}
 			body := strings.Repeat("x", 1024)
 			b.ReportAllocs()

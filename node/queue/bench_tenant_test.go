@@ -19,13 +19,13 @@ func BenchmarkTenants(b *testing.B) {
 	} {
 		b.Run(name, func(b *testing.B) {
 			m := openMachine(b)
-			round(m, 1, &wire.CreateQueueRequest{QueueName: "a"})
+			applyRound(m, 1, &wire.CreateQueueRequest{QueueName: "a"})
 			receive := &wire.ReceiveMessageRequest{QueueRef: testRef}
 			body := strings.Repeat("x", 1024)
 			b.ReportAllocs()
 			n := 0
 			for ; n < backlog; n++ {
-				round(m, 1, sendForTenant(tenant(n), body))
+				applyRound(m, 1, sendForTenant(tenant(n), body))
 			}
 			measure(b, m, func() {
 				n++

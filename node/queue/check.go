@@ -155,7 +155,8 @@ func (c *queueCheck) checkCounts() error {
 	c.keys += len(c.subscriptions)
 	return cmp.Or(
 		deeplySame("catalog", c.catalog, o.catalog), sameValue("settings", c.settings, o.settings), sameValue("counts", c.counts, o.counts),
-		sameValue("inFlight.endedRounds", c.inFlight.endedRounds, o.inFlight.endedRounds), sameElements("sizes", c.sizes, o.sizes),
+		sameValue("inFlight.endedBackoffRound", c.inFlight.endedBackoffRound, o.inFlight.endedBackoffRound),
+		sameElements("sizes", c.sizes, o.sizes),
 		sameValue("due", c.queue.due, o.due), sameValue("seen", c.seen, o.seen), deeplySame("tasks", c.tasks, o.tasks),
 		sameElements("copies", c.copies, o.copies),
 		sameElements("kept.spans", c.kept.spans, o.kept.spans), sameValue("kept", c.kept.keptHistory, o.kept.keptHistory))

@@ -171,9 +171,9 @@ func goldenKeptRecords() []codec.Record {
 
 func goldenLimitRecords() []codec.Record {
 	q := newQueue(1, catalog{attributes: wire.Pairs{{Name: wire.AttrDeliveryRate, Value: "14/s burst=14"}}}, settings{})
-	q.bucket, q.inFlight.endedRounds = bucket{300, goldenSent}, 2
+	q.bucket, q.inFlight.endedBackoffRound = bucket{300, goldenSent}, 2
 	return []codec.Record{
-		&q.catalog, countsRecord{q}, &state{until: goldenSent, backoff: 300, token: 1}, &state{until: goldenSent, round: 3, token: 1},
+		&q.catalog, countsRecord{q}, &state{until: goldenSent, backoff: 300, token: 1}, &state{until: goldenSent, backoffRound: 3, token: 1},
 	}
 }
 

@@ -50,7 +50,7 @@ const defaultPageKeys = 128
 
 // Machine is the state machine of one shard. It is not safe for concurrent use.
 //
-// The log is applied in rounds. A round covers one or more entries, each with one call of Begin and one call of Apply per command, and
+// The log is applied in apply rounds. Each covers one or more entries, each with one call of Begin and one call of Apply per command, and
 // ends with Flush. Only then may the store's batch be committed. Read may be called between any two commands.
 //
 // A field is one of three kinds. Replicated state is stored, and equal on all replicas that have applied the same entries. Derived state
@@ -288,14 +288,14 @@ func (m *Machine) run(req wire.Request) Result {
 	return result
 }
 
-// Flush ends a round: it writes changed counters and the time into the store's batch.
+// Flush ends an apply round: it writes changed counters and the time into the store's batch.
 func (m *Machine) Flush() {
 	if m.err == nil {
 		m.save()
 	}
 }
 
-// Err returns the first storage error or invariant violation. After it the machine is stopped, and the current round must not be
+// Err returns the first storage error or invariant violation. After it the machine is stopped, and the current apply round must not be
 // committed.
 func (m *Machine) Err() error { return m.err }
 

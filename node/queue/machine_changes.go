@@ -70,7 +70,7 @@ func (m *Machine) Changed(f func(ID)) {
 	}
 }
 
-// save writes the groups, counters and shard records that the round has modified.
+// save writes the groups, counters and shard records that the apply round has modified.
 func (m *Machine) save() {
 	m.flushing = true
 	defer func() { m.flushing = false }()

@@ -21,7 +21,7 @@ func withQueues(t testing.TB, n int, config Config) (*Machine, *memoryStore) {
 		t.Fatal(err)
 	}
 	for i := range n {
-		if res := round(m, 1000, &wire.CreateQueueRequest{QueueName: tenant(i)}); res.Err != nil {
+		if res := applyRound(m, 1000, &wire.CreateQueueRequest{QueueName: tenant(i)}); res.Err != nil {
 			t.Fatal(res.Err)
 		}
 	}
@@ -37,9 +37,9 @@ func redirectTo(source, deadLetterQueue string) wire.Request {
 func TestSourceIndexTracksPolicies(t *testing.T) {
 	m, _ := withQueues(t, 6, Config{})
 	for i := range 6 {
-		round(m, 1000, redirectTo(tenant(i), "dead"))
+		applyRound(m, 1000, redirectTo(tenant(i), "dead"))
 	}
-	round(m, 1000, redirectTo(tenant(1), "dead-too"), redirectTo(tenant(2), "dea"),
+	applyRound(m, 1000, redirectTo(tenant(1), "dead-too"), redirectTo(tenant(2), "dea"),
 		&wire.DeleteQueueRequest{QueueRef: wire.QueueRef{Name: tenant(4)}})
 	var pages [][]string
 	for req := (&wire.ListDeadLetterSourceQueuesRequest{QueueRef: wire.QueueRef{Name: "dead"}, MaxResults: wire.Int(2)}); ; {
@@ -146,7 +146,7 @@ func TestBackupFailsOnMissingCounters(t *testing.T) {
 func BenchmarkManyQueues(b *testing.B) {
 	for _, n := range []int{1000, 100_000} {
 		m, store := withQueues(b, n, Config{})
-		round(m, 1000, redirectTo(tenant(n-1), "dead"))
+		applyRound(m, 1000, redirectTo(tenant(n-1), "dead"))
 		run := func(name string, f func()) {
 			b.Run(fmt.Sprintf("%s/%d", name, n), func(b *testing.B) {
 				b.ReportAllocs()

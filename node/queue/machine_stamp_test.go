@@ -29,7 +29,7 @@ func TestExpiryLimitPerLogEntryIsSharedAcrossQueues(t *testing.T) {
 func TestDeadLetterWithFutureTimestampIsClampedToLocalTime(t *testing.T) {
 	m := newMachine(newMemoryStore(), Config{})
 	letter := Transfer{Source: "ahead", Target: testRef.Name, Reason: DeadLetter, record: message{header: header{sent: 9000, due: 9000}}}
-	round(m, 1000, &wire.CreateQueueRequest{QueueName: testRef.Name}, &AcceptCommand{From: 1, Transfers: []Transfer{letter}})
+	applyRound(m, 1000, &wire.CreateQueueRequest{QueueName: testRef.Name}, &AcceptCommand{From: 1, Transfers: []Transfer{letter}})
 	got := m.Read(&wire.PeekRequest{QueueRef: testRef}).Response.(*wire.PeekResponse).Messages[0]
 	if sent, _ := got.Message.Attributes.Get("SentTimestamp"); sent != "1000" || got.State != wire.Visible {
 		t.Errorf("got %+v, want a visible message that was sent at 1000", got)
@@ -39,7 +39,7 @@ func TestDeadLetterWithFutureTimestampIsClampedToLocalTime(t *testing.T) {
 func TestClockStepMovesReportedRetentionStart(t *testing.T) {
 	m := newMachine(newMemoryStore(), Config{})
 	send := &wire.SendMessageRequest{QueueRef: testRef, NewMessage: wire.NewMessage{MessageBody: "a"}}
-	round(m, 1000, &wire.CreateQueueRequest{QueueName: testRef.Name}, send)
+	applyRound(m, 1000, &wire.CreateQueueRequest{QueueName: testRef.Name}, send)
 	m.Begin(Stamp{Time: 9000, Limits: DefaultLimits(), Format: newestFormat, ExpiryDeferral: &ExpiryDeferral{RestartedAt: 9000}})
 	m.Flush()
 	got := m.Read(&wire.PeekRequest{QueueRef: testRef}).Response.(*wire.PeekResponse).Messages[0]

@@ -29,27 +29,27 @@ func filled(t *testing.T) (*Machine, *memoryStore) {
 		req.Name, req.MessageGroupID = "fair", "tenant"
 		return req
 	}
-	round(m, 1000, &wire.CreateQueueRequest{QueueName: "gone"}, &wire.DeleteQueueRequest{QueueRef: wire.QueueRef{Name: "gone"}},
+	applyRound(m, 1000, &wire.CreateQueueRequest{QueueName: "gone"}, &wire.DeleteQueueRequest{QueueRef: wire.QueueRef{Name: "gone"}},
 		&wire.CreateQueueRequest{QueueName: "a"}, send("received", 0), &wire.ReceiveMessageRequest{QueueRef: testRef},
 		send("late", 1), send("waiting", 900), send("fresh", 0),
 		&wire.CreateQueueRequest{QueueName: "fair"}, sendFor("again"),
 		&wire.ReceiveMessageRequest{QueueRef: wire.QueueRef{Name: "fair"}, VisibilityTimeout: wire.Int(0)}, sendFor("behind"))
-	round(m, 2000, send("waiting too", 900), send("fresh too", 0))
+	applyRound(m, 2000, send("waiting too", 900), send("fresh too", 0))
 	poison := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "poisoned"}}
 	poison.MessageBody = "arrival"
 	receive := &wire.ReceiveMessageRequest{QueueRef: poison.QueueRef, VisibilityTimeout: wire.Int(0)}
-	round(m, 2000, &wire.CreateQueueRequest{QueueName: "poisoned", Attributes: wire.Pairs{{
+	applyRound(m, 2000, &wire.CreateQueueRequest{QueueName: "poisoned", Attributes: wire.Pairs{{
 		Name:  wire.AttrRedrivePolicy,
 		Value: wire.RedrivePolicy{TargetARN: wire.QueueARN("r", "0", "a"), MaxReceiveCount: 1}.String(),
 	}}}, poison, receive)
-	round(m, 2500, receive, poison, &wire.SetQueueAttributesRequest{QueueRef: poison.QueueRef, Attributes: wire.Pairs{{
+	applyRound(m, 2500, receive, poison, &wire.SetQueueAttributesRequest{QueueRef: poison.QueueRef, Attributes: wire.Pairs{{
 		Name:  wire.AttrRedrivePolicy,
 		Value: wire.RedrivePolicy{TargetARN: wire.QueueARN("r", "0", "elsewhere"), MaxReceiveCount: 1}.String(),
 	}}}, receive, receive)
-	round(m, 2500, send("last", 0), &AcceptCommand{From: 1, Transfers: []Transfer{{Target: "none", Reason: DeadLetter}}},
+	applyRound(m, 2500, send("last", 0), &AcceptCommand{From: 1, Transfers: []Transfer{{Target: "none", Reason: DeadLetter}}},
 		&wire.StartMessageMoveTaskRequest{Source: "poisoned", DestinationARN: wire.QueueARN("r", "0", "a")})
 	fillFIFO(m)
-	round(m, 2500, &PutUsersCommand{Users: Users{1, "who"}})
+	applyRound(m, 2500, &PutUsersCommand{Users: Users{1, "who"}})
 	if m.Err() != nil {
 		t.Fatal(m.Err())
 	}
@@ -64,8 +64,8 @@ func elsewhere(queueName string) uint32 {
 	return 0
 }
 
-// round applies commands in one entry and ends the round; it returns the last result.
-func round(m *Machine, at wire.Time, commands ...wire.Request) (last Result) {
+// applyRound applies commands in one entry and ends the round; it returns the last result.
+func applyRound(m *Machine, at wire.Time, commands ...wire.Request) (last Result) {
 	m.Begin(Stamp{Time: at, Limits: DefaultLimits()})
 	for _, cmd := range commands {
 		last = m.Apply(cmd, true)
@@ -194,7 +194,7 @@ func TestMachineStopsOnMissingRecord(t *testing.T) {
 			store.values.Delete(key)
 		}
 	}
-	result := round(m, 3000, &wire.ReceiveMessageRequest{QueueRef: testRef})
+	result := applyRound(m, 3000, &wire.ReceiveMessageRequest{QueueRef: testRef})
 	if result.Err == nil || !errors.Is(m.Err(), disk.ErrNotFound) {
 		t.Errorf("receive returned %+v and Err() = %v, want ErrNotFound", result, m.Err())
 	}
@@ -240,7 +240,7 @@ func TestReadRejectsWrites(t *testing.T) {
 // A decoded send aliases its log entry, so retaining any of its strings would pin the whole entry.
 func TestSendDoesNotRetainLogEntry(t *testing.T) {
 	m, _ := filled(t)
-	round(m, 3000, &wire.CreateQueueRequest{QueueName: "kept.fifo", Attributes: wire.Pairs{{Name: wire.AttrFIFOQueue, Value: "true"}}})
+	applyRound(m, 3000, &wire.CreateQueueRequest{QueueName: "kept.fifo", Attributes: wire.Pairs{{Name: wire.AttrFIFOQueue, Value: "true"}}})
 	for _, name := range []string{"fair", "kept.fifo"} {
 		req := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: name}}
 		req.MessageBody, req.MessageGroupID, req.MessageDeduplicationID = "body", "new group", "id"
@@ -249,7 +249,7 @@ func TestSendDoesNotRetainLogEntry(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if res := round(m, 3000, cmd); res.Err != nil {
+		if res := applyRound(m, 3000, cmd); res.Err != nil {
 			t.Fatal(res.Err)
 		}
 		clear(entry)
@@ -261,7 +261,7 @@ func TestSendDoesNotRetainLogEntry(t *testing.T) {
 
 func TestWaitSeconds(t *testing.T) {
 	m, _ := filled(t)
-	round(m, 3000, &wire.SetQueueAttributesRequest{
+	applyRound(m, 3000, &wire.SetQueueAttributesRequest{
 		QueueRef: testRef, Attributes: wire.Pairs{{Name: wire.AttrReceiveMessageWaitTime, Value: "20"}},
 	})
 	if id, _ := m.Lookup("a"); m.WaitSeconds(id) != 20 {

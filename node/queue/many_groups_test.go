@@ -24,7 +24,7 @@ func withManyGroups(t *testing.T, test func(*groupedQueue)) {
 		t.Run(ref.Name, func(t *testing.T) {
 			q := &groupedQueue{T: t, store: newMemoryStore(), ref: ref}
 			q.restart()
-			round(q.m, 1000, &wire.CreateQueueRequest{QueueName: testRef.Name}, createFIFO())
+			applyRound(q.m, 1000, &wire.CreateQueueRequest{QueueName: testRef.Name}, createFIFO())
 			q.grow(manyGroupsBacklog)
 			test(q)
 			if err := q.m.Check(); err != nil {
@@ -44,7 +44,7 @@ func (q *groupedQueue) restart() {
 func (q *groupedQueue) send(group int, body string) {
 	req := sendToGroup(fmt.Sprint("group-", group), body)
 	req.QueueRef = q.ref
-	round(q.m, 1000, req)
+	applyRound(q.m, 1000, req)
 }
 
 func (q *groupedQueue) grow(groups int) {
@@ -56,14 +56,14 @@ func (q *groupedQueue) grow(groups int) {
 
 func (q *groupedQueue) receive(seconds int32) []wire.Message {
 	req := &wire.ReceiveMessageRequest{QueueRef: q.ref, MaxNumberOfMessages: wire.Int(10), VisibilityTimeout: wire.Int(seconds)}
-	return round(q.m, 1000, req).Response.(*wire.ReceiveMessageResponse).Messages
+	return applyRound(q.m, 1000, req).Response.(*wire.ReceiveMessageResponse).Messages
 }
 
 func (q *groupedQueue) drain() (all []wire.Message) {
 	for batch := q.receive(60); len(batch) > 0; batch = q.receive(60) {
 		all = append(all, batch...)
 		for _, message := range batch {
-			round(q.m, 1000, &wire.DeleteMessageRequest{QueueRef: q.ref, ReceiptHandle: message.ReceiptHandle})
+			applyRound(q.m, 1000, &wire.DeleteMessageRequest{QueueRef: q.ref, ReceiptHandle: message.ReceiptHandle})
 		}
 	}
 	return all
@@ -111,11 +111,11 @@ func TestSecondSendToSingleMessageGroupIsNotLost(t *testing.T) {
 
 func TestBusyGroupStaysCachedAmongManyOthers(t *testing.T) {
 	m, _ := withQueues(t, 0, Config{})
-	round(m, 1000, createFIFO())
+	applyRound(m, 1000, createFIFO())
 	q, _ := m.names.Get(fifoRef.Name)
 	busy := m.group(q, "busy")
 	for i := range 2 * idlePages * defaultPageKeys {
-		round(m, 1000, sendToGroup(fmt.Sprint(i), fmt.Sprint(i)), sendToGroup("busy", fmt.Sprint("busy-", i)))
+		applyRound(m, 1000, sendToGroup(fmt.Sprint(i), fmt.Sprint(i)), sendToGroup("busy", fmt.Sprint("busy-", i)))
 	}
 	if m.group(q, "busy") != busy {
 		t.Error("the group was evicted")
@@ -156,13 +156,13 @@ func TestGroupSummariesAreFreedWithTheirMessages(t *testing.T) {
 	skipIfShort(t)
 	for _, empty := range []func(*groupedQueue){
 		func(q *groupedQueue) { q.drain() },
-		func(q *groupedQueue) { round(q.m, 1000, &wire.PurgeQueueRequest{QueueRef: q.ref}) },
-		func(q *groupedQueue) { round(q.m, 1000, &wire.DeleteQueueRequest{QueueRef: q.ref}) },
+		func(q *groupedQueue) { applyRound(q.m, 1000, &wire.PurgeQueueRequest{QueueRef: q.ref}) },
+		func(q *groupedQueue) { applyRound(q.m, 1000, &wire.DeleteQueueRequest{QueueRef: q.ref}) },
 	} {
 		withManyGroups(t, func(q *groupedQueue) {
 			empty(q)
 			for range manyGroupsBacklog / maxStep * 2 {
-				round(q.m, q.m.now+dedupInterval)
+				applyRound(q.m, q.m.now+dedupInterval)
 			}
 			if q.m.filters.bytes != 0 || q.m.singletons.words != 0 {
 				q.Errorf("%d bytes of filters and %d words of singletons remain", q.m.filters.bytes, q.m.singletons.words)

@@ -18,7 +18,7 @@ func (m *Machine) setTimeout(s *state, until, backoff wire.Time) {
 	}
 	s.until = until
 	s.backoff = backoff
-	s.round = 0
+	s.backoffRound = 0
 }
 
 // fail turns the rest of a message's visibility timeout, if there is any, into backoff.
@@ -31,11 +31,11 @@ func (m *Machine) fail(q *queue, s *state) {
 	m.setDeadline(q, s, m.now, wait)
 }
 
-// retryNow makes all messages in backoff due, without visiting them; see inFlightSet.endedRounds.
+// retryNow makes all messages in backoff due, without visiting them; see inFlightSet.endedBackoffRound.
 func (m *Machine) retryNow(q *queue) {
 	if q.inFlight.inBackoff.len() > 0 {
 		m.probe(ProbeRetriedNow)
-		q.inFlight.endedRounds++
+		q.inFlight.endedBackoffRound++
 	}
 }
 

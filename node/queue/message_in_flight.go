@@ -12,18 +12,19 @@ import (
 type inFlightSet struct {
 	byOrdinal map[uint64]*state // nil until the first receive
 	held      heap[*state]      // the messages whose visibility timeout runs
-	inBackoff heap[*state]      // the messages whose retry backoff runs, by round and then by its end
+	inBackoff heap[*state]      // the messages whose retry backoff runs, by backoff round and then by its end
 	grouped   holdings          // the held messages of a standard queue, counted by tenant
-	// endedRounds counts the requests to retry now. A message that enters backoff joins the next round, and is due at once when that ends.
-	endedRounds uint64
-	expected    uint64 // the count from the counters record, which loading verifies
+	// endedBackoffRound counts the requests to retry now, each of which ends a backoff round. A message that enters backoff joins the next
+	// round, and is due at once when that round ends.
+	endedBackoffRound uint64
+	expected          uint64 // the count from the counters record, which loading verifies
 }
 
 func newInFlightSet() inFlightSet {
 	byEnd := heap[*state]{
 		less: func(a, b *state) bool {
-			if a.round != b.round {
-				return a.round < b.round
+			if a.backoffRound != b.backoffRound {
+				return a.backoffRound < b.backoffRound
 			}
 			return endsBefore(a, b)
 		},
@@ -68,7 +69,9 @@ func (f *inFlightSet) first() (s *state) {
 	return s
 }
 
-func (f *inFlightSet) isRetriedNow(s *state) bool { return s.isInBackoff() && s.round <= f.endedRounds }
+func (f *inFlightSet) isRetriedNow(s *state) bool {
+	return s.isInBackoff() && s.backoffRound <= f.endedBackoffRound
+}
 
 // nextEnd returns when the first message is due, or never.
 func (f *inFlightSet) nextEnd() wire.Time {
@@ -113,17 +116,18 @@ func (q *queue) addInFlight(s *state) {
 
 // hide indexes a detached message according to its deadlines: as held, as in backoff, or as visible if both have passed.
 func (m *Machine) hide(q *queue, s *state) {
-	if s.until <= m.now || s.isInBackoff() { // the latter in a repair, which starts the rounds again
+	// Only a repair passes a message that is already in backoff. A repair resets the count of backoff rounds, so renumber the message.
+	if s.until <= m.now || s.isInBackoff() {
 		s.until = s.visibleAt()
 		s.backoff = 0
-		s.round = q.inFlight.endedRounds + 1
+		s.backoffRound = q.inFlight.endedBackoffRound + 1
 		if s.token != 0 {
 			m.shortenWaits(q, s)
 		}
 	}
 
 	if s.until <= m.now {
-		s.round = 0
+		s.backoffRound = 0
 		m.makeVisible(q, s)
 		return
 	}

@@ -10,9 +10,9 @@ import (
 //
 // For example, a message is received at 0 s with a visibility timeout of 30 s and a retry backoff of 10 s, and is not deleted:
 //
-//	from  index               until  backoff  round
+//	from  index               until  backoff  backoffRound
 //	0 s   inFlight.held       30 s   10 s     0
-//	30 s  inFlight.inBackoff  40 s   0        endedRounds + 1
+//	30 s  inFlight.inBackoff  40 s   0        endedBackoffRound + 1
 //	40 s  group.visible       40 s   0        0
 type state struct {
 	// ordinal identifies the message within its queue.
@@ -28,10 +28,10 @@ type state struct {
 	last wire.Time
 	// until is the end of the visibility timeout, or of the backoff once that has begun. It is not used to hide a delayed message.
 	until wire.Time
-	// backoff is the length of the backoff that will begin at until. Invariant: it is 0 if round is nonzero.
+	// backoff is the length of the backoff that will begin at until. Invariant: it is 0 if backoffRound is nonzero.
 	backoff wire.Time
-	// round is nonzero exactly while the message is in backoff. The backoff ends early once inFlightSet.endedRounds reaches it.
-	round uint64
+	// backoffRound is nonzero exactly while the message is in backoff. The backoff ends early once inFlightSet.endedBackoffRound reaches it.
+	backoffRound uint64
 	// receives is the ApproximateReceiveCount. A dead letter keeps the count from its source queue, and a release decrements it.
 	receives uint32
 	// token identifies the latest receive, so that only its receipt handle is current. It is 0 for a new message. A release replaces it, and
@@ -52,7 +52,7 @@ type state struct {
 	slot int
 }
 
-func (s *state) isInBackoff() bool { return s.round != 0 }
+func (s *state) isInBackoff() bool { return s.backoffRound != 0 }
 
 // visibleAt returns when a hidden message becomes visible.
 func (s *state) visibleAt() wire.Time { return s.until + s.backoff }
@@ -67,7 +67,7 @@ func (s *state) layout() codec.Format {
 	switch {
 	case s.hasSizedHandle:
 		return codec.FormatExactSizes
-	case s.backoff != 0 || s.round != 0:
+	case s.backoff != 0 || s.backoffRound != 0:
 		return codec.FormatDeliveryLimits
 	case s.changed:
 		return codec.FormatStrictReceiveRetries
@@ -85,11 +85,11 @@ func (s *state) Code(c *codec.Coder) {
 	if format >= codec.FormatDeliveryLimits {
 		c.Bool(&s.changed)
 		c.Time(&s.backoff)
-		c.Uint(&s.round)
+		c.Uint(&s.backoffRound)
 	} else if c.Reading() {
 		s.changed = format >= codec.FormatStrictReceiveRetries
 		s.backoff = 0
-		s.round = 0
+		s.backoffRound = 0
 	}
 	if format != s.layout() {
 		c.Fail(codec.ErrNumber)

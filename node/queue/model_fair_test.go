@@ -23,7 +23,7 @@ func TestSpecFairQueues(t *testing.T) {
 		p.apply(t, &wire.CreateQueueRequest{QueueName: "a", Attributes: wire.Pairs{retention, policy}})
 		t.Repeat(map[string]func(*rapid.T){
 			"":                  p.checkCounters,
-			"round":             p.round,
+			"round":             p.endRound,
 			"advance":           p.advance,
 			"upgrade":           p.upgrade,
 			"set":               p.set,
@@ -44,7 +44,7 @@ func TestSpecFairQueues(t *testing.T) {
 			"release":           p.release,
 			"task":              p.task,
 		})
-		p.round(t)
+		p.endRound(t)
 	})
 }
 

@@ -21,7 +21,7 @@ func TestSpecDeliveryLimits(t *testing.T) {
 		}
 		actions["tag more"], actions["change more"], actions["advance more"] = p.tag, p.changeBatch, p.advance
 		t.Repeat(actions)
-		p.round(t)
+		p.endRound(t)
 	})
 }
 

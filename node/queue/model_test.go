@@ -44,13 +44,13 @@ func TestSpecFIFOQueues(t *testing.T) {
 
 func (p *pair) run(t *rapid.T) {
 	t.Repeat(p.actions())
-	p.round(t)
+	p.endRound(t)
 }
 
 func (p *pair) actions() map[string]func(*rapid.T) {
 	return map[string]func(*rapid.T){
 		"":             p.checkCounters,
-		"round":        p.round,
+		"round":        p.endRound,
 		"advance":      p.advance,
 		"upgrade":      p.upgrade,
 		"create":       p.create,
@@ -130,8 +130,8 @@ func (p *pair) open(t *rapid.T, i int) {
 	p.both[i] = m
 }
 
-// round ends a round, compares the stores, and may restart either machine.
-func (p *pair) round(t *rapid.T) {
+// endRound ends an apply round, compares the stores, and may restart either machine.
+func (p *pair) endRound(t *rapid.T) {
 	p.begin(t)
 	for i, m := range p.both {
 		m.Flush()
@@ -151,7 +151,7 @@ func (p *pair) round(t *rapid.T) {
 	if p.format == newestFormat-1 && rapid.IntRange(0, 2).Draw(t, "upgrade") == 0 {
 		p.format++
 		p.spec.SetFormat(p.format)
-		p.round(t)
+		p.endRound(t)
 	}
 }
 

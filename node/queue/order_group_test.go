@@ -27,7 +27,7 @@ func createFIFO() *wire.CreateQueueRequest {
 
 // fillFIFO creates a FIFO queue with a key of every FIFO-specific class.
 func fillFIFO(m *Machine) {
-	round(m, 2000, createFIFO(), sendToGroup("a", "1"), sendToGroup("a", "2"), sendToGroup("a", "3"),
+	applyRound(m, 2000, createFIFO(), sendToGroup("a", "1"), sendToGroup("a", "2"), sendToGroup("a", "3"),
 		&wire.ReceiveMessageRequest{QueueRef: fifoRef, ReceiveRequestAttemptID: "attempt"}, sendToGroup("b", "4"))
 }
 
@@ -38,7 +38,7 @@ func TestGroupWritesAreDeferred(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	round(m, 1000, createFIFO())
+	applyRound(m, 1000, createFIFO())
 	m.Begin(Stamp{Time: 1000, Limits: DefaultLimits()})
 	m.Apply(sendToGroup("a", "1"), true)
 	got := m.Apply(&wire.ReceiveMessageRequest{QueueRef: fifoRef}, true).Response.(*wire.ReceiveMessageResponse)
@@ -62,9 +62,9 @@ func TestPurgeAndDeleteQueueEvictCachedGroups(t *testing.T) {
 		}
 		other := sendToGroup("other", "1")
 		other.QueueRef, other.MessageDeduplicationID = wire.QueueRef{Name: "a"}, ""
-		round(m, 1000, &wire.CreateQueueRequest{QueueName: "a"}, createFIFO(), other, sendToGroup("g", "1"))
+		applyRound(m, 1000, &wire.CreateQueueRequest{QueueName: "a"}, createFIFO(), other, sendToGroup("g", "1"))
 		before := m.groups.Len()
-		if round(m, 1000, remove); before != 2 || m.groups.Len() != 1 {
+		if applyRound(m, 1000, remove); before != 2 || m.groups.Len() != 1 {
 			t.Errorf("%s: the cache had %d groups and has %d, want 2 and 1", remove.Action(), before, m.groups.Len())
 		}
 	}
@@ -77,18 +77,18 @@ func TestGroupMemoryIsBounded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		round(m, 1000, &wire.CreateQueueRequest{QueueName: "a"}, createFIFO())
+		applyRound(m, 1000, &wire.CreateQueueRequest{QueueName: "a"}, createFIFO())
 		const groups, inFlight = 1000 + idlePages*defaultPageKeys, 10
 		for i := range groups {
 			req := sendToGroup(fmt.Sprint(i), fmt.Sprint(i))
 			req.QueueRef = ref
-			round(m, 1000, req)
+			applyRound(m, 1000, req)
 		}
 		again := &wire.ReceiveMessageRequest{QueueRef: ref, MaxNumberOfMessages: wire.Int(10), VisibilityTimeout: wire.Int(0)}
 		for range groups / 10 {
-			round(m, 1000, again)
+			applyRound(m, 1000, again)
 		}
-		round(m, 1000, &wire.ReceiveMessageRequest{QueueRef: ref, MaxNumberOfMessages: wire.Int(inFlight)})
+		applyRound(m, 1000, &wire.ReceiveMessageRequest{QueueRef: ref, MaxNumberOfMessages: wire.Int(inFlight)})
 		q, _ := m.names.Get(ref.Name)
 		if m.groups.Len() > idlePages*defaultPageKeys || q.inFlight.len() != inFlight || q.turns.cached() > defaultPageKeys {
 			t.Errorf("%s: %d groups are in memory, %d messages in flight, %d turns", ref.Name, m.groups.Len(), q.inFlight.len(), q.turns.cached())

@@ -35,7 +35,7 @@ func (p *Prefetch) receives(commands []wire.Request) {
 	}
 }
 
-// receive plans the receives from one queue. Visible dead letters come in a later round, because finding them reads their groups.
+// receive plans the receives from one queue. Visible dead letters come in a later read round, because finding them reads their groups.
 func (p *Prefetch) receive(q *queue, d demand) {
 	hasBacklog := q.readyGroups() > 0 && !q.isCurrent(p.now)
 	if hasBacklog && p.now >= q.indexCachedUntil {

@@ -38,8 +38,8 @@ func (p *Prefetch) timers() {
 func (p *Prefetch) stepSize() int { return min(p.budget, maxStep) }
 
 // longDelays prefetches the scheduled messages that a call of endSomeDelays(q, limit, budget) will read, after those that earlier calls
-// have covered. It returns the cost, estimated from their mean size. If they turn out to be smaller, a later round spends the rest of the
-// budget.
+// have covered. It returns the cost, estimated from their mean size. If they turn out to be smaller, a later read round spends the rest of
+// the budget.
 func (p *Prefetch) longDelays(q *queue, limit, budget int) (cost int) {
 	if q.scheduled.messages == 0 || q.nextEndOfDelay() > p.now {
 		return 0
@@ -81,7 +81,7 @@ func (p *Prefetch) longDelays(q *queue, limit, budget int) (cost int) {
 	return cost
 }
 
-// scheduled prefetches the record of a scheduled message. The result points to its enterCost, which is set when the round completes.
+// scheduled prefetches the record of a scheduled message. The result points to its enterCost, which is set when the read round completes.
 func (p *Prefetch) scheduled(q *queue, ordinal uint64) *int {
 	key := numberKey(nil, q.keyspace, classMessage, ordinal)
 	cost := new(int)
@@ -132,8 +132,8 @@ func (p *Prefetch) expiry(q *queue, sentBy wire.Time, limit int) {
 	}, nil)
 }
 
-// walk prefetches for work that takes messages in send order: their records in one round, and their groups in the next. reaches reports
-// whether the work gets to a message, and runs off the event loop. If it gets to any, next may plan a further round from them.
+// walk prefetches for work that takes messages in send order: their records in one read round, and their groups in the next. reaches
+// reports whether the work gets to a message, and runs off the event loop. If it gets to any, next may plan a further round from them.
 func (p *Prefetch) walk(q *queue, from uint64, maxBytes int, reaches func(s *stored, size int) bool, next func(reached []stored)) {
 	if q.entered() == 0 || q.recency.has(from, p.now) {
 		return

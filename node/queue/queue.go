@@ -88,7 +88,7 @@ type queue struct {
 	sweepSlot int
 	// seen is the number of receivable messages at the last reportIfReceivable. An increase wakes long polls.
 	seen int
-	// deleted is set once the queue has left Machine.queues. The current round's changes may still refer to it, and must not save it.
+	// deleted is set once the queue has left Machine.queues. The current apply round's changes may still refer to it, and must not save it.
 	deleted bool
 	// behind is set while the queue has due messages that no budget has covered (machine_step.go). It is then in Machine.behind.
 	behind bool
@@ -195,7 +195,7 @@ func dueBefore(a, b *queue) bool {
 	return a.id < b.id
 }
 
-// counts are the counters of a queue. They are saved at the end of each round that has changed the queue.
+// counts are the counters of a queue. They are saved at the end of each apply round that has changed the queue.
 type counts struct {
 	// next is the ordinal of the next message. It starts at 1 and survives a purge, so no two messages share one. Invariant: every message
 	// that is not scheduled has a lower ordinal. A FIFO topic uses it for its sequence numbers.
@@ -252,7 +252,7 @@ func (q countsRecord) layout() codec.Format {
 		return codec.FormatLongDelays
 	case q.retries.count > 0 || q.newIsNext:
 		return codec.FormatRetryLine
-	case q.bucket != bucket{} || q.inFlight.endedRounds != 0:
+	case q.bucket != bucket{} || q.inFlight.endedBackoffRound != 0:
 		return codec.FormatDeliveryLimits
 	case q.sorted.end != 0:
 		return codec.FormatSortedImports
@@ -331,7 +331,7 @@ func (q countsRecord) codeExtensions(c *codec.Coder, format codec.Format) {
 	}
 	if format >= codec.FormatDeliveryLimits {
 		q.bucket.code(c)
-		c.Uint(&q.inFlight.endedRounds)
+		c.Uint(&q.inFlight.endedBackoffRound)
 	}
 	if format >= codec.FormatLongDelays {
 		q.scheduled.code(c)

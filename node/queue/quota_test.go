@@ -15,7 +15,7 @@ func TestQuotas(t *testing.T) {
 	}
 	t.Run("in flight, standard", func(t *testing.T) {
 		m := openMachine(t)
-		round(m, 1, &wire.CreateQueueRequest{QueueName: "a"})
+		applyRound(m, 1, &wire.CreateQueueRequest{QueueName: "a"})
 		m.Begin(Stamp{Time: 1, Limits: DefaultLimits()})
 		for i := range 120_001 {
 			m.Apply(&wire.SendMessageRequest{QueueRef: testRef, NewMessage: wire.NewMessage{MessageBody: strconv.Itoa(i)}}, false)
@@ -31,7 +31,7 @@ func TestQuotas(t *testing.T) {
 	})
 	t.Run("in flight, FIFO", func(t *testing.T) {
 		m := openMachine(t)
-		round(m, 1, createFIFO())
+		applyRound(m, 1, createFIFO())
 		m.Begin(Stamp{Time: 1, Limits: DefaultLimits()})
 		for i := range 120_001 {
 			m.Apply(sendToGroup(strconv.Itoa(i), strconv.Itoa(i)), false)
@@ -44,24 +44,24 @@ func TestQuotas(t *testing.T) {
 	})
 	t.Run("FIFO rate", func(t *testing.T) {
 		m := openMachine(t)
-		round(m, 1, createFIFO())
+		applyRound(m, 1, createFIFO())
 		for i := range 4000 { // use one group, since AWS limits each group even in high-throughput mode
-			if r := round(m, 1, sendToGroup("g", strconv.Itoa(i))); r.Err != nil {
+			if r := applyRound(m, 1, sendToGroup("g", strconv.Itoa(i))); r.Err != nil {
 				t.Fatalf("send %d: %v", i, r.Err)
 			}
 		}
 		for i := range 400 {
 			receive := &wire.ReceiveMessageRequest{QueueRef: fifoRef, VisibilityTimeout: wire.Int(0)}
-			if r := round(m, 1, receive); r.Err != nil || len(r.Response.(*wire.ReceiveMessageResponse).Messages) != 1 {
+			if r := applyRound(m, 1, receive); r.Err != nil || len(r.Response.(*wire.ReceiveMessageResponse).Messages) != 1 {
 				t.Fatalf("receive %d: %+v", i, r)
 			}
 		}
 	})
 	t.Run("tagging calls", func(t *testing.T) {
 		m := openMachine(t)
-		round(m, 1, &wire.CreateQueueRequest{QueueName: "a"})
+		applyRound(m, 1, &wire.CreateQueueRequest{QueueName: "a"})
 		for i := range 100 {
-			if r := round(m, 1, &wire.TagQueueRequest{QueueRef: testRef, Tags: wire.Pairs{{Name: "k", Value: "v"}}}); r.Err != nil {
+			if r := applyRound(m, 1, &wire.TagQueueRequest{QueueRef: testRef, Tags: wire.Pairs{{Name: "k", Value: "v"}}}); r.Err != nil {
 				t.Fatalf("call %d: %v", i, r.Err)
 			}
 		}
@@ -76,7 +76,7 @@ func queuesWithoutLimit(t *testing.T) {
 	for i := range supported + 1 {
 		commands = append(commands, &wire.CreateQueueRequest{QueueName: "q" + strconv.Itoa(i)})
 	}
-	round(m, 1000, commands...)
+	applyRound(m, 1000, commands...)
 	if _, queues := m.Total(); queues != supported+1 {
 		t.Errorf("the shard has %d of %d queues", queues, supported+1)
 	}
@@ -87,11 +87,11 @@ func moveTasksWithoutLimit(t *testing.T) {
 	const hours, sources = 37, 101
 	m := openMachine(t)
 	target := wire.QueueARN("us-east-1", wire.DefaultAccount, "a")
-	round(m, 1, &wire.CreateQueueRequest{QueueName: "a"})
+	applyRound(m, 1, &wire.CreateQueueRequest{QueueName: "a"})
 	for i := range sources {
 		name := "d" + strconv.Itoa(i)
 		ref := wire.QueueRef{Name: name}
-		round(m, 1, &wire.CreateQueueRequest{QueueName: name})
+		applyRound(m, 1, &wire.CreateQueueRequest{QueueName: name})
 		m.Begin(Stamp{Time: 1, Limits: DefaultLimits()})
 		for range map[bool]int{true: hours*3600 + 1, false: 1}[i == 0] {
 			m.Apply(&wire.SendMessageRequest{QueueRef: ref, NewMessage: wire.NewMessage{MessageBody: "b"}}, false)
@@ -105,7 +105,7 @@ func moveTasksWithoutLimit(t *testing.T) {
 		}
 	}
 	for m.Now() < 1+hours*3600*second {
-		round(m, 1+hours*3600*second) // each entry runs a bounded number of steps
+		applyRound(m, 1+hours*3600*second) // each entry runs a bounded number of steps
 	}
 	q, _ := m.names.Get("d0")
 	if task := q.tasks[0]; task.status != taskRunning || task.moved != hours*3600 {

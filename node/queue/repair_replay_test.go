@@ -60,12 +60,12 @@ func TestReplayKeepsDistinctMessagesWithSameDeduplicationID(t *testing.T) {
 	m, replay := newMachine(newMemoryStore(), Config{}), &Replay{Recreated: []string{"q.fifo"}}
 	create := createFIFO()
 	create.QueueName = "q.fifo"
-	round(m, 1000, create)
+	applyRound(m, 1000, create)
 	for _, body := range []string{"rejected", "accepted", "accepted"} {
 		send := sendToGroup("g", body)
 		send.Name, send.MessageDeduplicationID = "q.fifo", "same"
 		replay.Note(m, Stamp{Time: 2000}, send)
-		round(m, 2000, send)
+		applyRound(m, 2000, send)
 	}
 	if q, _ := m.names.Get("q.fifo"); q.stored() != 2 {
 		t.Errorf("%d messages are stored, want 2", q.stored())
@@ -76,13 +76,13 @@ func TestReplayKeepsDistinctMessagesWithSameDeduplicationID(t *testing.T) {
 func TestReplayRepairsIngestedQueue(t *testing.T) {
 	nextShard := func(string, uint32) uint32 { return 1 }
 	parent := newMachine(newMemoryStore(), Config{NextShard: nextShard, ShardOf: func(string) uint32 { return 0 }})
-	round(parent, 1000, &wire.CreateQueueRequest{QueueName: "q"})
+	applyRound(parent, 1000, &wire.CreateQueueRequest{QueueName: "q"})
 	for range 3 {
-		round(parent, 1000, &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "q"}, NewMessage: wire.NewMessage{MessageGroupID: "g"}})
+		applyRound(parent, 1000, &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "q"}, NewMessage: wire.NewMessage{MessageGroupID: "g"}})
 	}
-	round(parent, 1000, &SplitCommand{Shards: 2, Migrate: true})
-	round(parent, 1000, &CopyCommand{QueueName: "q"})
-	round(parent, 1000, &FreezeCommand{})
+	applyRound(parent, 1000, &SplitCommand{Shards: 2, Migrate: true})
+	applyRound(parent, 1000, &CopyCommand{QueueName: "q"})
+	applyRound(parent, 1000, &FreezeCommand{})
 
 	store := newMemoryStore()
 	m, after := newMachine(store, Config{Shard: 1}), ""
@@ -97,7 +97,7 @@ func TestReplayRepairsIngestedQueue(t *testing.T) {
 			}
 			(&Replay{}).Note(m, Stamp{Time: 2000}, chunk)
 		}
-		round(m, 2000, chunk)
+		applyRound(m, 2000, chunk)
 	}
 	if q, exists := m.names.Get("q"); !exists || q.stored() != 2 {
 		t.Fatal("the ingested queue is missing or does not have 2 messages")
@@ -110,7 +110,7 @@ func TestReplayRepairsIngestedQueue(t *testing.T) {
 func TestReplayIgnoresHandleFromAnEarlierEntry(t *testing.T) {
 	m, replay := newMachine(newMemoryStore(), Config{}), &Replay{}
 	receive := &wire.ReceiveMessageRequest{QueueRef: testRef, VisibilityTimeout: wire.Int(0)}
-	got := round(m, 1000, &wire.CreateQueueRequest{QueueName: testRef.Name}, &wire.SendMessageRequest{QueueRef: testRef}, receive)
+	got := applyRound(m, 1000, &wire.CreateQueueRequest{QueueName: testRef.Name}, &wire.SendMessageRequest{QueueRef: testRef}, receive)
 	stale := got.Response.(*wire.ReceiveMessageResponse).Messages[0].ReceiptHandle
 	at := Stamp{Time: 2000, Seed: [16]byte{1}, Limits: DefaultLimits()}
 	m.Begin(at)

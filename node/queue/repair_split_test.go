@@ -23,10 +23,10 @@ func newSplitRepair(t *testing.T, queues ...string) *splitRepair {
 	s.repair(1)
 	for _, name := range queues {
 		send := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: name}, NewMessage: wire.NewMessage{MessageBody: name}}
-		round(s.shards[0], 1000, &wire.CreateQueueRequest{QueueName: name}, send, send)
+		applyRound(s.shards[0], 1000, &wire.CreateQueueRequest{QueueName: name}, send, send)
 	}
-	round(s.shards[0], 1000, &SplitCommand{Shards: 2, Migrate: true})
-	round(s.shards[1], 1000, &SplitCommand{Shards: 2})
+	applyRound(s.shards[0], 1000, &SplitCommand{Shards: 2, Migrate: true})
+	applyRound(s.shards[1], 1000, &SplitCommand{Shards: 2})
 	return s
 }
 
@@ -59,7 +59,7 @@ func (s *splitRepair) redo(shard int, commands ...wire.Request) {
 	for _, cmd := range commands {
 		s.replay[shard].Note(m, Stamp{Time: 1000}, cmd)
 		m.AlignTransfers(cmd)
-		if round(m, 1000, cmd); m.Err() != nil {
+		if applyRound(m, 1000, cmd); m.Err() != nil {
 			s.t.Fatalf("%s: %v", cmd.Action(), m.Err())
 		}
 	}
@@ -67,14 +67,14 @@ func (s *splitRepair) redo(shard int, commands ...wire.Request) {
 
 // ingest copies a queue in one chunk, and returns the chunk.
 func (s *splitRepair) ingest(name string) *IngestCommand {
-	round(s.shards[0], 1000, &CopyCommand{QueueName: name}, &FreezeCommand{})
+	applyRound(s.shards[0], 1000, &CopyCommand{QueueName: name}, &FreezeCommand{})
 	chunk, _ := s.shards[0].NextChunk("", 1<<20)
-	round(s.shards[1], 1000, chunk)
+	applyRound(s.shards[1], 1000, chunk)
 	return chunk
 }
 
 func (s *splitRepair) migrate(name string) {
-	round(s.shards[0], 1000, &CutoverCommand{Number: s.ingest(name).Number})
+	applyRound(s.shards[0], 1000, &CutoverCommand{Number: s.ingest(name).Number})
 }
 
 func (s *splitRepair) reconcile() {
@@ -110,19 +110,19 @@ func TestReplayCutsOverAfterMigrationOfLostQueue(t *testing.T) {
 
 func TestRepairDoesNotFreezeRecoveredQueue(t *testing.T) {
 	s := newSplitRepair(t, "a")
-	round(s.shards[0], 1000, &CopyCommand{QueueName: "a"}, &FreezeCommand{})
+	applyRound(s.shards[0], 1000, &CopyCommand{QueueName: "a"}, &FreezeCommand{})
 	s.repair(0, s.catalogKey("a"))
 	s.redo(0, &CutoverCommand{Number: 1})
-	round(s.shards[0], 2000+wire.MaxRetentionSeconds*second)
+	applyRound(s.shards[0], 2000+wire.MaxRetentionSeconds*second)
 	s.want(0, 0, "recovered-2-2")
 }
 
 func TestReplayContinuesIngestWithoutSplitRecord(t *testing.T) {
 	s := newSplitRepair(t, "a")
-	round(s.shards[0], 1000, &CopyCommand{QueueName: "a"}, &FreezeCommand{})
+	applyRound(s.shards[0], 1000, &CopyCommand{QueueName: "a"}, &FreezeCommand{})
 	first, _ := s.shards[0].NextChunk("", 1)
 	rest, _ := s.shards[0].NextChunk(first.Until, 1<<20)
-	round(s.shards[1], 1000, first)
+	applyRound(s.shards[1], 1000, first)
 	s.repair(1, splitKey())
 	s.redo(1, rest)
 	if _, exists := s.shards[1].Lookup("a"); !exists {
@@ -169,13 +169,13 @@ func TestReconcileDoesNotReuseMigrationNumbers(t *testing.T) {
 func TestReconcileRestartsCopyOfRepairedQueue(t *testing.T) {
 	s := newSplitRepair(t, "a")
 	chunks := s.chunks("a")
-	round(s.shards[1], 1000, chunks[0])
+	applyRound(s.shards[1], 1000, chunks[0])
 	q, _ := s.shards[0].names.Get("a")
 	s.repair(0, numberKey(nil, q.keyspace, classMessage, 1))
 	s.reconcile()
 	for after, done := chunks[0].Until, false; !done; {
 		chunk, _ := s.shards[0].NextChunk(after, 1)
-		has := round(s.shards[1], 1000, chunk).Response.(*IngestResponse)
+		has := applyRound(s.shards[1], 1000, chunk).Response.(*IngestResponse)
 		after, done = has.After, has.Ingested == chunk.Number || s.shards[1].Err() != nil
 	}
 	s.want(1, 1, "a")
@@ -183,7 +183,7 @@ func TestReconcileRestartsCopyOfRepairedQueue(t *testing.T) {
 
 // chunks freezes a queue and returns its copy with one key per chunk.
 func (s *splitRepair) chunks(name string) (all []*IngestCommand) {
-	round(s.shards[0], 1000, &CopyCommand{QueueName: name}, &FreezeCommand{})
+	applyRound(s.shards[0], 1000, &CopyCommand{QueueName: name}, &FreezeCommand{})
 	for after := ""; len(all) == 0 || !all[len(all)-1].Last; after = all[len(all)-1].Until {
 		chunk, _ := s.shards[0].NextChunk(after, 1)
 		all = append(all, chunk)
@@ -208,21 +208,21 @@ func TestReplayContinuesIngestAfterSplitRestartWithoutSplitRecord(t *testing.T) 
 		t.Run(name, func(t *testing.T) {
 			s := newSplitRepair(t, "a")
 			send := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "a"}, NewMessage: wire.NewMessage{MessageBody: "last"}}
-			round(s.shards[0], 1000, send)
+			applyRound(s.shards[0], 1000, send)
 			chunks := s.chunks("a")
-			round(s.shards[1], 1000, chunks[0], chunks[1])
+			applyRound(s.shards[1], 1000, chunks[0], chunks[1])
 			s.repair(1, splitKey())
 			s.redo(1, before(s))
 			for _, chunk := range chunks[2:] {
 				s.redo(1, chunk)
 			}
 			receive := &wire.ReceiveMessageRequest{QueueRef: send.QueueRef, MaxNumberOfMessages: wire.Int(10)}
-			got, _ := round(s.shards[1], 1000, receive).Response.(*wire.ReceiveMessageResponse)
+			got, _ := applyRound(s.shards[1], 1000, receive).Response.(*wire.ReceiveMessageResponse)
 			if got == nil || len(got.Messages) == 0 || got.Messages[len(got.Messages)-1].Body != "last" {
 				t.Fatalf("received %+v from the migrated queue, want its last message", got)
 			}
 			for _, m := range got.Messages {
-				round(s.shards[1], 1000, &wire.DeleteMessageRequest{QueueRef: send.QueueRef, ReceiptHandle: m.ReceiptHandle})
+				applyRound(s.shards[1], 1000, &wire.DeleteMessageRequest{QueueRef: send.QueueRef, ReceiptHandle: m.ReceiptHandle})
 			}
 			s.want(1, 2, "a", "recovered-1-1")
 		})
@@ -238,7 +238,7 @@ func TestRepeatedIngestDoesNotReviveDeletedQueue(t *testing.T) {
 		s := newSplitRepair(t, "a")
 		chunk := s.ingest("a")
 		if !isLogged {
-			round(s.shards[1], 1000, deletionOf("a"))
+			applyRound(s.shards[1], 1000, deletionOf("a"))
 		}
 		if s.repair(1, splitKey()); isLogged {
 			s.redo(1, deletionOf("a"))
@@ -254,7 +254,7 @@ func TestReconcileDropsStaleCopyOfDeletedQueue(t *testing.T) {
 	chunk := s.ingest("a")
 	s.repair(0, splitKey())
 	s.redo(0, &CutoverCommand{Number: chunk.Number})
-	round(s.shards[1], 1000, deletionOf("a"))
+	applyRound(s.shards[1], 1000, deletionOf("a"))
 	s.reconcile()
 	s.want(0, 0)
 }

@@ -23,7 +23,7 @@ func TestRepairKeepsSurvivingMessages(t *testing.T) {
 		for range rapid.IntRange(1, 60).Draw(t, "steps") {
 			rapid.SampledFrom(steps).Draw(t, "step")(t)
 		}
-		p.round(t)
+		p.endRound(t)
 		store := p.stores[0]
 		all := records(store)
 		gone := loseKeys(t, store)
@@ -89,15 +89,15 @@ func TestRepairDoesNotReuseTaskNumbers(t *testing.T) {
 	failed, to := wire.QueueRef{Name: "failed"}, wire.QueueARN("r", "0", "elsewhere")
 	send := &wire.SendMessageRequest{QueueRef: failed}
 	start := &wire.StartMessageMoveTaskRequest{Source: failed.Name, DestinationARN: to, Destination: "elsewhere"}
-	round(m, 3000, &wire.CreateQueueRequest{QueueName: failed.Name}, send, start)
-	round(m, 4000, &TickCommand{})
+	applyRound(m, 3000, &wire.CreateQueueRequest{QueueName: failed.Name}, send, start)
+	applyRound(m, 4000, &TickCommand{})
 	q, _ := m.names.Get(failed.Name)
 	store.Delete(taskKey(nil, classTask, q.id, q.tasks[0].number))
 
 	m, _ = repaired(t, store, Config{ShardOf: elsewhere})
 	box := m.outboxTo(1)
-	round(m, 5000, start, &SettleCommand{To: 1, First: box.first, Outcomes: slices.Repeat([]Outcome{Accepted}, int(box.next-box.first))})
-	round(m, 6000, &TickCommand{})
+	applyRound(m, 5000, start, &SettleCommand{To: 1, First: box.first, Outcomes: slices.Repeat([]Outcome{Accepted}, int(box.next-box.first))})
+	applyRound(m, 6000, &TickCommand{})
 	if q, _ = m.names.Get(failed.Name); q.activeTask() != nil {
 		t.Errorf("the new task is still active: %+v", q.tasks[0].taskProgress)
 	}
@@ -108,8 +108,8 @@ func TestRepairEndsTasksThatAwaitLostTransfers(t *testing.T) {
 	m, _ := repaired(t, store, config)
 	send := &wire.SendMessageRequest{QueueRef: testRef}
 	start := &wire.StartMessageMoveTaskRequest{Source: testRef.Name, DestinationARN: wire.QueueARN("r", "0", "elsewhere")}
-	round(m, 1000, &wire.CreateQueueRequest{QueueName: testRef.Name}, send, send, start)
-	round(m, 2000, &SettleCommand{To: 1, Outcomes: []Outcome{Rejected}})
+	applyRound(m, 1000, &wire.CreateQueueRequest{QueueName: testRef.Name}, send, send, start)
+	applyRound(m, 2000, &SettleCommand{To: 1, Outcomes: []Outcome{Rejected}})
 	store.Delete(outboxEntryKey(nil, 1, 1))
 
 	m, _ = repaired(t, store, config)
@@ -124,13 +124,13 @@ func TestRepairKeepsLaterTransfersOfPurgedQueue(t *testing.T) {
 	send := &wire.SendMessageRequest{QueueRef: testRef}
 	start := &wire.StartMessageMoveTaskRequest{Source: testRef.Name, DestinationARN: wire.QueueARN("r", "0", "elsewhere")}
 	reject := &SettleCommand{To: 1, Outcomes: []Outcome{Rejected}}
-	round(m, 1000, &wire.CreateQueueRequest{QueueName: testRef.Name}, send, start)
-	round(m, 2000, reject, &wire.PurgeQueueRequest{QueueRef: testRef})
+	applyRound(m, 1000, &wire.CreateQueueRequest{QueueName: testRef.Name}, send, start)
+	applyRound(m, 2000, reject, &wire.PurgeQueueRequest{QueueRef: testRef})
 	store.Delete(classKey(nil, shardKeyspace, classOutboxes))
 
 	m, _ = repaired(t, store, config)
-	round(m, 3000, send, start)
-	round(m, 4000, reject)
+	applyRound(m, 3000, send, start)
+	applyRound(m, 4000, reject)
 	if sum, _ := m.Total(); sum.Visible != 1 {
 		t.Errorf("the queue has %d messages, want the rejected one", sum.Visible)
 	}
@@ -142,16 +142,16 @@ func TestRepairOfLostCountersIgnoresTransfersOfOtherQueues(t *testing.T) {
 	start := func(source string) wire.Request {
 		return &wire.StartMessageMoveTaskRequest{Source: source, DestinationARN: wire.QueueARN("r", "0", "elsewhere")}
 	}
-	round(m, 1000, &wire.CreateQueueRequest{QueueName: "older"}, &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "older"}})
-	round(m, 2000, &wire.CreateQueueRequest{QueueName: testRef.Name}, &wire.PurgeQueueRequest{QueueRef: testRef})
-	round(m, 3000, &wire.SendMessageRequest{QueueRef: testRef}, start(testRef.Name))
-	round(m, 4000, start("older"))
-	round(m, 5000)
+	applyRound(m, 1000, &wire.CreateQueueRequest{QueueName: "older"}, &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "older"}})
+	applyRound(m, 2000, &wire.CreateQueueRequest{QueueName: testRef.Name}, &wire.PurgeQueueRequest{QueueRef: testRef})
+	applyRound(m, 3000, &wire.SendMessageRequest{QueueRef: testRef}, start(testRef.Name))
+	applyRound(m, 4000, start("older"))
+	applyRound(m, 5000)
 	q, _ := m.names.Get(testRef.Name)
 	store.Delete(numberKey(nil, shardKeyspace, classCounts, uint64(q.id)))
 
 	m, losses := repaired(t, store, config)
-	round(m, 6000, &SettleCommand{To: 1, Outcomes: []Outcome{Rejected, Rejected}})
+	applyRound(m, 6000, &SettleCommand{To: 1, Outcomes: []Outcome{Rejected, Rejected}})
 	if sum, _ := m.Total(); sum.Visible != 2 || len(losses) != 1 {
 		t.Errorf("%d messages are visible after the losses %+v, want both rejected ones", sum.Visible, losses)
 	}
@@ -176,7 +176,7 @@ func TestRepairAlignsTransferNumbers(t *testing.T) {
 		&SettleCommand{To: 1, First: 9, Outcomes: []Outcome{Accepted}},
 	} {
 		m.AlignTransfers(cmd)
-		if round(m, 1000, cmd); m.Err() != nil {
+		if applyRound(m, 1000, cmd); m.Err() != nil {
 			t.Fatalf("%s: %v", cmd.Action(), m.Err())
 		}
 	}

@@ -13,7 +13,7 @@ func TestPutNodesKeepsNewestVersion(t *testing.T) {
 		{Nodes{1, "b"}, Nodes{1, "a"}}, // this put loses the compare-and-swap
 		{Nodes{2, "c"}, Nodes{2, "c"}},
 	} {
-		if got := round(m, 1000, &PutNodesCommand{Nodes: step.put}).Response; *got.(*Nodes) != step.has {
+		if got := applyRound(m, 1000, &PutNodesCommand{Nodes: step.put}).Response; *got.(*Nodes) != step.has {
 			t.Errorf("after %v the shard has %v, want %v", step.put, got, step.has)
 		}
 	}

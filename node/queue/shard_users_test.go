@@ -24,7 +24,7 @@ func TestPutUsersKeepsNewestVersion(t *testing.T) {
 		{Users{1, "c"}, Users{2, "a"}},
 		{Users{3, "d"}, Users{3, "d"}},
 	} {
-		if got := round(m, 1000, &PutUsersCommand{Users: step.put}).Response; *got.(*Users) != step.has {
+		if got := applyRound(m, 1000, &PutUsersCommand{Users: step.put}).Response; *got.(*Users) != step.has {
 			t.Errorf("after %v the shard has %v, want %v", step.put, got, step.has)
 		}
 	}

@@ -47,7 +47,7 @@ func TestSplitPreservesQueueState(t *testing.T) {
 				}
 			}
 			t.Repeat(actions)
-			p.round(t)
+			p.endRound(t)
 		}))
 	}
 }
@@ -81,7 +81,7 @@ func (p *splitPair) list(t *rapid.T) {
 
 // copy copies one chunk of the oldest queue to the next shard, without freezing the queue.
 func (p *splitPair) copy(t *rapid.T) {
-	p.round(t)
+	p.endRound(t)
 	names, maxBytes := inOrderOfCreation(p.both[0]), rapid.SampledFrom([]int{100, 1000}).Draw(t, "bytes")
 	for i, parent := range p.both {
 		if chunk, _ := parent.NextChunk("", maxBytes); chunk == nil && len(names) > 0 {
@@ -123,7 +123,7 @@ func (p *splitPair) migrateStep(t *rapid.T, i, maxBytes int, mayFreeze bool) (do
 
 // split migrates all queues to the next shard.
 func (p *splitPair) split(t *rapid.T) {
-	p.round(t)
+	p.endRound(t)
 	later := wire.Time(rapid.SampledFrom([]int{0, 0, 1, 3000}).Draw(t, "later"))
 	p.both[0].names.Scan(func(_ string, q *queue) bool {
 		needsSteps := p.format >= byte(codec.FormatDueSteps) && p.limits.DueBatch < maxStep && q.nextTimeout() <= p.both[0].Now()+later

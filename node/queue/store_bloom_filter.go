@@ -17,7 +17,7 @@ const (
 	minHeadroom, maxHeadroom = 2, 4
 	// missesPerPage is the number of lookups of absent keys that cost as much as scanning Config.PageKeys keys.
 	missesPerPage = 2
-	// maxFilterPages bounds the pages that one round scans for a filter.
+	// maxFilterPages bounds the pages that one apply round scans for a filter.
 	maxFilterPages = 64
 )
 
@@ -89,7 +89,7 @@ func (f *keyFilter) excludes(key []byte) bool {
 	return f.next == maxPosition && *word&mask != mask
 }
 
-// maintainFilters creates, builds and drops the filters of a queue. The round's groups must have been saved.
+// maintainFilters creates, builds and drops the filters of a queue. The apply round's groups must have been saved.
 func (m *Machine) maintainFilters(q *queue) {
 	if m.config.RepairFormat != 0 || m.replay != nil {
 		return // the sets may not list all keys

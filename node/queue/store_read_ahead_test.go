@@ -14,12 +14,12 @@ func TestReadAhead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	round(m, 1000, &wire.CreateQueueRequest{QueueName: "a"})
+	applyRound(m, 1000, &wire.CreateQueueRequest{QueueName: "a"})
 	const total = 3 * defaultPageKeys
 	for i := range total {
 		req := &wire.SendMessageRequest{QueueRef: testRef}
 		req.MessageBody = fmt.Sprint(i)
-		round(m, wire.Time(1001+i), req)
+		applyRound(m, wire.Time(1001+i), req)
 	}
 	if m, err = Open(store, Config{}); err != nil {
 		t.Fatal(err)
@@ -30,7 +30,7 @@ func TestReadAhead(t *testing.T) {
 	}
 	next := 0
 	for next < total {
-		res := round(m, 2000, receive)
+		res := applyRound(m, 2000, receive)
 		for _, message := range res.Response.(*wire.ReceiveMessageResponse).Messages {
 			if message.Body != fmt.Sprint(next) {
 				t.Fatalf("message %d has body %q", next, message.Body)
@@ -41,7 +41,7 @@ func TestReadAhead(t *testing.T) {
 	if got := store.gets - gets; got > 2*aheadMinBacklog {
 		t.Errorf("%d single reads for %d messages", got, total)
 	}
-	for i, message := range round(m, 70_000, receive).Response.(*wire.ReceiveMessageResponse).Messages {
+	for i, message := range applyRound(m, 70_000, receive).Response.(*wire.ReceiveMessageResponse).Messages {
 		if message.Body != fmt.Sprint(i) {
 			t.Errorf("message %d has body %q on its second receive", i, message.Body)
 		}

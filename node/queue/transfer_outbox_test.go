@@ -18,7 +18,7 @@ func TestMachineStopsOnInvalidTransfer(t *testing.T) {
 	}
 	for name, cmd := range cases {
 		m, _ := filled(t) // m has one transfer to shard 1 and one from it
-		result := round(m, 3000, cmd)
+		result := applyRound(m, 3000, cmd)
 		if result.Err == nil || !errors.Is(m.Err(), ErrInvariant) {
 			t.Errorf("%s: got %+v and Err() = %v, want an invariant violation", name, result, m.Err())
 		}

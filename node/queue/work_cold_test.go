@@ -340,8 +340,8 @@ func TestRecentMessagesNeedNoBackgroundRead(t *testing.T) {
 	}
 }
 
-// prefetchRounds runs the prefetch of an entry, and returns the number of reads in its largest round.
-func (s *coldShard) prefetchRounds(commands ...wire.Request) (largest int) {
+// prefetchInRounds runs the prefetch of an entry, and returns the number of reads in its largest round.
+func (s *coldShard) prefetchInRounds(commands ...wire.Request) (largest int) {
 	for p, reads := s.PrefetchEntry(Stamp{Time: s.clock, Limits: s.Machine.limits}, commands); reads != nil; reads = p.Next(true) {
 		s.offLoop(reads...)
 		largest = max(largest, len(reads))
@@ -357,7 +357,7 @@ func TestPrefetchOfExpiryEndsWithTheBudget(t *testing.T) {
 	s.evict()
 	s.must(&TickCommand{}) // sets meteredDueBatch
 	s.clock += wire.MaxRetentionSeconds * second
-	if s.prefetchRounds(); s.background > maxStep {
+	if s.prefetchInRounds(); s.background > maxStep {
 		t.Errorf("the prefetch read %d messages for a budget of %d", s.background, meteredDueBatch)
 	}
 }
@@ -371,7 +371,7 @@ func TestPrefetchOfManyQueuesHasBoundedRounds(t *testing.T) {
 	}
 	s.evict()
 	s.clock += wire.MaxRetentionSeconds * second
-	if largest := s.prefetchRounds(); largest > queues/2 || s.background < queues {
+	if largest := s.prefetchInRounds(); largest > queues/2 || s.background < queues {
 		t.Errorf("the prefetch read %d messages of %d queues, in rounds of up to %d reads", s.background, queues, largest)
 	}
 }

@@ -20,7 +20,7 @@ var ErrModeInDoubt = errors.New("this node cannot tell whether the cluster enfor
 	"it has reached fewer than half of the nodes since it started; run sqsd doctor")
 
 // hasMetEveryMajority reports whether the nodes that have not voted in this round are too few to have changed the record.
-func (r *round) hasMetEveryMajority() bool {
+func (r *voteRound) hasMetEveryMajority() bool {
 	silent := 0
 	for _, id := range r.nodes {
 		if r.votes[id] == nil {

@@ -222,7 +222,7 @@ func (s *teamsTrial) evictForQuota() {
 		s.pause()
 		got, ok := s.accept(&wire.PeekRequest{QueueRef: ref, Deleted: true}).Response.(*wire.PeekResponse)
 		if ok && len(got.Messages) != want && !s.isInDoubt {
-			s.world.findings.Tolerable(model.Live, quotaQueue, "the queue keeps %d messages, but its quota has space for %d", len(got.Messages), want)
+			s.world.findings.Tolerable(model.Live, quotaQueue, "the queue keeps %d messages, but its quota fits %d", len(got.Messages), want)
 		}
 	}
 

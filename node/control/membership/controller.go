@@ -37,15 +37,15 @@ func (r *Reconciler) RunController(ctx context.Context) {
 		}
 
 		var err error
-		if pause, err = r.runRound(ctx); err != nil {
+		if pause, err = r.runControllerRound(ctx); err != nil {
 			r.cfg.Logger.Debug("membership: cannot update the node registry", "reason", err)
 		}
 	}
 }
 
-// runRound runs one round of the controller if this node is in charge, and returns the delay until the next round. The leader of shard 0
-// stays in charge until the control group has stored a newer registry, because the group's voters may not even know of it yet.
-func (r *Reconciler) runRound(ctx context.Context) (pause time.Duration, err error) {
+// runControllerRound runs one round of the controller if this node is in charge, and returns the delay until the next round. The leader of
+// shard 0 stays in charge until the control group has stored a newer registry, because the group's voters may not even know of it yet.
+func (r *Reconciler) runControllerRound(ctx context.Context) (pause time.Duration, err error) {
 	all, err := r.cfg.Replicas.GroupStatus()
 	for _, s := range slices.Backward(all) { // the control group first: the registry in shard 0 may be outdated
 		if !slices.Contains(homes, s.Shard) || !s.Leading {

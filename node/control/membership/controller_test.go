@@ -379,7 +379,7 @@ func TestControllerReadsTheControlGroupIfItAlsoLeadsShard0(t *testing.T) {
 		w.record = queue.Nodes{Version: 1, Document: `{"version":1,` + nodes + `}`}
 		r := w.reconcilers[1]
 		r.cfg.Replicas = controlLeader{replicas{w, 1}, &queue.Nodes{Version: 1, Document: `{"version":2,"shards":2,` + nodes + `}`}}
-		if _, err := r.runRound(t.Context()); err != nil {
+		if _, err := r.runControllerRound(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		if got := r.known().Shards; got != 2 {

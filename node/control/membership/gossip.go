@@ -20,11 +20,12 @@ import (
 const (
 	// gossipEvery is how often a node asks while a peer is unreachable. A node that has heard from no peer yet asks every learnPause.
 	gossipEvery = time.Second
-	// partitionRounds is how many consecutive rounds must show a partition. Nodes notice a crash or a restart up to a round apart.
-	partitionRounds = 3
+	// partitionGossipRounds is how many consecutive rounds of gossip must show a partition. Nodes notice a crash or a restart up to a round
+	// apart.
+	partitionGossipRounds = 3
 )
 
-// gossip is what the latest rounds have shown.
+// gossip is what the latest rounds of gossip have shown.
 type gossip struct {
 	informed atomic.Bool  // a peer has been asked since this node started
 	upgraded atomic.Bool  // see MajorityIsUpgraded
@@ -124,5 +125,5 @@ func (r *Reconciler) IsInformed() bool {
 	return r.gossip.informed.Load() || len(r.cfg.Network.Known()) <= 1
 }
 
-// IsPartitioned reports whether [verdict.IsOutreached] has held for several rounds.
-func (r *Reconciler) IsPartitioned() bool { return r.gossip.worse.Load() >= partitionRounds }
+// IsPartitioned reports whether [verdict.IsOutreached] has held for several rounds of gossip.
+func (r *Reconciler) IsPartitioned() bool { return r.gossip.worse.Load() >= partitionGossipRounds }

@@ -55,7 +55,7 @@ func TestNodeReportsPartitionOnlyIfReadyPeerReachesMoreLeaders(t *testing.T) {
 			r := w.reconcilers[1]
 			r.cfg.Network = narrow{network{w, 1}, 2}
 			w.reconcilers[2].cfg.Ready = func([]replica.Status) error { return c.peer }
-			for range partitionRounds {
+			for range partitionGossipRounds {
 				r.gossipOnce(t.Context())
 			}
 			if got := r.IsPartitioned(); got != c.want {

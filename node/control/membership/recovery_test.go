@@ -14,7 +14,7 @@ func TestJoinSkipsFencedIDsThatTheRegistryLacks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := fourNodes(t, 0, 1)
 		w.reconcilers[1].cfg.Lost = func() []topology.NodeID { return []topology.NodeID{6} }
-		if _, err := w.reconcilers[1].runRound(t.Context()); err != nil {
+		if _, err := w.reconcilers[1].runControllerRound(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		if got := w.applyOnce(t, JoinRequest{Address: "f:6", Account: "1", Region: "here", Wanted: 6}); got.Offer != 7 {

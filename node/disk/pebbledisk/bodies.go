@@ -17,7 +17,7 @@ const BodiesSuffix = bodies.Suffix
 const (
 	// maxReferences keeps the index of linked bodies below 16 MiB.
 	maxReferences = 1 << 17
-	// bodiesPause separates the rounds of reclaimBodies, each of which empties at most one file.
+	// bodiesPause separates the passes of reclaimBodies, each of which empties at most one file.
 	bodiesPause = 20 * time.Millisecond
 )
 

@@ -17,7 +17,7 @@ import (
 // It finds them in the sstables, so a restart forgets nothing.
 
 const (
-	// reclaimInterval lets the deletions of a busy store share a round.
+	// reclaimInterval lets the deletions of a busy store share a pass.
 	reclaimInterval = 20 * time.Second
 	// trailingRounds follow the last deletion or compaction. They outlast blobRewriteAge, because Pebble has no timer for it.
 	trailingRounds = int(blobRewriteAge/reclaimInterval) + 2
@@ -75,7 +75,7 @@ func (r *reclaimer) run(ctx context.Context) {
 		for left := trailingRounds; left > 0 && pause(ctx, reclaimInterval); left-- {
 			var found bool
 			err := r.db.fail.GuardBlocking(func() (err error) {
-				found, err = r.round(ctx)
+				found, err = r.runPass(ctx)
 				return err
 			})
 			if err == nil && found { // the store reports its own failures
@@ -99,8 +99,8 @@ func pause(ctx context.Context, d time.Duration) (completed bool) {
 	}
 }
 
-// round moves tombstones down, level by level. It reports whether it found work, or may find some once a snapshot is closed.
-func (r *reclaimer) round(ctx context.Context) (found bool, err error) {
+// runPass moves tombstones down, level by level. It reports whether it found work, or may find some once a snapshot is closed.
+func (r *reclaimer) runPass(ctx context.Context) (found bool, err error) {
 	db := r.db
 	if db.size() < r.minBytes {
 		return false, nil

@@ -17,7 +17,7 @@ import (
 type Backend struct {
 	Next  wire.Backend
 	Hooks hook.Func // set only by the simulator
-	// Elapsed returns the monotonic time. If it is nil, the filters of deleted topics stay cached until the cache is full, and the rounds
+	// Elapsed returns the monotonic time. If it is nil, the filters of deleted topics stay cached until the cache is full, and the attempts
 	// of a Publish do not count towards its deadline.
 	Elapsed func() time.Duration
 
@@ -33,8 +33,8 @@ type filterSet struct {
 	bytes    int // estimated memory
 }
 
-// maxRounds limits the attempts of a Publish whose topic's filters keep changing.
-const maxRounds = 5
+// maxAttempts limits the attempts of a Publish whose topic's filters keep changing.
+const maxAttempts = 5
 
 // Do implements wire.Backend.
 func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wire.Error) {
@@ -86,8 +86,8 @@ func (b *Backend) publish(ctx context.Context, req *wire.PublishRequest) (resp w
 		filters = nil
 	}
 
-	arrived := b.now() - req.Waited // all rounds share the request's clock
-	for range maxRounds {
+	arrived := b.now() - req.Waited // all attempts share the request's clock
+	for range maxAttempts {
 		var filtered *wire.PublishRequest
 		if filtered, err = filters.apply(ctx, req); err != nil {
 			return nil, err

@@ -113,7 +113,7 @@ func TestCanceledPublishIsNotSubmitted(t *testing.T) {
 	l.wantEvaluated(t)
 }
 
-// slowLeader takes a second for each round, after which its filters have changed.
+// slowLeader takes a second for each attempt, after which its filters have changed.
 type slowLeader struct {
 	now    time.Duration
 	waited []time.Duration
@@ -129,7 +129,7 @@ func TestPublishWaitTimeAccumulatesAcrossRoundTrips(t *testing.T) {
 	req.Waited = 3 * time.Second
 	(&Backend{Next: l, Elapsed: func() time.Duration { return l.now }}).Do(t.Context(), req)
 	if want := []time.Duration{3, 4, 5, 6, 7}; !slices.Equal(l.waited, want) {
-		t.Errorf("the rounds had waited for %d seconds, want %d", l.waited, want)
+		t.Errorf("the attempts had waited for %d seconds, want %d", l.waited, want)
 	}
 }
 

@@ -180,7 +180,8 @@ func (p *Preview) rankDeleters() {
 
 func (p *Preview) addCautions(queue Keeper) {
 	if p.evicted != 0 {
-		p.Cautions = append(p.Cautions, fmt.Sprintf("Messages that were deleted up to %s were erased early to free space, and cannot be restored.",
+		p.Cautions = append(p.Cautions, fmt.Sprintf(
+			"Messages that were deleted up to %s were erased early to free space, and cannot be restored.",
 			FormatTime(time.UnixMilli(int64(p.evicted)))))
 	}
 	if p.Count == 0 {
