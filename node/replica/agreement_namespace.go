@@ -149,7 +149,7 @@ func (s *service) withNamespace(c *Call, attributes wire.Pairs, then func(queue.
 		return
 	}
 
-	s.queryShard(c, s.cfg.Shard, &queue.GetNamespaceCommand{}, func(res Result) {
+	s.queryShard(c, s.r.cfg.Shard, &queue.GetNamespaceCommand{}, func(res Result) {
 		if res.Err != nil {
 			c.respond(s, Result{Err: res.Err})
 			return

@@ -205,7 +205,7 @@ func TestFailedNamespaceQueryFailsItsCall(t *testing.T) {
 	c := submit(r, createWithDeadLetters("a", usual.ARN("a")))
 	r.Advance()
 	for _, code := range []wire.Code{wire.QueueDoesNotExist, wire.ServiceUnavailable} { // for the target, and then the namespace
-		r.service.receiveCrossReply(replyFrame{r.service.boot, r.service.shardCalls.id, Result{Err: wire.Errorf(code, "It failed.")}})
+		r.service.receiveCrossReply(replyFrame{r.boot, r.service.shardCalls.id, Result{Err: wire.Errorf(code, "It failed.")}})
 	}
 	if c.res.Err == nil || c.res.Err.Code != wire.ServiceUnavailable {
 		t.Errorf("got %+v, want ServiceUnavailable", c.res)

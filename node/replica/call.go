@@ -45,7 +45,7 @@ const (
 func (s *service) start(c *Call) {
 	s.open(c)
 	switch {
-	case c.barrier > max(s.calls.barrier, s.machine.Barrier()):
+	case c.barrier > max(s.calls.barrier, s.r.machine.Barrier()):
 		s.passBarrier(c)
 	default:
 		s.dispatchCall(c)
@@ -80,19 +80,19 @@ func (s *service) route(c *Call) {
 	switch {
 	case s.awaitsFormat(c):
 		s.park(c)
-	case !s.isServed() || !s.supports(c.Request):
+	case !s.r.isServed() || !s.supports(c.Request):
 		c.respond(s, Result{Err: wire.ReasonNeedsUpgrade.Err()})
 	case isFormatCheck(c.Request):
 		c.respond(s, Result{Response: wire.Empty{}})
 	case s.needsRedirect(c.Request) && !s.mayLackArrivals():
-		c.respond(s, Result{Response: s.machine.Redirect(), At: s.position()})
-	case s.env.Hooks != nil && namesOtherQueues(c.Request) && s.env.Hooks.Fires(hook.ParkChecked):
+		c.respond(s, Result{Response: s.r.machine.Redirect(), At: s.r.position()})
+	case s.r.env.Hooks != nil && namesOtherQueues(c.Request) && s.r.env.Hooks.Fires(hook.ParkChecked):
 		s.park(c)
-	case s.lead.leading:
+	case s.r.lead.leading:
 		q := newOperation(request{req: c.Request, raw: s.encode(c), from: c, arrived: c.arrived})
 		c.holder = q
 		s.accept(q)
-	case s.lead.leader != 0:
+	case s.r.lead.leader != 0:
 		s.forward(c)
 	default:
 		s.park(c)
@@ -104,7 +104,8 @@ func (s *service) park(c *Call) {
 	c.prepared = nil // a waiting send holds its messages only once
 	c.reached(s, stageParked)
 	s.calls.parked = append(s.calls.parked, c)
-	if len(s.calls.parked) == 1 && s.isOutside() && s.elapsed()-c.arrived-c.Waited < s.cfg.Tick/2 { // a new call need not wait for a tick
+	isNew := s.r.elapsed()-c.arrived-c.Waited < s.r.cfg.Tick/2
+	if isNew && len(s.calls.parked) == 1 && s.r.isOutside() { // a new call need not wait for a tick
 		s.seekLeader()
 	}
 }
@@ -122,21 +123,21 @@ func (s *service) retryParked() {
 
 // forward sends a call to the leader.
 func (s *service) forward(c *Call) {
-	s.wake()
+	s.r.wake()
 
 	t := &s.forwards
 	t.id++
-	f := &sentCall{call: c, id: t.id, to: s.lead.leader, term: s.lead.term, at: s.elapsed()}
+	f := &sentCall{call: c, id: t.id, to: s.r.lead.leader, term: s.r.lead.term, at: s.r.elapsed()}
 	c.holder = f
 	t.sent[t.id] = f
 	c.reached(s, stageForwarded)
-	traceLink(s.Replica, c, forwardKey{s.boot, t.id})
+	traceLink(s.r, c, forwardKey{s.r.boot, t.id})
 	t.order = append(t.order, t.id)
 
-	t.forget(s.elapsed())
-	s.sendParts(f.to, newFrame(frameForward, &forwardFrame{
-		term: f.term, boot: s.boot, id: t.id, low: t.order[0],
-		age: uint64((s.elapsed() - c.arrived) / time.Millisecond), by: c.Request.By().Access,
+	t.forget(s.r.elapsed())
+	s.r.sendParts(f.to, newFrame(frameForward, &forwardFrame{
+		term: f.term, boot: s.r.boot, id: t.id, low: t.order[0],
+		age: uint64((s.r.elapsed() - c.arrived) / time.Millisecond), by: c.Request.By().Access,
 	}), s.encode(c))
 }
 
@@ -153,30 +154,30 @@ func (s *service) receiveForward(from topology.NodeID, f forwardFrame) error {
 	if sessions == nil {
 		// The records of that term are gone. This replica may have executed a duplicate of the call, so a rejection would be unsafe. Drop the
 		// frame and let the call time out.
-		s.probe(ProbeForwardStaleTerm)
-		s.tracef(forwardKey{f.boot, f.id}, StepDecision, "is dropped: this replica has no record of leading term %d", f.term)
+		s.r.probe(ProbeForwardStaleTerm)
+		s.r.tracef(forwardKey{f.boot, f.id}, StepDecision, "is dropped: this replica has no record of leading term %d", f.term)
 		return nil
 	}
 
 	seen := sessions.of(from, f.boot)
 	if seen.has(f.id) {
-		s.probe(ProbeForwardDuplicated)
-		s.tracef(forwardKey{f.boot, f.id}, StepInfo, "is ignored as a duplicate")
+		s.r.probe(ProbeForwardDuplicated)
+		s.r.tracef(forwardKey{f.boot, f.id}, StepInfo, "is ignored as a duplicate")
 		return nil
 	}
 
 	q := newOperation(request{
 		req: req, raw: f.raw, from: &forwardedCall{from, f.boot, f.id, seen},
-		arrived: s.elapsed() - time.Duration(f.age)*time.Millisecond,
+		arrived: s.r.elapsed() - time.Duration(f.age)*time.Millisecond,
 	})
 	seen.calls[f.id] = q
-	traceLink(s.Replica, forwardKey{f.boot, f.id}, q.base().from)
-	seen.forget(f.low, s.env.Hooks)
+	traceLink(s.r, forwardKey{f.boot, f.id}, q.base().from)
+	seen.forget(f.low, s.r.env.Hooks)
 
-	leadsTerm := s.lead.leading && f.term == s.lead.term
-	isRejectedByHook := leadsTerm && longestWait(req) == 0 && s.env.Hooks.Fires(hook.RejectForward)
+	leadsTerm := s.r.lead.leading && f.term == s.r.lead.term
+	isRejectedByHook := leadsTerm && longestWait(req) == 0 && s.r.env.Hooks.Fires(hook.RejectForward)
 	if !leadsTerm || isRejectedByHook {
-		s.probe(ProbeForwardToNonLeader)
+		s.r.probe(ProbeForwardToNonLeader)
 		s.decline(q)
 		return nil
 	}
@@ -189,7 +190,7 @@ func (s *service) receiveForward(from topology.NodeID, f forwardFrame) error {
 // accept serves an operation as soon as the leader is ready.
 func (s *service) accept(q operation) {
 	switch {
-	case !s.lead.ready:
+	case !s.r.lead.ready:
 		q.base().from.reached(s, stageParked)
 		s.awaitingReady = append(s.awaitingReady, q)
 	case q.base().canceled:
@@ -214,14 +215,14 @@ func (q *command) serve(s *service) {
 		return
 	}
 
-	s.barrier = max(s.barrier, queue.BarrierOf(q.req))
-	s.adoptLead(q.req)
+	s.r.barrier = max(s.r.barrier, queue.BarrierOf(q.req))
+	s.r.adoptLead(q.req)
 	if !s.mayEnqueue(&q.request, q.raw) {
 		return
 	}
 
 	if window, _, bytes := s.copyRoom(q); window != nil {
-		since := s.clock.ticks
+		since := s.r.clock.ticks
 		s.withRoom(window, q, bytes, nil, func(ticket *flow.Ticket) {
 			s.enqueue(pending{q: q, raw: q.raw, tickets: ticketPair{room: ticket}, since: since})
 		})
@@ -249,8 +250,8 @@ func (q *read) confirmed(s *service) {
 		return
 	}
 
-	if due, any := s.machine.NextDue(); readsTime(q.req) && any && due <= s.now() {
-		q.asOf = s.now()
+	if due, any := s.r.machine.NextDue(); readsTime(q.req) && any && due <= s.r.now() {
+		q.asOf = s.r.now()
 		s.confirmations.timed = append(s.confirmations.timed, q)
 		s.enqueueTick()
 		return
@@ -269,7 +270,7 @@ func (q *receive) confirmed(s *service) {
 		return
 	}
 
-	q.emptyAt = s.position()
+	q.emptyAt = s.r.position()
 	s.startWaiting(q)
 }
 
@@ -295,13 +296,13 @@ func (q *receive) applied(s *service, got queue.Result, at Position) {
 	}
 
 	messages, ok := got.Response.(*wire.ReceiveMessageResponse)
-	if !ok || len(messages.Messages) > 0 || q.canceled || !s.lead.ready || !s.mayWait(q) {
+	if !ok || len(messages.Messages) > 0 || q.canceled || !s.r.lead.ready || !s.mayWait(q) {
 		s.respondToReceive(q, Result{Response: got.Response, Err: got.Err, At: at})
 		return
 	}
 
-	s.probe(ProbeReceiveOvertaken)
-	q.queueID, _ = s.machine.Lookup(q.req.Resource().Name)
+	s.r.probe(ProbeReceiveOvertaken)
+	q.queueID, _ = s.r.machine.Lookup(q.req.Resource().Name)
 	q.emptyAt = at
 	s.startWaiting(q)
 	s.polls.recheck = append(s.polls.recheck, q.queueID) // more messages may follow those that it dead-lettered
@@ -311,8 +312,8 @@ func (q *receive) applied(s *service, got queue.Result, at Position) {
 
 // finish responds to a request. If the request was canceled, it releases any received messages instead.
 func (s *service) finish(q *request, res Result) {
-	if got, ok := res.Response.(*wire.ReceiveMessageResponse); ok && len(got.Messages) == 0 && s.lead.ready {
-		s.machine.CountEmptyReceive(q.req.Resource().Name)
+	if got, ok := res.Response.(*wire.ReceiveMessageResponse); ok && len(got.Messages) == 0 && s.r.lead.ready {
+		s.r.machine.CountEmptyReceive(q.req.Resource().Name)
 	}
 
 	if q.canceled {
@@ -331,7 +332,7 @@ func (s *service) finish(q *request, res Result) {
 
 // decline returns an operation to its requester for rerouting. The operation must have had no effect, and must be unable to have one later.
 func (s *service) decline(q operation) {
-	s.tracef(q.base().from, StepInfo, "is declined without effect")
+	s.r.tracef(q.base().from, StepInfo, "is declined without effect")
 	if b := q.base(); !s.endDelayedAttempt(b) {
 		b.from.reroute(s, b.emptyAt)
 	}
@@ -361,19 +362,19 @@ func (f *forwardedCall) deliver(s *service, res Result, ticket *flow.Ticket) {
 		size += flow.ResponseBytes(got) + messageFraming*len(got.Messages)
 	}
 
-	s.send(f.node, codec.Append(startFrame(kind, size), &replyFrame{boot: f.boot, id: f.id, result: res}))
+	s.r.send(f.node, codec.Append(startFrame(kind, size), &replyFrame{boot: f.boot, id: f.id, result: res}))
 	f.seen.end(f.id)
 }
 
 // reroute implements requester: it sends a rejection, after which the forwarding replica may safely retry the call.
 func (f *forwardedCall) reroute(s *service, emptyAt Position) {
-	s.send(f.node, newFrame(frameReject, &rejectFrame{boot: f.boot, id: f.id, emptyAt: emptyAt}))
+	s.r.send(f.node, newFrame(frameReject, &rejectFrame{boot: f.boot, id: f.id, emptyAt: emptyAt}))
 	f.seen.end(f.id)
 }
 
 // receiveReply handles the leader's response to a forwarded call. It reports whether the response waits for memory; see holdResponse.
 func (s *service) receiveReply(a replyFrame, then func()) (waits bool) {
-	if a.boot != s.boot { // ids restart with the process, so the response would complete an unrelated call
+	if a.boot != s.r.boot { // ids restart with the process, so the response would complete an unrelated call
 		return false
 	}
 
@@ -391,13 +392,13 @@ func (s *service) receiveReply(a replyFrame, then func()) (waits bool) {
 
 // receiveReject reroutes a forwarded call. A rejection guarantees that its sender has not executed the call and never will.
 func (s *service) receiveReject(a rejectFrame) {
-	if a.boot != s.boot {
+	if a.boot != s.r.boot {
 		return
 	}
 	switch f := s.forwards.take(a.id); {
 	case f == nil:
 	case f.call.isOpen() && s.wasQueued(f) && !s.extend(f.call, delayBusyLink):
-		f.call.respond(s, Result{Err: flow.RejectSend(s.cfg.Shard, f.call.Request)})
+		f.call.respond(s, Result{Err: flow.RejectSend(s.r.cfg.Shard, f.call.Request)})
 	default:
 		f.call.reroute(s, a.emptyAt)
 	}
@@ -420,7 +421,7 @@ func (c *Call) reroute(s *service, emptyAt Position) {
 	if emptyAt != (Position{}) {
 		c.emptyAt = emptyAt
 	}
-	if s.lead.leading {
+	if s.r.lead.leading {
 		s.route(c)
 	} else {
 		s.park(c)
@@ -448,17 +449,17 @@ func (c *Call) respond(s *service, res Result) {
 
 // expireCalls ends the calls whose deadline has passed.
 func (s *service) expireCalls() {
-	now := s.elapsed()
+	now := s.r.elapsed()
 	s.calls.each(func(c *Call) {
 		switch {
 		case !s.hasExpired(c, now):
 		case c.holder == nil && c.emptyAt != (Position{}):
 			// The previous leader found the queue empty and no new leader has the call, so an empty response is still linearizable.
 			s.abandon(c, Result{Response: &wire.ReceiveMessageResponse{}, At: c.emptyAt})
-		case c.holder == nil && s.awaitsUpgrade():
+		case c.holder == nil && s.r.awaitsUpgrade():
 			s.abandon(c, Result{Err: wire.ReasonNeedsUpgrade.Err()})
 		default:
-			res := Result{Err: wire.ReasonLeaderTimeout.Err(s.cfg.Shard)}
+			res := Result{Err: wire.ReasonLeaderTimeout.Err(s.r.cfg.Shard)}
 			res.Err.LeaderLost = now < c.deadline
 			res.Err.Waited = now - c.arrived
 			s.abandon(c, res)

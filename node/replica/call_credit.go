@@ -62,25 +62,25 @@ func (s *service) charge(q *request, res Result) {
 // holdResponse claims memory for a call's response, and reports whether the claim has to wait. If so, it calls then once that has ended.
 func (s *service) holdResponse(c *Call, res Result, then func()) (waits bool) {
 	bytes := flow.ResponseBytes(res.Response)
-	if bytes == 0 || s.cfg.Flow == nil {
+	if bytes == 0 || s.r.cfg.Flow == nil {
 		return false
 	}
 
-	memory := s.cfg.Flow.ResponseMemory()
+	memory := s.r.cfg.Flow.ResponseMemory()
 	name := c.Request.Resource().Name
 	c.Memory = s.tryPool(hook.WithholdCredit, memory, name, bytes)
 	if c.Memory != nil {
 		return false
 	}
 
-	s.probe(ProbeCreditWithheld)
-	c.Memory = memory.Wait(name, bytes, s.later(then))
+	s.r.probe(ProbeCreditWithheld)
+	c.Memory = memory.Wait(name, bytes, s.r.later(then))
 	return true
 }
 
 func (s *service) lend(id creditID, ticket *flow.Ticket) {
 	t := &s.credits
-	l := &lease{id, ticket, s.elapsed() + s.cfg.CallTimeout}
+	l := &lease{id, ticket, s.r.elapsed() + s.r.cfg.CallTimeout}
 	t.lent[id] = l
 	t.order = append(t.order, l)
 }
@@ -104,14 +104,14 @@ func (s *service) receiveCreditedReply(from topology.NodeID, a replyFrame) {
 }
 
 func (s *service) sendCredit(id creditID, renews bool) {
-	s.send(id.peer, s.coder.Append(startFrame(frameCredit, 22), &creditFrame{id.boot, id.id, renews}))
+	s.r.send(id.peer, s.r.coder.Append(startFrame(frameCredit, 22), &creditFrame{id.boot, id.id, renews}))
 }
 
 func (s *service) receiveCredit(from topology.NodeID, f creditFrame) {
 	switch l := s.credits.lent[creditID{from, f.boot, f.id}]; {
 	case l == nil:
 	case f.renews:
-		l.until = s.elapsed() + s.cfg.CallTimeout
+		l.until = s.r.elapsed() + s.r.cfg.CallTimeout
 	default:
 		s.endLease(l)
 	}
@@ -126,14 +126,14 @@ func (s *service) endLease(l *lease) {
 // tickCredits renews the credit that this node owes, and reclaims what it has lent to nodes that no longer renew it.
 func (s *service) tickCredits() {
 	t := &s.credits
-	now := s.elapsed()
+	now := s.r.elapsed()
 	for _, id := range t.owed {
 		s.sendCredit(id, true)
 	}
 
 	t.order = slices.DeleteFunc(t.order, func(l *lease) bool {
 		if l.ticket != nil && now >= l.until {
-			s.probe(ProbeCreditExpired)
+			s.r.probe(ProbeCreditExpired)
 			s.endLease(l)
 		}
 		return l.ticket == nil

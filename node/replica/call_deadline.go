@@ -69,9 +69,9 @@ func longestWait(req wire.Request) time.Duration {
 // admission or for that shard since.
 func (s *service) startClock(c *Call) {
 	if c.deadline == 0 {
-		c.arrived = s.elapsed() - c.Waited
+		c.arrived = s.r.elapsed() - c.Waited
 	}
-	c.deadline = max(c.deadline, c.arrived+max(c.Waited, longestWait(c.Request))+s.cfg.CallTimeout)
+	c.deadline = max(c.deadline, c.arrived+max(c.Waited, longestWait(c.Request))+s.r.cfg.CallTimeout)
 }
 
 // delay is a reason for which a call asks for more time.
@@ -90,14 +90,14 @@ const (
 func (s *service) extend(c *Call, why delay) (granted bool) {
 	defer s.traceExtension(c, why, &granted)
 
-	now := s.elapsed()
-	lastStart := c.arrived + s.cfg.patience()
+	now := s.r.elapsed()
+	lastStart := c.arrived + s.r.cfg.patience()
 	f, _ := c.holder.(*sentCall)
 	switch why {
 	case delayQuery: // on a busy shard, the checks would otherwise leave a write too little time to learn its outcome
 	case delayNoRoom, delayBusyLink:
-		if s.shutdown.requested { // a load balancer will soon close the connection
-			lastStart = c.arrived + s.cfg.backlogWait()
+		if s.r.shutdown.requested { // a load balancer will soon close the connection
+			lastStart = c.arrived + s.r.cfg.backlogWait()
 		}
 		if r, ok := c.Request.(*wire.ReceiveMessageRequest); ok { // a shutdown ends a long poll in time
 			lastStart = max(lastStart, c.arrived+time.Duration(r.WaitTimeSeconds.Or(0))*time.Second)
@@ -106,14 +106,14 @@ func (s *service) extend(c *Call, why delay) (granted bool) {
 		if _, isPeek := c.Request.(*wire.PeekRequest); !isPeek {
 			return false
 		}
-		lastStart += s.cfg.CallTimeout
+		lastStart += s.r.cfg.CallTimeout
 	case delayNewLeader: // a former leader may learn the outcome only from its successor's first commit
-		return s.respondsToPings(f.to) && now < f.until+s.cfg.transitTime() && (now < f.until+s.electionTimeout() || s.isLargeCall(c))
+		return s.r.respondsToPings(f.to) && now < f.until+s.r.cfg.transitTime() && (now < f.until+s.r.electionTimeout() || s.isLargeCall(c))
 	case delayTimeout:
-		return s.respondsToPings(f.to) && now < c.deadline+s.cfg.transitTime() && s.needsRoom(c)
+		return s.r.respondsToPings(f.to) && now < c.deadline+s.r.cfg.transitTime() && s.needsRoom(c)
 	}
 
-	c.deadline = max(c.deadline, min(now, lastStart)+s.cfg.CallTimeout)
+	c.deadline = max(c.deadline, min(now, lastStart)+s.r.cfg.CallTimeout)
 	return now < lastStart
 }
 
@@ -133,29 +133,29 @@ func (s *service) hasExpired(c *Call, now time.Duration) bool {
 func (s *service) isLargeCall(c *Call) bool {
 	bytes := flow.SendBytes(c.Request)
 	if r, ok := c.Request.(*wire.ReceiveMessageRequest); ok {
-		if s.isOutside() { // it does not know the sizes
+		if s.r.isOutside() { // it does not know the sizes
 			return true
 		}
-		id, _ := s.machine.Lookup(r.Name)
+		id, _ := s.r.machine.Lookup(r.Name)
 		bytes = s.expectedBytes(id, int(r.MaxNumberOfMessages.Or(1)))
 	}
-	return bytes > s.cfg.MaxEntryBytes/32
+	return bytes > s.r.cfg.MaxEntryBytes/32
 }
 
 // wasQueued reports whether a large send has spent so much of its attempt on a busy link that the rest may not suffice for another leader.
 func (s *service) wasQueued(f *sentCall) bool {
-	return s.cfg.Flow != nil && wire.IsSend(f.call.Request) && s.isLargeCall(f.call) && s.elapsed()-f.at > s.cfg.briefWait()
+	return s.r.cfg.Flow != nil && wire.IsSend(f.call.Request) && s.isLargeCall(f.call) && s.r.elapsed()-f.at > s.r.cfg.briefWait()
 }
 
 // needsRoom reports whether a call may both wait for room at the leader and cross a busy link: a large Publish before that wait, or a
 // response with messages after it. Any such response may be large, because a replica that lags does not know the sizes.
 func (s *service) needsRoom(c *Call) bool {
-	if s.cfg.Flow == nil {
+	if s.r.cfg.Flow == nil {
 		return false
 	}
 	switch req := c.Request.(type) {
 	case *wire.PublishRequest:
-		return flow.SendBytes(req) > s.cfg.Flow.SmallBody()
+		return flow.SendBytes(req) > s.r.cfg.Flow.SmallBody()
 	case *wire.ReceiveMessageRequest, *wire.PeekRequest:
 		return true
 	}

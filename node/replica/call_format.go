@@ -12,29 +12,29 @@ import (
 
 // supports reports whether the shard's format is known to support a request.
 func (s *service) supports(req wire.Request) bool {
-	return codec.Format(queue.MinFormat(req)) <= s.shardFormat()
+	return codec.Format(queue.MinFormat(req)) <= s.r.shardFormat()
 }
 
 // awaitsFormat reports whether a call must wait for the shard's first upgrade, or for news of a later one. A node outside the shard hears
 // from the leader only while it has open calls, so it may have missed an upgrade long ago.
 func (s *service) awaitsFormat(c *Call) bool {
-	if !s.isServed() {
-		return !s.isUpgradeOverdue() || s.elapsed()-c.arrived < s.cfg.briefWait() // the missing node may just have arrived
+	if !s.r.isServed() {
+		return !s.r.isUpgradeOverdue() || s.r.elapsed()-c.arrived < s.r.cfg.briefWait() // the missing node may just have arrived
 	}
-	return s.isOutside() && s.formatHeard <= c.arrived && !s.supports(c.Request)
+	return s.r.isOutside() && s.r.formatHeard <= c.arrived && !s.supports(c.Request)
 }
 
 // fitToFormat removes the fields for which the shard would reject a request: the user ID and address of a send or delete, and the
 // principal of a Subscribe. Only the latter waits for news of an upgrade, because that would delay every send.
 func (s *service) fitToFormat(c *Call) {
-	if by := c.Request.By(); (by.UserID != "" || by.Address.IsValid()) && s.isServed() && s.shardFormat() < codec.FormatUserIDs {
+	if by := c.Request.By(); (by.UserID != "" || by.Address.IsValid()) && s.r.isServed() && s.r.shardFormat() < codec.FormatUserIDs {
 		by.UserID = ""
 		by.Address = netip.Addr{}
 		c.prepared = nil
 	}
 
 	subscribe, ok := c.Request.(*wire.SubscribeRequest)
-	if ok && !s.awaitsFormat(c) && s.shardFormat() < codec.FormatSubscriptionPrincipal {
+	if ok && !s.awaitsFormat(c) && s.r.shardFormat() < codec.FormatSubscriptionPrincipal {
 		plain := *subscribe
 		plain.Principal = ""
 		c.Request = &plain

@@ -56,23 +56,23 @@ func (t *forwardTable) take(id uint64) *sentCall {
 // knows while it has open calls or still holds a former member's data. A member without a leader occasionally does the same: while it was
 // down, all members that it knows may have left the shard.
 func (s *service) seekLeader() {
-	seeks := s.lead.leader == 0 && s.clock.ticks%ownPingTicks == 1
-	if s.isOutside() {
-		seeks = !s.calls.isEmpty() || s.isRemoved()
+	seeks := s.r.lead.leader == 0 && s.r.clock.ticks%ownPingTicks == 1
+	if s.r.isOutside() {
+		seeks = !s.calls.isEmpty() || s.r.isRemoved()
 	}
 	if !seeks {
 		return
 	}
 
-	all := slices.Concat(s.cfg.Peers, s.members.Voters)
-	if s.cfg.KnownNodes != nil {
-		all = append(all, s.cfg.KnownNodes()...)
+	all := slices.Concat(s.r.cfg.Peers, s.r.members.Voters)
+	if s.r.cfg.KnownNodes != nil {
+		all = append(all, s.r.cfg.KnownNodes()...)
 	}
 	slices.Sort(all)
 
 	for _, p := range slices.Compact(all) {
-		if p != s.cfg.Node {
-			s.ping(p)
+		if p != s.r.cfg.Node {
+			s.r.ping(p)
 		}
 	}
 }
@@ -80,33 +80,33 @@ func (s *service) seekLeader() {
 // announceLeader sends a heartbeat in response to a ping from outside the shard, to identify the leader. Once a quorum knows that
 // the node was removed, the heartbeat addresses the node's next member id, which makes it delete its replica and free the disk space.
 func (s *service) announceLeader(to topology.MemberID) {
-	if s.lead.leading && !s.members.Has(to) {
+	if s.r.lead.leading && !s.r.members.Has(to) {
 		m := &raftpb.Message{
-			Type: raftpb.MsgHeartbeat.Enum(), From: new(uint64(s.member)), To: new(uint64(to)), Term: &s.lead.term, Commit: new(uint64(0)),
+			Type: raftpb.MsgHeartbeat.Enum(), From: new(uint64(s.r.member)), To: new(uint64(to)), Term: &s.r.lead.term, Commit: new(uint64(0)),
 		}
-		if next := s.members.ID(to.Node()); to < next && s.isServed() && !s.changeInProgress() {
+		if next := s.r.members.ID(to.Node()); to < next && s.r.isServed() && !s.r.changeInProgress() {
 			m.To = new(uint64(next))
-			s.attachHistory(m)
+			s.r.attachHistory(m)
 		}
 
-		if s.failed == nil { // an incomplete history would contradict nothing
-			s.probe(ProbeLeaderAnnounced)
-			s.sendRaft(m)
+		if s.r.failed == nil { // an incomplete history would contradict nothing
+			s.r.probe(ProbeLeaderAnnounced)
+			s.r.sendRaft(m)
 		}
 	}
 }
 
 // drop asks the leader to cancel the call. Its response may already be on its way, so the call is remembered for one more timeout.
 func (f *sentCall) drop(s *service) {
-	f.until = s.elapsed() + s.cfg.CallTimeout
-	s.send(f.to, newFrame(frameCancel, &cancelFrame{s.boot, f.id}))
+	f.until = s.r.elapsed() + s.r.cfg.CallTimeout
+	s.r.send(f.to, newFrame(frameCancel, &cancelFrame{s.r.boot, f.id}))
 }
 
 // recheckForwarded handles a leader change; before is the previous term. The old leader may have executed the writes that were forwarded to
 // it, so they are not resent, and instead wait briefly for its response. Idempotent calls go to the new leader.
 func (s *service) recheckForwarded(before uint64) {
-	if before != s.lead.term {
-		s.recallForwarded(s.electionTimeout()/2, func(f *sentCall) bool { return f.term != s.lead.term })
+	if before != s.r.lead.term {
+		s.recallForwarded(s.r.electionTimeout()/2, func(f *sentCall) bool { return f.term != s.r.lead.term })
 	}
 }
 
@@ -117,7 +117,7 @@ func (s *service) recallForwarded(after time.Duration, match func(*sentCall) boo
 		return
 	}
 
-	until := s.elapsed() + after
+	until := s.r.elapsed() + after
 	s.calls.each(func(c *Call) {
 		f, ok := c.holder.(*sentCall)
 		switch {
@@ -128,7 +128,7 @@ func (s *service) recallForwarded(after time.Duration, match func(*sentCall) boo
 			s.park(c)
 		default:
 			f.until = until
-			s.tracef(c, StepDecision, "has lost its leader, and gets %v for the response", after)
+			s.r.tracef(c, StepDecision, "has lost its leader, and gets %v for the response", after)
 		}
 	})
 }

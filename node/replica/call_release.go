@@ -14,11 +14,11 @@ func (s *service) release(req wire.Request, res Result) {
 	}
 	receive := req.(*wire.ReceiveMessageRequest)
 	if wire.IsFIFO(receive.Name) && receive.ReceiveRequestAttemptID != "" {
-		s.probe(ProbeKeptForRetry)
+		s.r.probe(ProbeKeptForRetry)
 		return
 	}
 
-	s.probe(ProbeMessagesReleased)
+	s.r.probe(ProbeMessagesReleased)
 	cmd := &queue.ReleaseCommand{QueueName: receive.Name}
 	for _, m := range got.Messages {
 		cmd.Handles = append(cmd.Handles, m.ReceiptHandle)
@@ -32,7 +32,7 @@ const releaseAttempts = 3
 func (s *service) submitRelease(cmd *queue.ReleaseCommand, attempts int) {
 	s.start(&Call{Request: cmd, Done: func(res Result) {
 		if IsRedirect(res) {
-			s.callShard(&shardCalls{}, s.cfg.next(cmd, s.cfg.Shard), cmd, func(Result) {})
+			s.callShard(&shardCalls{}, s.r.cfg.next(cmd, s.r.cfg.Shard), cmd, func(Result) {})
 		} else if res.Err != nil && res.Err.Code == wire.ServiceUnavailable && attempts > 1 {
 			s.submitRelease(cmd, attempts-1)
 		}

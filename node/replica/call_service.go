@@ -12,7 +12,8 @@ import (
 // (call.go). The stage in which an operation waits owns the resources that it holds there: the proposer owns its slot in the next entry,
 // a wait list owns its long poll, and so on.
 type service struct {
-	*Replica
+	// r is the raft loop below this layer.
+	r *Replica
 
 	// State used on every replica.
 
@@ -77,7 +78,7 @@ type service struct {
 }
 
 func (s *service) init(r *Replica) {
-	s.Replica = r
+	s.r = r
 	s.calls.init()
 	s.forwards.sent = map[uint64]*sentCall{}
 	s.credits.lent = map[creditID]*lease{}
@@ -92,14 +93,14 @@ func (s *service) init(r *Replica) {
 
 // startLeadership starts accepting forwarded calls for the new term. They are queued until becomeReady.
 func (s *service) startLeadership() {
-	s.sessions.start(s.lead.term)
+	s.sessions.start(s.r.lead.term)
 	s.measureRoundTrip()
 }
 
 // becomeReady serves the queued operations. The state must include every write that earlier leaders acknowledged.
 func (s *service) becomeReady() {
 	// Discard the change notifications from earlier terms: no receive is waiting on this replica yet.
-	s.machine.Changed(func(queue.ID) {})
+	s.r.machine.Changed(func(queue.ID) {})
 
 	queued := s.awaitingReady
 	s.awaitingReady = nil

@@ -57,13 +57,13 @@ func (n *syncNotice) Code(c *codec.Coder) {
 
 // announceSynced sends the notices for the entries that this replica has just synced, if it has proposed them.
 func (s *service) announceSynced(entries []*raftpb.Entry) {
-	if !s.lead.leading {
+	if !s.r.lead.leading {
 		return
 	}
 
 	for _, e := range entries {
 		hasHeader := e.GetType() == raftpb.EntryNormal && len(e.GetData()) > 0
-		if !hasHeader || e.GetTerm() != s.lead.term {
+		if !hasHeader || e.GetTerm() != s.r.lead.term {
 			continue
 		}
 		if own := s.proposer.markSynced(); s.mayAnnounce(own, e.GetIndex()) {
@@ -75,22 +75,22 @@ func (s *service) announceSynced(entries []*raftpb.Entry) {
 // mayAnnounce reports whether a follower may commit a synced entry by itself.
 func (s *service) mayAnnounce(e *ownEntry, index uint64) bool {
 	switch {
-	case len(s.members.Voters) > maxAnnouncingVoters:
+	case len(s.r.members.Voters) > maxAnnouncingVoters:
 		return false
-	case s.changeInProgress(): // the voters may be others by the time the notice arrives
+	case s.r.changeInProgress(): // the voters may be others by the time the notice arrives
 		return false
 	case !e.mayBeFollowed(): // the leader must be the first to see a change of permissions or settings
 		return false
-	case s.nodeWithoutSpace() != 0: // sends are then admitted by the sizes of several queues
+	case s.r.nodeWithoutSpace() != 0: // sends are then admitted by the sizes of several queues
 		return false
 	}
-	return index > s.raft.BasicStatus().GetCommit() // otherwise the responses are about to leave anyway
+	return index > s.r.raft.BasicStatus().GetCommit() // otherwise the responses are about to leave anyway
 }
 
 // announce sends one notice to each voter that has calls in an entry.
 func (s *service) announce(e *ownEntry, index uint64) {
-	for _, voter := range s.members.Voters {
-		n := syncNotice{term: e.term, index: index, leaderBoot: s.boot}
+	for _, voter := range s.r.members.Voters {
+		n := syncNotice{term: e.term, index: index, leaderBoot: s.r.boot}
 		for sub, c := range e.commands {
 			from, isForwarded := c.q.base().from.(*forwardedCall)
 			if !isForwarded || from.node != voter || !s.followerMayRespond(c.q) {
@@ -103,16 +103,16 @@ func (s *service) announce(e *ownEntry, index uint64) {
 		}
 
 		// Reads wait for an announced entry, which a follower that lags could not help to commit.
-		if len(n.calls) > 0 && s.caughtUp(voter) {
-			s.lead.announced = index
-			s.send(voter, s.coder.Append(startFrame(frameSyncNotice, 30+5*len(n.calls)), &n))
+		if len(n.calls) > 0 && s.r.caughtUp(voter) {
+			s.r.lead.announced = index
+			s.r.send(voter, s.r.coder.Append(startFrame(frameSyncNotice, 30+5*len(n.calls)), &n))
 		}
 	}
 }
 
 // followerMayRespond reports whether an operation may end before the leader has applied its command.
 func (s *service) followerMayRespond(q operation) bool {
-	if r, ok := q.(*receive); ok && !s.machine.Settled(r.deadLetters) { // an earlier command of a long poll has moved some
+	if r, ok := q.(*receive); ok && !s.r.machine.Settled(r.deadLetters) { // an earlier command of a long poll has moved some
 		return false
 	}
 
@@ -132,10 +132,10 @@ func (s *service) followerMayRespond(q operation) bool {
 func (s *service) isNearLimit(queueName string) bool {
 	size, _ := s.localSize(queueName)
 	size.Bytes += uint64(s.proposer.bytes)
-	if !size.IsFull() && s.cfg.Meter.AdmitSend(wire.Queue(queueName), size.Bytes) == nil {
+	if !size.IsFull() && s.r.cfg.Meter.AdmitSend(wire.Queue(queueName), size.Bytes) == nil {
 		return false
 	}
-	s.probe(ProbeNoticeWithheld)
+	s.r.probe(ProbeNoticeWithheld)
 	return true
 }
 
@@ -144,7 +144,7 @@ func (s *service) isNearLimit(queueName string) bool {
 // receiveSyncNotice keeps a notice until its entry is applied. The leader has committed all but its latest entries, and has responded to
 // their calls, so older notices are of no use to a follower that lags.
 func (s *service) receiveSyncNotice(n syncNotice) {
-	if n.boot != s.boot { // the ids are those of an earlier process
+	if n.boot != s.r.boot { // the ids are those of an earlier process
 		return
 	}
 
@@ -167,13 +167,13 @@ func (s *service) commitNoticed() {
 		return
 	}
 
-	status := s.raft.BasicStatus()
-	s.notices = slices.DeleteFunc(s.notices, func(n syncNotice) bool { return n.term != status.GetTerm() || n.index <= s.applied.Index })
-	if status.Lead == raft.None || s.rejoining {
+	status := s.r.raft.BasicStatus()
+	s.notices = slices.DeleteFunc(s.notices, func(n syncNotice) bool { return n.term != status.GetTerm() || n.index <= s.r.applied.Index })
+	if status.Lead == raft.None || s.r.rejoining {
 		return
 	}
-	if s.checksums.diverged {
-		s.probe(ProbeNoticeIgnoredDiverged)
+	if s.r.checksums.diverged {
+		s.r.probe(ProbeNoticeIgnoredDiverged)
 		return
 	}
 
@@ -184,7 +184,7 @@ func (s *service) commitNoticed() {
 		}
 	}
 	if commit > status.GetCommit() {
-		s.step(&raftpb.Message{
+		s.r.step(&raftpb.Message{
 			Type: raftpb.MsgHeartbeat.Enum(), From: &status.Lead, To: &status.ID, Term: status.Term, Commit: &commit, Context: noticeContext,
 		})
 	}
@@ -200,7 +200,7 @@ func (s *service) lastNoticed() (index uint64) {
 
 // hasSynced reports whether the durable log has a notice's entry. Its length is no proof: it may end with entries of an earlier leader.
 func (s *service) hasSynced(n syncNotice) bool {
-	term, err := s.log.Term(n.index)
+	term, err := s.r.log.Term(n.index)
 	return err == nil && term == n.term
 }
 
@@ -208,7 +208,7 @@ func (s *service) hasSynced(n syncNotice) bool {
 // leaders (see agreement_fork.go), so the proposer's boot must match too. A client could otherwise get the result of another's command.
 func (s *service) noticedCalls(proposerBoot uint64) []noticedCall {
 	for _, n := range s.notices {
-		if n.index == s.applied.Index && n.term == s.applied.Term && n.leaderBoot == proposerBoot {
+		if n.index == s.r.applied.Index && n.term == s.r.applied.Term && n.leaderBoot == proposerBoot {
 			return n.calls
 		}
 	}
@@ -224,7 +224,7 @@ func (s *service) awaitingCall(noticed []noticedCall, at Position) *sentCall {
 	}
 
 	f := s.forwards.sent[noticed[i].id]
-	if f == nil || !f.call.isOpen() || s.checksums.diverged {
+	if f == nil || !f.call.isOpen() || s.r.checksums.diverged {
 		return nil
 	}
 	return f
@@ -238,15 +238,15 @@ func (s *service) respondAsFollower(f *sentCall, res queue.Result, at Position) 
 
 	// Without memory the call must take the leader's response, whose credit makes the leader stop taking messages for this node.
 	c := f.call
-	if bytes := flow.ResponseBytes(res.Response); bytes > 0 && s.cfg.Flow != nil {
-		c.Memory = s.tryPool(hook.WithholdCredit, s.cfg.Flow.ResponseMemory(), c.Request.Resource().Name, bytes)
+	if bytes := flow.ResponseBytes(res.Response); bytes > 0 && s.r.cfg.Flow != nil {
+		c.Memory = s.tryPool(hook.WithholdCredit, s.r.cfg.Flow.ResponseMemory(), c.Request.Resource().Name, bytes)
 		if c.Memory == nil {
-			s.probe(ProbeNoticeIgnoredMemory)
+			s.r.probe(ProbeNoticeIgnoredMemory)
 			return
 		}
 	}
 
-	s.probe(ProbeFollowerResponded)
+	s.r.probe(ProbeFollowerResponded)
 	s.forwards.take(f.id)
 	c.respond(s, Result{Response: res.Response, At: at})
 }

@@ -62,7 +62,7 @@ func (r *Replica) tracef(call any, kind StepKind, format string, args ...any) {
 }
 
 func (s *service) traceStage(c *Call, stage stage) {
-	if s.env.Tracer == nil || stage == stageAnswered {
+	if s.r.env.Tracer == nil || stage == stageAnswered {
 		return
 	}
 
@@ -70,28 +70,28 @@ func (s *service) traceStage(c *Call, stage stage) {
 	if f, ok := c.holder.(*sentCall); ok {
 		text = fmt.Sprintf("is forwarded to node %d, the leader of term %d", f.to, f.term)
 	} else if stage == stageParked {
-		text += fmt.Sprintf(" (known leader: %d, is a member: %t, needs a newer format: %t)", s.lead.leader, !s.isOutside(),
+		text += fmt.Sprintf(" (known leader: %d, is a member: %t, needs a newer format: %t)", s.r.lead.leader, !s.r.isOutside(),
 			s.awaitsFormat(c))
 	}
 
-	s.tracef(c, StepWait, "%s; its deadline is in %v", text, (c.deadline - s.elapsed()).Round(time.Millisecond))
+	s.r.tracef(c, StepWait, "%s; its deadline is in %v", text, (c.deadline - s.r.elapsed()).Round(time.Millisecond))
 }
 
 func (s *service) traceResult(call requester, res *Result) {
 	switch {
-	case s.env.Tracer == nil:
+	case s.r.env.Tracer == nil:
 	case res.Err != nil:
-		s.tracef(call, StepFailure, "fails with %v", res.Err)
+		s.r.tracef(call, StepFailure, "fails with %v", res.Err)
 	case IsRedirect(*res):
-		s.tracef(call, StepInfo, "is redirected to another shard")
+		s.r.tracef(call, StepInfo, "is redirected to another shard")
 	default:
-		s.tracef(call, StepInfo, "succeeds")
+		s.r.tracef(call, StepInfo, "succeeds")
 	}
 }
 
 // traceExtension must be deferred, so that the stack shows which return statement has decided.
 func (s *service) traceExtension(c *Call, why delay, granted *bool) {
-	if s.env.Tracer == nil {
+	if s.r.env.Tracer == nil {
 		return
 	}
 
@@ -102,25 +102,25 @@ func (s *service) traceExtension(c *Call, why delay, granted *bool) {
 	text += " after " + string(why)
 	if f, ok := c.holder.(*sentCall); ok {
 		text += fmt.Sprintf(" (node %d responds to pings: %t, last pong %v ago, still the leader: %t)", f.to,
-			s.respondsToPings(f.to), (s.elapsed() - s.env.Clocks.Clock(f.to).at).Round(time.Millisecond), f.to == s.lead.leader)
+			s.r.respondsToPings(f.to), (s.r.elapsed() - s.r.env.Clocks.Clock(f.to).at).Round(time.Millisecond), f.to == s.r.lead.leader)
 	}
 
-	s.env.Tracer.Step(c, StepDecision, text)
+	s.r.env.Tracer.Step(c, StepDecision, text)
 }
 
 // traceUnproposed reports what may keep the waiting commands out of the log.
 func (s *service) traceUnproposed() {
-	if s.env.Tracer == nil || len(s.proposer.waiting) == 0 {
+	if s.r.env.Tracer == nil || len(s.proposer.waiting) == 0 {
 		return
 	}
 
-	text := fmt.Sprintf("cannot be proposed yet (entries in flight: %d, must not lead: %t)", len(s.proposer.inFlight), s.mustNotLead())
-	if to := topology.MemberID(s.raft.BasicStatus().LeadTransferee); to != 0 {
+	text := fmt.Sprintf("cannot be proposed yet (entries in flight: %d, must not lead: %t)", len(s.proposer.inFlight), s.r.mustNotLead())
+	if to := topology.MemberID(s.r.raft.BasicStatus().LeadTransferee); to != 0 {
 		text = fmt.Sprintf("cannot be proposed during the leadership transfer to node %d", to.Node())
 	}
 
 	for _, c := range s.proposer.waiting {
-		s.env.Tracer.Step(c.q.base().from, StepWait, text)
+		s.r.env.Tracer.Step(c.q.base().from, StepWait, text)
 	}
 }
 
@@ -134,13 +134,13 @@ func (r *Replica) traceApply(key commandKey, at *Position) {
 func (c *Call) reached(s *service, stage stage) {
 	s.traceStage(c, stage)
 	if c.Trace != nil {
-		*c.Trace = append(*c.Trace, Step{string(stage), s.elapsed()})
+		*c.Trace = append(*c.Trace, Step{string(stage), s.r.elapsed()})
 	}
 }
 
 // reached implements requester. Only the replica that a call was submitted to has its [Trace].
 func (f *forwardedCall) reached(s *service, stage stage) {
-	if s.env.Tracer != nil {
-		s.env.Tracer.Step(f, StepWait, string(stage))
+	if s.r.env.Tracer != nil {
+		s.r.env.Tracer.Step(f, StepWait, string(stage))
 	}
 }

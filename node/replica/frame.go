@@ -314,7 +314,7 @@ func (s *service) dispatchRequestFrame(from topology.NodeID, kind frameKind, bod
 		}
 	case frameCredit:
 		var f creditFrame
-		if err = s.coder.Read(string(body), &f); err == nil {
+		if err = s.r.coder.Read(string(body), &f); err == nil {
 			s.receiveCredit(from, f)
 		}
 	case frameSyncNotice:

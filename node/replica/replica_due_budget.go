@@ -18,23 +18,23 @@ const (
 
 // nextLimits returns the limits for the next entry, which has the given time.
 func (s *service) nextLimits(now wire.Time) queue.Limits {
-	limits := s.cfg.Limits
-	share := s.cfg.Budget.dueShare()
-	if share <= 0 || s.background.disk == nil {
+	limits := s.r.cfg.Limits
+	share := s.r.cfg.Budget.dueShare()
+	if share <= 0 || s.r.background.disk == nil {
 		return limits
 	}
 
-	due, isUrgent := s.machine.NextUrgent()
-	if !s.machine.HasColdDueWork(now) {
+	due, isUrgent := s.r.machine.NextUrgent()
+	if !s.r.machine.HasColdDueWork(now) {
 		// The share ends with its burst, but outlasts the entries of clients between two steps.
-		if !isUrgent || due > now+wire.Time(s.cfg.Tick.Milliseconds()) {
+		if !isUrgent || due > now+wire.Time(s.r.cfg.Tick.Milliseconds()) {
 			s.proposer.dueShare = 0
 		}
 		return limits
 	}
 
 	// The other shards may be idle, or the disk fast. Work that is waiting therefore doubles its share while the disk is prompt.
-	if isUrgent && due <= now && s.committed.latestRound < s.cfg.Tick {
+	if isUrgent && due <= now && s.r.committed.latestRound < s.r.cfg.Tick {
 		share = max(share, min(2*s.proposer.dueShare, maxGrownShare))
 	}
 	s.proposer.dueShare = share

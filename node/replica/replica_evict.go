@@ -29,26 +29,26 @@ type evictionTimes struct{ any, forSpace time.Duration }
 
 // evictKept proposes the evictions that are needed now.
 func (s *service) evictKept() {
-	if !s.lead.ready || s.elapsed() < s.evictions.any {
+	if !s.r.lead.ready || s.r.elapsed() < s.evictions.any {
 		return
 	}
-	s.evictions.any = s.elapsed() + evictionInterval
-	total, _ := s.machine.Total()
+	s.evictions.any = s.r.elapsed() + evictionInterval
+	total, _ := s.r.machine.Total()
 	if total.KeptBytes == 0 {
 		return
 	}
 
 	diskLimit := s.keptLimitForSpace(total.KeptBytes)
-	if diskLimit == math.MaxUint64 && !s.cfg.Meter.LimitsKept() {
+	if diskLimit == math.MaxUint64 && !s.r.cfg.Meter.LimitsKept() {
 		return
 	}
 
-	for _, size := range slices.Collect(s.machine.Sizes()) {
+	for _, size := range slices.Collect(s.r.machine.Sizes()) {
 		limit, cause := diskLimit, "disk space is low"
-		if allowed := s.cfg.Meter.KeptLimit(size.Key, size.Bytes); allowed < limit {
+		if allowed := s.r.cfg.Meter.KeptLimit(size.Key, size.Bytes); allowed < limit {
 			limit, cause = allowed, "its quota is full"
 		}
-		if cmd, messages := s.machine.Eviction(size.Key, limit); cmd != nil {
+		if cmd, messages := s.r.machine.Eviction(size.Key, limit); cmd != nil {
 			s.evict(cmd, messages, cause)
 		}
 	}
@@ -58,29 +58,29 @@ func (s *service) evictKept() {
 func (s *service) evict(cmd *queue.EvictCommand, messages uint64, cause string) {
 	s.start(&Call{Request: cmd, Done: func(res Result) {
 		if res.Err == nil {
-			s.env.Host.Warnf(s.cfg.Shard, "erased the oldest %d deleted messages that queue %s kept, because %s", messages, cmd.QueueName, cause)
+			s.r.env.Host.Warnf(s.r.cfg.Shard, "erased the oldest %d deleted messages that queue %s kept, because %s", messages, cmd.QueueName, cause)
 		}
 	}})
 }
 
 // keptLimitForSpace begins a round for disk space if one is due, and returns how many bytes each queue may keep in it.
 func (s *service) keptLimitForSpace(keptBytes uint64) uint64 {
-	if s.cfg.DiskSpace == nil || s.elapsed() < s.evictions.forSpace || keptBytes < s.cfg.SmallQueueBytes {
+	if s.r.cfg.DiskSpace == nil || s.r.elapsed() < s.evictions.forSpace || keptBytes < s.r.cfg.SmallQueueBytes {
 		return math.MaxUint64
 	}
-	free, reserve := s.cfg.DiskSpace()
-	if free >= reserve+reserve/2 && !slices.ContainsFunc(s.members.Voters, s.isLowOnDisk) {
+	free, reserve := s.r.cfg.DiskSpace()
+	if free >= reserve+reserve/2 && !slices.ContainsFunc(s.r.members.Voters, s.r.isLowOnDisk) {
 		return math.MaxUint64
 	}
 
 	largest := uint64(0)
-	for size := range s.machine.Sizes() {
+	for size := range s.r.machine.Sizes() {
 		largest = max(largest, size.KeptBytes)
 	}
 
-	s.evictions.forSpace = s.elapsed() + spaceEvictionInterval
+	s.evictions.forSpace = s.r.elapsed() + spaceEvictionInterval
 	if largest/4 >= reserve {
-		s.evictions.forSpace = s.elapsed() + compactionTime
+		s.evictions.forSpace = s.r.elapsed() + compactionTime
 	}
 	return largest - max(1, largest/4)
 }

@@ -17,7 +17,7 @@ import (
 // admit returns the error that rejects a command, or nil.
 func (s *service) admit(req wire.Request) *wire.Error {
 	if s.usesQueueQuota(req) {
-		return s.cfg.Meter.AdmitCreation(req.Resource())
+		return s.r.cfg.Meter.AdmitCreation(req.Resource())
 	}
 
 	switch req := req.(type) {
@@ -26,15 +26,15 @@ func (s *service) admit(req wire.Request) *wire.Error {
 	case wire.SendRequest:
 		return s.admitSend(req.Resource().Name)
 	case *wire.UndeleteRequest:
-		if id := s.nodeWithoutSpace(); id != 0 {
+		if id := s.r.nodeWithoutSpace(); id != 0 {
 			return wire.ReasonLowDiskSpace.Err(id)
 		}
 	case *queue.AcceptCommand:
-		if s.machine.SkipsImported(req) {
+		if s.r.machine.SkipsImported(req) {
 			return wire.ReasonImportGap.Err()
 		}
 		// Rejected copies stay in their outbox, where they block those for small queues. Their Publish is therefore rejected first.
-		if id := s.nodeWithoutSpace(); id != 0 && req.HasCopies() && !s.topicsMayUseReserve() {
+		if id := s.r.nodeWithoutSpace(); id != 0 && req.HasCopies() && !s.topicsMayUseReserve() {
 			return wire.ReasonLowDiskSpace.Err(id)
 		}
 	}
@@ -45,7 +45,7 @@ func (s *service) admit(req wire.Request) *wire.Error {
 func (s *service) usesQueueQuota(req wire.Request) bool {
 	switch req.(type) {
 	case *wire.CreateQueueRequest, *wire.CreateTopicRequest:
-		_, exists := s.machine.SizeOf(req.Resource())
+		_, exists := s.r.machine.SizeOf(req.Resource())
 		return !exists && !queue.IsImport(req) && s.authorize(&request{req: req}) == nil
 	}
 	return false
@@ -54,49 +54,49 @@ func (s *service) usesQueueQuota(req wire.Request) bool {
 func (s *service) admitSend(queueName string) *wire.Error {
 	own, exists := s.localSize(queueName)
 	if own.IsFull() {
-		s.probe(ProbeQueueSizeLimit)
+		s.r.probe(ProbeQueueSizeLimit)
 		return wire.ReasonQueueSizeLimit.Err(queueName, own.Bytes, own.Limit)
 	}
-	if deadLetters := s.sizeOf(own.DeadLetterQueue); deadLetters.IsFull() && !s.cfg.Meter.AdmitsReplay(deadLetters.Key) {
+	if deadLetters := s.sizeOf(own.DeadLetterQueue); deadLetters.IsFull() && !s.r.cfg.Meter.AdmitsReplay(deadLetters.Key) {
 		return wire.ReasonDeadLetterLimit.Err(deadLetters.Key, deadLetters.Bytes, deadLetters.Limit, queueName)
 	}
-	if err := s.cfg.Meter.AdmitSend(wire.Queue(queueName), own.Bytes); err != nil && exists {
+	if err := s.r.cfg.Meter.AdmitSend(wire.Queue(queueName), own.Bytes); err != nil && exists {
 		return err
 	}
 
-	low := s.nodeWithoutSpace()
+	low := s.r.nodeWithoutSpace()
 	cause := s.lowNodeFilledBy(own, low)
 	if low != 0 && !s.mayUseReserve() {
 		cause = low
 	}
 	if cause != 0 {
-		s.probe(ProbeSendRejectedLowDisk)
+		s.r.probe(ProbeSendRejectedLowDisk)
 		return wire.ReasonLowDiskSpace.Err(cause)
 	}
 
 	if low != 0 {
-		s.probe(ProbeSmallQueueAdmitted)
+		s.r.probe(ProbeSmallQueueAdmitted)
 	}
 	return nil
 }
 
 func (s *service) admitPublish(req *wire.PublishRequest) *wire.Error {
 	topic := req.Name
-	if shard, full := s.machine.FullOutbox(topic, s.cfg.MaxPendingCopies); full {
-		return wire.ReasonPendingCopies.Err(s.cfg.MaxPendingCopies, shard, topic)
+	if shard, full := s.r.machine.FullOutbox(topic, s.r.cfg.MaxPendingCopies); full {
+		return wire.ReasonPendingCopies.Err(s.r.cfg.MaxPendingCopies, shard, topic)
 	}
 
-	_, exists := s.machine.SizeOf(wire.Topic(topic))
-	if err := s.cfg.Meter.AdmitSend(wire.Topic(topic), 0); err != nil && exists {
+	_, exists := s.r.machine.SizeOf(wire.Topic(topic))
+	if err := s.r.cfg.Meter.AdmitSend(wire.Topic(topic), 0); err != nil && exists {
 		return err
 	}
 	if err := s.admitCopies(req); err != nil {
 		return err
 	}
 
-	low := s.nodeWithoutSpace()
+	low := s.r.nodeWithoutSpace()
 	switch {
-	case low == 0 && !(s.measuresSubscribers() && s.cfg.Meter.HasLowShard()):
+	case low == 0 && !(s.measuresSubscribers() && s.r.cfg.Meter.HasLowShard()):
 		return nil
 	case low != 0 && !s.topicsMayUseReserve():
 		return wire.ReasonLowDiskSpace.Err(low)
@@ -104,7 +104,7 @@ func (s *service) admitPublish(req *wire.PublishRequest) *wire.Error {
 		return wire.ReasonLowDiskSpace.Err(low)
 	}
 
-	for name := range s.machine.Targets(topic) {
+	for name := range s.r.machine.Targets(topic) {
 		if id := s.lowNodeFilledBy(s.sizeOf(name), low); id != 0 {
 			return wire.ReasonLowDiskSpace.Err(id)
 		}
@@ -115,17 +115,17 @@ func (s *service) admitPublish(req *wire.PublishRequest) *wire.Error {
 // admitCopies rejects a Publish if a queue that would store one of its copies has reached twice its size limit. A queue cannot enforce
 // that bound itself: it would have to drop the copy, or leave it in an outbox that other topics share.
 func (s *service) admitCopies(req *wire.PublishRequest) *wire.Error {
-	if s.applied.Format < codec.FormatKeptOverflow {
+	if s.r.applied.Format < codec.FormatKeptOverflow {
 		return nil
 	}
 
-	for queueName, deadLetterQueue := range s.machine.Subscribers(req) {
+	for queueName, deadLetterQueue := range s.r.machine.Subscribers(req) {
 		own, deadLetters := s.sizeOf(queueName), s.sizeOf(deadLetterQueue)
 		if !own.IsOverfull() && !deadLetters.IsOverfull() {
 			continue // policies are expensive
 		}
 		if q := s.destination(req.Name, own, deadLetters); q.IsOverfull() {
-			s.probe(ProbeSubscriberLimit)
+			s.r.probe(ProbeSubscriberLimit)
 			return wire.ReasonSubscriberLimit.Err(q.Key, q.Limit, req.Name)
 		}
 	}
@@ -135,7 +135,7 @@ func (s *service) admitCopies(req *wire.PublishRequest) *wire.Error {
 // destination returns which of a subscription's queues would store a copy. It is zero if neither would.
 func (s *service) destination(topic string, own, deadLetters quota.Size) quota.Size {
 	accepts := func(q quota.Size) bool {
-		return q.Key != "" && (s.cfg.AuthorizeCopy == nil || s.cfg.AcceptDenied || s.cfg.AuthorizeCopy(topic, q.Key, q.Policy))
+		return q.Key != "" && (s.r.cfg.AuthorizeCopy == nil || s.r.cfg.AcceptDenied || s.r.cfg.AuthorizeCopy(topic, q.Key, q.Policy))
 	}
 
 	switch {
@@ -151,13 +151,13 @@ func (s *service) destination(topic string, own, deadLetters quota.Size) quota.S
 // A queue within its quota has not filled it, so only its further growth counts. low is the result of nodeWithoutSpace.
 func (s *service) lowNodeFilledBy(q quota.Size, low topology.NodeID) topology.NodeID {
 	deadLetters := s.sizeOf(q.DeadLetterQueue)
-	small := s.cfg.SmallQueueBytes
+	small := s.r.cfg.SmallQueueBytes
 	if cmp.Or(low, q.LowNode, deadLetters.LowNode) == 0 {
 		return 0
 	}
-	if s.cfg.Meter.IsWithinQuota(q.Key) {
-		q.Bytes = s.cfg.Meter.GrowthOnLowSpace(q)
-		deadLetters.Bytes = s.cfg.Meter.GrowthOnLowSpace(deadLetters)
+	if s.r.cfg.Meter.IsWithinQuota(q.Key) {
+		q.Bytes = s.r.cfg.Meter.GrowthOnLowSpace(q)
+		deadLetters.Bytes = s.r.cfg.Meter.GrowthOnLowSpace(deadLetters)
 	}
 
 	if id := cmp.Or(low, q.LowNode); id != 0 && q.Bytes+deadLetters.Bytes >= small {
@@ -170,9 +170,9 @@ func (s *service) lowNodeFilledBy(q quota.Size, low topology.NodeID) topology.No
 }
 
 // mayUseReserve reports whether small queues accept messages although the disks are low on space.
-func (s *service) mayUseReserve() bool { return !s.anyVoterIsFull() }
+func (s *service) mayUseReserve() bool { return !s.r.anyVoterIsFull() }
 
-func (s *service) measuresSubscribers() bool { return s.cfg.SmallQueueBytes > 0 }
+func (s *service) measuresSubscribers() bool { return s.r.cfg.SmallQueueBytes > 0 }
 
 func (s *service) topicsMayUseReserve() bool { return s.measuresSubscribers() && s.mayUseReserve() }
 
@@ -184,15 +184,15 @@ func (s *service) sizeOf(queueName string) quota.Size {
 	if size, isLocal := s.localSize(queueName); isLocal {
 		return size
 	}
-	return s.cfg.Meter.SizeOf(queueName)
+	return s.r.cfg.Meter.SizeOf(queueName)
 }
 
 func (s *service) localSize(queueName string) (_ quota.Size, exists bool) {
-	size, exists := s.machine.SizeOf(wire.Queue(queueName))
+	size, exists := s.r.machine.SizeOf(wire.Queue(queueName))
 	if !exists {
 		return quota.Size{}, false
 	}
-	return quota.Size{Entry: s.entryOf(size), Bytes: size.Bytes}, true
+	return quota.Size{Entry: s.r.entryOf(size), Bytes: size.Bytes}, true
 }
 
 func (r *Replica) entryOf(size queue.Size) quota.Entry {

@@ -19,12 +19,12 @@ func (s *service) authorize(q *request) *wire.Error {
 	by := q.req.By()
 	isInternal := by.Identity == "" && by.Access == nil
 	switch {
-	case s.cfg.Authorize == nil || isInternal:
+	case s.r.cfg.Authorize == nil || isInternal:
 		return nil
 	case by.Access == nil:
-		return s.cfg.Authorize(q.req, "")
+		return s.r.cfg.Authorize(q.req, "")
 	}
-	return s.cfg.Authorize(q.req, s.machine.Policy(q.req.Resource()))
+	return s.r.cfg.Authorize(q.req, s.r.machine.Policy(q.req.Resource()))
 }
 
 // authorizedPrefix returns how many leading commands can share an entry. They are authorized by the applied state, so none may follow a
@@ -48,11 +48,11 @@ func (s *service) authorizedPrefix(commands []pending) int {
 func (s *service) mayChangePolicy(req wire.Request) bool {
 	switch req := req.(type) {
 	case *wire.CreateQueueRequest, *wire.CreateTopicRequest:
-		_, exists := s.machine.SizeOf(req.Resource())
+		_, exists := s.r.machine.SizeOf(req.Resource())
 		return !exists
 	case *wire.SetQueueAttributesRequest:
 		policy, isSet := req.Attributes.Get(wire.AttrPolicy)
-		return isSet && policy != s.machine.Policy(req.Resource())
+		return isSet && policy != s.r.machine.Policy(req.Resource())
 	case *wire.TagQueueRequest, *wire.TagTopicRequest, *wire.SubscribeRequest, *wire.SetSubscriptionAttributesRequest:
 		return false
 	}
@@ -61,25 +61,25 @@ func (s *service) mayChangePolicy(req wire.Request) bool {
 
 // authorizeCopy reports whether the applied state lets a queue accept a topic's copy.
 func (s *service) authorizeCopy(topic, queueName string) bool {
-	if s.cfg.AuthorizeCopy == nil {
+	if s.r.cfg.AuthorizeCopy == nil {
 		return true
 	}
 
-	policy := s.machine.Policy(wire.Queue(queueName))
-	if s.cfg.AuthorizeCopy(topic, queueName, policy) {
+	policy := s.r.machine.Policy(wire.Queue(queueName))
+	if s.r.cfg.AuthorizeCopy(topic, queueName, policy) {
 		return true
 	}
 
-	if _, exists := s.machine.Lookup(queueName); exists && s.cfg.OnDeniedCopy != nil {
-		s.cfg.OnDeniedCopy(topic, queueName, policy)
+	if _, exists := s.r.machine.Lookup(queueName); exists && s.r.cfg.OnDeniedCopy != nil {
+		s.r.cfg.OnDeniedCopy(topic, queueName, policy)
 	}
-	return s.cfg.AcceptDenied
+	return s.r.cfg.AcceptDenied
 }
 
 // postponeDoubtfulCopies rejects the waiting commands with a copy whose fate depends on an access mode that may be outdated, and
 // reports whether there were any. Accepting the copy and dropping it are both irreversible, so it stays in its outbox.
 func (s *service) postponeDoubtfulCopies() bool {
-	if s.settings == nil || !s.settings.MayMissEnforcement() {
+	if s.r.settings == nil || !s.r.settings.MayMissEnforcement() {
 		return false
 	}
 	reject := func(q operation) { s.finish(q.base(), Result{Err: settings.Unavailable(settings.ErrModeInDoubt)}) }
@@ -90,8 +90,9 @@ func (s *service) postponeDoubtfulCopies() bool {
 func (s *service) hasDeniedCopy(c pending) bool {
 	accept := c.copies()
 	return accept != nil && slices.ContainsFunc(accept.Transfers, func(t queue.Transfer) bool {
-		_, exists := s.machine.Lookup(t.Target)
-		return exists && t.Reason == queue.TopicCopy && !s.cfg.Settings.AllowsCopy(t.Source, t.Target, s.machine.Policy(wire.Queue(t.Target)))
+		_, exists := s.r.machine.Lookup(t.Target)
+		return exists && t.Reason == queue.TopicCopy &&
+			!s.r.cfg.Settings.AllowsCopy(t.Source, t.Target, s.r.machine.Policy(wire.Queue(t.Target)))
 	})
 }
 

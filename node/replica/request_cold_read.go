@@ -19,30 +19,30 @@ type unreadBatch struct {
 
 // readWindow returns the window for a receive from a queue, and the cost of each message. The window is nil if no message is cold.
 func (s *service) readWindow(id queue.ID) (window *flow.Pool, cost int) {
-	if s.cfg.Flow == nil || s.background.disk == nil {
+	if s.r.cfg.Flow == nil || s.r.background.disk == nil {
 		return nil, 0
 	}
-	cost = s.machine.ReadCost(id, s.now())
+	cost = s.r.machine.ReadCost(id, s.r.now())
 	if cost == 0 {
 		return nil, 0
 	}
-	return s.cfg.Flow.ReadWindow(), cost
+	return s.r.cfg.Flow.ReadWindow(), cost
 }
 
 // enqueueAfterReads enqueues a command. One that keeps or restores cold or large messages first waits for room in the read window, because
 // its own size does not show that work.
 func (s *service) enqueueAfterReads(q *command) {
 	raw := s.abridgeUsers(q)
-	copied, cost := s.machine.KeptWork(q.req, s.now())
-	if copied > s.cfg.MaxEntryBytes/16 {
+	copied, cost := s.r.machine.KeptWork(q.req, s.r.now())
+	if copied > s.r.cfg.MaxEntryBytes/16 {
 		cost = max(cost, copied)
 	}
-	if cost == 0 || s.cfg.Flow == nil {
+	if cost == 0 || s.r.cfg.Flow == nil {
 		s.enqueue(pending{q: q, raw: raw, copied: copied})
 		return
 	}
 
-	s.withRoom(s.cfg.Flow.ReadWindow(), q, cost, nil, func(reads *flow.Ticket) {
+	s.withRoom(s.r.cfg.Flow.ReadWindow(), q, cost, nil, func(reads *flow.Ticket) {
 		s.enqueue(pending{q: q, raw: raw, copied: copied, tickets: ticketPair{reads: reads}})
 	})
 }
@@ -64,7 +64,7 @@ func (s *service) complete(c pending, res queue.Result, at Position) {
 	b := &s.unread
 	q := c.q
 	if b.snapshot == nil {
-		b.snapshot = s.env.Disk.State.Snapshot()
+		b.snapshot = s.r.env.Disk.State.Snapshot()
 	}
 	q.base().from.reached(s, stageReading)
 	b.messages = append(b.messages, res.Unread...)
@@ -82,14 +82,14 @@ func (s *service) readUnread() {
 	}
 	s.unread = unreadBatch{}
 	s.reading++
-	s.awaitReads(b.snapshot, disk.Ordinary, queue.ReadMessages(b.messages), func(bool) {
-		s.completions = append(s.completions, b.respond...)
-		s.completions = append(s.completions, func() { s.reading-- })
+	s.r.awaitReads(b.snapshot, disk.Ordinary, queue.ReadMessages(b.messages), func(bool) {
+		s.r.completions = append(s.r.completions, b.respond...)
+		s.r.completions = append(s.r.completions, func() { s.reading-- })
 	})
 }
 
 // owesResponses reports whether commands of this replica that may be committed still wait to be applied, or for their messages.
 func (s *service) owesResponses() bool {
-	mayBeCommitted := len(s.proposer.inFlight) > 0 && s.applied.Index < s.raft.BasicStatus().GetCommit()
+	mayBeCommitted := len(s.proposer.inFlight) > 0 && s.r.applied.Index < s.r.raft.BasicStatus().GetCommit()
 	return mayBeCommitted || s.reading > 0
 }

@@ -51,5 +51,5 @@ func (s *service) abridgeUsers(q *command) []byte {
 	}
 
 	put := q.req.(*queue.PutUsersCommand)
-	return queue.AppendCommand(nil, put.Abridged(s.machine.Users(), s.shardFormat()))
+	return queue.AppendCommand(nil, put.Abridged(s.r.machine.Users(), s.r.shardFormat()))
 }

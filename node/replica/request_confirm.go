@@ -49,23 +49,23 @@ func (s *service) confirm(q operation) {
 // startConfirmation starts a ReadIndex round if operations are waiting and none is in flight. It reports whether it did.
 func (s *service) startConfirmation() bool {
 	t := &s.confirmations
-	if t.context != nil && len(t.waiting) > 0 && s.env.Hooks.Fires(hook.RestartRead) {
+	if t.context != nil && len(t.waiting) > 0 && s.r.env.Hooks.Fires(hook.RestartRead) {
 		t.restart()
 	}
 
-	if len(t.waiting) == 0 || t.context != nil || !s.lead.ready || s.mustNotLead() {
+	if len(t.waiting) == 0 || t.context != nil || !s.r.lead.ready || s.r.mustNotLead() {
 		return false
 	}
 
 	t.count++
 	// The count restarts with the process. Without the boot, a delayed response to an earlier process could confirm this round.
-	t.context = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, s.boot), t.count)
+	t.context = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, s.r.boot), t.count)
 	t.confirming = t.waiting
 	t.waiting = nil
 	t.index = 0
-	t.announced = s.lead.announced
+	t.announced = s.r.lead.announced
 
-	s.raft.ReadIndex(t.context)
+	s.r.raft.ReadIndex(t.context)
 	return true
 }
 
@@ -83,7 +83,7 @@ func (s *service) readConfirmed(c raft.ReadState) {
 		// A follower may have acknowledged writes that this leader does not yet know to be committed.
 		t.index = max(c.Index, t.announced)
 		if t.index > c.Index {
-			s.probe(ProbeReadAwaitsAnnounced)
+			s.r.probe(ProbeReadAwaitsAnnounced)
 		}
 		s.runConfirmed()
 	}
@@ -92,7 +92,7 @@ func (s *service) readConfirmed(c raft.ReadState) {
 // runConfirmed resumes the operations of a confirmed round, once its read index is applied.
 func (s *service) runConfirmed() {
 	t := &s.confirmations
-	if t.context == nil || t.index == 0 || s.applied.Index < t.index {
+	if t.context == nil || t.index == 0 || s.r.applied.Index < t.index {
 		return
 	}
 
@@ -112,7 +112,7 @@ func (s *service) runConfirmed() {
 		case denied != nil && s.hasMoved(b.req): // only the shard that has the queue's policy may deny a request
 			s.finishMoved(q)
 		case denied != nil:
-			s.finish(b, Result{Err: denied, At: s.position()})
+			s.finish(b, Result{Err: denied, At: s.r.position()})
 		default:
 			q.confirmed(s)
 		}

@@ -11,18 +11,18 @@ import (
 
 // retryResponse returns the response to a recently applied attempt of the same call, or nil.
 func (s *service) retryResponse(q *request) wire.Response {
-	response, until := s.machine.OriginalResponse(q.req)
-	if response == nil || until < s.now() {
+	response, until := s.r.machine.OriginalResponse(q.req)
+	if response == nil || until < s.r.now() {
 		return nil
 	}
 	return response
 }
 
 func (s *service) finishRetry(q operation) {
-	s.probe(ProbeSendDeduplicated)
-	response, _ := s.machine.OriginalResponse(q.base().req) // even if it has expired since the check
-	s.machine.AcknowledgeRetry(q.base().req.By().Attempt)
-	s.finish(q.base(), Result{Response: response, At: s.position()})
+	s.r.probe(ProbeSendDeduplicated)
+	response, _ := s.r.machine.OriginalResponse(q.base().req) // even if it has expired since the check
+	s.r.machine.AcknowledgeRetry(q.base().req.By().Attempt)
+	s.finish(q.base(), Result{Response: response, At: s.r.position()})
 }
 
 // saveSends stores the recent sends for the next start, which will not apply their entries again.

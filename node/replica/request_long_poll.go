@@ -128,7 +128,7 @@ func (s *service) stopWaiting(q *receive) {
 // wakePolls proposes waiting receives for messages that have become visible.
 func (s *service) wakePolls() {
 	s.recheckWaitLists()
-	s.machine.Changed(func(id queue.ID) { s.serveWaiting(id, 0, 0) })
+	s.r.machine.Changed(func(id queue.ID) { s.serveWaiting(id, 0, 0) })
 }
 
 func (s *service) recheckWaitLists() {
@@ -151,7 +151,7 @@ func (s *service) anticipate() {
 	expected := map[queue.ID]int{}
 	bytes := map[queue.ID]int{}
 	for i, c := range commands {
-		if id, n := s.machine.Deliverable(c.q.base().req); n > 0 && !c.anticipated && s.polls.lists[id] != nil {
+		if id, n := s.r.machine.Deliverable(c.q.base().req); n > 0 && !c.anticipated && s.polls.lists[id] != nil {
 			if expected[id] == 0 {
 				queues = append(queues, id)
 			}
@@ -178,15 +178,15 @@ func (s *service) serveWaiting(id queue.ID, expected, size int) {
 		return
 	}
 
-	free := max(0, s.machine.Visible(id)-l.reserved) + expected
+	free := max(0, s.r.machine.Visible(id)-l.reserved) + expected
 	for free > 0 && l != nil && len(l.waiting) > 0 {
 		q := l.waiting[0]
 		n := min(int(q.message().MaxNumberOfMessages.Or(1)), max(1, free/len(l.waiting)))
 		s.stopWaiting(q)
 
-		if f, ok := q.from.(*forwardedCall); ok && !s.isActive(f.node) {
+		if f, ok := q.from.(*forwardedCall); ok && !s.r.isActive(f.node) {
 			// The forwarding node is unresponsive, so the messages would probably not reach the client.
-			s.probe(ProbeOrphanedPollEnded)
+			s.r.probe(ProbeOrphanedPollEnded)
 			s.decline(q)
 			continue
 		}
@@ -205,7 +205,7 @@ func (s *service) serveWaiting(id queue.ID, expected, size int) {
 func (s *service) declinePollsOf(node topology.NodeID) {
 	for _, q := range slices.Clone(s.polls.ends) {
 		if f, ok := q.from.(*forwardedCall); ok && f.node == node {
-			s.probe(ProbeOrphanedPollEnded)
+			s.r.probe(ProbeOrphanedPollEnded)
 			s.stopWaiting(q)
 			s.decline(q)
 		}
@@ -214,7 +214,7 @@ func (s *service) declinePollsOf(node topology.NodeID) {
 
 // expirePolls completes the receives whose wait time has elapsed.
 func (s *service) expirePolls() {
-	now := s.elapsed()
+	now := s.r.elapsed()
 	for len(s.polls.ends) > 0 && s.polls.ends[0].end <= now {
 		q := s.polls.ends[0]
 		s.stopWaiting(q)
@@ -253,14 +253,14 @@ func (h *pollHeap) Pop() any {
 
 // isQueue reports whether name still refers to the queue with the given id.
 func (s *service) isQueue(name string, id queue.ID) bool {
-	now, ok := s.machine.Lookup(name)
+	now, ok := s.r.machine.Lookup(name)
 	return ok && now == id
 }
 
 // serveAgain restarts the waiting receives of a deleted queue. A receive addresses its queue by name, and a new queue may have that name.
 func (s *service) serveAgain(l *waitList) {
-	if _, again := s.machine.Lookup(l.waiting[0].req.Resource().Name); again {
-		s.probe(ProbePolledQueueReplaced)
+	if _, again := s.r.machine.Lookup(l.waiting[0].req.Resource().Name); again {
+		s.r.probe(ProbePolledQueueReplaced)
 	}
 	for len(l.waiting) > 0 {
 		q := l.waiting[0]

@@ -39,15 +39,15 @@ func (p *proposer) nextPacedEntry(now time.Duration) (at time.Duration, ok bool)
 // measureRoundTrip finds the distance to the nearest quorum that responds. A leader calls it at its election and at every tick.
 func (s *service) measureRoundTrip() {
 	trips := make([]time.Duration, 1, 8) // the first is this node's; it stays on the stack
-	for _, voter := range s.members.Voters {
-		if voter != s.cfg.Node && s.respondsToPings(voter) {
-			trips = append(trips, s.cfg.Fitness.ShortestTrip(voter))
+	for _, voter := range s.r.members.Voters {
+		if voter != s.r.cfg.Node && s.r.respondsToPings(voter) {
+			trips = append(trips, s.r.cfg.Fitness.ShortestTrip(voter))
 		}
 	}
 	slices.Sort(trips)
 
 	s.proposer.roundTrip = 0
-	if quorum := topology.Quorum(len(s.members.Voters)); len(trips) >= quorum {
+	if quorum := topology.Quorum(len(s.r.members.Voters)); len(trips) >= quorum {
 		s.proposer.roundTrip = trips[quorum-1]
 	}
 }
@@ -64,14 +64,14 @@ func (s *service) pipelineHasRoom() bool {
 	switch n := len(p.inFlight); {
 	case n == 0:
 		return true
-	case !p.hasFreeSlot(s.elapsed()):
+	case !p.hasFreeSlot(s.r.elapsed()):
 		return false
 	case !p.inFlight[n-1].mayBeFollowed():
 		return false
-	case len(s.unsynced.writes) > 0: // the disk would delay the entry just as long, and more commands may arrive (group commit)
-		return s.env.Hooks.Fires(hook.FillPipeline)
+	case len(s.r.unsynced.writes) > 0: // the disk would delay the entry just as long, and more commands may arrive (group commit)
+		return s.r.env.Hooks.Fires(hook.FillPipeline)
 	default: // under congestion, commands that already arrive in batches are better off in fewer entries
-		return len(p.inFlight[n-1].commands) == 1 || !p.latency.isCongested() || s.env.Hooks.Fires(hook.FillPipeline)
+		return len(p.inFlight[n-1].commands) == 1 || !p.latency.isCongested() || s.r.env.Hooks.Fires(hook.FillPipeline)
 	}
 }
 

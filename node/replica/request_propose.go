@@ -100,7 +100,7 @@ func (p *proposer) requests() (all []wire.Request) {
 
 // enqueue adds a command to the next log entry.
 func (s *service) enqueue(c pending) {
-	c.since = cmp.Or(c.since, s.clock.ticks)
+	c.since = cmp.Or(c.since, s.r.clock.ticks)
 	c.q.base().from.reached(s, stageEnqueued)
 	s.countPending(c.raw, 1)
 	s.proposer.waiting = append(s.proposer.waiting, c)
@@ -110,13 +110,13 @@ func (s *service) enqueue(c pending) {
 func (s *service) countPending(raw []byte, sign int) {
 	bytes := sign * len(raw)
 	s.proposer.bytes += bytes
-	s.cfg.Budget.addPending(bytes)
+	s.r.cfg.Budget.addPending(bytes)
 	if s.isLarge(raw) {
 		s.proposer.large += bytes
 	}
 }
 
-func (s *service) isLarge(raw []byte) bool { return len(raw) > s.cfg.MaxEntryBytes/16 }
+func (s *service) isLarge(raw []byte) bool { return len(raw) > s.r.cfg.MaxEntryBytes/16 }
 
 // mayEnqueue reports whether a command fits within the limit on pending bytes. If not, it rejects the request. Large commands do not
 // count against small ones, so that a backlog of large sends does not fail deletes, releases and light queues.
@@ -131,8 +131,8 @@ func (s *service) mayEnqueue(q *request, raw []byte) bool {
 		needed = 1 // smaller commands would take all room before a whole batch fits; its sender has only one in flight
 	}
 
-	if ahead > 0 && ahead+needed > s.cfg.pendingLimit() {
-		s.probe(ProbePendingBytesLimit)
+	if ahead > 0 && ahead+needed > s.r.cfg.pendingLimit() {
+		s.r.probe(ProbePendingBytesLimit)
 		s.rejectBacklog(q)
 		return false
 	}
@@ -146,12 +146,12 @@ func (s *service) rejectBacklog(q *request) {
 // shedSends rejects the sends that have spent half of their timeout in a backlog. If they were proposed, they might time out with an
 // unknown outcome.
 func (s *service) shedSends() {
-	if s.proposer.bytes <= minPipelineDepth*s.cfg.MaxEntryBytes {
+	if s.proposer.bytes <= minPipelineDepth*s.r.cfg.MaxEntryBytes {
 		return
 	}
 
-	limit := uint64(s.cfg.backlogWait() / s.cfg.Tick)
-	isStale := func(c pending) bool { return s.clock.ticks-c.since > limit && wire.IsSend(c.q.base().req) }
+	limit := uint64(s.r.cfg.backlogWait() / s.r.cfg.Tick)
+	isStale := func(c pending) bool { return s.r.clock.ticks-c.since > limit && wire.IsSend(c.q.base().req) }
 	s.dropWaiting(isStale, func(q operation) { s.rejectBacklog(q.base()) })
 }
 
@@ -184,7 +184,7 @@ func (s *service) propose() bool {
 	s.dropEarlyFreeze()
 	s.recheckWaitLists()
 	if len(p.waiting) == 0 && len(p.inFlight) == 0 && p.bytes != 0 {
-		s.fail(fmt.Errorf("%w: %d bytes of commands are pending, but there are no commands", queue.ErrInvariant, p.bytes))
+		s.r.fail(fmt.Errorf("%w: %d bytes of commands are pending, but there are no commands", queue.ErrInvariant, p.bytes))
 	}
 
 	if len(p.waiting) == 0 || !s.mayPropose() {
@@ -194,8 +194,8 @@ func (s *service) propose() bool {
 
 	// A format upgrade or a namespace change that found the pipeline full goes first; see claimTurn.
 	if p.yields {
-		s.upgradeFormat()
-		s.changeNamespace()
+		s.r.upgradeFormat()
+		s.r.changeNamespace()
 		p.yields = false
 		return true
 	}
@@ -207,13 +207,13 @@ func (s *service) propose() bool {
 
 	s.anticipate() // adds receives, which should share the entry
 	n := s.chooseBatch()
-	if n == 0 || !s.proposeEntry(s.applied.Format, queue.Namespace{}, p.waiting[:n:n]) {
+	if n == 0 || !s.proposeEntry(s.r.applied.Format, queue.Namespace{}, p.waiting[:n:n]) {
 		s.traceUnproposed()
 		return false
 	}
 
 	p.waiting = append(make([]pending, 0, len(p.waiting)), p.waiting[n:]...) // the next entry is likely to be as long
-	if !p.ticking && s.env.Hooks.Fires(hook.ExtraTick) {
+	if !p.ticking && s.r.env.Hooks.Fires(hook.ExtraTick) {
 		s.enqueueTick()
 	}
 	return true
@@ -246,7 +246,7 @@ func (s *service) chooseBatch() int {
 	// Take commands in order while they fit. The first one is taken whatever its size.
 	n := 0
 	size := 0
-	for n < len(p.waiting) && (n == 0 || size+s.weight(&p.waiting[n]) <= s.cfg.MaxEntryBytes) {
+	for n < len(p.waiting) && (n == 0 || size+s.weight(&p.waiting[n]) <= s.r.cfg.MaxEntryBytes) {
 		size += s.weight(&p.waiting[n])
 		n++
 	}
@@ -256,18 +256,18 @@ func (s *service) chooseBatch() int {
 	n = admissiblePrefix(p.waiting[:n])
 	n = s.authorizedPrefix(p.waiting[:n])
 	n = proposablePrefix(p.inFlight, p.waiting[:n])
-	return s.env.Hooks.Limit(hook.ShortEntry, n)
+	return s.r.env.Hooks.Limit(hook.ShortEntry, n)
 }
 
 // overtake moves small commands to the front of those that did not fit in an entry, and returns their number. They may enlarge the entry by
 // a sixteenth, so that deletes, receives and light queues do not wait behind a backlog of large sends.
 func (s *service) overtake(rest []pending) (n int) {
-	spare := s.cfg.MaxEntryBytes / 16
+	spare := s.r.cfg.MaxEntryBytes / 16
 	for i, c := range rest {
 		if c.stallsPipeline() {
 			break
 		}
-		if weight := s.weight(&c); weight <= min(spare, s.cfg.MaxEntryBytes/128) {
+		if weight := s.weight(&c); weight <= min(spare, s.r.cfg.MaxEntryBytes/128) {
 			copy(rest[n+1:], rest[n:i])
 			rest[n] = c
 			spare -= weight
@@ -279,7 +279,7 @@ func (s *service) overtake(rest []pending) (n int) {
 
 // weight returns the number of bytes that a command counts toward Config.MaxEntryBytes.
 func (s *service) weight(c *pending) int {
-	return len(c.raw) + s.machine.FanOutBytes(c.q.base().req, len(c.raw)) + c.copied
+	return len(c.raw) + s.r.machine.FanOutBytes(c.q.base().req, len(c.raw)) + c.copied
 }
 
 // dropWaiting removes the matching operations from the waiting commands and passes each to the callback. It reports whether any matched.
@@ -307,11 +307,11 @@ func (s *service) dropWaiting(match func(pending) bool, then func(operation)) bo
 }
 
 // mayPropose reports whether this replica serves as leader and can propose an entry now.
-func (s *service) mayPropose() bool { return s.lead.ready && s.mayAppend() }
+func (s *service) mayPropose() bool { return s.r.lead.ready && s.mayAppend() }
 
 // mayAppend reports whether the pipeline has room, and the leader knows the time and has not diverged.
 func (s *service) mayAppend() bool {
-	return s.pipelineHasRoom() && s.clusterNow() != 0 && !s.checksums.diverged
+	return s.pipelineHasRoom() && s.r.clusterNow() != 0 && !s.r.checksums.diverged
 }
 
 // claimTurn is mayAppend for an entry that is tried only at ticks. Sustained load may keep the pipeline full at every tick.
@@ -327,18 +327,18 @@ func (s *service) proposeEntry(format codec.Format, namespace queue.Namespace, c
 	}
 
 	p := &s.proposer
-	header := store.EntryHeader{Format: format, Proposer: s.cfg.Node, Boot: s.boot, Seq: p.seq + 1, Count: len(commands)}
-	header.Stamp = queue.Stamp{Time: s.now(), Barrier: max(s.barrier, s.machine.Barrier()), Namespace: namespace}
+	header := store.EntryHeader{Format: format, Proposer: s.r.cfg.Node, Boot: s.r.boot, Seq: p.seq + 1, Count: len(commands)}
+	header.Stamp = queue.Stamp{Time: s.r.now(), Barrier: max(s.r.barrier, s.r.machine.Barrier()), Namespace: namespace}
 	if n := len(p.inFlight); n > 0 {
-		s.probe(ProbeEntryPipelined)
+		s.r.probe(ProbeEntryPipelined)
 		header.After = p.inFlight[n-1].time
 		header.Stamp.Time = max(header.Stamp.Time, header.After)
 	}
 	header.Stamp.Limits = s.nextLimits(header.Stamp.Time)
-	header.Stamp.ExpiryDeferral = s.nextDeferral(header.Stamp.Time)
+	header.Stamp.ExpiryDeferral = s.r.nextDeferral(header.Stamp.Time)
 
-	if _, err := io.ReadFull(s.env.Random, header.Stamp.Seed[:]); err != nil {
-		s.fail(fmt.Errorf("read random bytes: %w", err))
+	if _, err := io.ReadFull(s.r.env.Random, header.Stamp.Seed[:]); err != nil {
+		s.r.fail(fmt.Errorf("read random bytes: %w", err))
 		return false
 	}
 
@@ -353,21 +353,21 @@ func (s *service) proposeEntry(format codec.Format, namespace queue.Namespace, c
 	}
 	s.encodeBuf = data // raft copies a proposal; see TestRaftCopiesProposals
 
-	isDroppedByHook := len(p.inFlight) > 0 && s.env.Hooks.Fires(hook.DropProposal)
-	if isDroppedByHook || s.raft.Propose(data) != nil {
+	isDroppedByHook := len(p.inFlight) > 0 && s.r.env.Hooks.Fires(hook.DropProposal)
+	if isDroppedByHook || s.r.raft.Propose(data) != nil {
 		// Raft drops proposals during a leadership transfer, or when too much of the log is uncommitted. Nothing was appended, so the commands
 		// keep waiting.
-		s.probe(ProbeProposalDropped)
+		s.r.probe(ProbeProposalDropped)
 		return false
 	}
 
 	for i, c := range commands {
-		traceLink(s.Replica, c.q.base().from, commandKey{header.Stamp.Seed, i})
+		traceLink(s.r, c.q.base().from, commandKey{header.Stamp.Seed, i})
 		c.q.base().from.reached(s, stageInLog)
 	}
-	s.logDeferral(header.Stamp.ExpiryDeferral)
+	s.r.logDeferral(header.Stamp.ExpiryDeferral)
 
-	p.inFlight = append(p.inFlight, ownEntry{term: s.lead.term, time: header.Stamp.Time, proposed: s.elapsed(), commands: commands})
+	p.inFlight = append(p.inFlight, ownEntry{term: s.r.lead.term, time: header.Stamp.Time, proposed: s.r.elapsed(), commands: commands})
 	p.seq += uint64(len(commands))
 	return true
 }
@@ -379,14 +379,14 @@ func (s *service) resolveEntry(term uint64, h *store.EntryHeader) []pending {
 	p := &s.proposer
 	switch {
 	case len(p.inFlight) == 0:
-	case p.inFlight[0].term == term && h != nil && h.Proposer == s.cfg.Node && h.Boot == s.boot:
+	case p.inFlight[0].term == term && h != nil && h.Proposer == s.r.cfg.Node && h.Boot == s.r.boot:
 		own := p.inFlight[0].commands
-		now := s.elapsed()
+		now := s.r.elapsed()
 		p.latency.sample(now-p.inFlight[0].proposed, now)
 		p.inFlight = slices.Delete(p.inFlight, 0, 1)
 		return own
 	case p.inFlight[0].term < term:
-		s.probe(ProbeProposalLost)
+		s.r.probe(ProbeProposalLost)
 		s.abandonInFlight(s.decline)
 	}
 	return nil
@@ -414,7 +414,7 @@ func (s *service) failProposalsOfOldMember() {
 // failInFlight fails the commands in flight after a snapshot is installed, because the snapshot does not reveal whether they were applied.
 func (s *service) failInFlight() {
 	s.abandonInFlight(func(q operation) {
-		s.probe(ProbeOutcomeInSnapshot)
+		s.r.probe(ProbeOutcomeInSnapshot)
 		s.finish(q.base(), Result{Err: wire.ReasonSnapshotInstalled.Err()})
 	})
 }

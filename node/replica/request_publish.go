@@ -47,11 +47,11 @@ type outboxProgress struct {
 // copyRoom returns the window in which a command needs room for its copies. The window is nil unless the command is a Publish.
 func (s *service) copyRoom(q *command) (window *flow.Pool, copies, bytes int) {
 	publish, ok := q.req.(*wire.PublishRequest)
-	if !ok || s.cfg.Flow == nil {
+	if !ok || s.r.cfg.Flow == nil {
 		return nil, 0, 0
 	}
-	copies, bytes = s.machine.Copies(publish, len(q.raw))
-	return s.cfg.Flow.CopyWindow(s.cfg.Shard), copies, bytes
+	copies, bytes = s.r.machine.Copies(publish, len(q.raw))
+	return s.r.cfg.Flow.CopyWindow(s.r.cfg.Shard), copies, bytes
 }
 
 func (s *service) holdPublish(q *command, result Result, ends []queue.OutboxPosition) {
@@ -73,7 +73,7 @@ func (s *service) holdPublish(q *command, result Result, ends []queue.OutboxPosi
 func (s *service) extendOutbox(end queue.OutboxPosition) (copies uint64) {
 	p := s.publishes.progress[queue.TargetShard(end.To)]
 	if p == nil { // the outbox was empty
-		p = &outboxProgress{since: s.elapsed(), owed: end.Next}
+		p = &outboxProgress{since: s.r.elapsed(), owed: end.Next}
 		s.publishes.track(queue.TargetShard(end.To), p)
 	}
 	copies = end.Next - p.end
@@ -109,7 +109,7 @@ func (s *service) releasePublishes() {
 	for _, h := range held {
 		h.pending = s.stillAwaited(h.pending, s.isStalled, queue.Backlog.End)
 		h.owed = s.stillAwaited(h.owed, s.isDown, func(b queue.Backlog) queue.OutboxPosition { return s.owe(b.End(), h.copies) })
-		if h.q != nil && (len(h.pending) == 0 || h.q.canceled || s.elapsed() >= h.q.arrived+s.cfg.copyWait()) {
+		if h.q != nil && (len(h.pending) == 0 || h.q.canceled || s.r.elapsed() >= h.q.arrived+s.r.cfg.copyWait()) {
 			s.finish(&h.q.request, h.result)
 			h.q = nil
 		}
@@ -127,18 +127,18 @@ func (s *service) trackOutboxes() {
 	t := &s.publishes
 	known := t.progress
 	t.progress = nil
-	if !s.lead.ready {
+	if !s.r.lead.ready {
 		return
 	}
 
-	for b := range s.machine.Backlogs() {
+	for b := range s.r.machine.Backlogs() {
 		p := known[b.Shard]
 		switch {
 		case p == nil:
-			p = &outboxProgress{first: b.First, since: s.elapsed()}
+			p = &outboxProgress{first: b.First, since: s.r.elapsed()}
 		case p.first != b.First:
 			p.first = b.First
-			p.since = s.elapsed()
+			p.since = s.r.elapsed()
 			p.failed = false
 		case s.isStalled(p) && !s.isTransferring(b.End().To):
 			p.failed = true
@@ -152,7 +152,7 @@ func (s *service) trackOutboxes() {
 }
 
 func (s *service) isStalled(p *outboxProgress) bool {
-	return s.elapsed()-p.since >= s.cfg.stallTime()
+	return s.r.elapsed()-p.since >= s.r.cfg.stallTime()
 }
 
 // isDown excludes the stalls that load causes, because backpressure must not end when it is needed most.
@@ -161,13 +161,13 @@ func (s *service) isDown(p *outboxProgress) bool { return p.failed && s.isStalle
 // copyStall returns the longest time for which an outbox with a backlog has settled nothing.
 func (s *service) copyStall() (longest time.Duration) {
 	for _, p := range s.publishes.progress { // order: the maximum does not depend on it
-		longest = max(longest, s.elapsed()-p.since)
+		longest = max(longest, s.r.elapsed()-p.since)
 	}
 	return longest
 }
 
 func (s *service) stalledTargets() (shards []topology.ShardID) {
-	for b := range s.machine.Backlogs() {
+	for b := range s.r.machine.Backlogs() {
 		if p := s.publishes.progress[b.Shard]; p != nil && s.isStalled(p) {
 			shards = append(shards, topology.ShardID(b.Shard))
 		}
@@ -181,15 +181,15 @@ func (s *service) stalledTargets() (shards []topology.ShardID) {
 func (s *service) stillAwaited(
 	pending []queue.OutboxPosition, skip func(*outboxProgress) bool, follow func(queue.Backlog) queue.OutboxPosition,
 ) []queue.OutboxPosition {
-	if !s.lead.ready {
+	if !s.r.lead.ready {
 		return nil
 	}
 
 	for i := 0; i < len(pending); {
 		shard := queue.TargetShard(pending[i].To)
-		if s.machine.Settled(pending[i]) {
-			for b := range s.machine.Backlogs() {
-				if topology.DescendsFrom(topology.ShardID(b.Shard), topology.ShardID(shard), s.cfg.Shards) {
+		if s.r.machine.Settled(pending[i]) {
+			for b := range s.r.machine.Backlogs() {
+				if topology.DescendsFrom(topology.ShardID(b.Shard), topology.ShardID(shard), s.r.cfg.Shards) {
 					pending = append(pending, follow(b))
 				}
 			}
@@ -230,8 +230,8 @@ func (s *service) markRefusedCopies(c *pending, now wire.Time) {
 	}
 
 	accept.Judge(s.authorizeCopy)
-	s.machine.RefuseExcess(accept, s.cfg.MaxQueueBytes, now)
-	if s.applied.Format >= codec.FormatKeptOverflow {
+	s.r.machine.RefuseExcess(accept, s.r.cfg.MaxQueueBytes, now)
+	if s.r.applied.Format >= codec.FormatKeptOverflow {
 		accept.KeepOverflow()
 	}
 
@@ -243,15 +243,15 @@ func (s *service) markRefusedCopies(c *pending, now wire.Time) {
 // warnOfDrops logs a copy that is about to be dropped, at most once a minute.
 func (s *service) warnOfDrops(cmd *queue.AcceptCommand, resp *queue.AcceptResponse) {
 	t := &s.publishes
-	warnedRecently := t.warnedAt != 0 && s.elapsed() < t.warnedAt+time.Minute
+	warnedRecently := t.warnedAt != 0 && s.r.elapsed() < t.warnedAt+time.Minute
 	if resp.First != cmd.First || warnedRecently {
 		return
 	}
 
 	for i, outcome := range resp.Outcomes[:min(len(resp.Outcomes), len(cmd.Transfers))] {
 		if v := &cmd.Transfers[i]; outcome.IsRejected() && v.Drops() {
-			t.warnedAt = s.elapsed()
-			s.env.Host.Warnf(s.cfg.Shard, "dropped a message from topic %s: queue %s %v; run sqsd doctor", v.Source, v.Target, outcome.Cause())
+			t.warnedAt = s.r.elapsed()
+			s.r.env.Host.Warnf(s.r.cfg.Shard, "dropped a message from topic %s: queue %s %v; run sqsd doctor", v.Source, v.Target, outcome.Cause())
 			return
 		}
 	}

@@ -21,15 +21,15 @@ func (q *read) respond(s *service) {
 		return
 	}
 
-	id, _ := s.machine.Lookup(peek.Name)
+	id, _ := s.r.machine.Lookup(peek.Name)
 	bytes := min(s.expectedBytes(id, int(peek.MaxResults.Or(10))), 2*wire.MaxMessageBytes)
 	if peek.Deleted { // the sizes of the queue's messages say nothing about those that it keeps
 		bytes = 2 * wire.MaxMessageBytes
 	}
 	s.withRoom(s.responseWindow(&q.request), q, bytes, nil, func(ticket *flow.Ticket) {
 		q.from.reached(s, stageReading)
-		s.afterPrefetch(s.machine.PrefetchPeek(peek, s.now()), func() {
-			if !s.lead.ready { // the replica has lost its leadership while it waited
+		s.r.afterPrefetch(s.r.machine.PrefetchPeek(peek, s.r.now()), func() {
+			if !s.r.lead.ready { // the replica has lost its leadership while it waited
 				s.decline(q)
 			} else if !s.divert(q) {
 				s.respondFromState(&q.request)
@@ -49,9 +49,9 @@ func readsTime(req wire.Request) bool {
 }
 
 func (s *service) respondFromState(q *request) {
-	res := s.machine.Read(q.req)
-	if s.machineOK() {
-		s.finish(q, Result{Response: res.Response, Err: res.Err, At: s.position()})
+	res := s.r.machine.Read(q.req)
+	if s.r.machineOK() {
+		s.finish(q, Result{Response: res.Response, Err: res.Err, At: s.r.position()})
 	}
 }
 
@@ -64,7 +64,7 @@ func (s *service) runTimed() {
 		switch {
 		case q.canceled:
 			s.decline(q)
-		case s.machine.Now() < q.asOf:
+		case s.r.machine.Now() < q.asOf:
 			s.confirmations.timed = append(s.confirmations.timed, q)
 			s.enqueueTick()
 		case !s.divert(q):

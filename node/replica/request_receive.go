@@ -27,22 +27,22 @@ func (q *receive) message() *wire.ReceiveMessageRequest { return q.req.(*wire.Re
 // if the queue is missing or empty.
 func (s *service) tryReceive(q *receive) bool {
 	req := q.message()
-	id, ok := s.machine.Lookup(req.Name)
+	id, ok := s.r.machine.Lookup(req.Name)
 	if !ok {
 		return false
 	}
 
 	q.queueID = id
-	q.end = q.arrived + time.Duration(req.WaitTimeSeconds.Or(s.machine.WaitSeconds(id)))*time.Second
+	q.end = q.arrived + time.Duration(req.WaitTimeSeconds.Or(s.r.machine.WaitSeconds(id)))*time.Second
 
-	visible := s.machine.Visible(id)
+	visible := s.r.machine.Visible(id)
 	allReserved := visible > 0 && visible <= s.polls.reservedOf(id)
 	switch {
-	case s.machine.IsRetry(req):
+	case s.r.machine.IsRetry(req):
 		s.enqueueReceive(q, int(req.MaxNumberOfMessages.Or(1)), 0)
 	case visible == 0 && !s.visibleByNow(id):
 		return false
-	case (allReserved || s.polls.hasEarlier(q)) && s.elapsed() < q.end && !s.repeatsAttemptInFlight(req):
+	case (allReserved || s.polls.hasEarlier(q)) && s.r.elapsed() < q.end && !s.repeatsAttemptInFlight(req):
 		q.emptyAt = Position{}
 		s.startWaiting(q)
 	default:
@@ -66,8 +66,8 @@ func (s *service) repeatsAttemptInFlight(req *wire.ReceiveMessageRequest) bool {
 
 // visibleByNow reports whether advancing queue time to the leader's time would make a message in the queue visible.
 func (s *service) visibleByNow(id queue.ID) bool {
-	due, ok := s.machine.NextVisible(id)
-	return ok && due <= s.now()
+	due, ok := s.r.machine.NextVisible(id)
+	return ok && due <= s.r.now()
 }
 
 // enqueueReceive enqueues a receive for at most n messages once its response has room, and returns how many messages that reserves for now.
@@ -75,13 +75,13 @@ func (s *service) visibleByNow(id queue.ID) bool {
 func (s *service) enqueueReceive(q *receive, n, incoming int) int {
 	window := s.responseWindow(&q.request)
 	readWindow, readCost := s.readWindow(q.queueID)
-	stored, mean, _ := s.machine.MessageSizes(q.queueID)
+	stored, mean, _ := s.r.machine.MessageSizes(q.queueID)
 	n = s.portion(window, q, n, mean)
 	n = s.portion(readWindow, q, n, 2*readCost) // a small portion also pays for the index of its groups
 
 	raw := q.raw
 	if int32(n) != q.message().MaxNumberOfMessages.Or(1) {
-		raw = queue.AppendCommand(nil, queue.Reduced(q.message(), n, s.shardFormat()))
+		raw = queue.AppendCommand(nil, queue.Reduced(q.message(), n, s.r.shardFormat()))
 	}
 
 	if !s.mayEnqueue(&q.request, raw) {
@@ -90,8 +90,8 @@ func (s *service) enqueueReceive(q *receive, n, incoming int) int {
 
 	before := s.polls.reservedOf(q.queueID)
 	reserve := func() reservation { return s.polls.reserve(q.queueID, n) }
-	since := s.elapsed()
-	reached := min(stored, max(n, s.machine.ExpectedMoves(q.queueID, s.now())))
+	since := s.r.elapsed()
+	reached := min(stored, max(n, s.r.machine.ExpectedMoves(q.queueID, s.r.now())))
 	s.withRoom(window, q, max(s.expectedBytes(q.queueID, n), n*incoming), reserve, func(room *flow.Ticket) {
 		w := s.withRoom(readWindow, q, reached*readCost, reserve, func(reads *flow.Ticket) {
 			s.enqueue(pending{q: q, raw: raw, reserved: reserve(), tickets: ticketPair{room, reads}})
@@ -106,8 +106,8 @@ func (s *service) enqueueReceive(q *receive, n, incoming int) int {
 
 // mayWait reports whether a receive's queue exists and its wait time has not elapsed.
 func (s *service) mayWait(q *receive) bool {
-	_, ok := s.machine.Lookup(q.req.Resource().Name)
-	return ok && s.elapsed() < q.end
+	_, ok := s.r.machine.Lookup(q.req.Resource().Name)
+	return ok && s.r.elapsed() < q.end
 }
 
 // drop ends a long poll at once, so that it takes no message for a client that has gone.
@@ -130,12 +130,12 @@ type heldResponse struct {
 
 // respondToReceive responds to a receive, immediately or once its dead letters have arrived.
 func (s *service) respondToReceive(q *receive, res Result) {
-	if s.machine.Settled(q.deadLetters) {
+	if s.r.machine.Settled(q.deadLetters) {
 		s.finish(&q.request, res)
 		return
 	}
 
-	s.probe(ProbeResponseHeld)
+	s.r.probe(ProbeResponseHeld)
 	s.charge(&q.request, res)
 	q.from.reached(s, stageDeadLetters)
 	s.held = append(s.held, heldResponse{q, res, s.holdUntil(q, res)})
@@ -144,10 +144,10 @@ func (s *service) respondToReceive(q *receive, res Result) {
 // holdUntil returns the deadline of a held response: deadLetterWait from now, or from the end of the receive's wait time if
 // that is earlier. The visibility timeout of the received messages is already running, so the delay is also capped at a tenth of it.
 func (s *service) holdUntil(q *receive, res Result) time.Duration {
-	until := min(s.elapsed(), q.end) + s.cfg.deadLetterWait()
+	until := min(s.r.elapsed(), q.end) + s.r.cfg.deadLetterWait()
 	if got, ok := res.Response.(*wire.ReceiveMessageResponse); ok && len(got.Messages) > 0 {
-		timeout := q.message().VisibilityTimeout.Or(s.machine.VisibilitySeconds(q.queueID))
-		until = min(until, s.elapsed()+time.Duration(timeout)*time.Second/10)
+		timeout := q.message().VisibilityTimeout.Or(s.r.machine.VisibilitySeconds(q.queueID))
+		until = min(until, s.r.elapsed()+time.Duration(timeout)*time.Second/10)
 	}
 	return until
 }
@@ -160,9 +160,9 @@ func (s *service) sendHeldResponses() {
 	held := s.held
 	s.held = nil
 	for _, h := range held {
-		isOver := !s.lead.ready || h.q.canceled || s.elapsed() >= h.until
+		isOver := !s.r.lead.ready || h.q.canceled || s.r.elapsed() >= h.until
 		switch {
-		case !isOver && !s.machine.Settled(h.q.deadLetters):
+		case !isOver && !s.r.machine.Settled(h.q.deadLetters):
 			s.held = append(s.held, h)
 		case isOver || !h.isEmpty() || !s.tryReceive(h.q):
 			s.finish(&h.q.request, h.result)

@@ -38,13 +38,13 @@ func noRoom(req wire.Request) wire.Reason {
 
 // responseWindow returns the window that covers a request's response, or nil if there is none.
 func (s *service) responseWindow(q *request) *flow.Pool {
-	if s.cfg.Flow == nil {
+	if s.r.cfg.Flow == nil {
 		return nil
 	}
 	if f, isForwarded := q.from.(*forwardedCall); isForwarded {
-		return s.cfg.Flow.ResponseWindow(f.node)
+		return s.r.cfg.Flow.ResponseWindow(f.node)
 	}
-	return s.cfg.Flow.ResponseWindow(s.cfg.Node)
+	return s.r.cfg.Flow.ResponseWindow(s.r.cfg.Node)
 }
 
 // portion returns how many of n messages a receive may take, if each needs size bytes of a window.
@@ -54,17 +54,17 @@ func (s *service) portion(window *flow.Pool, q *receive, n, size int) int {
 	}
 
 	portion := window.Portion(n, size)
-	if portion == n || s.machine.IsRetry(q.message()) { // a retry returns all its messages again
+	if portion == n || s.r.machine.IsRetry(q.message()) { // a retry returns all its messages again
 		return n
 	}
-	s.probe(ProbeResponseReduced)
+	s.r.probe(ProbeResponseReduced)
 	return portion
 }
 
 // expectedBytes returns the room to reserve for n messages, whose sizes are unknown until they are read. A quarter of the worst case bounds
 // the error, and keeps a rare large message from slowing a queue of small ones.
 func (s *service) expectedBytes(id queue.ID, n int) int {
-	stored, mean, largest := s.machine.MessageSizes(id)
+	stored, mean, largest := s.r.machine.MessageSizes(id)
 	return min(n, stored) * max(mean, largest/4)
 }
 
@@ -83,15 +83,15 @@ func (s *service) withRoom(window *flow.Pool, q operation, bytes int, reserve fu
 		return nil
 	}
 
-	s.probe(ProbeRoomAwaited)
+	s.r.probe(ProbeRoomAwaited)
 	q.base().from.reached(s, stageRoom)
-	w := &roomWait{q: q, line: line{window, name}, since: s.elapsed()}
+	w := &roomWait{q: q, line: line{window, name}, since: s.r.elapsed()}
 	if reserve != nil && !s.stalledLines[w.line] {
 		w.reserved = reserve()
 	}
 	s.roomWaits = append(s.roomWaits, w)
 
-	w.ticket = window.Wait(name, bytes, s.later(func() {
+	w.ticket = window.Wait(name, bytes, s.r.later(func() {
 		if w.q != nil {
 			w.q = nil
 			then(w.ticket)
@@ -103,7 +103,7 @@ func (s *service) withRoom(window *flow.Pool, q operation, bytes int, reserve fu
 
 // tryPool is [flow.Pool.Try] with a hook.
 func (s *service) tryPool(full hook.Point, pool *flow.Pool, name string, bytes int) *flow.Ticket {
-	if s.env.Hooks.Fires(full) {
+	if s.r.env.Hooks.Fires(full) {
 		return nil
 	}
 	return pool.Try(name, bytes)
@@ -117,21 +117,21 @@ func (r *Replica) later(f func()) func() {
 // endRoomWaits ends the waits that have expired or were canceled, and all of them on a non-leader.
 func (s *service) endRoomWaits() {
 	waits := s.roomWaits
-	now := s.elapsed()
+	now := s.r.elapsed()
 	s.roomWaits = nil
 	clear(s.stalledLines)
 
 	for _, w := range waits {
 		switch {
 		case w.q == nil:
-		case !s.lead.ready || w.q.base().canceled:
+		case !s.r.lead.ready || w.q.base().canceled:
 			s.decline(s.endRoomWait(w))
-		case now-w.since >= s.cfg.backlogWait():
+		case now-w.since >= s.r.cfg.backlogWait():
 			q := s.endRoomWait(w).base()
 			s.finish(q, Result{Err: noRoom(q.req).Err()})
 		default:
-			w.q.base().delayed = w.q.base().delayed || now-w.since > s.cfg.briefWait()
-			if now-w.since >= s.cfg.Tick {
+			w.q.base().delayed = w.q.base().delayed || now-w.since > s.r.cfg.briefWait()
+			if now-w.since >= s.r.cfg.Tick {
 				s.polls.unreserve(w.reserved)
 				w.reserved = reservation{}
 				s.stalledLines[w.line] = true

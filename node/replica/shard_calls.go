@@ -46,18 +46,18 @@ func (s *service) callShard(calls *shardCalls, shard topology.ShardID, req wire.
 	s.shardCalls.id++
 	id := s.shardCalls.id
 	*calls = append(*calls, id)
-	traceLink(s.Replica, calls, crossCallKey{s.boot, id})
+	traceLink(s.r, calls, crossCallKey{s.r.boot, id})
 
 	s.shardCalls.open[id] = func(res Result) {
 		if IsRedirect(res) {
-			s.callShard(calls, s.cfg.next(req, shard), req, then)
+			s.callShard(calls, s.r.cfg.next(req, shard), req, then)
 			return
 		}
 		then(res)
 	}
 
-	f := crossCallFrame{s.boot, id, s.cfg.Shard, queue.AppendCommand(nil, req)}
-	s.sendToShard(shard, newFrameWith(frameCrossCall, &f, f.raw))
+	f := crossCallFrame{s.r.boot, id, s.r.cfg.Shard, queue.AppendCommand(nil, req)}
+	s.r.sendToShard(shard, newFrameWith(frameCrossCall, &f, f.raw))
 }
 
 // queryShard calls a shard on behalf of a client's call. The callback does not run if c is abandoned first.
@@ -66,7 +66,7 @@ func (s *service) queryShard(c *Call, shard topology.ShardID, req wire.Request, 
 	if !ok {
 		calls = &shardCalls{}
 		c.holder = calls
-		traceLink(s.Replica, c, calls)
+		traceLink(s.r, c, calls)
 		c.reached(s, stageOtherShards)
 	}
 
@@ -78,7 +78,7 @@ func (s *service) queryShard(c *Call, shard topology.ShardID, req wire.Request, 
 
 // gather sends a request to every shard and passes the responses to the callback, in shard order. The first error completes c instead.
 func (s *service) gather(c *Call, req wire.Request, then func([]wire.Response)) {
-	s.gatherRest(c, req, nil, s.cfg.Shards, then)
+	s.gatherRest(c, req, nil, s.r.cfg.Shards, then)
 }
 
 // gatherRest queries the shards in [len(responses), shards). If a response reports that a split has moved queues to further shards, it
@@ -125,9 +125,9 @@ func (s *service) receiveCrossCall(from topology.NodeID, f crossCallFrame) error
 	}
 
 	c := &Call{Request: req, Done: func(res Result) {
-		s.env.Network.Send(from, f.shard, newFrame(frameCrossReply, &replyFrame{f.boot, f.id, res}))
+		s.r.env.Network.Send(from, f.shard, newFrame(frameCrossReply, &replyFrame{f.boot, f.id, res}))
 	}}
-	traceLink(s.Replica, crossCallKey{f.boot, f.id}, c)
+	traceLink(s.r, crossCallKey{f.boot, f.id}, c)
 	s.open(c)
 	s.route(c)
 	return nil
@@ -136,7 +136,7 @@ func (s *service) receiveCrossCall(from topology.NodeID, f crossCallFrame) error
 // receiveCrossReply runs the callback of a cross-shard call. It ignores duplicates, and responses to dropped calls or to an earlier boot.
 func (s *service) receiveCrossReply(f replyFrame) {
 	then := s.shardCalls.open[f.id]
-	if then == nil || f.boot != s.boot {
+	if then == nil || f.boot != s.r.boot {
 		return
 	}
 	delete(s.shardCalls.open, f.id)

@@ -58,7 +58,7 @@ func (s *service) listAllShards(c *Call) {
 			return &part
 		}
 		exists := &wire.GetQueueURLRequest{QueueName: req.Name}
-		s.queryShard(c, s.cfg.route(exists), exists, func(res Result) {
+		s.queryShard(c, s.r.cfg.route(exists), exists, func(res Result) {
 			if res.Err != nil {
 				c.respond(s, res)
 				return
@@ -82,7 +82,7 @@ func (s *service) listTopicPage(c *Call, page wire.PageRequest, request func(wir
 // each shard is asked only for its likely share of the page. If that leaves a gap, all are asked again for a whole page.
 func (s *service) listPage(c *Call, maxResults wire.OptInt, part func(size int32) wire.Request, then func(names []string, next string)) {
 	limit := pageLimit(maxResults)
-	share := s.env.Hooks.Limit(hook.ShortListing, int(s.cfg.shareOfPage(limit)))
+	share := s.r.env.Hooks.Limit(hook.ShortListing, int(s.r.cfg.shareOfPage(limit)))
 
 	s.gather(c, part(int32(share)), func(responses []wire.Response) {
 		if names, next, complete := mergePages(responses, maxResults); complete {
@@ -207,7 +207,7 @@ func (s *service) checkOtherQueues(c *Call) {
 // readAttributes reads a queue's attributes from the shard that owns it, and passes the result to the callback.
 func (s *service) readAttributes(c *Call, name string, then func(wire.Pairs, *wire.Error)) {
 	read := &wire.GetQueueAttributesRequest{QueueRef: wire.QueueRef{Name: name}}
-	s.queryShard(c, s.cfg.route(read), read, func(res Result) {
+	s.queryShard(c, s.r.cfg.route(read), read, func(res Result) {
 		if res.Err != nil {
 			then(nil, res.Err)
 			return

@@ -69,7 +69,7 @@ func (r *Replica) SplitDone() int { return int(r.machine.SplitDone()) }
 // hasMoved reports whether a request's queue is in a later shard. A queue never moves back, so any replica can decide this, unless
 // mayLackArrivals. A shard that waits for an import cannot: it may have lost the queue before it had moved it.
 func (s *service) hasMoved(req wire.Request) bool {
-	return s.machine.Place(req) == queue.Migrated && !s.machine.NeedsImport(req)
+	return s.r.machine.Place(req) == queue.Migrated && !s.r.machine.NeedsImport(req)
 }
 
 // needsRedirect reports whether a request belongs to another shard now. The retry of a send that this shard applied does not, because only
@@ -78,7 +78,7 @@ func (s *service) needsRedirect(req wire.Request) bool {
 	if !s.hasMoved(req) {
 		return false
 	}
-	response, _ := s.machine.OriginalResponse(req)
+	response, _ := s.r.machine.OriginalResponse(req)
 	return response == nil
 }
 
@@ -89,14 +89,14 @@ func (s *service) finishMoved(q operation) {
 		s.finishRetry(q)
 		return
 	}
-	s.finish(q.base(), Result{Response: s.machine.Redirect(), At: s.position()})
+	s.finish(q.base(), Result{Response: s.r.machine.Redirect(), At: s.r.position()})
 }
 
 // mayLackArrivals reports whether queues may have moved to this shard after the applied state. The controller of a release up to
 // 0.7.0 splits an added shard while it still receives queues, and that split can outlast an upgrade. To a stale replica, a queue that has
 // just arrived then looks like one that has left. Only a confirmed leader can tell.
 func (s *service) mayLackArrivals() bool {
-	return int(s.cfg.Shard) >= max(s.cfg.Shards, int(s.machine.SettledShards()))
+	return int(s.r.cfg.Shard) >= max(s.r.cfg.Shards, int(s.r.machine.SettledShards()))
 }
 
 // redirectCheck is the progress of the leadership confirmation that a redirect needs; see mayLackArrivals.
@@ -112,11 +112,11 @@ const (
 func (s *service) divert(q operation) bool {
 	b := q.base()
 	switch {
-	case s.machine.Place(b.req) == queue.Frozen:
+	case s.r.machine.Place(b.req) == queue.Frozen:
 		if s.endDelayedAttempt(b) {
 			break
 		}
-		s.probe(ProbeCutoverWait)
+		s.r.probe(ProbeCutoverWait)
 		b.from.reached(s, stageSplit)
 		s.splits.waiting = append(s.splits.waiting, q)
 	case s.needsRedirect(b.req):
@@ -125,9 +125,9 @@ func (s *service) divert(q operation) bool {
 			s.confirm(q)
 			break
 		}
-		s.finish(b, Result{Response: s.machine.Redirect(), At: s.position()})
-	case s.machine.NeedsImport(b.req):
-		s.finish(b, Result{Err: wire.ReasonAwaitsImport.Err(s.cfg.Shard, s.cfg.Shard)})
+		s.finish(b, Result{Response: s.r.machine.Redirect(), At: s.r.position()})
+	case s.r.machine.NeedsImport(b.req):
+		s.finish(b, Result{Err: wire.ReasonAwaitsImport.Err(s.r.cfg.Shard, s.r.cfg.Shard)})
 	default:
 		return false
 	}
@@ -139,7 +139,7 @@ func (s *service) divertApplied(q operation, res queue.Result) bool {
 	switch _, is := res.Response.(*queue.Redirect); {
 	case !is:
 		return false
-	case !s.lead.ready:
+	case !s.r.lead.ready:
 		s.decline(q)
 	default:
 		s.accept(q)
@@ -158,12 +158,12 @@ func (s *service) retryDiverted() {
 
 // reroute logs that more splits are complete, so that this shard's transfers no longer depend on their old shards.
 func (s *service) reroute() {
-	if !s.lead.ready || s.splits.rerouting || s.cfg.Settled == nil || s.cfg.Shard == topology.ControlShard {
+	if !s.r.lead.ready || s.splits.rerouting || s.r.cfg.Settled == nil || s.r.cfg.Shard == topology.ControlShard {
 		return
 	}
 
-	settled := s.cfg.Settled()
-	if settled > max(s.cfg.Shards, int(s.machine.SettledShards())) {
+	settled := s.r.cfg.Settled()
+	if settled > max(s.r.cfg.Shards, int(s.r.machine.SettledShards())) {
 		s.splits.rerouting = true
 		s.start(&Call{Request: &queue.RerouteCommand{Settled: uint32(settled)}, Done: func(Result) { s.splits.rerouting = false }})
 	}
@@ -172,21 +172,21 @@ func (s *service) reroute() {
 // continueSplit takes the next step if it is due. A queue stays available while most of it is copied, and is frozen for the cutover.
 func (s *service) continueSplit() {
 	t := &s.splits
-	if !s.lead.ready || t.reading {
+	if !s.r.lead.ready || t.reading {
 		return
 	}
-	if s.elapsed() < t.next && !s.env.Hooks.Fires(hook.RestartSplitStep) {
+	if s.r.elapsed() < t.next && !s.r.env.Hooks.Fires(hook.RestartSplitStep) {
 		return
 	}
 
-	reads := s.machine.PrefetchChunk(t.after, s.cfg.SnapshotChunkBytes, s.now())
-	if !s.needsPrefetch(reads) {
+	reads := s.r.machine.PrefetchChunk(t.after, s.r.cfg.SnapshotChunkBytes, s.r.now())
+	if !s.r.needsPrefetch(reads) {
 		s.takeSplitStep()
 		return
 	}
 
 	t.reading = true
-	s.afterPrefetch(reads, func() {
+	s.r.afterPrefetch(reads, func() {
 		if t.reading { // otherwise the leadership has ended
 			t.reading = false
 			s.takeSplitStep()
@@ -198,12 +198,12 @@ func (s *service) continueSplit() {
 func (s *service) takeSplitStep() {
 	t := &s.splits
 	t.calls.drop(s)
-	t.next = s.elapsed() + s.cfg.Tick
+	t.next = s.r.elapsed() + s.r.cfg.Tick
 
 	switch part, to := s.nextChunk(); {
 	case part == nil: // no queue is being copied, so start on the next one
 		t.targetFormat = 0
-		n, name := s.machine.PendingMigrations()
+		n, name := s.r.machine.PendingMigrations()
 		if name != "" {
 			t.after = ""
 			t.progress = copyProgress{}
@@ -212,10 +212,10 @@ func (s *service) takeSplitStep() {
 			t.next = 0
 			t.progress = copyProgress{}
 		}
-	case part.IsPrecopy() && s.nodeWithoutSpace() != 0: // the disks would have to hold both copies
+	case part.IsPrecopy() && s.r.nodeWithoutSpace() != 0: // the disks would have to hold both copies
 	case part.IsPrecopy() && s.targetMayBeOlder():
 		s.checkTargetFormat(topology.ShardID(to))
-	case part.IsPrecopy() && (part.Last || s.copyStalled()) && s.machine.CanFreeze():
+	case part.IsPrecopy() && (part.Last || s.copyStalled()) && s.r.machine.CanFreeze():
 		s.submitSplitStep(&queue.FreezeCommand{})
 	case !part.IsPrecopy() || !part.Last:
 		s.sendPart(part, topology.ShardID(to))
@@ -223,13 +223,13 @@ func (s *service) takeSplitStep() {
 		s.sendChanges(part, topology.ShardID(to))
 	}
 
-	s.machineOK()
+	s.r.machineOK()
 }
 
 func (s *service) nextChunk() (part *queue.IngestCommand, to uint32) {
-	part, to = s.machine.NextChunk(s.splits.after, s.cfg.SnapshotChunkBytes)
-	if part != nil && s.env.Hooks.Fires(hook.ShortSplitChunk) {
-		return s.machine.NextChunk(s.splits.after, 1)
+	part, to = s.r.machine.NextChunk(s.splits.after, s.r.cfg.SnapshotChunkBytes)
+	if part != nil && s.r.env.Hooks.Fires(hook.ShortSplitChunk) {
+		return s.r.machine.NextChunk(s.splits.after, 1)
 	}
 	return part, to
 }
@@ -237,20 +237,20 @@ func (s *service) nextChunk() (part *queue.IngestCommand, to uint32) {
 // copyStalled reports whether writes outpace the copy, so that delaying the cutover would not shorten it.
 func (s *service) copyStalled() bool {
 	t := &s.splits
-	lag := s.machine.CopyLag(s.splits.after)
+	lag := s.r.machine.CopyLag(s.splits.after)
 	if lag < t.minLag || lag == math.MaxUint64 {
-		t.minLag, t.minLagAt = lag, s.elapsed()
+		t.minLag, t.minLagAt = lag, s.r.elapsed()
 	}
-	return s.elapsed()-t.minLagAt > s.cfg.CallTimeout
+	return s.r.elapsed()-t.minLagAt > s.r.cfg.CallTimeout
 }
 
 // submitSplitStep submits a command of the split to this shard. The next step starts once its entry is applied.
 func (s *service) submitSplitStep(cmd wire.Request) {
-	s.splits.next = s.elapsed() + s.cfg.CallTimeout
+	s.splits.next = s.r.elapsed() + s.r.cfg.CallTimeout
 	s.start(&Call{Request: cmd, Done: func(res Result) {
 		s.splits.next = 0
 		if res.Err != nil {
-			s.splits.next = s.elapsed() + s.cfg.Tick
+			s.splits.next = s.r.elapsed() + s.r.cfg.Tick
 		}
 	}})
 }
@@ -259,24 +259,24 @@ func (s *service) submitSplitStep(cmd wire.Request) {
 // clients of both shards.
 func (s *service) sendPart(part *queue.IngestCommand, to topology.ShardID) {
 	t := &s.splits
-	due := s.elapsed()
-	if part.IsPrecopy() && s.cfg.Throttle != nil {
-		due += s.cfg.Throttle(s.cfg.SnapshotChunkBytes)
+	due := s.r.elapsed()
+	if part.IsPrecopy() && s.r.cfg.Throttle != nil {
+		due += s.r.cfg.Throttle(s.r.cfg.SnapshotChunkBytes)
 	}
 
-	t.next = s.elapsed() + s.cfg.CallTimeout
-	s.probe(ProbeSplitChunkSent)
+	t.next = s.r.elapsed() + s.r.cfg.CallTimeout
+	s.r.probe(ProbeSplitChunkSent)
 	s.callShard(&t.calls, to, part, func(res Result) {
 		switch has, ok := res.Response.(*queue.IngestResponse); {
 		case ok && has.Ingested >= part.Number:
-			s.probe(ProbeCutoverSubmitted)
+			s.r.probe(ProbeCutoverSubmitted)
 			s.submitSplitStep(&queue.CutoverCommand{Barrier: has.Barrier, Number: part.Number})
 		case ok && has.After != t.after:
 			t.after = has.After
 			t.next = due
 			s.noteChunk(part)
 		default:
-			t.next = s.elapsed() + s.cfg.Tick
+			t.next = s.r.elapsed() + s.r.cfg.Tick
 		}
 	})
 }
@@ -285,12 +285,12 @@ func (s *service) sendPart(part *queue.IngestCommand, to topology.ShardID) {
 // copy has no backlog, and therefore does not throttle sends.
 func (s *service) sendChanges(part *queue.IngestCommand, to topology.ShardID) {
 	t := &s.splits
-	due := s.elapsed() + s.cfg.Tick
-	if size, _ := part.Size(s.cfg.SnapshotChunkBytes); s.cfg.Throttle != nil {
-		due += s.cfg.Throttle(size)
+	due := s.r.elapsed() + s.r.cfg.Tick
+	if size, _ := part.Size(s.r.cfg.SnapshotChunkBytes); s.r.cfg.Throttle != nil {
+		due += s.r.cfg.Throttle(size)
 	}
 
-	t.next = s.elapsed() + s.cfg.CallTimeout
+	t.next = s.r.elapsed() + s.r.cfg.CallTimeout
 	part.Last = false // the last chunk would complete the migration
 	s.callShard(&t.calls, to, part, func(res Result) {
 		if has, ok := res.Response.(*queue.IngestResponse); ok {

@@ -11,18 +11,18 @@ import (
 // does not change, so its cutover need not wait for a later upgrade.
 
 // targetMayBeOlder reports whether the moving queue's new shard is not known to have this shard's format.
-func (s *service) targetMayBeOlder() bool { return s.splits.targetFormat < s.applied.Format }
+func (s *service) targetMayBeOlder() bool { return s.splits.targetFormat < s.r.applied.Format }
 
 // checkTargetFormat asks this node's replica of the new shard whether that has this shard's format.
 func (s *service) checkTargetFormat(to topology.ShardID) {
 	t := &s.splits
-	format := s.applied.Format
-	t.next = s.elapsed() + s.cfg.CallTimeout
+	format := s.r.applied.Format
+	t.next = s.r.elapsed() + s.r.cfg.CallTimeout
 	s.callShard(&t.calls, to, &queue.RequireFormatCommand{Format: format}, func(res Result) {
-		t.next = s.elapsed() + s.cfg.Tick
+		t.next = s.r.elapsed() + s.r.cfg.Tick
 		if res.Err == nil {
 			t.targetFormat = format
-			t.minLagAt = s.elapsed()
+			t.minLagAt = s.r.elapsed()
 			t.next = 0
 			s.continueSplit()
 		}

@@ -29,12 +29,12 @@ type copyProgress struct {
 func (s *service) noteChunk(part *queue.IngestCommand) {
 	p := &s.splits.progress
 	if p.number != part.Number {
-		*p = copyProgress{number: part.Number, firstAt: s.elapsed()}
+		*p = copyProgress{number: part.Number, firstAt: s.r.elapsed()}
 	}
 
-	size, share := part.Size(s.cfg.SnapshotChunkBytes)
+	size, share := part.Size(s.r.cfg.SnapshotChunkBytes)
 	p.bytes += uint64(size)
-	p.lastAt = s.elapsed()
+	p.lastAt = s.r.elapsed()
 	p.credit = min(p.credit+share*creditPerChunk, maxCredit)
 	s.retryDiverted()
 }
@@ -42,24 +42,24 @@ func (s *service) noteChunk(part *queue.IngestCommand) {
 // throttle delays or rejects a send that would outpace the copy of its queue, and reports whether it did.
 func (s *service) throttle(q *command) bool {
 	p := &s.splits.progress
-	now := s.elapsed()
-	timeout := s.cfg.CallTimeout
+	now := s.r.elapsed()
+	timeout := s.r.cfg.CallTimeout
 	switch {
-	case p.number == 0 || q.req.Resource().Key() != s.machine.Copying(): // the queue is not being copied
+	case p.number == 0 || q.req.Resource().Key() != s.r.machine.Copying(): // the queue is not being copied
 		return false
 	case now-p.firstAt < timeout: // the copy may still end by itself
 		return false
 	case now-p.lastAt > timeout/4: // the copy is stalled
 		return false
 	case p.credit > 0:
-		p.credit -= queue.ChunkShare(q.req, len(q.raw), s.cfg.SnapshotChunkBytes)
+		p.credit -= queue.ChunkShare(q.req, len(q.raw), s.r.cfg.SnapshotChunkBytes)
 		return false
-	case now-q.arrived > s.cfg.backlogWait():
+	case now-q.arrived > s.r.cfg.backlogWait():
 		s.finish(&q.request, Result{Err: wire.ReasonSplitThrottle.Err()})
 		return true
 	}
 
-	s.probe(ProbeSplitSendThrottled)
+	s.r.probe(ProbeSplitSendThrottled)
 	q.from.reached(s, stageSplit)
 	s.splits.waiting = append(s.splits.waiting, q)
 	return true

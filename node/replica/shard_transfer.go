@@ -40,21 +40,21 @@ func (s *service) dropTransfers() {
 
 // startTransfers starts a transfer to every shard that has messages in the outbox and no transfer in flight.
 func (s *service) startTransfers() {
-	if !s.lead.ready {
+	if !s.r.lead.ready {
 		return
 	}
 
-	for _, to := range s.machine.TransferTargets() {
+	for _, to := range s.r.machine.TransferTargets() {
 		h := s.transfers[to]
 		if h != nil && !s.mustRestart(to, h) {
 			continue
 		}
 
 		s.endTransfer(to, h)
-		h = &transfer{since: s.elapsed()}
+		h = &transfer{since: s.r.elapsed()}
 		s.transfers[to] = h
-		maxBytes := s.env.Hooks.Limit(hook.ShortTransfer, s.cfg.MaxEntryBytes)
-		s.afterPrefetch(s.machine.PrefetchTransfers(to, maxBytes, s.now()), func() { s.startTransfer(to, h, maxBytes) })
+		maxBytes := s.r.env.Hooks.Limit(hook.ShortTransfer, s.r.cfg.MaxEntryBytes)
+		s.r.afterPrefetch(s.r.machine.PrefetchTransfers(to, maxBytes, s.r.now()), func() { s.startTransfer(to, h, maxBytes) })
 	}
 }
 
@@ -62,28 +62,28 @@ func (s *service) startTransfers() {
 // are down may fill that window.
 func (s *service) mustRestart(to uint32, h *transfer) bool {
 	if h.awaits != nil {
-		return h.awaits != s.cfg.Flow.TransferWindow(topology.ShardID(queue.TargetShard(to)))
+		return h.awaits != s.r.cfg.Flow.TransferWindow(topology.ShardID(queue.TargetShard(to)))
 	}
-	return s.elapsed() >= h.since+2*s.cfg.CallTimeout || s.env.Hooks.Fires(hook.RestartTransfer)
+	return s.r.elapsed() >= h.since+2*s.r.cfg.CallTimeout || s.r.env.Hooks.Fires(hook.RestartTransfer)
 }
 
 // reserveTransfer reports whether a batch has room. If not, the transfer starts again once it has, and holds no messages meanwhile.
 func (s *service) reserveTransfer(to uint32, h *transfer, bytes int) bool {
-	if s.cfg.Flow == nil || h.ticket != nil {
+	if s.r.cfg.Flow == nil || h.ticket != nil {
 		return true
 	}
 
-	window := s.cfg.Flow.TransferWindow(topology.ShardID(queue.TargetShard(to)))
-	key := fmt.Sprint(s.cfg.Shard, " to ", to)
+	window := s.r.cfg.Flow.TransferWindow(topology.ShardID(queue.TargetShard(to)))
+	key := fmt.Sprint(s.r.cfg.Shard, " to ", to)
 	h.ticket = s.tryPool(hook.FullWindow, window, key, bytes)
 	if h.ticket != nil {
 		return true
 	}
 
 	h.awaits = window
-	h.ticket = window.Wait(key, bytes, s.later(func() {
+	h.ticket = window.Wait(key, bytes, s.r.later(func() {
 		h.awaits = nil
-		s.startTransfer(to, h, min(bytes, s.cfg.MaxEntryBytes))
+		s.startTransfer(to, h, min(bytes, s.r.cfg.MaxEntryBytes))
 	}))
 	return false
 }
@@ -91,38 +91,38 @@ func (s *service) reserveTransfer(to uint32, h *transfer, bytes int) bool {
 // isTransferring reports whether an outbox has a transfer that nothing but load seems to delay.
 func (s *service) isTransferring(to uint32) bool {
 	h := s.transfers[to]
-	if h == nil || s.cfg.Flow == nil {
+	if h == nil || s.r.cfg.Flow == nil {
 		return false
 	}
 
 	// A node outside the target shard knows its leader only while it has calls open there, and needs a moment to find it again.
-	age := s.elapsed() - h.since
-	hasLeader := h.accepted || age < s.cfg.briefWait() || s.cfg.Flow.HasLeader(topology.ShardID(queue.TargetShard(to)))
-	return hasLeader && (h.awaits != nil || age < s.cfg.copyWait())
+	age := s.r.elapsed() - h.since
+	hasLeader := h.accepted || age < s.r.cfg.briefWait() || s.r.cfg.Flow.HasLeader(topology.ShardID(queue.TargetShard(to)))
+	return hasLeader && (h.awaits != nil || age < s.r.cfg.copyWait())
 }
 
 // saveOutbox reports whether an outbox may be sent now. The repair of a single-node server needs each transfer's number from this shard's
 // state or from the target's log. The target syncs the shared state store before it truncates its log, so a write without a sync suffices.
 func (s *service) saveOutbox(to uint32) bool {
-	if !s.members.IsOnly(s.cfg.Node) || topology.ShardID(queue.TargetShard(to)) == s.cfg.Shard {
+	if !s.r.members.IsOnly(s.r.cfg.Node) || topology.ShardID(queue.TargetShard(to)) == s.r.cfg.Shard {
 		return true
 	}
-	if s.applying.entry != 0 { // half an entry must not be saved; apply starts the transfer afterwards
+	if s.r.applying.entry != 0 { // half an entry must not be saved; apply starts the transfer afterwards
 		return false
 	}
-	s.Save()
-	return s.failed == nil
+	s.r.Save()
+	return s.r.failed == nil
 }
 
 func (s *service) startTransfer(to uint32, h *transfer, maxBytes int) {
-	isWanted := s.transfers[to] == h && slices.Contains(s.machine.TransferTargets(), to) // it may have waited for the disk or for room
+	isWanted := s.transfers[to] == h && slices.Contains(s.r.machine.TransferTargets(), to) // it may have waited for the disk or for room
 	if !isWanted || !s.saveOutbox(to) {
 		s.endTransfer(to, h)
 		return
 	}
 
-	cmd := s.machine.NextTransfers(to, maxBytes)
-	if cmd == nil || !s.machineOK() {
+	cmd := s.r.machine.NextTransfers(to, maxBytes)
+	if cmd == nil || !s.r.machineOK() {
 		s.endTransfer(to, h)
 		return
 	}
@@ -130,16 +130,16 @@ func (s *service) startTransfer(to uint32, h *transfer, maxBytes int) {
 		return
 	}
 
-	s.probe(ProbeTransfersSent)
-	h.since = s.elapsed()
+	s.r.probe(ProbeTransfersSent)
+	h.since = s.r.elapsed()
 	if cmd.HasCopies() {
-		cmd.Timing = queue.Timing{Sent: s.now(), Offset: s.offsets[to]}
+		cmd.Timing = queue.Timing{Sent: s.r.now(), Offset: s.offsets[to]}
 	}
 
 	s.callShard(&h.calls, topology.ShardID(queue.TargetShard(to)), cmd, func(res Result) {
 		accepted, ok := res.Response.(*queue.AcceptResponse)
 		if !ok {
-			s.probe(ProbeTransfersRetried)
+			s.r.probe(ProbeTransfersRetried)
 			if p := s.publishes.progress[queue.TargetShard(to)]; p != nil && !res.Err.Reason().IsOverload() {
 				p.failed = true
 			}
@@ -148,7 +148,7 @@ func (s *service) startTransfer(to uint32, h *transfer, maxBytes int) {
 		}
 
 		if cmd.HasCopies() {
-			s.offsets[to] = cmd.Timing.NextOffset(res.At.Time, s.now())
+			s.offsets[to] = cmd.Timing.NextOffset(res.At.Time, s.r.now())
 		}
 		h.accepted = true
 		h.ticket.Replicated()
