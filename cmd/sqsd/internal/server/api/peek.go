@@ -99,6 +99,9 @@ func (o *peekBackend) Do(ctx context.Context, req wire.Request) (wire.Response, 
 		if !page.More || len(answer.Messages) >= maxPeek || bytes >= maxPeekBytes {
 			return answer, nil
 		}
+		if client := flow.ClientOf(ctx); client != nil { // waiting for memory while holding some could deadlock
+			client.Hold("", nil, nil)
+		}
 	}
 }
 
