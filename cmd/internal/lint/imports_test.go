@@ -31,7 +31,7 @@ var mayImport = map[string][]string{
 	"node/disk/pebbledisk":  {"node/disk"},
 	"node/disk/internal":    {"node/codec", "node/disk"},
 	"sim":                   {"wire", "model", "node", "sim"},
-	"jepsen":                {"wire", "model", "node", "sim/mutants", "jepsen"},
+	"jepsen":                {"wire", "model", "node/topology", "sim/mutants", "jepsen"},
 	"jepsen/harness":        {"jepsen/harness"},
 	"docs/example":          {},
 	"cmd/internal":          {"cmd/internal"},
