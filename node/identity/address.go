@@ -23,8 +23,6 @@ type AddressBook []NodeAddress
 const (
 	// maxAddresses bounds an address book, far above the size of any cluster.
 	maxAddresses = 100
-	// MaxAddress is how many bytes an address may have: a host name, a colon and a port.
-	MaxAddress = 253 + 1 + 5
 )
 
 // with merges another book into a copy of b. For each node, the address of the later incarnation wins.
@@ -51,7 +49,7 @@ func (b *AddressBook) Code(c *codec.Coder) {
 	codec.List(c, b, 3, maxAddresses, func(c *codec.Coder, p *NodeAddress) {
 		codec.ID(c, &p.Node)
 		c.String(&p.Address)
-		if len(p.Address) > MaxAddress {
+		if len(p.Address) > topology.MaxAddress {
 			c.Fail(codec.ErrNumber)
 		}
 		c.Uint(&p.Incarnation)

@@ -179,3 +179,6 @@ func (m *Members) Code(c *codec.Coder) {
 		c.String(&claim.By)
 	})
 }
+
+// MaxAddress is how many bytes the address of a node may have: a host name, a colon and a port.
+const MaxAddress = 253 + 1 + 5

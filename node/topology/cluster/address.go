@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sqsd/node/identity"
+	"sqsd/node/topology"
 )
 
 // CanonicalHost returns the canonical form of a host name or IP address.
@@ -38,7 +38,7 @@ func CheckAddress(address string) error {
 		return errors.New("must be host:port")
 	}
 
-	if len(address) > identity.MaxAddress || strings.ContainsAny(host, " /,=") {
+	if len(address) > topology.MaxAddress || strings.ContainsAny(host, " /,=") {
 		return errors.New("has an invalid host name")
 	}
 	return nil
