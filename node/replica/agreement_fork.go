@@ -33,12 +33,12 @@ func (r *Replica) rejectsFork(from topology.NodeID, m *raftpb.Message) bool {
 		if r.contradictsApplied(m) || r.hasOtherLeader(m) {
 			r.markForked(m)
 		}
-		return r.checksums.forked
+		return r.divergence.Forked()
 	case m.GetType() == raftpb.MsgAppResp && !m.GetReject() && m.GetIndex() > r.log.Written():
 		r.peer(from).lastAppend = sentAppend{} // the next probe then has entries, which the follower can compare
 		return m.GetTerm() == r.lead.term
 	case m.GetType() == raftpb.MsgPreVote || m.GetType() == raftpb.MsgVote:
-		return r.checksums.forked // a leader that needs this vote could commit nothing, and would hide the loss of the quorum
+		return r.divergence.Forked() // a leader that needs this vote could commit nothing, and would hide the loss of the quorum
 	}
 	return false
 }
@@ -63,14 +63,14 @@ func (r *Replica) rejectsForkedSnapshot(in *incomingSnapshot, m *raftpb.Message)
 	if r.contradicts(&store.Lineage{Term: in.Term, Index: in.Index, History: r.historyOf(snapshot)}) {
 		r.markForked(m)
 	}
-	return r.failed != nil || r.checksums.forked
+	return r.failed != nil || r.divergence.Forked()
 }
 
 // rejectsForkedDeletion reports whether this removed replica must ignore a leader that tells it to delete its data. It gets no entries or
 // snapshots that it could compare, so it waits for the leader's history, which comes in response to its pings.
 func (r *Replica) rejectsForkedDeletion(m *raftpb.Message) bool {
-	if r.applied.Index == 0 || r.checksums.saved {
-		return r.checksums.forked && !r.checksums.saved
+	if r.applied.Index == 0 || r.divergence.Saved() {
+		return r.divergence.Forked() && !r.divergence.Saved()
 	}
 	if r.isReplaying() {
 		return true
@@ -87,11 +87,11 @@ func (r *Replica) rejectsForkedDeletion(m *raftpb.Message) bool {
 	if leader.Epoch == r.machine.Epoch() && r.contradicts(&leader) {
 		r.markForked(&raftpb.Message{From: m.From, To: new(uint64(r.member)), Term: new(max(m.GetTerm(), r.raft.BasicStatus().GetTerm()))})
 	}
-	return r.failed != nil || r.checksums.forked
+	return r.failed != nil || r.divergence.Forked()
 }
 
 // MarkSaved allows the deletion of a forked replica, once it has been saved.
-func (r *Replica) MarkSaved() { r.checksums.saved = r.checksums.forked }
+func (r *Replica) MarkSaved() { r.divergence.MarkSaved() }
 
 // Lineage identifies the entries that this replica has applied. It is zero if the replica has failed.
 func (r *Replica) Lineage() *store.Lineage {
@@ -126,7 +126,7 @@ func (r *Replica) historyOf(state *store.State) store.History {
 
 // markForked reacts to a leader's message that contradicts this replica's log, unless that leader has been deposed.
 func (r *Replica) markForked(m *raftpb.Message) {
-	if r.checksums.forked || m.GetTerm() < r.raft.BasicStatus().GetTerm() {
+	if r.divergence.Forked() || m.GetTerm() < r.raft.BasicStatus().GetTerm() {
 		return
 	}
 	r.env.Host.Warnf(r.cfg.Shard, "the leader, node %d, lacks entries that this replica has committed, so a node has run on an older "+
@@ -136,8 +136,8 @@ func (r *Replica) markForked(m *raftpb.Message) {
 	// committing them puts them into the backup.
 	end := min(r.lastAtOpen, r.log.Written())
 	r.step(&raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), From: m.From, To: m.To, Term: m.Term, Commit: &end})
-	r.checksums.forked = true
-	r.markDiverged()
+	r.divergence.MarkForked()
+	r.reportDiverged()
 }
 
 // contradictsApplied reports whether an append differs from this replica's log at the last applied index that it covers.

@@ -9,6 +9,7 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/node/queue"
+	"sqsd/node/replica/clocks"
 	"sqsd/node/replica/fitness"
 	"sqsd/node/store"
 	"sqsd/node/topology"
@@ -88,7 +89,7 @@ func TestAnnouncementsAreScopedToTerm(t *testing.T) {
 	now := time.Hour
 	r := &Replica{env: Env{Clock: manualEnv{elapsed: &now}}, lead: leaderView{term: 7, leading: true}, machine: &queue.Machine{}}
 	r.service.init(r)
-	r.time.SharedTime = &SharedTime{}
+	r.time.SharedTime = &clocks.SharedTime{}
 	r.tickClusterTime()
 	r.startLeadership()
 	deliver := func(term uint64, supported codec.Format) {
@@ -118,7 +119,7 @@ func TestAnnouncementsAreScopedToTerm(t *testing.T) {
 			t.Errorf("step %d: recorded format %d, want %d", i, got, step.want)
 		}
 	}
-	r.time.SharedTime = &SharedTime{}
+	r.time.SharedTime = &clocks.SharedTime{}
 	r.tickClusterTime()
 	r.startLeadership()
 	if len(r.formats.announced) > 0 {

@@ -6,6 +6,7 @@ import (
 	"sqsd/node/admission/flow"
 	"sqsd/node/codec"
 	"sqsd/node/queue"
+	"sqsd/node/replica/internal/credit"
 	"sqsd/node/task/hook"
 	"sqsd/node/topology"
 	"sqsd/wire"
@@ -150,8 +151,8 @@ func (s *service) receiveForward(from topology.NodeID, f forwardFrame) error {
 	}
 	req.By().Access = f.by
 
-	sessions := s.sessions.in(f.term)
-	if sessions == nil {
+	session := s.sessions.In(f.term, from, f.boot)
+	if session == nil {
 		// The records of that term are gone. This replica may have executed a duplicate of the call, so a rejection would be unsafe. Drop the
 		// frame and let the call time out.
 		s.r.probe(ProbeForwardStaleTerm)
@@ -159,20 +160,19 @@ func (s *service) receiveForward(from topology.NodeID, f forwardFrame) error {
 		return nil
 	}
 
-	seen := sessions.of(from, f.boot)
-	if seen.has(f.id) {
+	if session.Has(f.id) {
 		s.r.probe(ProbeForwardDuplicated)
 		s.r.tracef(forwardKey{f.boot, f.id}, StepInfo, "is ignored as a duplicate")
 		return nil
 	}
 
 	q := newOperation(request{
-		req: req, raw: f.raw, from: &forwardedCall{from, f.boot, f.id, seen},
+		req: req, raw: f.raw, from: &forwardedCall{from, f.boot, f.id, session},
 		arrived: s.r.elapsed() - time.Duration(f.age)*time.Millisecond,
 	})
-	seen.calls[f.id] = q
+	session.Begin(f.id, q)
 	traceLink(s.r, forwardKey{f.boot, f.id}, q.base().from)
-	seen.forget(f.low, s.r.env.Hooks)
+	session.Forget(f.low, s.r.env.Hooks)
 
 	leadsTerm := s.r.lead.leading && f.term == s.r.lead.term
 	isRejectedByHook := leadsTerm && longestWait(req) == 0 && s.r.env.Hooks.Fires(hook.RejectForward)
@@ -232,11 +232,7 @@ func (q *command) serve(s *service) {
 }
 
 func (q *receive) serve(s *service) {
-	if q.order == 0 {
-		s.polls.order++
-		q.order = s.polls.order
-	}
-
+	s.polls.Arrive(&q.poll, q)
 	if s.authorize(&q.request) != nil || !s.tryReceive(q) {
 		s.confirm(q)
 	}
@@ -302,10 +298,10 @@ func (q *receive) applied(s *service, got queue.Result, at Position) {
 	}
 
 	s.r.probe(ProbeReceiveOvertaken)
-	q.queueID, _ = s.r.machine.Lookup(q.req.Resource().Name)
+	q.poll.Queue, _ = s.r.machine.Lookup(q.req.Resource().Name)
 	q.emptyAt = at
 	s.startWaiting(q)
-	s.polls.recheck = append(s.polls.recheck, q.queueID) // more messages may follow those that it dead-lettered
+	s.polls.Recheck(q.poll.Queue) // more messages may follow those that it dead-lettered
 }
 
 // Step 5: the leader returns the operation to its requester, with a result or without any effect.
@@ -355,7 +351,7 @@ func (f *forwardedCall) deliver(s *service, res Result, ticket *flow.Ticket) {
 	size := 62
 	if ticket != nil {
 		kind = frameCreditedReply
-		s.lend(creditID{f.node, f.boot, f.id}, ticket)
+		s.lend(credit.ID{Peer: f.node, Boot: f.boot, Call: f.id}, ticket)
 	}
 
 	if got, ok := res.Response.(*wire.ReceiveMessageResponse); ok { // growing a large frame would copy it
@@ -363,13 +359,13 @@ func (f *forwardedCall) deliver(s *service, res Result, ticket *flow.Ticket) {
 	}
 
 	s.r.send(f.node, codec.Append(startFrame(kind, size), &replyFrame{boot: f.boot, id: f.id, result: res}))
-	f.seen.end(f.id)
+	f.session.End(f.id)
 }
 
 // reroute implements requester: it sends a rejection, after which the forwarding replica may safely retry the call.
 func (f *forwardedCall) reroute(s *service, emptyAt Position) {
 	s.r.send(f.node, newFrame(frameReject, &rejectFrame{boot: f.boot, id: f.id, emptyAt: emptyAt}))
-	f.seen.end(f.id)
+	f.session.End(f.id)
 }
 
 // receiveReply handles the leader's response to a forwarded call. It reports whether the response waits for memory; see holdResponse.

@@ -7,6 +7,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"sqsd/node/queue"
+	"sqsd/node/replica/internal/sessions"
 	"sqsd/node/topology"
 	"sqsd/wire"
 )
@@ -138,3 +139,25 @@ func isIdempotent(req wire.Request) bool {
 	_, isTransfer := req.(*queue.AcceptCommand)
 	return isTransfer || queue.IsRead(req)
 }
+
+// forwardedCall is the requester of a call that another replica has forwarded.
+type forwardedCall struct {
+	node    topology.NodeID
+	boot    uint64
+	id      uint64 // assigned by the forwarding replica
+	session *sessions.Session[operation]
+}
+
+// receiveCancel cancels a forwarded call. If the cancellation has overtaken the call, it leaves a tombstone so that the call never
+// executes.
+func (s *service) receiveCancel(from topology.NodeID, f cancelFrame) {
+	session := s.sessions.Latest(from, f.boot)
+	if q := session.Call(f.id); q != nil {
+		q.drop(s)
+	} else {
+		session.End(f.id)
+	}
+}
+
+// messageFraming covers a received message's ID, handle and attribute names.
+const messageFraming = 320

@@ -6,12 +6,23 @@ import (
 	"testing"
 	"time"
 
+	"sqsd/node/replica/internal/sessions"
 	"sqsd/wire"
 )
 
 // seenFrom returns the leader's deduplication records for the calls forwarded by another replica.
-func seenFrom(leader, other *Replica) map[uint64]operation {
-	return leader.service.sessions.latest().of(other.cfg.Node, other.boot).calls
+func seenFrom(leader, other *Replica) *sessions.Session[operation] {
+	return leader.service.sessions.Latest(other.cfg.Node, other.boot)
+}
+
+// heldFor returns the operations that those records still refer to.
+func heldFor(leader, other *Replica) (all []operation) {
+	for id := range other.service.forwards.id + 1 {
+		if q := seenFrom(leader, other).Call(id); q != nil {
+			all = append(all, q)
+		}
+	}
+	return all
 }
 
 // wantNoLeakedCalls checks that a replica has no outstanding forwarded calls, and that the leader prunes its records as new calls arrive.
@@ -28,7 +39,7 @@ func (w *world) wantNoLeakedCalls(r *Replica) {
 		}
 		w.do(r, sends...)
 	}
-	if n := len(seenFrom(w.leader(), r)); n >= times*each/2 {
+	if n := seenFrom(w.leader(), r).Len(); n >= times*each/2 {
 		w.t.Errorf("the leader retains %d calls from node %d after %d completed, want fewer than half", n, r.cfg.Node, times*each)
 	}
 }
@@ -59,10 +70,8 @@ func TestForwardCleanupOnCancel(t *testing.T) {
 				t.Errorf("%s, %d rounds: the follower still awaits a response", req.Action(), rounds)
 				clear(follower.service.forwards.sent)
 			}
-			for _, q := range seenFrom(leader, follower) {
-				if q != nil {
-					t.Errorf("%s, %d rounds: the leader still holds operation %+v", req.Action(), rounds, q)
-				}
+			for _, q := range heldFor(leader, follower) {
+				t.Errorf("%s, %d rounds: the leader still holds operation %+v", req.Action(), rounds, q)
 			}
 		}
 	}
@@ -156,18 +165,16 @@ func TestForwardFreesCompletedRequests(t *testing.T) {
 	}
 	w.settle()
 	seen := seenFrom(leader, follower)
-	if len(seen) != len(calls) {
-		t.Fatalf("the leader remembers %d calls, want %d", len(seen), len(calls))
+	if seen.Len() != len(calls) {
+		t.Fatalf("the leader remembers %d calls, want %d", seen.Len(), len(calls))
 	}
 	for _, c := range calls {
 		if !c.ended {
 			t.Errorf("no response to %s", c.Request.Action())
 		}
 	}
-	for _, q := range seen {
-		if q != nil {
-			t.Errorf("the leader retains completed operation %+v", q)
-		}
+	for _, q := range heldFor(leader, follower) {
+		t.Errorf("the leader retains completed operation %+v", q)
 	}
 }
 
@@ -198,35 +205,6 @@ func (w *world) wantForwarded(outside *Replica) {
 		if !call.ended || call.res.Err != nil {
 			w.t.Errorf("leader %d: the call ended %t with %v, want success", leader.cfg.Node, call.ended, call.res.Err)
 		}
-	}
-}
-
-func TestReorderedFrameDoesNotReviveEvictedCall(t *testing.T) {
-	seen := seenCalls{calls: map[uint64]operation{500: nil}}
-	seen.forget(1000, nil)
-	if seen.forget(400, nil); !seen.has(500) || len(seen.calls) > 0 {
-		t.Errorf("got %+v, want call 500 to be forgotten but still ignored", seen)
-	}
-}
-
-func TestOldPeerSessionsAreCompactedButStillIgnoreDuplicateCalls(t *testing.T) {
-	var table sessionTable
-	table.start(1)
-	const boots, calls = 10, 100
-	for boot := range uint64(boots) {
-		for id := range uint64(calls) {
-			table.latest().of(2, boot).end(id)
-		}
-	}
-	records := 0
-	for boot := range uint64(boots) {
-		seen := table.latest().of(2, boot)
-		if records += len(seen.calls); !seen.has(0) || !seen.has(calls-1) || seen.has(calls) {
-			t.Errorf("boot %d: got %+v, want exactly the first %d calls to be ignored", boot, seen, calls)
-		}
-	}
-	if records != detailedSessions*calls {
-		t.Errorf("%d records remain, want %d", records, detailedSessions*calls)
 	}
 }
 

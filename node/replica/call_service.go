@@ -2,6 +2,10 @@ package replica
 
 import (
 	"sqsd/node/queue"
+	"sqsd/node/replica/internal/credit"
+	"sqsd/node/replica/internal/pipeline"
+	"sqsd/node/replica/internal/polls"
+	"sqsd/node/replica/internal/sessions"
 	"sqsd/wire"
 )
 
@@ -22,10 +26,10 @@ type service struct {
 	// forwards has the calls that await the response of a leader on another node.
 	forwards forwardTable
 	// notices are the leader's sync notices for entries that this follower may commit by itself, in order of arrival. There are at most
-	// maxPipelineDepth. commitNoticed removes those that are applied, or from another term.
+	// pipeline.MaxDepth. commitNoticed removes those that are applied, or from another term.
 	notices []syncNotice
 	// credits tracks the forwarded responses that are still charged to a leader's response window, at both ends.
-	credits creditTable
+	credits credit.Ledger
 	// shardCalls has the calls to other shards that await a response.
 	shardCalls shardCallTable
 	// encodeBuf is scratch space for a request or an entry. Nothing may keep a reference to it.
@@ -43,7 +47,7 @@ type service struct {
 	// confirmations has the operations that wait for a quorum to confirm the leadership.
 	confirmations confirmationTable
 	// polls has the long polls that wait for messages.
-	polls pollTable
+	polls polls.Table[*receive]
 	// roomWaits has the operations that wait for room in a flow-control window, in order of arrival. A wait that has ended stays in the
 	// list until the next tick.
 	roomWaits []*roomWait
@@ -69,31 +73,31 @@ type service struct {
 	transfers transferTable
 	// offsets estimates, for each outbox with copies, how far the target's queue time is ahead of this shard's; see queue.Timing.
 	offsets map[uint32]wire.Time
+	// dueWork sizes the steps of expiry and move tasks.
+	dueWork dueWork
+	// pacer decides when an entry may follow those in flight.
+	pacer pipeline.Pacer
 	// evictions paces the eviction of kept messages.
 	evictions evictionTimes
 	// sessions detects duplicates of forwarded calls. It outlasts the leadership, because a duplicate may arrive in a later term.
-	//
-	// Invariant: it has at least one term, and at most rememberedTerms.
-	sessions sessionTable
+	sessions sessions.Table[operation]
 }
 
 func (s *service) init(r *Replica) {
 	s.r = r
 	s.calls.init()
 	s.forwards.sent = map[uint64]*sentCall{}
-	s.credits.lent = map[creditID]*lease{}
 	s.stalledLines = map[line]bool{}
 	s.shardCalls.open = map[uint64]func(Result){}
-	s.polls.lists = map[queue.ID]*waitList{}
 	s.transfers = transferTable{}
 	s.offsets = map[uint32]wire.Time{}
 	s.splits = splitTable{}
-	s.sessions.start(0)
+	s.sessions.Start(0)
 }
 
 // startLeadership starts accepting forwarded calls for the new term. They are queued until becomeReady.
 func (s *service) startLeadership() {
-	s.sessions.start(s.r.lead.term)
+	s.sessions.Start(s.r.lead.term)
 	s.measureRoundTrip()
 }
 
@@ -120,7 +124,9 @@ func (s *service) endLeadership() {
 
 	all := append(s.takeWaiting(), s.dropSplit()...)
 	all = append(all, s.confirmations.takeAll()...)
-	all = append(all, s.polls.takeAll()...)
+	for _, p := range s.polls.TakeAll() {
+		all = append(all, p.Receive)
+	}
 	all = append(all, s.awaitingReady...)
 	s.awaitingReady = nil
 

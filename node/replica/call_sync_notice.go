@@ -10,6 +10,7 @@ import (
 	"sqsd/node/admission/flow"
 	"sqsd/node/codec"
 	"sqsd/node/queue"
+	"sqsd/node/replica/internal/pipeline"
 	"sqsd/node/task/hook"
 	"sqsd/wire"
 )
@@ -148,7 +149,7 @@ func (s *service) receiveSyncNotice(n syncNotice) {
 		return
 	}
 
-	if len(s.notices) == maxPipelineDepth {
+	if len(s.notices) == pipeline.MaxDepth {
 		s.notices = slices.Delete(s.notices, 0, 1)
 	}
 	s.notices = append(s.notices, n)
@@ -172,7 +173,7 @@ func (s *service) commitNoticed() {
 	if status.Lead == raft.None || s.r.rejoining {
 		return
 	}
-	if s.r.checksums.diverged {
+	if s.r.divergence.Diverged() {
 		s.r.probe(ProbeNoticeIgnoredDiverged)
 		return
 	}
@@ -224,7 +225,7 @@ func (s *service) awaitingCall(noticed []noticedCall, at Position) *sentCall {
 	}
 
 	f := s.forwards.sent[noticed[i].id]
-	if f == nil || !f.call.isOpen() || s.r.checksums.diverged {
+	if f == nil || !f.call.isOpen() || s.r.divergence.Diverged() {
 		return nil
 	}
 	return f

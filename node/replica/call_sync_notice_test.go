@@ -10,6 +10,7 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/node/queue"
+	"sqsd/node/replica/internal/pipeline"
 	"sqsd/wire"
 )
 
@@ -232,7 +233,7 @@ func TestNoticeDoesNotCommitAnEarlierLeadersEntries(t *testing.T) {
 	w, old := newQueueWorld(t, func(*Config) {})
 	next := w.replicas[2]
 	w.isolate(old.cfg.Node)
-	for range minPipelineDepth {
+	for range pipeline.MinDepth {
 		submit(old, sendTo("q", "never committed"))
 		w.settle()
 	}

@@ -102,7 +102,7 @@ func (s *service) traceExtension(c *Call, why delay, granted *bool) {
 	text += " after " + string(why)
 	if f, ok := c.holder.(*sentCall); ok {
 		text += fmt.Sprintf(" (node %d responds to pings: %t, last pong %v ago, still the leader: %t)", f.to,
-			s.r.respondsToPings(f.to), (s.r.elapsed() - s.r.env.Clocks.Clock(f.to).at).Round(time.Millisecond), f.to == s.r.lead.leader)
+			s.r.respondsToPings(f.to), (s.r.elapsed() - s.r.env.Clocks.Clock(f.to).At).Round(time.Millisecond), f.to == s.r.lead.leader)
 	}
 
 	s.r.env.Tracer.Step(c, StepDecision, text)

@@ -2,52 +2,16 @@ package replica
 
 import (
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"sqsd/node/replica/clocks"
-	"sqsd/node/task"
 	"sqsd/node/topology"
 	"sqsd/wire"
 )
 
-// SharedTime is a node's cluster time, which package clocks derives from the clocks of all nodes. The replicas supply the readings and
-// stamp entries with the result, and the rest of the node checks credentials by it. The zero value is ready, and it is safe for concurrent
-// use.
-type SharedTime struct {
-	// decided is the latest decision of any replica, or nil before the first.
-	decided atomic.Pointer[clocks.Time]
-
-	mu                             sync.Mutex // serializes decisions, and guards the following fields
-	heldAt, heldUntil, restartedAt wire.Time  // see record
-}
-
-func (s *SharedTime) get() clocks.Time {
-	if t := s.decided.Load(); t != nil {
-		return *t
-	}
-	return clocks.Time{}
-}
-
-// IsConfirmed reports whether the node has known cluster time since it started. Until then, Now is the local clock.
-func (s *SharedTime) IsConfirmed() bool { return s.get().Source != clocks.Unknown }
-
-// Now returns the wall clock, or the latest plausible time if other clocks show that to differ by more than a second. rt must have the
-// replicas' monotonic clock.
-func (s *SharedTime) Now(rt task.Runtime) time.Time {
-	wall := rt.Now()
-	t := s.get()
-	latest := time.Unix(0, int64(t.Latest)).Add(rt.Elapsed())
-	if t.Source == clocks.Unknown || t.Source == clocks.OnlyClock || latest.Sub(wall).Abs() <= time.Second {
-		return wall
-	}
-	return latest
-}
-
 // timeKeeper is a replica's part in keeping cluster time.
 type timeKeeper struct {
-	*SharedTime
+	*clocks.SharedTime
 	soleSince time.Duration // since when the replica has been its shard's only voter, if it is
 	nextPing  time.Duration // when pingOtherNodes is next due
 	warned    bool          // a dispute between clocks was logged
@@ -58,7 +22,7 @@ const readingError = 2 * time.Millisecond
 
 // clusterNow returns cluster time, or 0 if it is unknown.
 func (r *Replica) clusterNow() wire.Time {
-	t := r.time.get()
+	t := r.time.Get()
 	wall := r.env.Clock.Now()
 	elapsed := r.elapsed()
 	if t.Source == clocks.Unknown || (durationOf(wall)-elapsed-t.Own).Abs() > readingError {
@@ -82,19 +46,20 @@ func (r *Replica) tickClusterTime() {
 		r.time.soleSince = r.elapsed()
 	}
 
-	if t := r.time.get(); t.Source == clocks.Unknown || t.At/r.cfg.Tick != r.elapsed()/r.cfg.Tick {
+	if t := r.time.Get(); t.Source == clocks.Unknown || t.At/r.cfg.Tick != r.elapsed()/r.cfg.Tick {
 		r.decideTime()
 	}
-	r.time.record(r.machine.ExpiryDeferral(), max(r.machine.Now(), timeOf(r.time.get().Offset+r.elapsed())))
+	r.time.Record(r.machine.ExpiryDeferral(), max(r.machine.Now(), timeOf(r.time.Get().Offset+r.elapsed())))
 	r.warnOfDispute()
 }
 
 // decideTime updates the node's time from the current readings.
 func (r *Replica) decideTime() clocks.Time {
 	others := r.otherNodes()
-	r.time.mu.Lock()
-	defer r.time.mu.Unlock()
+	return r.time.Update(func() clocks.Readings { return r.readClocks(others) })
+}
 
+func (r *Replica) readClocks(others []topology.NodeID) clocks.Readings {
 	wall, now := r.env.Clock.Now(), r.elapsed()
 	readings := clocks.Readings{
 		At: now, Own: durationOf(wall) - now, Nodes: len(others) + 1, Precision: r.cfg.MaxSkew,
@@ -106,15 +71,12 @@ func (r *Replica) decideTime() clocks.Time {
 			continue
 		}
 		c := r.env.Clocks.Clock(id)
-		readings.Peers = append(readings.Peers, c.offset)
-		if c.confirmed {
-			readings.Confirmed = append(readings.Confirmed, c.offset+c.correction)
+		readings.Peers = append(readings.Peers, c.Offset)
+		if c.Confirmed {
+			readings.Confirmed = append(readings.Confirmed, c.Offset+c.Correction)
 		}
 	}
-
-	t := clocks.Decide(r.time.get(), readings)
-	r.time.decided.Store(&t)
-	return t
+	return readings
 }
 
 // otherNodes lists the cluster's nodes except this one.
@@ -135,7 +97,7 @@ func (r *Replica) knowsClockOf(id topology.NodeID) bool {
 	if id == r.cfg.Node {
 		return true
 	}
-	at := r.env.Clocks.Clock(id).at
+	at := r.env.Clocks.Clock(id).At
 	return at != 0 && r.elapsed()-at <= freshTicks*r.cfg.Tick
 }
 
@@ -144,7 +106,7 @@ func (r *Replica) knowsClockOf(id topology.NodeID) bool {
 func (r *Replica) pingOtherNodes() {
 	votes := r.members.IsVoter(r.cfg.Node) && !r.changes.toldRemoved
 	now := r.elapsed()
-	interval := pingTicks * r.cfg.Tick
+	interval := clocks.PingTicks * r.cfg.Tick
 	isUrgent := !r.time.IsConfirmed() && (votes || r.cfg.Shard == 0)
 	if !isUrgent && (r.cfg.Shard != 0 || now < r.time.nextPing) {
 		return
@@ -152,7 +114,7 @@ func (r *Replica) pingOtherNodes() {
 
 	r.time.nextPing = now - now%interval + interval
 	for _, p := range r.otherNodes() {
-		at := r.env.Clocks.Clock(p).at
+		at := r.env.Clocks.Clock(p).At
 		if votes && r.members.IsVoter(p) { // keepClocksFresh pings the fellow voters
 			continue
 		}
@@ -179,5 +141,5 @@ func (r *Replica) clockDispute() time.Duration {
 	if !r.members.IsVoter(r.cfg.Node) {
 		return 0
 	}
-	return r.time.get().Dispute
+	return r.time.Get().Dispute
 }

@@ -10,59 +10,12 @@ import (
 )
 
 const (
-	// pingTicks is the interval at which a node measures each peer's clock.
-	pingTicks = 4
 	// freshTicks is how long a clock measurement remains valid.
 	freshTicks = 20
 	// ownPingTicks is the interval at which each replica pings regardless of the node's other replicas, to find out whether it was removed
 	// from its shard.
 	ownPingTicks = 64
 )
-
-// PeerClock is the latest measurement of a peer's clock, along with the status that the peer reported in the same pong.
-type PeerClock struct {
-	// offset is the peer's wall clock minus this node's monotonic clock, so it remains valid if this node's wall clock jumps or stops.
-	offset     time.Duration
-	at         time.Duration // time of the measurement, on the monotonic clock; 0 if there is none
-	lowOnDisk  bool          // the peer is low on disk space
-	drained    bool          // the peer is avoiding leadership
-	stopping   bool          // the peer is shutting down
-	exited     bool          // the peer's process appears to have exited since the measurement
-	confirmed  bool          // a majority of the clocks has confirmed the peer's cluster time
-	correction time.Duration // that time minus its wall clock
-	asked      uint64        // the node-wide tick at which Ask last returned true
-}
-
-// Clocks stores the measurements of peers' clocks. All replicas of a node share it, so that one ping per peer serves every shard.
-type Clocks interface {
-	Clock(topology.NodeID) PeerClock // returns zero for an unknown node
-	SetClock(topology.NodeID, PeerClock)
-	// Ask reports whether a ping to a peer is due at the given node-wide tick. If so, the caller must send it.
-	Ask(id topology.NodeID, tick uint64) bool
-}
-
-// ClockTable is a Clocks for replicas that run on one thread.
-type ClockTable map[topology.NodeID]PeerClock
-
-// Clock implements Clocks.
-func (t ClockTable) Clock(id topology.NodeID) PeerClock { return t[id] }
-
-// SetClock implements Clocks.
-func (t ClockTable) SetClock(id topology.NodeID, c PeerClock) {
-	c.asked = t[id].asked
-	t[id] = c
-}
-
-// Ask implements Clocks.
-func (t ClockTable) Ask(id topology.NodeID, tick uint64) bool {
-	c := t[id]
-	if tick-c.asked < pingTicks {
-		return false
-	}
-	c.asked = tick
-	t[id] = c
-	return true
-}
 
 // keepClocksFresh pings the voters that no replica on this node has pinged recently, or whose measurement is overdue. A newly opened
 // replica pings every voter, because pings carry its startState. It is called at every tick.
@@ -72,8 +25,8 @@ func (r *Replica) keepClocksFresh() {
 		if r.members.IsVoter(r.cfg.Node) { // another replica, even a learner, may send the ping that measures this link
 			r.cfg.Fitness.NoteFellowVoter(p)
 		}
-		responsive := r.peer(p).responded && r.elapsed()-r.env.Clocks.Clock(p).at <= 2*pingTicks*r.cfg.Tick
-		isRetryDue := !responsive && r.clock.ticks%pingTicks == 1
+		responsive := r.peer(p).responded && r.elapsed()-r.env.Clocks.Clock(p).At <= 2*clocks.PingTicks*r.cfg.Tick
+		isRetryDue := !responsive && r.clock.ticks%clocks.PingTicks == 1
 		return r.env.Clocks.Ask(p, tick) || isRetryDue || r.clock.ticks%ownPingTicks == 1
 	})
 
@@ -86,7 +39,7 @@ func (r *Replica) keepClocksFresh() {
 // others responds, so it retries a lost ping at once, and asks learners before their promotion enlarges the quorum.
 func (r *Replica) pingOverdue() {
 	for _, p := range slices.Concat(r.members.Voters, r.members.Learners) {
-		if p != r.cfg.Node && r.isActive(p) && r.elapsed()-r.env.Clocks.Clock(p).at > pingTicks*r.cfg.Tick {
+		if p != r.cfg.Node && r.isActive(p) && r.elapsed()-r.env.Clocks.Clock(p).At > clocks.PingTicks*r.cfg.Tick {
 			r.ping(p)
 		}
 	}
@@ -117,7 +70,7 @@ func (r *Replica) pong(to topology.NodeID, sent time.Duration) {
 		lowOnDisk: r.space != SpaceOK, drained: r.conditions().Any(leadership.Avoids) || r.nodeStalled(),
 	}
 
-	switch t := r.time.get(); {
+	switch t := r.time.Get(); {
 	case !r.isServed(): // the peer may run an older release, which knows no other kind
 	case r.shutdown.requested:
 		kind = frameStoppingPong
@@ -161,9 +114,9 @@ func (r *Replica) receiveClock(sender topology.MemberID, f clockFrame) {
 	}
 
 	offset := time.Duration(f.wall)*time.Millisecond + trip/2 - r.elapsed()
-	r.env.Clocks.SetClock(from, PeerClock{
-		offset: offset, at: r.elapsed(), lowOnDisk: f.lowOnDisk, drained: f.drained, stopping: f.stopping,
-		confirmed: f.confirmed, correction: time.Duration(f.correction) * time.Millisecond,
+	r.env.Clocks.SetClock(from, clocks.Peer{
+		Offset: offset, At: r.elapsed(), LowOnDisk: f.lowOnDisk, Drained: f.drained, Stopping: f.stopping,
+		Confirmed: f.confirmed, Correction: time.Duration(f.correction) * time.Millisecond,
 	})
 	r.decideTime()
 }
@@ -179,13 +132,13 @@ func (r *Replica) reportFitness(to topology.NodeID) {
 // directions. Any other frame proves less: the link may be one-way, or the frame may have been delayed.
 func (r *Replica) respondsToPings(p topology.NodeID) bool {
 	c := r.env.Clocks.Clock(p)
-	return c.at != 0 && !c.exited && r.elapsed()-c.at < 2*r.electionTimeout()
+	return c.At != 0 && !c.Exited && r.elapsed()-c.At < 2*r.electionTimeout()
 }
 
 // heard returns the time of the last contact with a peer: a frame to this replica, or a pong to any replica on this node. It is 0 if there
 // was none.
 func (r *Replica) heard(p topology.NodeID) time.Duration {
-	return max(r.peer(p).heard, r.env.Clocks.Clock(p).at)
+	return max(r.peer(p).heard, r.env.Clocks.Clock(p).At)
 }
 
 // isActive reports whether a node was heard from within two election timeouts. The local node is always active.
@@ -197,7 +150,7 @@ func (r *Replica) isActive(id topology.NodeID) bool {
 	return heard != 0 && r.elapsed()-heard < 2*r.electionTimeout()
 }
 
-// ownOffset returns the local equivalent of PeerClock.offset. Subtracting it from a peer's offset gives how far the peer is ahead now,
+// ownOffset returns the local equivalent of clocks.Peer.Offset. Subtracting it from a peer's offset gives how far the peer is ahead now,
 // assuming that the peer's clock has not jumped since it was measured.
 func (r *Replica) ownOffset() time.Duration {
 	return time.Duration(r.env.Clock.Now())*time.Millisecond - r.elapsed()

@@ -238,29 +238,18 @@ func TestPersistentClockJumpIsAdoptedWithoutExpiringMessages(t *testing.T) {
 	w.checkServesRightTime()
 }
 
-func TestAddedShardInheritsAFutureHoldOnlyFromAnOperator(t *testing.T) {
-	for name, c := range map[string]struct{ parentTime, ownTime, want wire.Time }{
-		"a doubt":               {100, 100, 100},
-		"a clock that is ahead": {100, 50, 50},
-		"an operator":           {50, 50, 100},
-	} {
-		var shared SharedTime
-		shared.record(queue.ExpiryDeferral{HeldAt: 100}, c.parentTime)
-		if got := shared.inherit(queue.ExpiryDeferral{}, c.ownTime).HeldAt; got != c.want {
-			t.Errorf("%s: held at %d, want %d", name, got, c.want)
-		}
-	}
-}
-
 func TestAddedShardInheritsExpiryPostponement(t *testing.T) {
-	shared := &SharedTime{}
+	shared := &clocks.SharedTime{}
 	parent := newConfiguredWorld(t, 3, func(c *Config) { c.Time = shared })
 	parent.run(2 * time.Second)
 	parent.do(parent.leader(), &wire.CreateQueueRequest{QueueName: "q"})
 	parent.clockJump = 48 * time.Hour
 	parent.run(2 * time.Second)
 
-	shared.decided.Store(nil) // the two worlds have different clocks
+	// The two worlds have different clocks, so the child gets the parent's records without its decision.
+	recorded := shared.Inherit(queue.ExpiryDeferral{}, parent.leader().now())
+	shared = &clocks.SharedTime{}
+	shared.Record(recorded, parent.leader().now())
 	child := newConfiguredWorld(t, 3, func(c *Config) { c.Time, c.Shard = shared, 1 })
 	child.run(2 * time.Second)
 	for range 2 {

@@ -18,7 +18,7 @@
 // and responds to requests. Recording many events before each Advance makes their commands share one fsync (group commit).
 //
 // The host must guarantee that:
-//   - Only one goroutine at a time calls into a replica. Replicas share only [Clocks], a [Budget], Config.Flow and Config.Fitness, so
+//   - Only one goroutine at a time calls into a replica. Replicas share only [Clocks], Config.Budget, Config.Flow and Config.Fitness, so
 //     they may run in parallel.
 //   - Advance follows every event before the loop goes idle, and [Replica.Save] precedes closing the disk.
 //   - No frame passes between two nodes until both have completed the handshake of package identity and are admitted. Config.Incarnation
@@ -61,7 +61,6 @@
 //
 //	replica_api.go              Config, Env, Call, Result
 //	replica.go                  Replica and Open
-//	replica_budget.go           limits that the replicas of a node share
 //	replica_advance.go          events, Advance, raft's Ready, log writes
 //	replica_committed.go        committed entries that wait for a prefetch
 //	replica_due_budget.go       an entry's share of the disk for expiry and move tasks
@@ -90,7 +89,6 @@
 //
 // Requests, on the leader:
 //
-//	request_session.go          forwarded calls and their deduplication
 //	request_operation.go        the state that all requests share
 //	request_authorize.go        authorization
 //	request_read.go             linearizable reads

@@ -11,6 +11,7 @@ import (
 	"sqsd/node/codec"
 	"sqsd/node/queue"
 	"sqsd/node/replica/fitness"
+	"sqsd/node/replica/internal/divergence"
 	"sqsd/node/replica/internal/snapshot"
 	"sqsd/node/topology"
 	"sqsd/wire"
@@ -286,8 +287,16 @@ func (r *Replica) dispatch(from topology.NodeID, b []byte) error {
 		if err = codec.Read(body, &f); err == nil {
 			r.receiveRolledBack(from, f)
 		}
-	case frameChecksum, frameOtherChecksum:
-		err = r.receiveChecksumFrame(from, head.kind, body)
+	case frameChecksum:
+		var f divergence.Checksum
+		if err = codec.Read(body, &f); err == nil {
+			r.receiveChecksum(from, f)
+		}
+	case frameOtherChecksum:
+		var f divergence.Checksum
+		if err = codec.Read(body, &f); err == nil {
+			r.receiveOtherChecksum(from, f)
+		}
 	default:
 		err = r.service.dispatchRequestFrame(from, head.kind, body)
 	}

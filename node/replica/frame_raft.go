@@ -37,7 +37,7 @@ func (r *Replica) sendRaft(m *raftpb.Message) {
 	if m.GetType() == raftpb.MsgHeartbeatResp && !m.GetReject() && (r.ignoresLeader() || r.isRemoved()) {
 		return // a response would make the leader resend entries or the removal notice
 	}
-	if m.GetType() == raftpb.MsgHeartbeatResp && !m.GetReject() && r.checksums.forked {
+	if m.GetType() == raftpb.MsgHeartbeatResp && !m.GetReject() && r.divergence.Forked() {
 		return // a leader that has no quorum without this replica must step down
 	}
 

@@ -122,7 +122,7 @@ func (r *Replica) startLeadership() {
 
 // conditions returns the reasons against this replica's leadership.
 func (r *Replica) conditions() leadership.Conditions {
-	return leadership.Diverged.If(r.checksums.diverged) | leadership.Outside.If(r.isOutside() || r.ignoresLeader()) |
+	return leadership.Diverged.If(r.divergence.Diverged()) | leadership.Outside.If(r.isOutside() || r.ignoresLeader()) |
 		leadership.NoTime.If(!r.time.IsConfirmed()) | leadership.StaleClocks.If(!topology.HasQuorum(r.members.Voters, r.knowsClockOf)) |
 		leadership.DiskStalled.If(r.diskStalled()) | leadership.LowDisk.If(r.space != SpaceOK) |
 		leadership.Stopping.If(r.shutdown.requested) | leadership.Drained.If(r.drained || r.isUpgradeOverdue()) |
@@ -138,9 +138,9 @@ func (r *Replica) peerConditions(p topology.NodeID) leadership.Conditions {
 	pong := r.env.Clocks.Clock(p)
 	change := r.changes.pending
 	s := &r.succession
-	return leadership.Drained.If(pong.drained) | leadership.Slow.If(r.cfg.Fitness.IsSlow(p)) |
+	return leadership.Drained.If(pong.Drained) | leadership.Slow.If(r.cfg.Fitness.IsSlow(p)) |
 		leadership.Unstable.If(r.cfg.Fitness.IsUnstable(p) || !r.respondsToPings(p)) | // a full disk may end the pongs before one reports it
-		leadership.Behind.If(!r.caughtUp(p) || pong.at == 0 || pong.exited) | leadership.Removing.If(change != nil && change.removes == p) |
+		leadership.Behind.If(!r.caughtUp(p) || pong.At == 0 || pong.Exited) | leadership.Removing.If(change != nil && change.removes == p) |
 		leadership.Declined.If(r.clock.ticks < s.EligibleAt[p]) | leadership.Predecessor.If(r.elapsed() < s.KeptUntil[p])
 }
 
@@ -273,7 +273,7 @@ func (r *Replica) caughtUp(p topology.NodeID) bool {
 // isCloseBehind reports whether a member that has acknowledged an index has nearly the whole log. A busy shard commits many entries while
 // the acknowledgement of a member that is farther than the quorum is on its way. Those do not count, or it would never catch up.
 func (r *Replica) isCloseBehind(p topology.NodeID, match uint64) bool {
-	farther := max(0, r.cfg.Fitness.ShortestTrip(p)-r.service.proposer.roundTrip)
+	farther := max(0, r.cfg.Fitness.ShortestTrip(p)-r.service.pacer.RoundTrip())
 	inTransit := r.lead.perTick * uint64(farther) / uint64(r.cfg.Tick)
 	return match+inTransit+caughtUpLag >= r.applied.Index
 }

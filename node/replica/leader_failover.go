@@ -22,7 +22,7 @@ func (r *Replica) PeerExited(id topology.NodeID) { r.exited = append(r.exited, i
 // it can vote immediately.
 func (r *Replica) noteExited(id topology.NodeID) {
 	clock := r.env.Clocks.Clock(id)
-	clock.exited = true // cleared by the peer's next pong
+	clock.Exited = true // cleared by the peer's next pong
 	r.env.Clocks.SetClock(id, clock)
 	r.service.recallForwarded(0, func(f *sentCall) bool { return f.to == id })
 	r.service.declinePollsOf(id)
@@ -83,7 +83,7 @@ func (r *Replica) winsTie(m *raftpb.Message) bool {
 // noteFailover is called when the leader changes; either may be 0. It holds a leader's silence against it only once another node is
 // elected, because until then this node may be the one that is cut off.
 func (r *Replica) noteFailover(old, next topology.NodeID) {
-	if old != 0 && old != r.cfg.Node && (r.env.Clocks.Clock(old).exited || r.elapsed()-r.heard(old) > r.electionTimeout()-r.cfg.Tick) {
+	if old != 0 && old != r.cfg.Node && (r.env.Clocks.Clock(old).Exited || r.elapsed()-r.heard(old) > r.electionTimeout()-r.cfg.Tick) {
 		r.lostLeader = old
 	}
 	if next == 0 {

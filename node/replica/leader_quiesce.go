@@ -5,6 +5,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"sqsd/node/replica/clocks"
 	"sqsd/node/replica/internal/leadership"
 	"sqsd/node/topology"
 )
@@ -28,7 +29,7 @@ const (
 	// missedHeartbeatTicks is the number of ticks without a heartbeat after which a follower wakes its leader.
 	missedHeartbeatTicks = 2
 	// idleTickInterval is how often an idle replica runs its tick. It equals the ping interval, so that skipping ticks delays no ping.
-	idleTickInterval = pingTicks
+	idleTickInterval = clocks.PingTicks
 )
 
 // canSkipTicks reports whether the replica is idle and may tick only every idleTickInterval. A follower must also have heard from its
@@ -70,7 +71,7 @@ func (r *Replica) canQuiesce() bool {
 // isHealthy reports whether a peer has responded to a ping within an election timeout, and is not avoiding leadership.
 func (r *Replica) isHealthy(p topology.NodeID) bool {
 	c := r.env.Clocks.Clock(p)
-	return c.at != 0 && !c.exited && !c.drained && r.elapsed()-c.at < r.electionTimeout()
+	return c.At != 0 && !c.Exited && !c.Drained && r.elapsed()-c.At < r.electionTimeout()
 }
 
 // maybeQuiesce quiesces or wakes the leader, and reports whether raft's tick should be skipped. It is called at every tick of a leader.
@@ -102,7 +103,7 @@ func (r *Replica) tickFollower() {
 	}
 
 	m := &raftpb.Message{From: new(uint64(r.members.ID(l.leader))), To: new(uint64(r.member)), Term: new(l.term)}
-	switch at := r.env.Clocks.Clock(l.leader).at; {
+	switch at := r.env.Clocks.Clock(l.leader).At; {
 	case l.quiesced && at > l.heard && r.isHealthy(l.leader):
 		l.heard = at
 		m.Type = raftpb.MsgHeartbeat.Enum()
@@ -118,7 +119,7 @@ func (r *Replica) tickFollower() {
 // silenceLimit is how long a follower that may not campaign waits for a heartbeat. A quiesced leader's pongs stop counting as heartbeats
 // as soon as it avoids leadership, but it sends real ones only from its next idle tick.
 func (r *Replica) silenceLimit() time.Duration {
-	if r.lead.quiesced && r.env.Clocks.Clock(r.lead.leader).at > r.lead.heard {
+	if r.lead.quiesced && r.env.Clocks.Clock(r.lead.leader).At > r.lead.heard {
 		return r.electionTimeout() + idleTickInterval*r.cfg.Tick
 	}
 	return r.electionTimeout()

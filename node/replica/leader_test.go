@@ -7,6 +7,8 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"sqsd/node/replica/clocks"
+	"sqsd/node/replica/internal/divergence"
 	"sqsd/node/replica/internal/leadership"
 	"sqsd/node/topology"
 	"sqsd/wire"
@@ -66,7 +68,7 @@ func TestDivergedLeaderIsReplacedDespiteReads(t *testing.T) {
 		m := raftMessage(f.frame)
 		return m != nil && m.GetType() == raftpb.MsgTimeoutNow
 	}
-	leader.checksums.diverged = true
+	diverge(leader)
 	for range 20 * leader.cfg.ElectionTicks { // votes may be split a few times
 		submit(other, &wire.ReceiveMessageRequest{QueueRef: refTo("empty")})
 		w.run(leader.cfg.Tick)
@@ -127,8 +129,8 @@ func TestElectionTieAvoidsSplitVote(t *testing.T) {
 func TestLeaderServesAfterDeclinedTransfer(t *testing.T) {
 	for reason, prepare := range map[string]func(*Replica){
 		"shutdown":     func(r *Replica) { r.PrepareStop(func() {}) },
-		"clock":        func(r *Replica) { r.env.Clocks = ClockTable{} },
-		"divergence":   func(r *Replica) { r.checksums.diverged = true },
+		"clock":        func(r *Replica) { r.env.Clocks = clocks.Table{} },
+		"divergence":   diverge,
 		"own pre-vote": func(r *Replica) { _ = r.raft.Campaign() },
 	} {
 		t.Run(reason, func(t *testing.T) {
@@ -146,9 +148,9 @@ func TestLeaderServesAfterDeclinedTransfer(t *testing.T) {
 
 func TestVoterDeclinesLeadershipTransferUntilItReachesOtherPeers(t *testing.T) {
 	w := newWorld(t, 4)
-	clocks := w.replicas[1].env.Clocks
+	measured := w.replicas[1].env.Clocks
 	leader, target := w.leader(), w.reconfigure(2, func(*Config) {})
-	target.env.Clocks = clocks // the node's other replicas have measured them
+	target.env.Clocks = measured // the node's other replicas have measured them
 	w.lose = func(p packet) bool { return (p.from == 2 && p.to != 1) || (p.to == 2 && p.from != 1) }
 	w.run(3 * leader.cfg.Tick)
 	w.lose = func(packet) bool { return false }
@@ -179,7 +181,7 @@ func TestReplicasAwaitSuccessorForAtMostAnElectionTimeout(t *testing.T) {
 func TestDepartingLeaderTriesNextVoterAfterDecline(t *testing.T) {
 	for reason, depart := range map[string]func(*Replica){
 		"shutdown":   func(r *Replica) { r.PrepareStop(func() {}) },
-		"divergence": func(r *Replica) { r.checksums.diverged = true },
+		"divergence": diverge,
 	} {
 		t.Run(reason, func(t *testing.T) {
 			w := newWorld(t, 3)
@@ -224,7 +226,7 @@ func TestDivergedLeaderSendsNoSnapshot(t *testing.T) {
 	w.lose = func(p packet) bool { return p.to == 2 }
 	w.do(leader, &wire.CreateQueueRequest{QueueName: "q"}, sendTo("q", "a"))
 	leader.trim(leader.applied.Index, 0)
-	leader.checksums.diverged = true
+	diverge(leader)
 	w.lose = func(p packet) bool {
 		if p.from == leader.cfg.Node && frameKind(p.frame[1]) == frameChunk {
 			t.Fatal("the diverged leader sends its state")
@@ -269,7 +271,7 @@ func TestDivergedLeaderVotesForItsSuccessor(t *testing.T) {
 		w.lose = func(p packet) bool {
 			return p.from == 3 || p.to == 3 || raftMessage(p.frame).GetType() == raftpb.MsgTimeoutNow
 		}
-		leader.checksums.diverged = true
+		diverge(leader)
 		if w.run(5 * leader.electionTimeout()); !w.replicas[1].Status().Leading {
 			t.Errorf("node 2 was not elected (it lagged: %t)", lags)
 		}
@@ -283,4 +285,10 @@ func TestFitLeaderIgnoresCandidate(t *testing.T) {
 	if w.settle(); !leader.Status().Leading {
 		t.Error("the leader was deposed")
 	}
+}
+
+// diverge makes a replica believe that a quorum has another checksum.
+func diverge(r *Replica) {
+	r.divergence = divergence.Detector{}
+	r.divergence.Dissent(1, divergence.Checksum{Sum: 1}, topology.Members{Voters: []topology.NodeID{1}})
 }

@@ -108,7 +108,7 @@ func (r *Replica) continueReplays() {
 // quorumAwaits reports whether a member that is catching up is needed to accept sends.
 func (r *Replica) quorumAwaits(id topology.NodeID) bool {
 	isAvailable := func(v topology.NodeID) bool {
-		return r.isActive(v) && !r.env.Clocks.Clock(v).exited && !r.isLowOnDisk(v) && r.catchUps[v] == nil
+		return r.isActive(v) && !r.env.Clocks.Clock(v).Exited && !r.isLowOnDisk(v) && r.catchUps[v] == nil
 	}
 	return r.members.IsVoter(id) && (r.lead.stall.Ticks() >= r.cfg.ElectionTicks || !topology.HasQuorum(r.members.Voters, isAvailable))
 }

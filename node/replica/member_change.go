@@ -164,7 +164,7 @@ func (r *Replica) quorumWithout(id topology.NodeID, counts func(topology.NodeID)
 		if v == r.cfg.Node {
 			return !r.shutdown.requested
 		}
-		return counts(v) && !r.env.Clocks.Clock(v).stopping
+		return counts(v) && !r.env.Clocks.Clock(v).Stopping
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"sqsd/node/disk/pebbledisk"
+	"sqsd/node/replica/clocks"
 	"sqsd/node/replica/internal/leadership"
 	"sqsd/node/topology"
 	"sqsd/wire"
@@ -202,7 +203,7 @@ func TestRemovalDoesNotCountVoterThatShutsDown(t *testing.T) {
 		w.do(leader, &wire.CreateQueueRequest{QueueName: "q"})
 		w.run(leader.electionTimeout())
 		if w.replicas[stopping-1].PrepareStop(func() {}); stopping != leader.cfg.Node {
-			w.run((pingTicks + 1) * leader.cfg.Tick)
+			w.run((clocks.PingTicks + 1) * leader.cfg.Tick)
 		}
 		if err, _ := leader.change(RemoveMember, 3); !errors.Is(err, ErrWouldLoseQuorum) {
 			t.Fatalf("removal of node 3 while node %d shuts down: %v, want %v", stopping, err, ErrWouldLoseQuorum)

@@ -6,6 +6,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"sqsd/node/disk"
+	"sqsd/node/replica/internal/divergence"
 	"sqsd/node/topology"
 )
 
@@ -58,7 +59,7 @@ func (r *Replica) reopen() {
 	r.unsaved = nil
 	r.checkpoints = checkpointer{}
 	r.snapshots = snapshotTable{}
-	r.checksums = checksumTable{}
+	r.divergence = divergence.Detector{}
 	r.committed = committedQueue{}
 	r.changes.toldRemoved = false
 	r.lead.leader = 0 // the new raft node starts without a leader, so it reports no change

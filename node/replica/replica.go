@@ -15,7 +15,10 @@ import (
 	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/queue"
+	"sqsd/node/replica/budget"
+	"sqsd/node/replica/clocks"
 	"sqsd/node/replica/fitness"
+	"sqsd/node/replica/internal/divergence"
 	"sqsd/node/replica/internal/leadership"
 	"sqsd/node/settings"
 	"sqsd/node/store"
@@ -87,8 +90,8 @@ type Replica struct {
 	checkpoints checkpointer
 	// background tracks the reads of the state that run off the event loop.
 	background backgroundReads
-	// checksums compares the state with the other replicas', and records whether this one has diverged.
-	checksums checksumTable
+	// divergence compares the state with the other replicas', and records whether this one has diverged.
+	divergence divergence.Detector
 	// views are the backups that wait for this replica to reach their barrier.
 	views []awaitedView
 	// barrier is the highest backup barrier in the commands that this replica has admitted as a leader. It never decreases. The replica
@@ -157,11 +160,8 @@ type Replica struct {
 	// expired counts the expired messages that have yet to be logged.
 	expired expiryLog
 
-	// What this replica has charged to Config.Budget. Each tick charges the difference from these values.
-
-	retained     int    // log entries that it keeps only for members that lag
-	receiving    bool   // it has an incoming snapshot
-	reservedDisk uint64 // the disk space that the rest of that snapshot needs
+	// usage is what this replica has charged to Config.Budget. Each tick updates it.
+	usage budget.Usage
 
 	// service is the request layer. It points back to this replica.
 	service service
@@ -183,11 +183,11 @@ func Open(cfg Config, env Env) (*Replica, error) {
 	r := &Replica{cfg: cfg, env: env}
 	r.background.disk, _ = env.Disk.State.(disk.Background)
 	if env.Clocks == nil {
-		r.env.Clocks = ClockTable{}
+		r.env.Clocks = clocks.Table{}
 	}
 	r.time.SharedTime = cfg.Time
 	if cfg.Time == nil {
-		r.time.SharedTime = &SharedTime{}
+		r.time.SharedTime = &clocks.SharedTime{}
 	}
 	if cfg.Fitness == nil {
 		r.cfg.Fitness = fitness.New(fitness.Config{Self: cfg.Node, Tick: cfg.Tick, Elapsed: r.elapsed})
@@ -208,7 +208,7 @@ func Open(cfg Config, env Env) (*Replica, error) {
 
 	r.lead.term = r.log.HardState().GetTerm()
 	r.startTables()
-	cfg.Budget.addReplica()
+	cfg.Budget.AddReplica()
 
 	if r.members.IsOnly(cfg.Node) {
 		return r, r.raft.Campaign() // a sole voter need not wait for an election timeout

@@ -102,7 +102,7 @@ func (r *Replica) shouldYield(before uint64) bool {
 		return false
 	case r.rejoining || !r.mayGetNextBatch(): // this Advance would apply nothing more anyway
 		return false
-	case r.checksums.forked: // it is about to be saved, and must finish first
+	case r.divergence.Forked(): // it is about to be saved, and must finish first
 		return false
 	}
 	return r.applied.Index < max(r.raft.BasicStatus().HardState.GetCommit(), r.service.lastNoticed())

@@ -9,6 +9,8 @@ import (
 	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/queue"
+	"sqsd/node/replica/budget"
+	"sqsd/node/replica/clocks"
 	"sqsd/node/replica/fitness"
 	"sqsd/node/settings"
 	"sqsd/node/task/hook"
@@ -24,6 +26,13 @@ type Clock interface {
 	Elapsed() time.Duration
 	// WakeAt requests an Advance once Elapsed reaches t, replacing any earlier request. Waking early is harmless.
 	WakeAt(t time.Duration)
+}
+
+// Clocks is a [clocks.Table] that all replicas of a node share, so that one ping per peer serves every shard.
+type Clocks interface {
+	Clock(topology.NodeID) clocks.Peer
+	SetClock(topology.NodeID, clocks.Peer)
+	Ask(id topology.NodeID, tick uint64) bool
 }
 
 // Network carries frames between the replicas of a shard and between shards of one node. It is unreliable.
@@ -181,9 +190,9 @@ type Config struct {
 	// Meter has the quotas and the sizes of other shards' queues. It is shared by all replicas of the node, and may be nil.
 	Meter *quota.Meter
 	// Time is shared by all replicas of the node. It may be nil.
-	Time *SharedTime
+	Time *clocks.SharedTime
 	// Budget is shared by all replicas of the node. It may be nil.
-	Budget *Budget
+	Budget *budget.Budget
 	// Fitness is shared by all replicas of the node. If it is nil, the node never regards itself as slow.
 	Fitness *fitness.Monitor
 	// LeaderZoneOf returns a node's zone if that is one of the cluster's leader zones, and otherwise "". It must not block, and may be nil.
@@ -279,7 +288,7 @@ func DefaultConfig() Config {
 		CheckpointBytes:    16 << 20,
 		KeepEntries:        5000,
 		KeepBytes:          64 << 20,
-		RetainEntries:      maxRetainedEntries / 2,
+		RetainEntries:      budget.MaxRetainedEntries / 2,
 		StateBatchKeys:     1000,
 		LinkedBodyBytes:    32 << 10,
 		SnapshotChunkBytes: 256 << 10,

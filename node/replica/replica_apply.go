@@ -33,7 +33,7 @@ func (r *Replica) apply(entries []*raftpb.Entry) (n int) {
 		r.applying = applying{}
 		r.service.readUnread()
 		r.checkpoints.count(e.Entry)
-		r.recordChecksum()
+		r.divergence.Record(r.checksum())
 	}
 
 	if n > 0 {

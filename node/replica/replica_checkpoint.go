@@ -35,6 +35,11 @@ func (c *checkpointer) resume(l *store.Log, applied uint64) {
 	c.logBytes = int(l.Bytes(l.Meta().Index, applied))
 }
 
+// logLimits returns CheckpointBytes and KeepBytes for the node's current number of replicas.
+func (c *Config) logLimits() (checkpoint, keep int) {
+	return c.Budget.LogLimits(c.CheckpointBytes, c.KeepBytes)
+}
+
 // checkpoint syncs the state store once enough entries have been applied, and then truncates the log up to the index that the sync covers.
 // Until the sync completes, the log is the only durable copy of those entries.
 func (r *Replica) checkpoint() {

@@ -9,6 +9,7 @@ import (
 
 	"sqsd/node/disk"
 	"sqsd/node/queue"
+	"sqsd/node/replica/internal/pipeline"
 	"sqsd/node/store"
 	"sqsd/wire"
 )
@@ -72,7 +73,7 @@ func (r *Replica) prepare(first *raftpb.Entry) *decodedEntry {
 
 	e := c.next
 	// A forked replica is about to be saved, and must have applied its entries by then.
-	mayWait := r.background.disk != nil && e.header.Format != 0 && !r.checksums.forked
+	mayWait := r.background.disk != nil && e.header.Format != 0 && !r.divergence.Forked()
 	if mayWait && r.continuePrefetch(e) {
 		return nil
 	}
@@ -123,5 +124,5 @@ func (r *Replica) continuePrefetch(e *decodedEntry) bool {
 // completion of its log writes, so that it acknowledges no more than it can apply, and could take over promptly.
 func (r *Replica) lagsBehindDisk() bool {
 	isFollower := !r.lead.leading && r.lead.leader != 0 && !r.rejoining
-	return r.committed.next != nil && isFollower && r.raft.BasicStatus().GetCommit() > r.applied.Index+2*minPipelineDepth
+	return r.committed.next != nil && isFollower && r.raft.BasicStatus().GetCommit() > r.applied.Index+2*pipeline.MinDepth
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsd/node/disk"
+	"sqsd/node/replica/internal/pipeline"
 	"sqsd/wire"
 )
 
@@ -71,7 +72,7 @@ func TestSnapshotReplacesEntriesThatWaitForAPrefetch(t *testing.T) {
 // fallBehindPrefetch commits an entry that needs a prefetch, and so many others that a follower whose reads are held lags behind its disk.
 func (w *world) fallBehindPrefetch(leader *Replica) {
 	w.do(leader, &wire.DiscardRequest{QueueRef: refTo("q"), Messages: []wire.MessageRef{{Position: 1000}}})
-	for range 4 * minPipelineDepth {
+	for range 4 * pipeline.MinDepth {
 		w.do(leader, sendTo("q", strings.Repeat("x", 3<<10)))
 	}
 }

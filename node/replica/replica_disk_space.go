@@ -33,7 +33,7 @@ func (r *Replica) isLowOnDisk(p topology.NodeID) bool {
 	if p == r.cfg.Node {
 		return r.space != SpaceOK
 	}
-	return r.env.Clocks.Clock(p).lowOnDisk && r.respondsToPings(p)
+	return r.env.Clocks.Clock(p).LowOnDisk && r.respondsToPings(p)
 }
 
 // quorumHasSpace reports whether a quorum of voters is reachable and not low on disk space.

@@ -7,6 +7,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"sqsd/node/replica/clocks"
 	"sqsd/node/topology"
 	"sqsd/wire"
 )
@@ -84,7 +85,7 @@ func TestSendsSucceedWhileTwoLearnersArePromoted(t *testing.T) {
 	w.addLearner()
 	leader.change(PromoteMember, 3)
 	leader.change(PromoteMember, 4)
-	for range 2 * pingTicks {
+	for range 2 * clocks.PingTicks {
 		w.run(leader.cfg.Tick)
 		w.do(leader, sendTo("q", "m"))
 	}

@@ -9,17 +9,18 @@ import (
 // next. All shards of a node may have such work at once, and each then waits for the prefetches of all others. So the shards divide one
 // budget, and a leader stamps its share on the entry as Limits.DueBatch.
 
-const (
-	// DefaultDueBudget is the Budget.DueBatch of a server. A slow volume reads that many consecutive messages in about a tick.
-	DefaultDueBudget = 1024
-	// maxGrownShare is a full step of a queue that is behind, so a larger share would not let it catch up sooner.
-	maxGrownShare = 256
-)
+// maxGrownShare is a full step of a queue that is behind, so a larger share would not let the queue catch up sooner.
+const maxGrownShare = 256
+
+// dueWork is the leader's record of a burst of due work that reads the disk.
+type dueWork struct {
+	share int // the share of Budget.DueBatch in the latest entry of the burst; 0 between bursts
+}
 
 // nextLimits returns the limits for the next entry, which has the given time.
 func (s *service) nextLimits(now wire.Time) queue.Limits {
 	limits := s.r.cfg.Limits
-	share := s.r.cfg.Budget.dueShare()
+	share := s.r.cfg.Budget.DueShare()
 	if share <= 0 || s.r.background.disk == nil {
 		return limits
 	}
@@ -28,16 +29,16 @@ func (s *service) nextLimits(now wire.Time) queue.Limits {
 	if !s.r.machine.HasColdDueWork(now) {
 		// The share ends with its burst, but outlasts the entries of clients between two steps.
 		if !isUrgent || due > now+wire.Time(s.r.cfg.Tick.Milliseconds()) {
-			s.proposer.dueShare = 0
+			s.dueWork.share = 0
 		}
 		return limits
 	}
 
 	// The other shards may be idle, or the disk fast. Work that is waiting therefore doubles its share while the disk is prompt.
 	if isUrgent && due <= now && s.r.committed.latestRound < s.r.cfg.Tick {
-		share = max(share, min(2*s.proposer.dueShare, maxGrownShare))
+		share = max(share, min(2*s.dueWork.share, maxGrownShare))
 	}
-	s.proposer.dueShare = share
+	s.dueWork.share = share
 
 	limits.DueBatch = min(limits.DueBatch, share)
 	return limits

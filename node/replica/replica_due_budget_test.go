@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sqsd/node/disk"
+	"sqsd/node/replica/budget"
 	"sqsd/wire"
 )
 
@@ -23,8 +24,8 @@ func withColdBurst(t *testing.T, messages int) *world {
 		w.do(leader, sendTo("q", "m"))
 	}
 
-	leader.cfg.Budget = &Budget{PendingBytes: 1 << 20, DueBatch: 1}
-	leader.cfg.Budget.addReplica()
+	leader.cfg.Budget = &budget.Budget{PendingBytes: 1 << 20, DueBatch: 1}
+	leader.cfg.Budget.AddReplica()
 	leader.background.disk = promptReads{}
 	return w
 }
@@ -49,7 +50,7 @@ func TestGrownShareEndsWithItsBurst(t *testing.T) {
 	w.run(65 * time.Second)
 
 	w.do(leader, sendTo("q", "m"))
-	if share := leader.service.proposer.dueShare; share != 0 {
+	if share := leader.service.dueWork.share; share != 0 {
 		t.Errorf("the next burst would double a share of %d, want it to start over", share)
 	}
 }

@@ -40,7 +40,7 @@ func (r *Replica) retentionLimits() catchup.Limits {
 	untilLow, untilFull := r.freeBytes()
 	return catchup.Limits{
 		Worthwhile: catchup.Size{Entries: r.cfg.RetainEntries, Bytes: min(r.stateBytes(), untilLow)},
-		Affordable: catchup.Size{Entries: r.cfg.Budget.unusedEntries(), Bytes: max(untilFull, uint64(keepBytes))},
+		Affordable: catchup.Size{Entries: r.cfg.Budget.UnusedEntries(), Bytes: max(untilFull, uint64(keepBytes))},
 	}
 }
 
@@ -82,8 +82,7 @@ func (r *Replica) releaseLog() {
 	}
 
 	retained := max(int(r.checkpoints.truncatable)-int(r.log.Meta().Index), 0)
-	r.cfg.Budget.addRetained(retained - r.retained)
-	r.retained = retained
+	r.cfg.Budget.SetRetained(&r.usage, retained)
 }
 
 // appendPositions appends positionsField to a heartbeat.

@@ -100,7 +100,7 @@ type CatchUp struct {
 func (r *Replica) Status() Status {
 	s := r.BasicStatus()
 
-	t := r.time.get()
+	t := r.time.Get()
 	s.MinorityTime = t.Source == clocks.Minority
 	s.UpgradeOverdue = r.isUpgradeOverdue()
 	s.Skew = t.Skew
@@ -132,10 +132,10 @@ func (r *Replica) BasicStatus() Status {
 		Shard: r.cfg.Shard, Member: r.member, Term: r.lead.term, Leader: r.lead.leader, Leading: r.lead.ready, Last: r.log.Last(),
 		Applied: r.applied.Index, AwaitsSuccessor: r.awaitsSuccessor(), AwaitsUpgrade: r.awaitsUpgrade(),
 		Time: r.machine.Now(), Format: r.applied.Format, Namespace: r.machine.Namespace(),
-		Polls: len(r.service.polls.ends), Forwarded: len(r.service.forwards.sent), Drained: r.drained,
-		Asleep: r.lead.quiesced, Copying: r.machine.Copying() != "", Diverged: r.checksums.diverged, Failed: r.failed,
+		Polls: r.service.polls.Len(), Forwarded: len(r.service.forwards.sent), Drained: r.drained,
+		Asleep: r.lead.quiesced, Copying: r.machine.Copying() != "", Diverged: r.divergence.Diverged(), Failed: r.failed,
 		Crowded: missing > 0, MissingSpace: missing, AwaitsImport: r.machine.AwaitsImport(), Epoch: r.machine.Epoch(),
-		Members: r.members, Removed: r.changes.toldRemoved, Forked: r.checksums.forked, BlocksSnapshot: r.blocksSnapshot(),
+		Members: r.members, Removed: r.changes.toldRemoved, Forked: r.divergence.Forked(), BlocksSnapshot: r.blocksSnapshot(),
 	}
 }
 
@@ -220,11 +220,8 @@ func (r *Replica) NamedQueues(names []string) (all []QueueStatus) {
 }
 
 func (r *Replica) withPolls(s queue.Status) QueueStatus {
-	polls := 0
-	if id, _ := r.machine.Lookup(s.Name); r.service.polls.lists[id] != nil {
-		polls = len(r.service.polls.lists[id].waiting)
-	}
-	return QueueStatus{Status: s, Polls: polls}
+	id, _ := r.machine.Lookup(s.Name)
+	return QueueStatus{Status: s, Polls: len(r.service.polls.Waiting(id))}
 }
 
 // Topics returns the status of up to limit topics whose names sort after the given one.
@@ -252,7 +249,7 @@ func (r *Replica) Nodes() *queue.Nodes {
 
 // Total returns the summed status of the shard's queues, and the number of queues.
 func (r *Replica) Total() (sum QueueStatus, queues int) {
-	sum.Polls = len(r.service.polls.ends)
+	sum.Polls = r.service.polls.Len()
 	sum.Status, queues = r.machine.Total()
 	return sum, queues
 }

@@ -152,7 +152,6 @@ func (r *Replica) tickStorage() {
 
 	// As a receiver. An obsolete snapshot is dropped first, so that it reserves nothing.
 	r.dropObsoleteSnapshot()
-	r.cfg.Budget.setReceiving(&r.receiving, r.snapshots.incoming != nil)
 	r.reserveSnapshotSpace()
 	if r.cfg.OnBlocksSnapshot != nil && r.blocksSnapshot() {
 		r.cfg.OnBlocksSnapshot()
@@ -173,7 +172,7 @@ func (r *Replica) nextDue() (wire.Time, bool) {
 	}
 
 	due, ok := r.machine.NextDue()
-	if len(r.service.polls.ends) == 0 {
+	if r.service.polls.Len() == 0 {
 		due += wire.Time(lazyTick / time.Millisecond)
 	}
 	if urgent, is := r.machine.NextUrgent(); is && (!ok || urgent < due) {
@@ -185,8 +184,8 @@ func (r *Replica) nextDue() (wire.Time, bool) {
 // nextWake returns when the replica next needs an Advance, if no event arrives before then.
 func (r *Replica) nextWake() time.Duration {
 	wake := r.tickAt()
-	if ends := r.service.polls.ends; len(ends) > 0 {
-		wake = min(wake, ends[0].end)
+	if p := r.service.polls.NextToEnd(); p != nil {
+		wake = min(wake, p.End)
 	}
 
 	// Throttled snapshots and replays.
@@ -204,7 +203,7 @@ func (r *Replica) nextWake() time.Duration {
 	// The leader's next entry: a paced one, a step of a split, or a tick command.
 	if p := &r.service.proposer; len(p.waiting) > 0 {
 		now := r.elapsed()
-		if at, ok := p.nextPacedEntry(now); ok && at > now {
+		if at, ok := r.service.pacer.NextPaced(p.describeInFlight(), now); ok && at > now {
 			wake = min(wake, at)
 		}
 	}

@@ -57,7 +57,7 @@ func newOperation(q request) operation {
 		return &read{request: q}
 	}
 	if _, ok := q.req.(*wire.ReceiveMessageRequest); ok {
-		return &receive{request: q, heapIndex: -1}
+		return &receive{request: q}
 	}
 	return &command{q}
 }

@@ -11,6 +11,7 @@ import (
 	"sqsd/node/admission/flow"
 	"sqsd/node/codec"
 	"sqsd/node/queue"
+	"sqsd/node/replica/internal/pipeline"
 	"sqsd/node/store"
 	"sqsd/node/task/hook"
 	"sqsd/wire"
@@ -33,12 +34,6 @@ type proposer struct {
 	ticking bool
 	// yields is set if an entry without commands could not be proposed, as when the pipeline was full. It then gets the next turn.
 	yields bool
-	// dueShare is the share of Budget.DueBatch in the latest entry with cold due work; see nextLimits.
-	dueShare int
-	// roundTrip is the shortest round trip to a quorum, or 0 if none responds. It determines the depth of the pipeline.
-	roundTrip time.Duration
-	// latency measures the commits, to detect congestion.
-	latency commitLatency
 }
 
 // pending is an operation's command, from enqueue until it is applied or abandoned. Each one must be passed to retire exactly once.
@@ -110,7 +105,7 @@ func (s *service) enqueue(c pending) {
 func (s *service) countPending(raw []byte, sign int) {
 	bytes := sign * len(raw)
 	s.proposer.bytes += bytes
-	s.r.cfg.Budget.addPending(bytes)
+	s.r.cfg.Budget.AddPending(bytes)
 	if s.isLarge(raw) {
 		s.proposer.large += bytes
 	}
@@ -131,7 +126,7 @@ func (s *service) mayEnqueue(q *request, raw []byte) bool {
 		needed = 1 // smaller commands would take all room before a whole batch fits; its sender has only one in flight
 	}
 
-	if ahead > 0 && ahead+needed > s.r.cfg.pendingLimit() {
+	if ahead > 0 && ahead+needed > s.r.cfg.Budget.PendingLimit(s.r.cfg.MaxPendingBytes) {
 		s.r.probe(ProbePendingBytesLimit)
 		s.rejectBacklog(q)
 		return false
@@ -146,7 +141,7 @@ func (s *service) rejectBacklog(q *request) {
 // shedSends rejects the sends that have spent half of their timeout in a backlog. If they were proposed, they might time out with an
 // unknown outcome.
 func (s *service) shedSends() {
-	if s.proposer.bytes <= minPipelineDepth*s.r.cfg.MaxEntryBytes {
+	if s.proposer.bytes <= pipeline.MinDepth*s.r.cfg.MaxEntryBytes {
 		return
 	}
 
@@ -161,7 +156,7 @@ func (s *service) retire(c pending) {
 	if c.isTick() {
 		s.proposer.ticking = false
 	}
-	s.polls.unreserve(c.reserved)
+	s.polls.Unreserve(c.reserved)
 	c.tickets.release()
 }
 
@@ -311,7 +306,7 @@ func (s *service) mayPropose() bool { return s.r.lead.ready && s.mayAppend() }
 
 // mayAppend reports whether the pipeline has room, and the leader knows the time and has not diverged.
 func (s *service) mayAppend() bool {
-	return s.pipelineHasRoom() && s.r.clusterNow() != 0 && !s.r.checksums.diverged
+	return s.pipelineHasRoom() && s.r.clusterNow() != 0 && !s.r.divergence.Diverged()
 }
 
 // claimTurn is mayAppend for an entry that is tried only at ticks. Sustained load may keep the pipeline full at every tick.
@@ -381,8 +376,7 @@ func (s *service) resolveEntry(term uint64, h *store.EntryHeader) []pending {
 	case len(p.inFlight) == 0:
 	case p.inFlight[0].term == term && h != nil && h.Proposer == s.r.cfg.Node && h.Boot == s.r.boot:
 		own := p.inFlight[0].commands
-		now := s.r.elapsed()
-		p.latency.sample(now-p.inFlight[0].proposed, now)
+		s.pacer.NoteCommit(p.inFlight[0].proposed, s.r.elapsed())
 		p.inFlight = slices.Delete(p.inFlight, 0, 1)
 		return own
 	case p.inFlight[0].term < term:

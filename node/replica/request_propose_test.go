@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"sqsd/node/codec"
+	"sqsd/node/replica/internal/pipeline"
 	"sqsd/wire"
 )
 
-// pipeline proposes each request in an entry of its own, as far as the leader allows, before any frame is delivered. It returns the calls
+// sendOneByOne proposes each request in an entry of its own, as far as the leader allows, before any frame is delivered. It returns the calls
 // and the number of entries in flight.
-func pipeline(r *Replica, requests ...wire.Request) (calls []*clientCall, entries int) {
+func sendOneByOne(r *Replica, requests ...wire.Request) (calls []*clientCall, entries int) {
 	for _, req := range requests {
 		calls = append(calls, submit(r, req))
 		r.Advance()
@@ -34,12 +35,12 @@ func receiveAll(queue string) *wire.ReceiveMessageRequest {
 func TestPipelineBatchesWhenFull(t *testing.T) {
 	w, r := newQueueWorld(t, func(*Config) {})
 	var sends []wire.Request
-	for i := range minPipelineDepth + 2 {
+	for i := range pipeline.MinDepth + 2 {
 		sends = append(sends, sendTo("q", strconv.Itoa(i)))
 	}
-	calls, entries := pipeline(r, sends...)
+	calls, entries := sendOneByOne(r, sends...)
 	w.settle()
-	if a, b := calls[len(calls)-2].res.At, calls[len(calls)-1].res.At; entries != minPipelineDepth || a.Index == 0 || a.Index != b.Index {
+	if a, b := calls[len(calls)-2].res.At, calls[len(calls)-1].res.At; entries != pipeline.MinDepth || a.Index == 0 || a.Index != b.Index {
 		t.Errorf("%d entries were in flight, and the last two sends are in entries %d and %d", entries, a.Index, b.Index)
 	}
 }
@@ -47,7 +48,7 @@ func TestPipelineBatchesWhenFull(t *testing.T) {
 func TestPipelineStallsOnAttributeChange(t *testing.T) {
 	_, r := newQueueWorld(t, func(*Config) {})
 	change := &wire.SetQueueAttributesRequest{QueueRef: refTo("q"), Attributes: wire.Pairs{{Name: wire.AttrPolicy, Value: "{}"}}}
-	if _, entries := pipeline(r, sendTo("q", "before"), change, sendTo("q", "after")); entries != 2 {
+	if _, entries := sendOneByOne(r, sendTo("q", "before"), change, sendTo("q", "after")); entries != 2 {
 		t.Errorf("%d entries are in flight, want the first send and the change", entries)
 	}
 }
@@ -56,7 +57,7 @@ func TestPipelineDeduplicatesRetry(t *testing.T) {
 	w, r := newQueueWorld(t, func(*Config) {})
 	first, retry := sendTo("q", "m"), sendTo("q", "m")
 	first.Attempt, retry.Attempt = wire.Attempt{Call: 7, Number: 1}, wire.Attempt{Call: 7, Number: 2}
-	pipeline(r, first, retry)
+	sendOneByOne(r, first, retry)
 	w.settle()
 	got := submit(r, receiveAll("q"))
 	w.settle()
@@ -72,28 +73,5 @@ func TestLeaderIgnoresUpgradeThatARecoveryHasUndone(t *testing.T) {
 	submit(r, needsNewestFormat())
 	if w.settle(); r.log.Last() != before {
 		t.Errorf("an entry in format %d has a command of a newer format", r.applied.Format)
-	}
-}
-
-func TestPipelineCongestionDetection(t *testing.T) {
-	var l commitLatency
-	now := time.Hour
-	run := func(d time.Duration, latencies ...time.Duration) bool {
-		for i, end := 0, now+d; now < end; i++ {
-			took := latencies[i%len(latencies)]
-			now += took
-			l.sample(took, now)
-		}
-		return l.isCongested()
-	}
-	const ms = time.Millisecond
-	if run(time.Second, 3*ms, 4*ms) {
-		t.Error("a steady latency counts as congestion")
-	}
-	if !run(time.Minute, 3*ms, 10*ms, 12*ms, 14*ms) {
-		t.Error("queueing does not count as congestion")
-	}
-	if run(time.Minute, 60*ms, 70*ms) {
-		t.Error("a quorum that has been distant for a minute counts as congestion")
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"sqsd/node/admission/flow"
 	"sqsd/node/queue"
+	"sqsd/node/replica/internal/polls"
 	"sqsd/wire"
 )
 
@@ -13,10 +14,7 @@ import (
 // confirmed like a read, and then returns empty or waits for messages (request_long_poll.go).
 type receive struct {
 	request
-	order       uint64               // arrival sequence number on this leader, starting at 1
-	queueID     queue.ID             // the queue that the request's name last resolved to
-	end         time.Duration        // when the long poll expires
-	heapIndex   int                  // index in pollTable.ends; -1 if the receive is not waiting
+	poll        polls.Poll[*receive]
 	deadLetters queue.OutboxPosition // covers the dead letters that this receive sent to another shard
 }
 
@@ -32,17 +30,17 @@ func (s *service) tryReceive(q *receive) bool {
 		return false
 	}
 
-	q.queueID = id
-	q.end = q.arrived + time.Duration(req.WaitTimeSeconds.Or(s.r.machine.WaitSeconds(id)))*time.Second
+	q.poll.Queue = id
+	q.poll.End = q.arrived + time.Duration(req.WaitTimeSeconds.Or(s.r.machine.WaitSeconds(id)))*time.Second
 
 	visible := s.r.machine.Visible(id)
-	allReserved := visible > 0 && visible <= s.polls.reservedOf(id)
+	allReserved := visible > 0 && visible <= s.polls.Reserved(id)
 	switch {
 	case s.r.machine.IsRetry(req):
 		s.enqueueReceive(q, int(req.MaxNumberOfMessages.Or(1)), 0)
 	case visible == 0 && !s.visibleByNow(id):
 		return false
-	case (allReserved || s.polls.hasEarlier(q)) && s.r.elapsed() < q.end && !s.repeatsAttemptInFlight(req):
+	case (allReserved || s.polls.HasEarlier(&q.poll)) && s.r.elapsed() < q.poll.End && !s.repeatsAttemptInFlight(req):
 		q.emptyAt = Position{}
 		s.startWaiting(q)
 	default:
@@ -74,8 +72,8 @@ func (s *service) visibleByNow(id queue.ID) bool {
 // incoming is the size of each message that is anticipated, or 0.
 func (s *service) enqueueReceive(q *receive, n, incoming int) int {
 	window := s.responseWindow(&q.request)
-	readWindow, readCost := s.readWindow(q.queueID)
-	stored, mean, _ := s.r.machine.MessageSizes(q.queueID)
+	readWindow, readCost := s.readWindow(q.poll.Queue)
+	stored, mean, _ := s.r.machine.MessageSizes(q.poll.Queue)
 	n = s.portion(window, q, n, mean)
 	n = s.portion(readWindow, q, n, 2*readCost) // a small portion also pays for the index of its groups
 
@@ -88,11 +86,11 @@ func (s *service) enqueueReceive(q *receive, n, incoming int) int {
 		return 0
 	}
 
-	before := s.polls.reservedOf(q.queueID)
-	reserve := func() reservation { return s.polls.reserve(q.queueID, n) }
+	before := s.polls.Reserved(q.poll.Queue)
+	reserve := func() reservation { return s.polls.Reserve(q.poll.Queue, n) }
 	since := s.r.elapsed()
-	reached := min(stored, max(n, s.r.machine.ExpectedMoves(q.queueID, s.r.now())))
-	s.withRoom(window, q, max(s.expectedBytes(q.queueID, n), n*incoming), reserve, func(room *flow.Ticket) {
+	reached := min(stored, max(n, s.r.machine.ExpectedMoves(q.poll.Queue, s.r.now())))
+	s.withRoom(window, q, max(s.expectedBytes(q.poll.Queue, n), n*incoming), reserve, func(room *flow.Ticket) {
 		w := s.withRoom(readWindow, q, reached*readCost, reserve, func(reads *flow.Ticket) {
 			s.enqueue(pending{q: q, raw: raw, reserved: reserve(), tickets: ticketPair{room, reads}})
 		})
@@ -101,20 +99,20 @@ func (s *service) enqueueReceive(q *receive, n, incoming int) int {
 			w.since = since // both waits share one time limit
 		}
 	})
-	return s.polls.reservedOf(q.queueID) - before
+	return s.polls.Reserved(q.poll.Queue) - before
 }
 
 // mayWait reports whether a receive's queue exists and its wait time has not elapsed.
 func (s *service) mayWait(q *receive) bool {
 	_, ok := s.r.machine.Lookup(q.req.Resource().Name)
-	return ok && s.r.elapsed() < q.end
+	return ok && s.r.elapsed() < q.poll.End
 }
 
 // drop ends a long poll at once, so that it takes no message for a client that has gone.
 func (q *receive) drop(s *service) {
 	q.canceled = true
-	if q.heapIndex >= 0 {
-		s.stopWaiting(q)
+	if q.poll.IsWaiting() {
+		s.polls.Remove(&q.poll)
 		s.decline(q)
 	}
 }
@@ -144,9 +142,9 @@ func (s *service) respondToReceive(q *receive, res Result) {
 // holdUntil returns the deadline of a held response: deadLetterWait from now, or from the end of the receive's wait time if
 // that is earlier. The visibility timeout of the received messages is already running, so the delay is also capped at a tenth of it.
 func (s *service) holdUntil(q *receive, res Result) time.Duration {
-	until := min(s.r.elapsed(), q.end) + s.r.cfg.deadLetterWait()
+	until := min(s.r.elapsed(), q.poll.End) + s.r.cfg.deadLetterWait()
 	if got, ok := res.Response.(*wire.ReceiveMessageResponse); ok && len(got.Messages) > 0 {
-		timeout := q.message().VisibilityTimeout.Or(s.r.machine.VisibilitySeconds(q.queueID))
+		timeout := q.message().VisibilityTimeout.Or(s.r.machine.VisibilitySeconds(q.poll.Queue))
 		until = min(until, s.r.elapsed()+time.Duration(timeout)*time.Second/10)
 	}
 	return until

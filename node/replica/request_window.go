@@ -95,7 +95,7 @@ func (s *service) withRoom(window *flow.Pool, q operation, bytes int, reserve fu
 		if w.q != nil {
 			w.q = nil
 			then(w.ticket)
-			s.polls.unreserve(w.reserved)
+			s.polls.Unreserve(w.reserved)
 		}
 	}))
 	return w
@@ -132,7 +132,7 @@ func (s *service) endRoomWaits() {
 		default:
 			w.q.base().delayed = w.q.base().delayed || now-w.since > s.r.cfg.briefWait()
 			if now-w.since >= s.r.cfg.Tick {
-				s.polls.unreserve(w.reserved)
+				s.polls.Unreserve(w.reserved)
 				w.reserved = reservation{}
 				s.stalledLines[w.line] = true
 			}
@@ -156,6 +156,6 @@ func (s *service) endRoomWait(w *roomWait) (q operation) {
 	w.q = nil
 	w.ticket.Release()
 	w.held.Release()
-	s.polls.unreserve(w.reserved)
+	s.polls.Unreserve(w.reserved)
 	return q
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sqsd/node/admission/flow"
+	"sqsd/node/replica/internal/pipeline"
 	"sqsd/node/task/goroutine"
 	"sqsd/node/topology"
 	"sqsd/wire"
@@ -125,7 +126,7 @@ func TestSendsInABacklogAreRejectedBeforeTheyTimeOut(t *testing.T) {
 	w, r := newQueueWorld(t, func(c *Config) { c.MaxEntryBytes = 1 << 10 })
 	w.lose = func(p packet) bool { return len(p.frame) > 1<<10 }
 	var last *clientCall
-	for range minPipelineDepth + 1 {
+	for range pipeline.MinDepth + 1 {
 		last = submit(r, sendTo("q", strings.Repeat("x", 1<<10)))
 	}
 	if w.run(r.cfg.CallTimeout * 3 / 4); !last.res.Err.Reason().IsOverload() {

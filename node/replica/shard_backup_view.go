@@ -73,7 +73,7 @@ func (r *Replica) takeViews(e *raftpb.Entry) bool {
 		if r.env.Observer != nil {
 			r.env.Observer.Viewed(r.position(), v.barrier)
 		}
-		if r.checksums.diverged {
+		if r.divergence.Diverged() {
 			v.done(nil, errDiverged)
 			return
 		}

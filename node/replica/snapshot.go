@@ -50,7 +50,7 @@ func (r *Replica) receiveChunk(from topology.NodeID, c snapshot.Chunk) error {
 	case r.space == SpaceFull, !c.Last && r.lacksSnapshotSpace(): // one chunk fits into the reserve
 		r.probe(ProbeSnapshotRejectedDiskFull)
 		return nil
-	case r.checksums.forked, r.isReplaying():
+	case r.divergence.Forked(), r.isReplaying():
 		return nil // the snapshot could overwrite the only copy of committed entries; see agreement_fork.go
 	case r.log.Restarting(), in != nil && in.syncing && in.Index > r.applied.Index:
 		return nil // a snapshot is about to be installed; the sender will retransmit this chunk
@@ -122,7 +122,7 @@ func (r *Replica) renewTerm(m *raftpb.Message) (isCurrent bool) {
 // acknowledgeStored acknowledges the stored parts, unless the disk has fallen behind. A sender that outran it would fill the store's
 // memory, which blocks the writes of all shards.
 func (r *Replica) acknowledgeStored(in *incomingSnapshot) {
-	if in.unflushed >= r.cfg.snapshotFlushBytes() {
+	if memory, _ := r.cfg.logLimits(); in.unflushed >= r.cfg.Budget.FlushBytes(memory) {
 		if in.flushing {
 			return
 		}
@@ -268,7 +268,7 @@ func (r *Replica) install(generation uint64, meta *raftpb.SnapshotMetadata) {
 		return
 	}
 
-	r.checksums.replaced = r.applied.Index
+	r.divergence.NoteSnapshot(r.applied.Index)
 	r.dropViews()
 	r.service.failInFlight()
 	if r.env.Observer != nil {

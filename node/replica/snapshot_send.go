@@ -67,7 +67,7 @@ func (r *Replica) sendSnapshot(m *raftpb.Message) {
 	s := &r.snapshots
 	to := topology.MemberID(m.GetTo())
 	o := s.prepared
-	if o == nil || o.id.Index != m.GetSnapshot().GetMetadata().GetIndex() || r.checksums.diverged {
+	if o == nil || o.id.Index != m.GetSnapshot().GetMetadata().GetIndex() || r.divergence.Diverged() {
 		r.raft.ReportSnapshot(m.GetTo(), raft.SnapshotFailure)
 		return
 	}
@@ -90,10 +90,10 @@ func (r *Replica) sendSnapshot(m *raftpb.Message) {
 	o.to = to
 	o.Sender = snapshot.NewSender(snapshot.Config{
 		ID: o.id, Source: o.view, Prefix: prefix, End: end, Trailer: message,
-		ChunkBytes: r.cfg.SnapshotChunkBytes, Tick: r.cfg.Tick, Throttle: r.cfg.Throttle, MaxWindow: r.cfg.Budget.snapshotWindow,
+		ChunkBytes: r.cfg.SnapshotChunkBytes, Tick: r.cfg.Tick, Throttle: r.cfg.Throttle, MaxWindow: r.cfg.Budget.SnapshotWindow,
 		Send: func(c snapshot.Chunk) { r.sendChunk(o, c) }, Background: r.chunkReader(o),
 	}, r.elapsed())
-	r.cfg.Budget.addSnapshots(1)
+	r.cfg.Budget.AddSnapshots(1)
 	s.prepared = nil
 	s.outgoing = append(s.outgoing, o)
 
@@ -223,7 +223,7 @@ func (r *Replica) endOutgoing(o *outgoingSnapshot, status raft.SnapshotStatus) {
 }
 
 func (r *Replica) releaseOutgoing(o *outgoingSnapshot) {
-	r.cfg.Budget.addSnapshots(-1)
+	r.cfg.Budget.AddSnapshots(-1)
 	r.snapshots.outgoing = slices.DeleteFunc(r.snapshots.outgoing, func(other *outgoingSnapshot) bool { return other == o })
 	if !o.IsReading() { // otherwise chunkReader closes it
 		_ = o.view.Close()

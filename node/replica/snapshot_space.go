@@ -68,7 +68,7 @@ func (r *Replica) snapshotSpace() (needed, missing uint64) {
 	stored := r.incomingBytes()
 	_, free := r.freeBytes()
 	if r.lead.offer.canWait {
-		reservedByOthers := excess(r.cfg.Budget.reservedDisk(), r.reservedDisk)
+		reservedByOthers := r.cfg.Budget.ReservedByOthers(&r.usage)
 		free = excess(free, reservedByOthers)
 	} else {
 		estimated = min(estimated, stored+free)
@@ -90,8 +90,7 @@ func (r *Replica) reserveSnapshotSpace() {
 	if missing > 0 || r.snapshots.incoming == nil {
 		needed = 0
 	}
-	r.cfg.Budget.addReservedDisk(int64(needed) - int64(r.reservedDisk))
-	r.reservedDisk = needed
+	r.cfg.Budget.SetIncoming(&r.usage, r.snapshots.incoming != nil, needed)
 
 	if missing > 0 && !r.snapshots.waitLogged {
 		r.snapshots.waitLogged = true

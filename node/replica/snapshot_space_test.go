@@ -3,6 +3,8 @@ package replica
 import (
 	"testing"
 	"time"
+
+	"sqsd/node/replica/budget"
 )
 
 func TestSnapshotStartsOverAsSoonAsAFullDiskHasSpace(t *testing.T) {
@@ -51,9 +53,9 @@ func TestSnapshotWaitsForTheSpaceThatItLacks(t *testing.T) {
 }
 
 func TestSnapshotsThatDoNotFitTogetherTakeTurns(t *testing.T) {
-	first, second, budget := receiverWithSpace(newWorld(t, 3)), receiverWithSpace(newWorld(t, 3)), &Budget{}
+	first, second, shared := receiverWithSpace(newWorld(t, 3)), receiverWithSpace(newWorld(t, 3)), &budget.Budget{}
 	for _, r := range []*Replica{first, second} {
-		r.cfg.Budget, r.lead.offer, r.snapshots.incoming = budget, snapshotOffer{99, 70, true}, &incomingSnapshot{}
+		r.cfg.Budget, r.lead.offer, r.snapshots.incoming = shared, snapshotOffer{99, 70, true}, &incomingSnapshot{}
 		r.reserveSnapshotSpace()
 	}
 	if first.lacksSnapshotSpace() || !second.lacksSnapshotSpace() {

@@ -21,7 +21,7 @@ import (
 	"sqsd/node/host/retry"
 	"sqsd/node/identity"
 	"sqsd/node/queue"
-	"sqsd/node/replica"
+	"sqsd/node/replica/clocks"
 	"sqsd/node/topology"
 	"sqsd/node/topology/cluster"
 	"sqsd/sim/internal/engine"
@@ -100,7 +100,7 @@ func (p *process) openDaemon() error {
 	cfg.Authorize = p.authorize
 	cfg.Flow = p.flow
 	p.configure(d, &cfg)
-	if err := d.Open(cfg, stuckLoops{&loops{p, replica.ClockTable{}}}, p.transport, p.users); err != nil {
+	if err := d.Open(cfg, stuckLoops{&loops{p, clocks.Table{}}}, p.transport, p.users); err != nil {
 		return err
 	}
 

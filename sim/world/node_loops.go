@@ -8,6 +8,7 @@ import (
 	"sqsd/model"
 	"sqsd/node/disk"
 	"sqsd/node/replica"
+	"sqsd/node/replica/clocks"
 	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
@@ -16,7 +17,7 @@ import (
 // loops implements host.Loops. Each replica has a thread of its own.
 type loops struct {
 	*process
-	clocks replica.ClockTable
+	clocks clocks.Table
 }
 
 func (l *loops) Open(cfg replica.Config) (err error) {

@@ -5,7 +5,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node/queue"
-	"sqsd/node/replica"
+	"sqsd/node/replica/clocks"
 	"sqsd/node/task"
 	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
@@ -109,7 +109,7 @@ func (n *trialNode) checkExpired(name string, rest time.Duration) {
 // restartWithSharedTime gives each node one time for all shards that it opens from now on.
 func (t *clockTrial) restartWithSharedTime() {
 	for _, n := range t.nodes {
-		n.config.Time = &replica.SharedTime{}
+		n.config.Time = &clocks.SharedTime{}
 	}
 	t.restartAll()
 }

@@ -37,7 +37,7 @@ var keptAtRest = []string{
 	// A cache of users' documents, which has its own limit.
 	"iam.Cache.policies",
 	// Historical records.
-	"replica.checkpointer.logBytes", "replica.checkpointer.entries", "replica.checksumTable.rounds", "replica.leadership.transfers",
+	"replica.checkpointer.logBytes", "replica.checkpointer.entries", "divergence.Detector.sends", "replica.leadership.transfers",
 	"daemon.Daemon.dropped", "daemon.balancer.checks", "daemon.balancer.failures",
 	"fitness.probation.incidents", "fitness.Monitor.samples", "identity.Identity.incarnations",
 	"replica.service.sessions", // only later calls remove its tombstones
@@ -139,7 +139,7 @@ func (c *census) walk(v reflect.Value, field string, limit int) {
 	case reflect.Struct:
 		c.walkStruct(v, field, limit)
 	case reflect.Int, reflect.Int32, reflect.Int64:
-		if field == "replica.Budget.replicas" {
+		if field == "budget.Budget.replicas" {
 			c.note(field, int(v.Int())-c.replicas)
 		} else if v.Type().PkgPath() == "" { // not a time or an enumeration
 			c.note(field, int(v.Int()))

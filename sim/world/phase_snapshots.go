@@ -8,6 +8,7 @@ import (
 	"sqsd/model"
 	"sqsd/node/codec"
 	"sqsd/node/replica"
+	"sqsd/node/replica/budget"
 	nodestore "sqsd/node/store"
 	"sqsd/sim/internal/engine"
 	"sqsd/wire"
@@ -43,7 +44,7 @@ func newSnapshotTrial(r engine.Random, nodes int, story string) *clockTrial {
 		c.KeepEntries = 0
 		c.RetainEntries = 0
 		c.SnapshotChunkBytes = backlogBody
-		c.Budget = &replica.Budget{PendingBytes: c.MaxPendingBytes}
+		c.Budget = &budget.Budget{PendingBytes: c.MaxPendingBytes}
 		c.Throttle = func(int) time.Duration { return time.Second }
 	}
 	return t

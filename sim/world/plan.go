@@ -8,6 +8,7 @@ import (
 	"sqsd/model"
 	"sqsd/node/queue"
 	"sqsd/node/replica"
+	"sqsd/node/replica/budget"
 	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/simdisk"
@@ -225,7 +226,7 @@ func (p *Plan) config(machine topology.NodeID) replica.Config {
 		LogCacheBytes: c.logCache, StateBatchKeys: c.batchKeys, SnapshotChunkBytes: c.chunk, PageKeys: page, RetainEntries: c.retain,
 		MaxQueueBytes: p.defaultSizeLimit(), SmallQueueBytes: uint64(c.smallQueue), LinkedBodyBytes: 1,
 		MaxPendingCopies: cmp.Or(uint64(c.maxPendingCopies), replica.DefaultConfig().MaxPendingCopies),
-		Budget:           &replica.Budget{PendingBytes: cmp.Or(c.budget/2, 4<<20), CheckpointBytes: 64 << 20, KeepBytes: 64 << 20},
+		Budget:           &budget.Budget{PendingBytes: cmp.Or(c.budget/2, 4<<20), CheckpointBytes: 64 << 20, KeepBytes: 64 << 20},
 	}
 }
 

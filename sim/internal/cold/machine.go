@@ -10,6 +10,8 @@ import (
 	"sqsd/node/admission/flow"
 	"sqsd/node/disk"
 	"sqsd/node/replica"
+	"sqsd/node/replica/budget"
+	"sqsd/node/replica/clocks"
 	"sqsd/node/task"
 	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
@@ -47,15 +49,15 @@ func (t *trial) newMachine(disks *simdisk.Env, id topology.NodeID, peers []topol
 	c.Account = namespace.Account
 	c.Region = namespace.Region
 	c.Flow = flow.New(flow.Config{CallTimeout: c.CallTimeout, Runtime: poolClock{engine: t.Engine}, Logger: slog.New(slog.DiscardHandler)})
-	c.Budget = &replica.Budget{
-		PendingBytes: flow.DefaultBudget / 2, CheckpointBytes: 1 << 30, KeepBytes: 1 << 30, DueBatch: replica.DefaultDueBudget,
+	c.Budget = &budget.Budget{
+		PendingBytes: flow.DefaultBudget / 2, CheckpointBytes: 1 << 30, KeepBytes: 1 << 30, DueBatch: budget.DefaultDueBatch,
 	}
 	c.Post = func(shard topology.ShardID, f func(*replica.Replica)) { m.post(0, func() { f(m.replicas[shard]) }) }
 
-	clocks := replica.ClockTable{}
+	peerClocks := clocks.Table{}
 	for c.Shard = range topology.ShardID(t.shards) {
 		env := replica.Env{
-			Clock: m, Network: m, Host: m, Clocks: clocks, Random: engine.NewByteStream(t.random.Uint64(), "replica"),
+			Clock: m, Network: m, Host: m, Clocks: peerClocks, Random: engine.NewByteStream(t.random.Uint64(), "replica"),
 			Disk: disk.Disk{Log: m.disk.Log.Open(m), State: m.disk.State.Open(m)},
 		}
 		var err error

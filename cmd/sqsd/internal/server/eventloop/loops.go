@@ -14,6 +14,7 @@ import (
 	"sqsd/node/disk"
 	"sqsd/node/queue"
 	"sqsd/node/replica"
+	"sqsd/node/replica/clocks"
 	"sqsd/node/task/goroutine"
 	"sqsd/node/topology"
 )
@@ -43,7 +44,7 @@ type Sender interface {
 // Loops is the set of a node's event loops.
 type Loops struct {
 	cfg      Config
-	clocks   *clocks
+	clocks   *sharedClocks
 	replicas atomic.Pointer[members] // copied on write
 	loops    []*loop
 	failing  sync.Once
@@ -53,7 +54,7 @@ type Loops struct {
 // New returns loops that queue events but do not run them until Start.
 func New(cfg Config) *Loops {
 	cfg.Budget = cmp.Or(cfg.Budget, flow.DefaultBudget)
-	s := &Loops{cfg: cfg, clocks: &clocks{table: replica.ClockTable{}}, failed: make(chan struct{})}
+	s := &Loops{cfg: cfg, clocks: &sharedClocks{table: clocks.Table{}}, failed: make(chan struct{})}
 	s.replicas.Store(&members{})
 	for range max(1, cfg.Count) {
 		s.loops = append(s.loops, newLoop(cfg.Peers, cfg.Budget))

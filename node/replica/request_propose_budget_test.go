@@ -6,6 +6,7 @@ import (
 
 	"sqsd/node/disk/pebbledisk"
 	"sqsd/node/queue"
+	"sqsd/node/replica/budget"
 	"sqsd/wire"
 )
 
@@ -26,12 +27,12 @@ func flood(w *world, sends int) (accepted int) {
 }
 
 // shardsOn returns shards whose leaders share a budget.
-func shardsOn(t *testing.T, b *Budget, shards int) (all []*world) {
+func shardsOn(t *testing.T, b *budget.Budget, shards int) (all []*world) {
 	for range shards {
 		w := newWorld(t, 2)
 		w.do(w.leader(), &wire.CreateQueueRequest{QueueName: "q"})
 		w.leader().cfg.Budget = b
-		b.addReplica()
+		b.AddReplica()
 		all = append(all, w)
 	}
 	return all
@@ -40,7 +41,7 @@ func shardsOn(t *testing.T, b *Budget, shards int) (all []*world) {
 func TestBudgetIsSharedByStalledShards(t *testing.T) {
 	const limit = 64
 	total := 0
-	for i, w := range shardsOn(t, &Budget{PendingBytes: limit << 10}, 4) {
+	for i, w := range shardsOn(t, &budget.Budget{PendingBytes: limit << 10}, 4) {
 		accepted := flood(w, 2*limit)
 		if unused := limit - total; accepted < unused/3 || accepted > unused/2 {
 			t.Errorf("shard %d accepted %d KiB of the %d that were unused, want about half", i, accepted, unused)
@@ -50,13 +51,13 @@ func TestBudgetIsSharedByStalledShards(t *testing.T) {
 }
 
 func TestBudgetAlwaysAdmitsOneCommand(t *testing.T) {
-	if accepted := flood(shardsOn(t, &Budget{PendingBytes: 1}, 1)[0], 3); accepted != 1 {
+	if accepted := flood(shardsOn(t, &budget.Budget{PendingBytes: 1}, 1)[0], 3); accepted != 1 {
 		t.Errorf("%d sends were accepted, want 1", accepted)
 	}
 }
 
 func TestLargeSendsLeaveBudgetForSmallCommands(t *testing.T) {
-	w := shardsOn(t, &Budget{PendingBytes: 1 << 20}, 1)[0]
+	w := shardsOn(t, &budget.Budget{PendingBytes: 1 << 20}, 1)[0]
 	w.lose = func(packet) bool { return true }
 	submit(w.leader(), sendTo("q", strings.Repeat("x", 600<<10)))
 	if accepted := flood(w, 3); accepted != 3 {
@@ -65,7 +66,7 @@ func TestLargeSendsLeaveBudgetForSmallCommands(t *testing.T) {
 }
 
 func TestBudgetAdmitsOversizedTransferWhileBacklogIsBelowLimit(t *testing.T) {
-	w := shardsOn(t, &Budget{PendingBytes: 64 << 10}, 1)[0]
+	w := shardsOn(t, &budget.Budget{PendingBytes: 64 << 10}, 1)[0]
 	flood(w, 3)
 	s, batch := w.leader().service, make([]byte, 64<<10)
 	for _, c := range []struct {
@@ -81,24 +82,23 @@ func TestBudgetAdmitsOversizedTransferWhileBacklogIsBelowLimit(t *testing.T) {
 }
 
 func TestBudgetIsReleasedOnApply(t *testing.T) {
-	b := &Budget{PendingBytes: 64 << 10}
+	b := &budget.Budget{PendingBytes: 64 << 10}
 	w := shardsOn(t, b, 1)[0]
 	flood(w, 10)
 	w.lose = func(packet) bool { return false }
 	w.run(3 * w.leader().cfg.Tick)
-	if got, used := w.stored("q"), b.pending.Load(); got != "10" || used != 0 {
+	if got, used := w.stored("q"), b.PendingBytes-b.PendingLimit(b.PendingBytes); got != "10" || used != 0 {
 		t.Errorf("%s messages are stored and %d bytes are pending, want 10 and 0", got, used)
 	}
 }
 
-func TestLogLimitsShrinkWithShardCount(t *testing.T) {
+func TestEachOpenReplicaTakesAShareOfTheBudget(t *testing.T) {
 	c := singleNodeConfig()
-	c.CheckpointBytes, c.KeepBytes = 3<<20, 3<<20
-	c.Budget = &Budget{CheckpointBytes: 6 << 20, KeepBytes: 600 << 10}
-	for i, want := range [][2]int{{3 << 20, 600 << 10}, {3 << 20, 300 << 10}, {2 << 20, minLogShare}} {
+	c.Budget = &budget.Budget{DueBatch: 60}
+	for i, want := range []int{60, 30, 20} {
 		openNode(t, c, openTestStore(t, pebbledisk.Log), openTestStore(t, pebbledisk.State))
-		if checkpoint, keep := c.logLimits(); [2]int{checkpoint, keep} != want {
-			t.Errorf("with %d shards the limits are %d and %d, want %v", i+1, checkpoint, keep, want)
+		if got := c.Budget.DueShare(); got != want {
+			t.Errorf("with %d shards the share is %d, want %d", i+1, got, want)
 		}
 	}
 }
