@@ -35,7 +35,7 @@ func (r *Replica) rejectsFork(from topology.NodeID, m *raftpb.Message) bool {
 		}
 		return r.divergence.Forked()
 	case m.GetType() == raftpb.MsgAppResp && !m.GetReject() && m.GetIndex() > r.log.Written():
-		r.peer(from).lastAppend = sentAppend{} // the next probe then has entries, which the follower can compare
+		r.peer(from).forgetAppend() // the next probe then has entries, which the follower can compare
 		return m.GetTerm() == r.lead.term
 	case m.GetType() == raftpb.MsgPreVote || m.GetType() == raftpb.MsgVote:
 		return r.divergence.Forked() // a leader that needs this vote could commit nothing, and would hide the loss of the quorum

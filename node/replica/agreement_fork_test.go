@@ -169,7 +169,7 @@ func TestForkIsNoticedAfterAnEmptyProbe(t *testing.T) {
 
 			w.reconnect()
 			r := w.replicas[0]
-			if match := w.leader().progressOf(r.member).Match; match >= w.leader().lead.first {
+			if match := w.leader().progressOf(r.member).Match; match >= w.leader().lead.asLeader.first {
 				t.Errorf("the leader counts the forked log up to entry %d", match)
 			}
 			wantForgottenSends(t, r)

@@ -20,8 +20,6 @@ import (
 // formatTable tracks the formats that the members have announced to this leader.
 type formatTable struct {
 	announced map[topology.NodeID]announcement // each member's latest announcement in this term
-	proposed  codec.Format                     // the newest format that this leader has proposed; 0 if none
-	delayed   bool                             // a member has not announced the newer format yet
 }
 
 // announcement is a member's latest statement of the newest format that it supports, and of its namespace.
@@ -75,7 +73,7 @@ func (r *Replica) appendFields(frame []byte, m *raftpb.Message) []byte {
 		frame = appendNamespaceField(frame, r.cfg.namespace())
 	}
 
-	if m.GetType() == raftpb.MsgHeartbeat && r.lead.quiesced && r.members.Has(topology.MemberID(m.GetTo())) {
+	if m.GetType() == raftpb.MsgHeartbeat && r.isQuiesced() && r.members.Has(topology.MemberID(m.GetTo())) {
 		frame = appendVarintField(frame, quiesceField, 1)
 	}
 	if m.GetType() == raftpb.MsgHeartbeat && !r.quorumHasSpace() {
@@ -83,9 +81,8 @@ func (r *Replica) appendFields(frame []byte, m *raftpb.Message) []byte {
 	}
 
 	if to := topology.MemberID(m.GetTo()).Node(); m.GetType() == raftpb.MsgHeartbeat {
-		if p := r.peer(to); p.toldAt != r.clock.ticks { // reads cause many more heartbeats than ticks do
+		if r.peer(to).claimPositions(r.clock.ticks) {
 			frame = r.appendPositions(frame)
-			p.toldAt = r.clock.ticks
 		}
 		if o := r.outgoingTo(to); o != nil {
 			frame = appendVarintField(appendVarintField(frame, snapshotIndexField, o.id.Index), snapshotBytesField, o.diskBytes)
@@ -143,7 +140,7 @@ func (r *Replica) noteFormat(from topology.NodeID, m *raftpb.Message) {
 		r.formatHeard = r.elapsed()
 	}
 
-	if m.GetType() == raftpb.MsgHeartbeatResp && r.lead.leading && m.GetTerm() == r.lead.term {
+	if m.GetType() == raftpb.MsgHeartbeatResp && r.lead.leads(m.GetTerm()) {
 		r.formats.announced[from] = announcement{announcedFormat(m), announcedNamespace(m), r.elapsed()}
 	}
 }

@@ -94,7 +94,7 @@ func (r *Replica) askParent() {
 // did.
 func (r *Replica) changeNamespace() bool {
 	switch {
-	case !r.lead.leading || r.applied.Term != r.lead.term: // only a leader with an up-to-date state may decide
+	case !r.lead.leads(r.applied.Term): // only a leader with an up-to-date state may decide
 		return false
 	case r.applied.Format < codec.ServedFormat: // the upgrade comes first
 		return false

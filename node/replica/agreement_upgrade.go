@@ -20,6 +20,12 @@ import (
 // first node of a mistaken rolling upgrade from upgrading a shard of which it is the only voter. That node leaves leadership to the older
 // release, which can serve the shard.
 
+// upgradeState is a leader's progress in upgrading its shard.
+type upgradeState struct {
+	proposed codec.Format // the newest format that this leader has proposed; 0 if none
+	delayed  bool         // a member has not announced the newer format yet
+}
+
 // commonFormat returns the newest format to which the shard may upgrade, or 0.
 func (r *Replica) commonFormat() codec.Format {
 	all := r.cfg.Format
@@ -68,7 +74,7 @@ func (r *Replica) isUpgradeOverdue() bool {
 
 // blocksOlderRelease reports whether this leader cannot upgrade the shard, while another voter could serve it as it is.
 func (r *Replica) blocksOlderRelease() bool {
-	if !r.lead.leading || r.applied.Term != r.lead.term || r.isServed() {
+	if !r.lead.leads(r.applied.Term) || r.isServed() {
 		return false
 	}
 	isOlder := func(p topology.NodeID) bool { return r.formatOf(p) != 0 && r.formatOf(p) < codec.ServedFormat }
@@ -95,26 +101,26 @@ func (r *Replica) upgradeFormat() {
 // the leader must wait.
 func (r *Replica) upgradeBeforeServing() bool {
 	isTooOld := r.applied.Format < codec.ServedFormat
-	if isTooOld { // no entry expires messages meanwhile, so an operator's hold begins with the upgrade
-		r.clock.holdFrom = r.elapsed()
+	if isTooOld {
+		r.clock.awaitFormat(r.elapsed())
 	}
 
 	r.proposeUpgrade()
-	return isTooOld || r.formats.proposed > r.applied.Format
+	return isTooOld || r.upgrade.proposed > r.applied.Format
 }
 
 // proposeUpgrade needs a leader that has applied an entry of its own term. It waits for a membership change in progress.
 func (r *Replica) proposeUpgrade() {
-	if r.cfg.Format <= max(r.applied.Format, r.formats.proposed) || r.changeInProgress() || !r.service.claimTurn() {
+	if r.cfg.Format <= max(r.applied.Format, r.upgrade.proposed) || r.changeInProgress() || !r.service.claimTurn() {
 		return
 	}
 
 	to := r.commonFormat()
-	if to <= max(r.applied.Format, r.formats.proposed) {
-		if !r.formats.delayed {
+	if to <= max(r.applied.Format, r.upgrade.proposed) {
+		if !r.upgrade.delayed {
 			r.probe(ProbeFormatUpgradeBlocked)
 		}
-		r.formats.delayed = true
+		r.upgrade.delayed = true
 		return
 	}
 
@@ -128,7 +134,7 @@ func (r *Replica) proposeUpgrade() {
 	}
 
 	if r.service.proposeEntry(to, namespace, nil) {
-		r.formats.proposed = to
+		r.upgrade.proposed = to
 	}
 }
 
@@ -156,7 +162,7 @@ func (r *Replica) applyFormat(h *store.EntryHeader) error {
 	r.probe(ProbeFormatUpgraded)
 	if _, queues := r.machine.Total(); queues > 0 && r.machine.Namespace().IsZero() {
 		// Without a checkpoint, a restart would replay the earlier entries with the node's own account and region.
-		r.checkpoints.due = true
+		r.checkpoints.request()
 	}
 
 	r.applied.Format = h.Format

@@ -53,9 +53,10 @@ func (s *service) start(c *Call) {
 	}
 }
 
-// open adds a call to the table and sets its deadline.
+// open adds a call to the table, and determines its deadline and the format that it needs.
 func (s *service) open(c *Call) {
 	s.startClock(c)
+	c.format = neededFormat(c.Request)
 	c.holder = nil
 	c.emptyAt = Position{}
 	s.calls.add(c)
@@ -81,7 +82,7 @@ func (s *service) route(c *Call) {
 	switch {
 	case s.awaitsFormat(c):
 		s.park(c)
-	case !s.r.isServed() || !s.supports(c.Request):
+	case !s.r.isServed() || !s.supports(c.format):
 		c.respond(s, Result{Err: wire.ReasonNeedsUpgrade.Err()})
 	case isFormatCheck(c.Request):
 		c.respond(s, Result{Response: wire.Empty{}})
@@ -90,7 +91,7 @@ func (s *service) route(c *Call) {
 	case s.r.env.Hooks != nil && namesOtherQueues(c.Request) && s.r.env.Hooks.Fires(hook.ParkChecked):
 		s.park(c)
 	case s.r.lead.leading:
-		q := newOperation(request{req: c.Request, raw: s.encode(c), from: c, arrived: c.arrived})
+		q := newOperation(request{req: c.Request, raw: s.encode(c), format: c.format, from: c, arrived: c.arrived})
 		c.holder = q
 		s.accept(q)
 	case s.r.lead.leader != 0:
@@ -101,21 +102,18 @@ func (s *service) route(c *Call) {
 }
 
 func (s *service) park(c *Call) {
-	c.holder = nil
-	c.prepared = nil // a waiting send holds its messages only once
+	isFirst := s.calls.park(c)
 	c.reached(s, stageParked)
-	s.calls.parked = append(s.calls.parked, c)
+
 	isNew := s.r.elapsed()-c.arrived-c.Waited < s.r.cfg.Tick/2
-	if isNew && len(s.calls.parked) == 1 && s.r.isOutside() { // a new call need not wait for a tick
+	if isFirst && isNew && s.r.isOutside() { // a new call need not wait for a tick
 		s.seekLeader()
 	}
 }
 
 // retryParked routes parked calls again, after a change of leader and at every tick.
 func (s *service) retryParked() {
-	parked := s.calls.parked
-	s.calls.parked = nil
-	for _, c := range parked {
+	for _, c := range s.calls.takeParked() {
 		if c.isOpen() {
 			s.route(c)
 		}
@@ -126,19 +124,14 @@ func (s *service) retryParked() {
 func (s *service) forward(c *Call) {
 	s.r.wake()
 
-	t := &s.forwards
-	t.id++
-	f := &sentCall{call: c, id: t.id, to: s.r.lead.leader, term: s.r.lead.term, at: s.r.elapsed()}
+	f := &sentCall{call: c, to: s.r.lead.leader, term: s.r.lead.term, at: s.r.elapsed()}
+	low := s.forwards.add(f)
 	c.holder = f
-	t.sent[t.id] = f
 	c.reached(s, stageForwarded)
-	traceLink(s.r, c, forwardKey{s.r.boot, t.id})
-	t.order = append(t.order, t.id)
+	traceLink(s.r, c, forwardKey{s.r.boot, f.id})
 
-	t.forget(s.r.elapsed())
 	s.r.sendParts(f.to, newFrame(frameForward, &forwardFrame{
-		term: f.term, boot: s.r.boot, id: t.id, low: t.order[0],
-		age: uint64((s.r.elapsed() - c.arrived) / time.Millisecond), by: c.Request.By().Access,
+		term: f.term, boot: s.r.boot, id: f.id, low: low, age: uint64((f.at - c.arrived) / time.Millisecond), by: c.Request.By().Access,
 	}), s.encode(c))
 }
 
@@ -167,14 +160,14 @@ func (s *service) receiveForward(from topology.NodeID, f forwardFrame) error {
 	}
 
 	q := newOperation(request{
-		req: req, raw: f.raw, from: &forwardedCall{from, f.boot, f.id, session},
+		req: req, raw: f.raw, format: neededFormat(req), from: &forwardedCall{from, f.boot, f.id, session},
 		arrived: s.r.elapsed() - time.Duration(f.age)*time.Millisecond,
 	})
 	session.Begin(f.id, q)
 	traceLink(s.r, forwardKey{f.boot, f.id}, q.base().from)
 	session.Forget(f.low, s.r.env.Hooks)
 
-	leadsTerm := s.r.lead.leading && f.term == s.r.lead.term
+	leadsTerm := s.r.lead.leads(f.term)
 	isRejectedByHook := leadsTerm && longestWait(req) == 0 && s.r.env.Hooks.Fires(hook.RejectForward)
 	if !leadsTerm || isRejectedByHook {
 		s.r.probe(ProbeForwardToNonLeader)
@@ -195,7 +188,7 @@ func (s *service) accept(q operation) {
 		s.awaitingReady = append(s.awaitingReady, q)
 	case q.base().canceled:
 		s.decline(q)
-	case !s.supports(q.base().req):
+	case !s.supports(q.base().format):
 		s.finish(q.base(), Result{Err: wire.ReasonNeedsUpgrade.Err()})
 	case s.divert(q):
 	default:
@@ -248,8 +241,7 @@ func (q *read) confirmed(s *service) {
 
 	if due, any := s.r.machine.NextDue(); readsTime(q.req) && any && due <= s.r.now() {
 		q.asOf = s.r.now()
-		s.confirmations.timed = append(s.confirmations.timed, q)
-		s.enqueueTick()
+		s.awaitTick(q)
 		return
 	}
 	q.respond(s)

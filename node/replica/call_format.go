@@ -10,10 +10,10 @@ import (
 	"sqsd/wire"
 )
 
-// supports reports whether the shard's format is known to support a request.
-func (s *service) supports(req wire.Request) bool {
-	return codec.Format(queue.MinFormat(req)) <= s.r.shardFormat()
-}
+func neededFormat(req wire.Request) codec.Format { return codec.Format(queue.MinFormat(req)) }
+
+// supports reports whether the shard is known to have the format that a request needs.
+func (s *service) supports(needed codec.Format) bool { return needed <= s.r.shardFormat() }
 
 // awaitsFormat reports whether a call must wait for the shard's first upgrade, or for news of a later one. A node outside the shard hears
 // from the leader only while it has open calls, so it may have missed an upgrade long ago.
@@ -21,7 +21,7 @@ func (s *service) awaitsFormat(c *Call) bool {
 	if !s.r.isServed() {
 		return !s.r.isUpgradeOverdue() || s.r.elapsed()-c.arrived < s.r.cfg.briefWait() // the missing node may just have arrived
 	}
-	return s.r.isOutside() && s.r.formatHeard <= c.arrived && !s.supports(c.Request)
+	return s.r.isOutside() && s.r.formatHeard <= c.arrived && !s.supports(c.format)
 }
 
 // fitToFormat removes the fields for which the shard would reject a request: the user ID and address of a send or delete, and the
@@ -31,6 +31,7 @@ func (s *service) fitToFormat(c *Call) {
 		by.UserID = ""
 		by.Address = netip.Addr{}
 		c.prepared = nil
+		c.format = neededFormat(c.Request)
 	}
 
 	subscribe, ok := c.Request.(*wire.SubscribeRequest)
@@ -38,6 +39,7 @@ func (s *service) fitToFormat(c *Call) {
 		plain := *subscribe
 		plain.Principal = ""
 		c.Request = &plain
+		c.format = neededFormat(c.Request)
 	}
 }
 

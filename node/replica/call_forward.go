@@ -33,6 +33,16 @@ type sentCall struct {
 
 func (f *sentCall) isOverdue(now time.Duration) bool { return f.until != 0 && f.until <= now }
 
+// add assigns an id to an open call, and returns the low-water mark to send with it.
+func (t *forwardTable) add(f *sentCall) (low uint64) {
+	t.id++
+	f.id = t.id
+	t.sent[f.id] = f
+	t.order = append(t.order, f.id)
+	t.forget(f.at)
+	return t.order[0]
+}
+
 // forget drops the oldest calls that have completed, or were abandoned so long ago that no response is expected. The lowest remaining id is
 // a low-water mark, which each forwarded call carries: the leader may discard its records below it, and then ignores those ids.
 func (t *forwardTable) forget(now time.Duration) {
@@ -83,7 +93,8 @@ func (s *service) seekLeader() {
 func (s *service) announceLeader(to topology.MemberID) {
 	if s.r.lead.leading && !s.r.members.Has(to) {
 		m := &raftpb.Message{
-			Type: raftpb.MsgHeartbeat.Enum(), From: new(uint64(s.r.member)), To: new(uint64(to)), Term: &s.r.lead.term, Commit: new(uint64(0)),
+			Type: raftpb.MsgHeartbeat.Enum(), From: new(uint64(s.r.member)), To: new(uint64(to)), Term: new(s.r.lead.term),
+			Commit: new(uint64(0)),
 		}
 		if next := s.r.members.ID(to.Node()); to < next && s.r.isServed() && !s.r.changeInProgress() {
 			m.To = new(uint64(next))

@@ -84,14 +84,11 @@ type service struct {
 }
 
 func (s *service) init(r *Replica) {
-	s.r = r
+	*s = service{
+		r: r, forwards: forwardTable{sent: map[uint64]*sentCall{}}, shardCalls: shardCallTable{open: map[uint64]func(Result){}},
+		stalledLines: map[line]bool{}, transfers: transferTable{}, offsets: map[uint32]wire.Time{},
+	}
 	s.calls.init()
-	s.forwards.sent = map[uint64]*sentCall{}
-	s.stalledLines = map[line]bool{}
-	s.shardCalls.open = map[uint64]func(Result){}
-	s.transfers = transferTable{}
-	s.offsets = map[uint32]wire.Time{}
-	s.splits = splitTable{}
 	s.sessions.Start(0)
 }
 

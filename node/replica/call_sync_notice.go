@@ -105,7 +105,7 @@ func (s *service) announce(e *ownEntry, index uint64) {
 
 		// Reads wait for an announced entry, which a follower that lags could not help to commit.
 		if len(n.calls) > 0 && s.r.caughtUp(voter) {
-			s.r.lead.announced = index
+			s.r.lead.asLeader.announce(index)
 			s.r.send(voter, s.r.coder.Append(startFrame(frameSyncNotice, 30+5*len(n.calls)), &n))
 		}
 	}

@@ -1,12 +1,17 @@
 package replica
 
-import "time"
+import (
+	"time"
+
+	"sqsd/node/codec"
+)
 
 // callState is the replica's bookkeeping for a call, from submission to response.
 type callState struct {
 	arrived    time.Duration // when its request reached the node, on the monotonic clock
 	deadline   time.Duration // when its attempt times out
 	holder     holder        // the call's current owner; nil while it waits for a leader
+	format     codec.Format  // the oldest format that supports its request
 	emptyAt    Position      // where a leader last found the queue empty for this receive; zero if none has
 	redirected bool          // an earlier shard has routed the call, and so has checked the other queues that it names
 	barrier    uint64        // the highest barrier of the shards that have redirected the call
@@ -38,6 +43,23 @@ func (t *callTable) remove(c *Call) {
 	c.prev.next, c.next.prev = c.next, c.prev
 	c.prev, c.next = nil, nil
 }
+
+// park holds a call until takeParked. It reports whether the call is the only one that waits.
+func (t *callTable) park(c *Call) (isFirst bool) {
+	c.holder = nil
+	c.prepared = nil // a waiting send holds its messages only once
+	t.parked = append(t.parked, c)
+	return len(t.parked) == 1
+}
+
+func (t *callTable) takeParked() []*Call {
+	parked := t.parked
+	t.parked = nil
+	return parked
+}
+
+// passBarrier records that the shard has passed a backup barrier.
+func (t *callTable) passBarrier(barrier uint64) { t.barrier = max(t.barrier, barrier) }
 
 func (t *callTable) isEmpty() bool { return t.head.next == &t.head }
 

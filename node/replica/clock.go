@@ -43,6 +43,19 @@ func (r *Replica) startClock() {
 	r.env.Clock.WakeAt(c.nextTick)
 }
 
+// tick counts a tick. Ticks missed during a process pause are coalesced into one, or raft would mistake the pause for a leader failure.
+// Ticks are aligned across the node's replicas, so that an idle node wakes once and its frames to each peer are batched.
+func (c *replicaClock) tick(now, interval time.Duration) {
+	c.nextTick = now - now%interval + interval
+	c.ticks++
+}
+
+// awaitFormat delays the start of an operator's hold while the shard's format cannot record the hold. No entry expires messages meanwhile.
+func (c *replicaClock) awaitFormat(now time.Duration) { c.holdFrom = now }
+
+// noteOwnEntry records that an entry with this replica's timestamp was applied.
+func (c *replicaClock) noteOwnEntry(term uint64) { c.stampedTerm = term }
+
 // startLeadership initializes the leader's time.
 func (c *replicaClock) startLeadership(r *Replica) {
 	c.base, c.at = r.clusterNow(), r.elapsed()

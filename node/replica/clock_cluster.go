@@ -135,10 +135,7 @@ func (r *Replica) warnOfDispute() {
 
 // clockDispute returns the disagreement between clocks that keeps this voter from serving a shard without another leader, or 0.
 func (r *Replica) clockDispute() time.Duration {
-	if r.lead.leader != 0 && !r.lead.leading {
-		return 0
-	}
-	if !r.members.IsVoter(r.cfg.Node) {
+	if r.lead.isFollower() || !r.members.IsVoter(r.cfg.Node) {
 		return 0
 	}
 	return r.time.Get().Dispute

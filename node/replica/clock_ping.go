@@ -100,13 +100,7 @@ func (r *Replica) receiveClock(sender topology.MemberID, f clockFrame) {
 		return
 	}
 
-	p := r.peer(from)
-	p.responded = true
-	p.runningAt = r.elapsed()
-	if f.stopping {
-		p.runningAt = 0
-	}
-
+	r.peer(from).notePong(r.elapsed(), f.stopping)
 	trip := r.elapsed() - f.sent
 	r.cfg.Fitness.NotePong(from, trip)
 	if trip < 0 || trip > r.cfg.MaxSkew {

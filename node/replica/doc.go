@@ -116,7 +116,8 @@
 //
 // Leadership:
 //
-//	leader.go                   leader changes; all leadership transfers, by the rule in internal/leadership
+//	leader_view.go              the current leader; leader changes, and when a new leader may serve
+//	leader.go                   all leadership transfers, by the rule in internal/leadership
 //	leader_preference.go        the preferred leader, the leader zones and the order of campaigns
 //	leader_failover.go          fast election after the leader's process exits
 //	leader_quiesce.go           quiescing idle shards
@@ -130,12 +131,17 @@
 //	clock_expiry_log.go         logging expired messages
 //	clock_ping.go               peer liveness and clock offsets
 //
+// Peers:
+//
+//	peer.go                     what the replica knows of each other replica
+//	peer_rollback.go            detecting a peer whose disk was rolled back
+//
 // Frames between replicas:
 //
 //	frame.go                    the wire format between replicas
 //	frame_class.go              which frames are urgent, and which may be discarded
 //	frame_trace.go              frames as text
-//	frame_raft.go               sending and validating raft messages; detection of rolled-back peers
+//	frame_raft.go               sending and validating raft messages
 //	frame_raft_encoding.go      the encoding of raft messages
 //
 // Snapshots:

@@ -236,7 +236,7 @@ func (p *Position) code(c *codec.Coder) {
 // network loss. Frames from non-members are accepted: the sender may have become a member, or even the leader, in entries that this replica
 // lacks, and nodes outside the shard forward calls.
 func (r *Replica) receiveFrame(from topology.NodeID, b []byte) {
-	r.peer(from).heard = r.elapsed()
+	r.peer(from).noteFrame(r.elapsed())
 	r.noteTraffic(from, len(b))
 	if err := r.dispatch(from, b); err != nil {
 		if errors.Is(err, codec.ErrNewerFormat) {

@@ -51,7 +51,7 @@ func TestRollbackCheckIsPerMember(t *testing.T) {
 		{"earlier member id", again, first, false},
 	} {
 		r := openSingleNode(t, openTestStore(t, pebbledisk.Log), openTestStore(t, pebbledisk.State))
-		r.noteAck(c.before, &raftpb.Message{Type: raftpb.MsgVoteResp.Enum(), Term: new(uint64(5))})
+		r.peer(2).noteAck(&raftpb.Message{Type: raftpb.MsgVoteResp.Enum(), From: new(uint64(c.before)), Term: new(uint64(5))}, &r.lead)
 		r.checkStartState(c.after, 1, startState{})
 		if accepted := r.peer(2).incarnation == 1; accepted != c.accepted {
 			t.Errorf("%s: accepted %t", c.name, accepted)
@@ -163,7 +163,7 @@ func TestRollbackIsDetectedDespiteReorderedAcknowledgements(t *testing.T) {
 		r := newWorld(t, 3).leader()
 		term := r.lead.term
 		for _, index := range []uint64{20, 19} {
-			r.noteAck(2, &raftpb.Message{Type: raftpb.MsgAppResp.Enum(), Term: &term, Index: &index})
+			r.peer(2).noteAck(&raftpb.Message{Type: raftpb.MsgAppResp.Enum(), From: new(uint64(2)), Term: &term, Index: &index}, &r.lead)
 		}
 		r.checkStartState(2, 2, startState{term: term, vote: uint64(r.member), lastTerm: term, last: last})
 		if accepted := r.peer(2).incarnation == 2; accepted != want {

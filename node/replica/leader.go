@@ -4,121 +4,12 @@ import (
 	"slices"
 	"time"
 
-	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
 
-	"sqsd/node/replica/internal/catchup"
 	"sqsd/node/replica/internal/leadership"
 	"sqsd/node/topology"
 )
-
-// leaderView is the replica's view of its shard's leader. It is reset whenever the term or the leader changes.
-type leaderView struct {
-	term   uint64          // raft's current term
-	leader topology.NodeID // the leader of that term; 0 if unknown
-	// leading is true while this replica is the raft leader.
-	//
-	// Invariant: leading implies that leader is this node.
-	leading bool
-	// ready is true once this leader serves requests. It has then applied an entry of its own term, so its state includes every write that
-	// earlier leaders acknowledged. prepareToServe has the other conditions.
-	//
-	// Invariant: ready implies leading.
-	ready      bool
-	since      time.Duration // when the leader change was observed
-	superseded bool          // a new term has directly ended that of a known leader; see awaitsSuccessor
-
-	// On a follower.
-	needed bool          // the last heartbeat reported that no quorum has disk space
-	heard  time.Duration // when the leader's last message arrived
-	offer  snapshotOffer // from the last heartbeat or chunk that had one
-
-	// On the leader.
-	first     uint64        // index of the term's first entry
-	announced uint64        // the latest entry for which a follower may have responded; see call_sync_notice.go
-	stall     catchup.Stall // for how many ticks the leader has failed to commit
-	tickIndex uint64        // the applied index at the latest tick; 0 before the first
-	perTick   uint64        // how many entries were applied between the last two ticks
-
-	// During an election.
-	exited       topology.NodeID // the previous leader, if it was forgotten because its process exited; otherwise 0
-	exitedAt     uint64          // the tick at which it was forgotten
-	campaignedAt uint64          // the tick of this replica's latest pre-vote
-
-	// Quiescence; see leader_quiesce.go.
-	quiesced   bool   // the shard is idle, so this replica neither sends nor expects heartbeats
-	lastActive uint64 // the tick of the latest raft activity
-}
-
-// observeLeader updates r.lead from raft's status, and handles a change of term or leader.
-func (r *Replica) observeLeader() {
-	s := r.raft.BasicStatus()
-	l := leaderView{
-		term: s.HardState.GetTerm(), leader: topology.MemberID(s.Lead).Node(), leading: s.RaftState == raft.StateLeader,
-		since: r.elapsed(), lastActive: r.clock.ticks,
-	}
-	old := r.lead
-	if l.term == old.term && l.leader == old.leader && l.leading == old.leading {
-		return
-	}
-
-	l.superseded = old.leader != 0 && l.term > old.term
-	if l.leader != old.leader && l.leader != 0 {
-		logf := r.env.Host.Logf
-		if l.leading && len(r.members.Voters) == 1 { // a sole voter's election is routine
-			logf = r.env.Host.Debugf
-		}
-		logf(r.cfg.Shard, "node %d is the leader for term %d", l.leader, l.term)
-	}
-	if old.quiesced && !old.leading {
-		r.probe(ProbeQuiescedLeaderLost)
-	}
-
-	r.noteFailover(old.leader, l.leader)
-	r.lead = l
-	if r.cfg.Flow != nil {
-		r.cfg.Flow.SetLeader(r.cfg.Shard, l.leader)
-	}
-
-	// The request layer must see the new r.lead: it parks the calls that it declines only if this replica no longer leads.
-	if old.leading {
-		r.probe(ProbeLeaderDeposed)
-		r.abandonSnapshots()
-		clear(r.catchUps)
-		r.service.endLeadership()
-		r.abandonChange()
-	}
-
-	if l.leading {
-		r.lead.first = r.progressOf(r.member).Match + 1
-		r.startLeadership()
-	}
-
-	r.service.recheckForwarded(old.term)
-	if l.leader != 0 {
-		r.service.retryParked()
-	}
-}
-
-// awaitsSuccessor reports whether the replica is between two leaders. A candidate begins a term only at the leader's request or after a
-// successful pre-vote, so the next leader is normally one round trip away.
-func (r *Replica) awaitsSuccessor() bool {
-	return r.lead.leader == 0 && r.lead.superseded && r.elapsed()-r.lead.since < r.electionTimeout()
-}
-
-func (r *Replica) startLeadership() {
-	r.formats = formatTable{announced: map[topology.NodeID]announcement{}}
-
-	r.changes.confirmIndex = r.lead.first
-	r.succession = leadership.Transfers{Since: r.lead.since, EligibleAt: r.succession.EligibleAt, KeptUntil: r.succession.KeptUntil}
-	for _, p := range r.peers { // order: the peers are independent
-		p.full = false // only a leader gets these reports, so they are as old as this replica's previous term
-	}
-
-	r.clock.startLeadership(r)
-	r.service.startLeadership()
-}
 
 // conditions returns the reasons against this replica's leadership.
 func (r *Replica) conditions() leadership.Conditions {
@@ -274,16 +165,8 @@ func (r *Replica) caughtUp(p topology.NodeID) bool {
 // the acknowledgement of a member that is farther than the quorum is on its way. Those do not count, or it would never catch up.
 func (r *Replica) isCloseBehind(p topology.NodeID, match uint64) bool {
 	farther := max(0, r.cfg.Fitness.ShortestTrip(p)-r.service.pacer.RoundTrip())
-	inTransit := r.lead.perTick * uint64(farther) / uint64(r.cfg.Tick)
+	inTransit := r.lead.asLeader.perTick * uint64(farther) / uint64(r.cfg.Tick)
 	return match+inTransit+caughtUpLag >= r.applied.Index
-}
-
-// measureRate counts the entries of the latest tick. A leader calls it at every tick.
-func (r *Replica) measureRate() {
-	if r.lead.tickIndex != 0 {
-		r.lead.perTick = r.applied.Index - r.lead.tickIndex
-	}
-	r.lead.tickIndex = r.applied.Index
 }
 
 func (r *Replica) electionTimeout() time.Duration {

@@ -32,13 +32,33 @@ const (
 	idleTickInterval = clocks.PingTicks
 )
 
+// quiescence is whether the shard is idle, as this replica sees it.
+type quiescence struct {
+	quiesced   bool   // this replica neither sends nor expects heartbeats
+	lastActive uint64 // the tick of the latest raft activity
+}
+
+// wake records raft activity, which ends quiescence and restarts the idle period.
+func (q *quiescence) wake(tick uint64) { *q = quiescence{lastActive: tick} }
+
+// tickLeader quiesces a leader that has been idle for long enough. It reports whether that has happened in this tick.
+func (q *quiescence) tickLeader(tick uint64) (began bool) {
+	was := q.quiesced
+	q.quiesced = tick-q.lastActive >= quiesceTicks
+	return q.quiesced && !was
+}
+
+func (r *Replica) wake() { r.lead.quiescence.wake(r.clock.ticks) }
+
+func (r *Replica) isQuiesced() bool { return r.lead.quiescence.quiesced }
+
 // canSkipTicks reports whether the replica is idle and may tick only every idleTickInterval. A follower must also have heard from its
 // leader recently. The latest pong may be a full interval old, and real timers fire late, so the limit allows one extra tick.
 func (r *Replica) canSkipTicks() bool {
 	if r.isOutside() {
 		return r.service.calls.isEmpty() && !r.isRemoved()
 	}
-	return r.lead.quiesced && (r.lead.leading || r.elapsed()-r.lead.heard < (idleTickInterval+1)*r.cfg.Tick)
+	return r.isQuiesced() && (r.lead.leading || r.elapsed()-r.lead.asFollower.heard < (idleTickInterval+1)*r.cfg.Tick)
 }
 
 // canQuiesce reports whether the leader may quiesce the shard: no upgrade, leadership transfer or membership change is outstanding, every
@@ -76,39 +96,31 @@ func (r *Replica) isHealthy(p topology.NodeID) bool {
 
 // maybeQuiesce quiesces or wakes the leader, and reports whether raft's tick should be skipped. It is called at every tick of a leader.
 func (r *Replica) maybeQuiesce() bool {
-	wasQuiesced := r.lead.quiesced
 	if !r.canQuiesce() {
 		r.wake()
 	}
-
-	r.lead.quiesced = r.clock.ticks-r.lead.lastActive >= quiesceTicks
-	if r.lead.quiesced && !wasQuiesced {
+	if r.lead.quiescence.tickLeader(r.clock.ticks) {
 		r.probe(ProbeQuiesced)
+		return false // tick once more, to send the final heartbeats
 	}
-	return r.lead.quiesced && wasQuiesced // tick once more, to send the final heartbeats
-}
-
-// wake records raft activity: it ends quiescence and restarts the idle period.
-func (r *Replica) wake() {
-	r.lead.quiesced = false
-	r.lead.lastActive = r.clock.ticks
+	return r.isQuiesced()
 }
 
 // tickFollower keeps a follower from campaigning against a quiesced leader. A quiesced follower turns each new pong from the leader's node
 // into a local heartbeat. An awake follower that misses heartbeats wakes the leader with an unsolicited MsgHeartbeatResp.
 func (r *Replica) tickFollower() {
 	l := &r.lead
-	if l.leading || l.leader == 0 || r.isOutside() {
+	if !l.isFollower() || r.isOutside() {
 		return
 	}
 
 	m := &raftpb.Message{From: new(uint64(r.members.ID(l.leader))), To: new(uint64(r.member)), Term: new(l.term)}
 	switch at := r.env.Clocks.Clock(l.leader).At; {
-	case l.quiesced && at > l.heard && r.isHealthy(l.leader):
-		l.heard = at
+	case r.isQuiesced() && at > l.asFollower.heard && r.isHealthy(l.leader):
+		l.asFollower.hearPong(at)
 		m.Type = raftpb.MsgHeartbeat.Enum()
 		r.step(m)
-	case !l.quiesced && r.elapsed()-max(l.since, l.heard) > missedHeartbeatTicks*r.cfg.Tick:
+	case !r.isQuiesced() && l.silence(r.elapsed()) > missedHeartbeatTicks*r.cfg.Tick:
 		r.probe(ProbeQuiescedLeaderNotified)
 		m.Type = raftpb.MsgHeartbeatResp.Enum()
 		m.From, m.To = m.To, m.From
@@ -119,7 +131,7 @@ func (r *Replica) tickFollower() {
 // silenceLimit is how long a follower that may not campaign waits for a heartbeat. A quiesced leader's pongs stop counting as heartbeats
 // as soon as it avoids leadership, but it sends real ones only from its next idle tick.
 func (r *Replica) silenceLimit() time.Duration {
-	if r.lead.quiesced && r.env.Clocks.Clock(r.lead.leader).At > r.lead.heard {
+	if r.isQuiesced() && r.env.Clocks.Clock(r.lead.leader).At > r.lead.asFollower.heard {
 		return r.electionTimeout() + idleTickInterval*r.cfg.Tick
 	}
 	return r.electionTimeout()
@@ -132,7 +144,7 @@ func (r *Replica) noteOutgoing(m *raftpb.Message) bool {
 	case len(m.GetContext()) > 0:
 		r.wake()
 	case m.GetType() == raftpb.MsgHeartbeatResp:
-		return !r.lead.quiesced
+		return !r.isQuiesced()
 	case m.GetType() != raftpb.MsgHeartbeat:
 		r.wake()
 	}
@@ -144,12 +156,12 @@ func (r *Replica) noteOutgoing(m *raftpb.Message) bool {
 func (r *Replica) noteIncoming(m *raftpb.Message) {
 	requested := varintField(m, quiesceField) > 0
 	if r.lead.leading {
-		if r.lead.quiesced {
+		if r.isQuiesced() {
 			r.probe(ProbeQuiescedLeaderWoken)
 			r.wake()
 		}
 		return
 	}
-	r.lead.quiesced = requested && m.GetCommit() == r.log.Last() && m.GetTerm() == r.lead.term &&
+	r.lead.quiescence.quiesced = requested && m.GetCommit() == r.log.Last() && m.GetTerm() == r.lead.term &&
 		topology.MemberID(m.GetFrom()).Node() == r.lead.leader
 }

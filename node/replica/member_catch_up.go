@@ -36,16 +36,32 @@ func (r *Replica) wasSentSnapshot(id topology.NodeID) bool {
 	return r.catchUps[id] != nil && r.catchUps[id].snapshot
 }
 
+// noteSnapshotBegun starts a member's catch-up again, from a snapshot.
+func (r *Replica) noteSnapshotBegun(o *outgoingSnapshot) {
+	id := o.to.Node()
+	r.peer(id).awaitSnapshot(o.id.Index)
+	r.catchUps[id] = &catchUp{began: r.elapsed(), snapshot: true, incarnation: r.peer(id).incarnation}
+	r.measureCatchUp(id)
+}
+
+// noteSnapshotEnded continues a member's catch-up from the log, unless the snapshot has failed.
+func (r *Replica) noteSnapshotEnded(o *outgoingSnapshot, status raft.SnapshotStatus) {
+	if status == raft.SnapshotFailure {
+		delete(r.catchUps, o.to.Node())
+	} else if c := r.catchUps[o.to.Node()]; c != nil {
+		c.done += o.Acked()
+	}
+}
+
 // trackMembers updates the members' positions and catch-ups. A leader calls it at every tick.
 func (r *Replica) trackMembers() {
-	r.lead.stall.Tick(r.raft.BasicStatus().HardState.GetCommit(), r.log.Last())
 
 	maps.DeleteFunc(r.catchUps, func(id topology.NodeID, _ *catchUp) bool { return !r.members.IsMember(id) })
 	r.raft.WithProgress(func(member uint64, _ raft.ProgressType, pr tracker.Progress) {
 		id := topology.MemberID(member).Node()
 		p := r.peer(id)
 		had := p.has
-		p.has = max(had, min(pr.Match, r.applied.Index)) // later entries may still be overwritten
+		p.reach(min(pr.Match, r.applied.Index)) // later entries may still be overwritten
 
 		replays := pr.State == tracker.StateReplicate && r.isActive(id)
 		missed := r.appliedAfter(p.has).Bytes
@@ -110,7 +126,8 @@ func (r *Replica) quorumAwaits(id topology.NodeID) bool {
 	isAvailable := func(v topology.NodeID) bool {
 		return r.isActive(v) && !r.env.Clocks.Clock(v).Exited && !r.isLowOnDisk(v) && r.catchUps[v] == nil
 	}
-	return r.members.IsVoter(id) && (r.lead.stall.Ticks() >= r.cfg.ElectionTicks || !topology.HasQuorum(r.members.Voters, isAvailable))
+	return r.members.IsVoter(id) &&
+		(r.lead.asLeader.stall.Ticks() >= r.cfg.ElectionTicks || !topology.HasQuorum(r.members.Voters, isAvailable))
 }
 
 // measureCatchUp samples a member's progress, and logs it periodically.

@@ -216,7 +216,7 @@ func TestSnapshotIsReportedBlockedOnlyIfDroppingStateWouldMakeItFit(t *testing.T
 	for offer, want := range map[snapshotOffer]bool{
 		{99, 20, true}: false, {99, 910, true}: true, {99, 930, true}: false, {r.applied.Index, 910, true}: false,
 	} {
-		if r.lead.offer = offer; r.Status().BlocksSnapshot != want {
+		if r.lead.asFollower.offer = offer; r.Status().BlocksSnapshot != want {
 			t.Errorf("%+v: blocked %t, want %t", offer, !want, want)
 		}
 	}

@@ -76,6 +76,12 @@ type changeTable struct {
 	toldRemoved bool
 }
 
+// confirmBy makes further changes wait until the entry at the given index is applied; see confirmIndex.
+func (t *changeTable) confirmBy(index uint64) { t.confirmIndex = index }
+
+// rejoin forgets the notice of a removal, which concerned the replica's previous member id.
+func (t *changeTable) rejoin() { t.toldRemoved = false }
+
 type requestedChange struct {
 	MemberChange
 	done func(error)
@@ -258,7 +264,7 @@ func (r *Replica) applyChange(e *raftpb.Entry) error {
 		return fmt.Errorf("%w: raft's membership is %v, but the state's is %v", queue.ErrInvariant, conf, members)
 	}
 
-	r.changes.confirmIndex = r.log.Written() + 1
+	r.changes.confirmBy(r.log.Written() + 1)
 	r.service.confirmations.restart()
 	r.logChange(e.GetIndex(), change.GetChanges()[0])
 	if p := r.changes.pending; p != nil { // changes are serialized, so this entry is the pending one

@@ -61,11 +61,11 @@ func (r *Replica) reopen() {
 	r.snapshots = snapshotTable{}
 	r.divergence = divergence.Detector{}
 	r.committed = committedQueue{}
-	r.changes.toldRemoved = false
-	r.lead.leader = 0 // the new raft node starts without a leader, so it reports no change
+	r.changes.rejoin()
+	r.lead.forgetLeader()
 
 	for _, p := range r.peers { // order: the peers are independent
-		p.acked = peerAck{} // the acknowledgements were made to the previous member id
+		p.forgetAcks()
 	}
 	if err := r.openMember(); err != nil {
 		r.fail(fmt.Errorf("reopen the replica: %w", err))

@@ -139,8 +139,10 @@ type Replica struct {
 
 	// Formats and namespaces.
 
-	// formats has what the members have announced to this replica. It is reset whenever the replica becomes the leader.
+	// formats has what the members have announced to this replica, and upgrade what it has proposed. Both are reset whenever the replica
+	// becomes the leader.
 	formats formatTable
+	upgrade upgradeState
 	// leaderFormat is the newest format that a leader has reported for the shard, or 0. It never decreases. It may be ahead of
 	// applied.Format on a replica that lags, and on a node outside the shard.
 	leaderFormat codec.Format
@@ -180,14 +182,12 @@ func Open(cfg Config, env Env) (*Replica, error) {
 		return nil, err
 	}
 
-	r := &Replica{cfg: cfg, env: env}
-	r.background.disk, _ = env.Disk.State.(disk.Background)
+	background, _ := env.Disk.State.(disk.Background)
+	r := &Replica{
+		cfg: cfg, env: env, background: backgroundReads{disk: background}, time: timeKeeper{SharedTime: cmp.Or(cfg.Time, &clocks.SharedTime{})},
+	}
 	if env.Clocks == nil {
 		r.env.Clocks = clocks.Table{}
-	}
-	r.time.SharedTime = cfg.Time
-	if cfg.Time == nil {
-		r.time.SharedTime = &clocks.SharedTime{}
 	}
 	if cfg.Fitness == nil {
 		r.cfg.Fitness = fitness.New(fitness.Config{Self: cfg.Node, Tick: cfg.Tick, Elapsed: r.elapsed})
@@ -206,7 +206,7 @@ func Open(cfg Config, env Env) (*Replica, error) {
 		return nil, fmt.Errorf("shard %d: %w", cfg.Shard, err)
 	}
 
-	r.lead.term = r.log.HardState().GetTerm()
+	r.lead = leaderView{term: r.log.HardState().GetTerm()}
 	r.startTables()
 	cfg.Budget.AddReplica()
 

@@ -96,7 +96,7 @@ func (r *Replica) applyBatchBytes() uint64 { return uint64(max(r.cfg.MaxEntryByt
 // forwards calls between the batches. Its log writes complete only after the last one, so it accepts no more than it can apply.
 func (r *Replica) shouldYield(before uint64) bool {
 	switch {
-	case r.lead.leading || r.lead.leader == 0: // it has no leader to forward calls to
+	case !r.lead.isFollower(): // it has no leader to forward calls to
 		return false
 	case r.applied.Index <= before: // it has not applied a batch yet
 		return false
@@ -182,7 +182,7 @@ func (r *Replica) handleReady() bool {
 		case raft.LocalAppendThread:
 			r.persist(m)
 		case raft.LocalApplyThread:
-			r.committed.entries = append(r.committed.entries, m.Entries...)
+			r.committed.add(m.Entries)
 		default:
 			r.sendRaft(m)
 		}

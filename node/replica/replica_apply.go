@@ -49,10 +49,7 @@ func (r *Replica) afterApply() {
 		return
 	}
 
-	if !r.lead.ready && r.prepareToServe() {
-		r.lead.ready = true
-		r.service.becomeReady()
-	}
+	r.serveIfPrepared()
 
 	r.confirmChange()
 	r.service.runConfirmed()
@@ -68,26 +65,6 @@ func (r *Replica) afterApply() {
 	}
 
 	r.service.sendHeldResponses()
-}
-
-// prepareToServe reports whether a new leader may start to serve requests. If an entry must precede them, it proposes that entry, and
-// afterApply calls it again once the entry is applied.
-func (r *Replica) prepareToServe() bool {
-	switch {
-	case !r.lead.leading:
-		return false
-	case r.applied.Term != r.lead.term: // the state may lack writes that earlier leaders acknowledged
-		return false
-	case r.mayLeadAbandonedCopy(): // the shard may have been recovered on another node
-		return false
-	case r.awaitsSettings(): // it might authorize and admit requests by outdated settings
-		return false
-	case r.upgradeBeforeServing():
-		return false
-	}
-
-	// A single-node server that was restarted with another namespace adopts it before it serves any request.
-	return !r.changeNamespace()
 }
 
 // saveIfFull calls saveState if the write buffer is full. It returns false if the replica has failed as a result.
@@ -194,7 +171,7 @@ func (r *Replica) applyEntry(e *decodedEntry) error {
 
 	r.countExpired(header.Boot == r.boot)
 	if header.Boot == r.boot {
-		r.clock.stampedTerm = e.GetTerm()
+		r.clock.noteOwnEntry(e.GetTerm())
 	}
 	if r.env.Observer != nil && (!ran || header.Count == 0) { // the entry only fired timers, so report it as a tick
 		at := Position{Shard: r.cfg.Shard, Index: e.GetIndex(), Time: r.machine.Now()}

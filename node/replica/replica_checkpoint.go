@@ -29,6 +29,9 @@ func (c *checkpointer) count(e *raftpb.Entry) {
 	c.entries++
 }
 
+// request makes the next checkpoint due, however little has been applied.
+func (c *checkpointer) request() { c.due = true }
+
 // resume initializes the counters from a newly opened log. If they started at zero, a node that restarts often would never truncate it.
 func (c *checkpointer) resume(l *store.Log, applied uint64) {
 	c.entries = int(applied - l.Meta().Index)

@@ -22,6 +22,8 @@ type committedQueue struct {
 	latestRound time.Duration
 }
 
+func (c *committedQueue) add(entries []*raftpb.Entry) { c.entries = append(c.entries, entries...) }
+
 // decodedEntry is an entry with its content, which is empty for raft's own entries.
 type decodedEntry struct {
 	*raftpb.Entry
@@ -123,6 +125,6 @@ func (r *Replica) continuePrefetch(e *decodedEntry) bool {
 // lagsBehindDisk reports whether this follower's prefetches take longer than the leader needs for new entries. It then delays the
 // completion of its log writes, so that it acknowledges no more than it can apply, and could take over promptly.
 func (r *Replica) lagsBehindDisk() bool {
-	isFollower := !r.lead.leading && r.lead.leader != 0 && !r.rejoining
+	isFollower := r.lead.isFollower() && !r.rejoining
 	return r.committed.next != nil && isFollower && r.raft.BasicStatus().GetCommit() > r.applied.Index+2*pipeline.MinDepth
 }

@@ -81,5 +81,5 @@ func (r *Replica) anyVoterIsFull() bool {
 // ignoresLeader reports whether this node ignores its leader, because its disk is full and the other voters form a quorum without it. The
 // leader must agree: this node may reach two voters that cannot reach each other.
 func (r *Replica) ignoresLeader() bool {
-	return r.space == SpaceFull && !r.lead.leading && !r.lead.needed && r.quorumHasSpace()
+	return r.space == SpaceFull && !r.lead.leading && !r.lead.asFollower.needed && r.quorumHasSpace()
 }

@@ -54,9 +54,7 @@ func (r *Replica) laggingMembers() (all []catchup.Member) {
 	start := r.log.Meta().Index
 	for _, id := range r.allMembers() {
 		p := r.peer(id)
-		if p.has == 0 { // the log may have been retained for it before this replica was opened
-			p.has = start
-		}
+		p.assumePosition(start)
 		if id != r.cfg.Node && p.has >= start {
 			all = append(all, catchup.Member{Has: p.has, Missed: r.appliedAfter(p.has), SentSnapshot: r.wasSentSnapshot(id)})
 		}
@@ -106,8 +104,7 @@ func (r *Replica) notePositions(m *raftpb.Message) {
 
 		rest = rest[idLength+length:]
 		if r.members.IsMember(topology.NodeID(id)) {
-			p := r.peer(topology.NodeID(id))
-			p.has = max(p.has, has)
+			r.peer(topology.NodeID(id)).reach(has)
 		}
 	}
 }

@@ -133,7 +133,7 @@ func (r *Replica) BasicStatus() Status {
 		Applied: r.applied.Index, AwaitsSuccessor: r.awaitsSuccessor(), AwaitsUpgrade: r.awaitsUpgrade(),
 		Time: r.machine.Now(), Format: r.applied.Format, Namespace: r.machine.Namespace(),
 		Polls: r.service.polls.Len(), Forwarded: len(r.service.forwards.sent), Drained: r.drained,
-		Asleep: r.lead.quiesced, Copying: r.machine.Copying() != "", Diverged: r.divergence.Diverged(), Failed: r.failed,
+		Asleep: r.isQuiesced(), Copying: r.machine.Copying() != "", Diverged: r.divergence.Diverged(), Failed: r.failed,
 		Crowded: missing > 0, MissingSpace: missing, AwaitsImport: r.machine.AwaitsImport(), Epoch: r.machine.Epoch(),
 		Members: r.members, Removed: r.changes.toldRemoved, Forked: r.divergence.Forked(), BlocksSnapshot: r.blocksSnapshot(),
 	}

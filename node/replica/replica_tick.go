@@ -16,13 +16,8 @@ const lazyTick = time.Second
 func (r *Replica) runClock() {
 	r.service.expirePolls()
 
-	c := &r.clock
-	now := r.elapsed()
-	if now >= r.tickAt() {
-		// Ticks missed during a process pause are coalesced into one, or raft would mistake the pause for a leader failure. Ticks are aligned
-		// across the node's replicas, so that an idle node wakes once and its frames to each peer are batched.
-		c.nextTick = now - now%r.cfg.Tick + r.cfg.Tick
-		c.ticks++
+	if now := r.elapsed(); now >= r.tickAt() {
+		r.clock.tick(now, r.cfg.Tick)
 		r.checkWallClock()
 		r.tickClusterTime()
 		r.onTick()
@@ -71,8 +66,8 @@ func (r *Replica) onTick() {
 	// Raft. A quiesced follower resets its election timer in tickFollower, before raft's tick could make it campaign.
 	r.tickFollower()
 	if r.lead.leading {
+		r.lead.asLeader.tick(r.applied.Index, r.raft.BasicStatus().GetCommit(), r.log.Last())
 		r.trackMembers()
-		r.measureRate()
 		r.service.measureRoundTrip()
 	}
 	own := r.conditions()
@@ -121,7 +116,7 @@ func (r *Replica) tickRaft(own leadership.Conditions) {
 			r.tracef(nil, StepInfo, "raft aborts the leadership transfer to node %d after an election timeout", to.Node())
 		}
 		r.campaignInTurn()
-	case r.lead.leader != 0 && r.elapsed()-max(r.lead.since, r.lead.heard) > r.silenceLimit():
+	case r.lead.leader != 0 && r.lead.silence(r.elapsed()) > r.silenceLimit():
 		// Without raft ticks the silent leader's lease would never expire, and this follower would never grant a vote.
 		r.probe(ProbeSilentLeaderForgotten)
 		_ = r.raft.ForgetLeader()

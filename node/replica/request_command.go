@@ -31,14 +31,6 @@ type tick struct{ command }
 
 var tickCommand = queue.AppendCommand(nil, &queue.TickCommand{})
 
-// enqueueTick enqueues a tick command, unless one is already pending.
-func (s *service) enqueueTick() {
-	if !s.proposer.ticking {
-		s.proposer.ticking = true
-		s.enqueue(pending{q: &tick{command{request{req: &queue.TickCommand{}, raw: tickCommand, from: internal{}}}}, raw: tickCommand})
-	}
-}
-
 // abridgeUsers returns a command as it enters the log. Of a user database, that is the part that differs from the applied one, unless a
 // pending put may replace the applied one first.
 func (s *service) abridgeUsers(q *command) []byte {

@@ -22,7 +22,7 @@ type confirmationTable struct {
 	context    []byte
 	// index is the round's read index, or 0 until a quorum has responded. The operations resume once it is applied.
 	index uint64
-	// announced is leaderView.announced when the round began. The read index is at least that high.
+	// announced is leaderState.announced when the round began. The read index is at least that high.
 	announced uint64
 	// count is the number of rounds started in this boot. It makes contexts unique, so it outlasts the leadership.
 	count uint64
@@ -63,7 +63,7 @@ func (s *service) startConfirmation() bool {
 	t.confirming = t.waiting
 	t.waiting = nil
 	t.index = 0
-	t.announced = s.r.lead.announced
+	t.announced = s.r.lead.asLeader.announced
 
 	s.r.raft.ReadIndex(t.context)
 	return true
@@ -132,4 +132,27 @@ func (s *service) dropCanceledConfirmations() {
 	t := &s.confirmations
 	t.confirming = slices.DeleteFunc(t.confirming, declineIfCanceled)
 	t.waiting = slices.DeleteFunc(t.waiting, declineIfCanceled)
+}
+
+// awaitTick makes a confirmed read wait until a tick command has advanced queue time.
+func (s *service) awaitTick(q *read) {
+	s.confirmations.timed = append(s.confirmations.timed, q)
+	s.enqueueTick()
+}
+
+// runTimed resumes the reads that were waiting for a tick command. A tick proposed before a read arrived may not advance queue time far
+// enough, in which case the read waits for another.
+func (s *service) runTimed() {
+	timed := s.confirmations.timed
+	s.confirmations.timed = nil
+	for _, q := range timed {
+		switch {
+		case q.canceled:
+			s.decline(q)
+		case s.r.machine.Now() < q.asOf:
+			s.awaitTick(q)
+		case !s.divert(q):
+			q.respond(s)
+		}
+	}
 }

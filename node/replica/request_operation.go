@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"sqsd/node/admission/flow"
+	"sqsd/node/codec"
 	"sqsd/node/queue"
 	"sqsd/wire"
 )
@@ -25,7 +26,8 @@ type operation interface {
 // request is the state that all operations share.
 type request struct {
 	req      wire.Request
-	raw      []byte // the encoding of req
+	raw      []byte       // the encoding of req
+	format   codec.Format // the oldest format that supports req
 	from     requester
 	arrived  time.Duration // when the request reached its first node, on this replica's monotonic clock
 	canceled bool          // the requester has stopped waiting

@@ -101,6 +101,14 @@ func (s *service) enqueue(c pending) {
 	s.proposer.waiting = append(s.proposer.waiting, c)
 }
 
+// enqueueTick enqueues a tick command, unless one is already pending.
+func (s *service) enqueueTick() {
+	if !s.proposer.ticking {
+		s.proposer.ticking = true
+		s.enqueue(pending{q: &tick{command{request{req: &queue.TickCommand{}, raw: tickCommand, from: internal{}}}}, raw: tickCommand})
+	}
+}
+
 // countPending adds a command to the pending bytes, or subtracts it if sign is -1.
 func (s *service) countPending(raw []byte, sign int) {
 	bytes := sign * len(raw)

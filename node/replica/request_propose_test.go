@@ -10,8 +10,8 @@ import (
 	"sqsd/wire"
 )
 
-// sendOneByOne proposes each request in an entry of its own, as far as the leader allows, before any frame is delivered. It returns the calls
-// and the number of entries in flight.
+// sendOneByOne proposes each request in an entry of its own, as far as the leader allows, before any frame is delivered. It returns the
+// calls and the number of entries in flight.
 func sendOneByOne(r *Replica, requests ...wire.Request) (calls []*clientCall, entries int) {
 	for _, req := range requests {
 		calls = append(calls, submit(r, req))

@@ -88,6 +88,13 @@ func (t *publishTable) track(shard uint32, p *outboxProgress) {
 	t.progress[shard] = p
 }
 
+// noteFailure records that a transfer to a shard has failed. Overload does not count; see isDown.
+func (t *publishTable) noteFailure(shard uint32, err *wire.Error) {
+	if p := t.progress[shard]; p != nil && !err.Reason().IsOverload() {
+		p.failed = true
+	}
+}
+
 // owe returns the position that an outbox must settle before a Publish releases its room. Normally that is end, where its own copies end.
 //
 // After an outage, however, the outbox has an old backlog that holds no room, and waiting for all of it would block the topics. Each new

@@ -55,23 +55,5 @@ func (s *service) respondFromState(q *request) {
 	}
 }
 
-// runTimed resumes the reads that were waiting for a tick command. A tick proposed before a read arrived may not advance queue time far
-// enough, in which case the read waits for another.
-func (s *service) runTimed() {
-	timed := s.confirmations.timed
-	s.confirmations.timed = nil
-	for _, q := range timed {
-		switch {
-		case q.canceled:
-			s.decline(q)
-		case s.r.machine.Now() < q.asOf:
-			s.confirmations.timed = append(s.confirmations.timed, q)
-			s.enqueueTick()
-		case !s.divert(q):
-			q.respond(s)
-		}
-	}
-}
-
 // applied implements operation. A read is never in the log.
 func (q *read) applied(*service, queue.Result, Position) { panic("a read was applied") }

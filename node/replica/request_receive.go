@@ -95,8 +95,7 @@ func (s *service) enqueueReceive(q *receive, n, incoming int) int {
 			s.enqueue(pending{q: q, raw: raw, reserved: reserve(), tickets: ticketPair{room, reads}})
 		})
 		if w != nil {
-			w.held = room
-			w.since = since // both waits share one time limit
+			w.follow(room, since)
 		}
 	})
 	return s.polls.Reserved(q.poll.Queue) - before

@@ -22,6 +22,9 @@ type roomWait struct {
 	since    time.Duration // when it began to wait, for this window or the earlier one
 }
 
+// follow makes this wait the second of an operation that has a ticket in another window. Both waits share one time limit.
+func (w *roomWait) follow(held *flow.Ticket, since time.Duration) { w.held, w.since = held, since }
+
 // line identifies the operations of one queue that wait for one window.
 type line struct {
 	window *flow.Pool

@@ -48,7 +48,7 @@ func (s *service) passBarrier(c *Call) {
 	s.traceStage(c, stageBarrier)
 	s.start(&Call{Request: &queue.BarrierCommand{Number: barrier}, Done: func(res Result) {
 		if res.Err == nil {
-			s.calls.barrier = max(s.calls.barrier, barrier)
+			s.calls.passBarrier(barrier)
 		}
 		switch {
 		case !c.isOpen():

@@ -140,9 +140,7 @@ func (s *service) startTransfer(to uint32, h *transfer, maxBytes int) {
 		accepted, ok := res.Response.(*queue.AcceptResponse)
 		if !ok {
 			s.r.probe(ProbeTransfersRetried)
-			if p := s.publishes.progress[queue.TargetShard(to)]; p != nil && !res.Err.Reason().IsOverload() {
-				p.failed = true
-			}
+			s.publishes.noteFailure(queue.TargetShard(to), res.Err)
 			s.endTransfer(to, h)
 			return
 		}

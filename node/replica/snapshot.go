@@ -42,9 +42,7 @@ type incomingSnapshot struct {
 
 // receiveChunk passes a chunk to the snapshot that it belongs to, which it may begin.
 func (r *Replica) receiveChunk(from topology.NodeID, c snapshot.Chunk) error {
-	if c.Offer.DiskBytes > 0 {
-		r.lead.offer = snapshotOffer{c.Index, c.Offer.DiskBytes, c.Offer.CanWait}
-	}
+	r.lead.asFollower.hearChunk(c)
 
 	switch in := r.snapshots.incoming; {
 	case r.space == SpaceFull, !c.Last && r.lacksSnapshotSpace(): // one chunk fits into the reserve
@@ -168,8 +166,8 @@ func (r *Replica) dropObsoleteSnapshot() {
 		r.probe(ProbeSnapshotStaleTerm)
 	case in.Index <= r.applied.Index: // the log has overtaken it
 	case r.space == SpaceFull && !in.syncing:
-		r.snapshots.dropped = droppedSnapshot{index: in.Index, offered: r.lead.offer.diskBytes, stored: r.incomingBytes()}
-	case r.lead.offer.index > in.Index && r.lacksSnapshotSpace(): // a newer snapshot needs its space
+		r.snapshots.dropped = droppedSnapshot{index: in.Index, offered: r.lead.asFollower.offer.diskBytes, stored: r.incomingBytes()}
+	case r.lead.asFollower.offer.index > in.Index && r.lacksSnapshotSpace(): // a newer snapshot needs its space
 	default:
 		return
 	}

@@ -97,11 +97,7 @@ func (r *Replica) sendSnapshot(m *raftpb.Message) {
 	s.prepared = nil
 	s.outgoing = append(s.outgoing, o)
 
-	p := r.peer(to.Node())
-	p.has = o.id.Index
-	r.catchUps[to.Node()] = &catchUp{began: r.elapsed(), snapshot: true, incarnation: p.incarnation}
-	r.measureCatchUp(to.Node())
-
+	r.noteSnapshotBegun(o)
 	r.continueSnapshots()
 }
 
@@ -214,11 +210,7 @@ func (r *Replica) abandonSnapshots() {
 // endOutgoing releases a snapshot and reports its outcome to raft.
 func (r *Replica) endOutgoing(o *outgoingSnapshot, status raft.SnapshotStatus) {
 	r.releaseOutgoing(o)
-	if status == raft.SnapshotFailure {
-		delete(r.catchUps, o.to.Node())
-	} else if c := r.catchUps[o.to.Node()]; c != nil {
-		c.done += o.Acked()
-	}
+	r.noteSnapshotEnded(o, status)
 	r.raft.ReportSnapshot(uint64(o.to), status)
 }
 

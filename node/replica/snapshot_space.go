@@ -48,8 +48,8 @@ func (r *Replica) snapshotSize() (estimated, proven uint64) {
 		return 0, 0
 	}
 
-	if r.lead.offer.index > r.applied.Index {
-		estimated = r.lead.offer.diskBytes
+	if r.lead.asFollower.offer.index > r.applied.Index {
+		estimated = r.lead.asFollower.offer.diskBytes
 	}
 	if d := r.snapshots.dropped; d.index > r.applied.Index {
 		shrunk := excess(d.offered, estimated)
@@ -67,7 +67,7 @@ func (r *Replica) snapshotSpace() (needed, missing uint64) {
 
 	stored := r.incomingBytes()
 	_, free := r.freeBytes()
-	if r.lead.offer.canWait {
+	if r.lead.asFollower.offer.canWait {
 		reservedByOthers := r.cfg.Budget.ReservedByOthers(&r.usage)
 		free = excess(free, reservedByOthers)
 	} else {

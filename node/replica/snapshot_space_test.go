@@ -45,7 +45,7 @@ func TestSnapshotWaitsForTheSpaceThatItLacks(t *testing.T) {
 		"needed and tried":               {offered: 130, dropped: droppedSnapshot{99, 130, 110}, needed: true, want: 10},
 	} {
 		r := receiverWithSpace(newWorld(t, 3))
-		r.lead.offer, r.snapshots.dropped = snapshotOffer{99, c.offered, !c.needed}, c.dropped
+		r.lead.asFollower.offer, r.snapshots.dropped = snapshotOffer{99, c.offered, !c.needed}, c.dropped
 		if s := r.Status(); s.MissingSpace != c.want || s.Crowded != (c.want > 0) {
 			t.Errorf("%s: %d bytes are missing (crowded: %t), want %d", name, s.MissingSpace, s.Crowded, c.want)
 		}
@@ -55,16 +55,16 @@ func TestSnapshotWaitsForTheSpaceThatItLacks(t *testing.T) {
 func TestSnapshotsThatDoNotFitTogetherTakeTurns(t *testing.T) {
 	first, second, shared := receiverWithSpace(newWorld(t, 3)), receiverWithSpace(newWorld(t, 3)), &budget.Budget{}
 	for _, r := range []*Replica{first, second} {
-		r.cfg.Budget, r.lead.offer, r.snapshots.incoming = shared, snapshotOffer{99, 70, true}, &incomingSnapshot{}
+		r.cfg.Budget, r.lead.asFollower.offer, r.snapshots.incoming = shared, snapshotOffer{99, 70, true}, &incomingSnapshot{}
 		r.reserveSnapshotSpace()
 	}
 	if first.lacksSnapshotSpace() || !second.lacksSnapshotSpace() {
 		t.Fatal("only the second snapshot should wait")
 	}
-	if second.lead.offer.canWait = false; second.lacksSnapshotSpace() {
+	if second.lead.asFollower.offer.canWait = false; second.lacksSnapshotSpace() {
 		t.Error("the second snapshot waits although its quorum needs it")
 	}
-	first.snapshots.incoming, second.lead.offer.canWait = nil, true
+	first.snapshots.incoming, second.lead.asFollower.offer.canWait = nil, true
 	if first.reserveSnapshotSpace(); second.lacksSnapshotSpace() {
 		t.Error("the second snapshot still waits after the first has ended")
 	}
