@@ -29,7 +29,7 @@ const (
 	stageSplit       stage = "waits while its queue changes its shard" // shard_split.go, shard_split_throttle.go
 	stageConfirming  stage = "waits until reads are safe"              // request_confirm.go
 	stagePolling     stage = "waits for messages"                      // request_long_poll.go
-	stageRoom        stage = "waits for room in a window"              // request_window.go
+	stageWindow      stage = "waits for room in a window"              // request_window.go
 	stageEnqueued    stage = "waits for its log entry"                 // request_propose.go
 	stageInLog       stage = "is in the log"                           // request_propose.go, replica_apply.go
 	stageReading     stage = "waits for messages from the disk"        // request_cold_read.go, request_read.go
@@ -214,10 +214,10 @@ func (q *command) serve(s *service) {
 		return
 	}
 
-	if window, _, bytes := s.copyRoom(q); window != nil {
+	if window, _, bytes := s.copyWindow(q); window != nil {
 		since := s.r.clock.ticks
-		s.withRoom(window, q, bytes, nil, func(ticket *flow.Ticket) {
-			s.enqueue(pending{q: q, raw: q.raw, tickets: ticketPair{room: ticket}, since: since})
+		s.withCapacity(window, q, bytes, nil, func(ticket *flow.Ticket) {
+			s.enqueue(pending{q: q, raw: q.raw, tickets: ticketPair{output: ticket}, since: since})
 		})
 		return
 	}
@@ -326,13 +326,14 @@ func (s *service) decline(q operation) {
 	}
 }
 
-// endDelayedAttempt is for a request that must move to another leader or shard. If it has waited long for room, a second wait there could
-// outlast its attempt. It then returns with noRoom, so that its first replica can begin another attempt, and the result is true.
+// endDelayedAttempt is for a request that must move to another leader or shard, and reports whether it has rejected the request instead.
+// A request that has already waited in flow control could time out if it waited again there. After the rejection, the replica that
+// accepted the request retries with a new deadline.
 func (s *service) endDelayedAttempt(q *request) bool {
 	if !q.delayed || q.canceled {
 		return false
 	}
-	q.from.deliver(s, Result{Err: noRoom(q.req).Err()}, nil)
+	q.from.deliver(s, Result{Err: noCapacity(q.req).Err()}, nil)
 	return true
 }
 
@@ -418,10 +419,10 @@ func (c *Call) reroute(s *service, emptyAt Position) {
 
 // Step 6: the call ends, with its result, at its deadline, or because its client has left.
 
-// respond completes a call, unless it has found no room at the leader and may try again.
+// respond completes a call, unless the leader had no capacity and the call may try again.
 func (c *Call) respond(s *service, res Result) {
 	s.traceResult(c, &res)
-	if res.Err.Reason() == noRoom(c.Request) && s.extend(c, delayNoRoom) {
+	if res.Err.Reason() == noCapacity(c.Request) && s.extend(c, delayNoCapacity) {
 		s.park(c)
 		return
 	}

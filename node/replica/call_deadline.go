@@ -13,7 +13,7 @@ import (
 // An attempt is never cut short, because its outcome would be unknown. The total is bounded by when the last attempt may begin. A request
 // has one clock for that, which also counts its waits for admission and its earlier calls (Call.Waited). With the default timeout:
 //
-//	patience     10 s    admission, rounds with stale filters, and attempts that found no room or whose leader was lost or replaced
+//	patience     10 s    admission, retries with stale filters, and attempts that found no capacity or lost their leader
 //	CallTimeout   5 s    the last attempt
 //	transitTime   2.5 s  its response on a busy link
 //	total        17.5 s  for a send or Publish, within queue.RetryWindow; see Config.LongestRequest for the others
@@ -42,10 +42,11 @@ func (c *Config) transitTime() time.Duration { return c.CallTimeout / 2 }
 
 // These waits are parts of an attempt. The leader ends its own early enough for the response to arrive in time.
 
-// backlogWait bounds a wait for room, for the log or for the copy of a split. The other half of the attempt is for the commit and the link.
+// backlogWait bounds a wait for capacity, for the log or for the copy of a split. The other half of the attempt is for the commit and the
+// link.
 func (c *Config) backlogWait() time.Duration { return c.CallTimeout / 2 }
 
-// briefWait is a wait for room or on a link after which the attempt still has time for a whole backlogWait elsewhere.
+// briefWait is a wait for capacity or on a link after which the attempt still has time for a whole backlogWait elsewhere.
 func (c *Config) briefWait() time.Duration { return c.CallTimeout / 10 }
 
 // copyWait is the age of a Publish at which its response stops waiting for its copies to arrive.
@@ -78,12 +79,12 @@ func (s *service) startClock(c *Call) {
 type delay string
 
 const (
-	delayQuery     delay = "a query of another shard"
-	delayNoRoom    delay = "a lack of room at the leader"
-	delayBusyLink  delay = "a slow trip to a former leader"
-	delayRecall    delay = "its recall from a former leader"
-	delayNewLeader delay = "a change of leader"
-	delayTimeout   delay = "its timeout"
+	delayQuery      delay = "a query of another shard"
+	delayNoCapacity delay = "a lack of capacity at the leader"
+	delayBusyLink   delay = "a slow trip to a former leader"
+	delayRecall     delay = "its recall from a former leader"
+	delayNewLeader  delay = "a change of leader"
+	delayTimeout    delay = "its timeout"
 )
 
 // extend decides whether a call gets more time after a delay, and moves its deadline if another attempt begins.
@@ -95,14 +96,14 @@ func (s *service) extend(c *Call, why delay) (granted bool) {
 	f, _ := c.holder.(*sentCall)
 	switch why {
 	case delayQuery: // on a busy shard, the checks would otherwise leave a write too little time to learn its outcome
-	case delayNoRoom, delayBusyLink:
+	case delayNoCapacity, delayBusyLink:
 		if s.r.shutdown.requested { // a load balancer will soon close the connection
 			lastStart = c.arrived + s.r.cfg.backlogWait()
 		}
 		if r, ok := c.Request.(*wire.ReceiveMessageRequest); ok { // a shutdown ends a long poll in time
 			lastStart = max(lastStart, c.arrived+time.Duration(r.WaitTimeSeconds.Or(0))*time.Second)
 		}
-	case delayRecall: // a peek may have waited for room, and the former leader can no longer say so
+	case delayRecall: // a peek may have waited for capacity, and the former leader can no longer say so
 		if _, isPeek := c.Request.(*wire.PeekRequest); !isPeek {
 			return false
 		}
@@ -110,7 +111,7 @@ func (s *service) extend(c *Call, why delay) (granted bool) {
 	case delayNewLeader: // a former leader may learn the outcome only from its successor's first commit
 		return s.r.respondsToPings(f.to) && now < f.until+s.r.cfg.transitTime() && (now < f.until+s.r.electionTimeout() || s.isLargeCall(c))
 	case delayTimeout:
-		return s.r.respondsToPings(f.to) && now < c.deadline+s.r.cfg.transitTime() && s.needsRoom(c)
+		return s.r.respondsToPings(f.to) && now < c.deadline+s.r.cfg.transitTime() && s.needsCapacity(c)
 	}
 
 	c.deadline = max(c.deadline, min(now, lastStart)+s.r.cfg.CallTimeout)
@@ -147,9 +148,9 @@ func (s *service) wasQueued(f *sentCall) bool {
 	return s.r.cfg.Flow != nil && wire.IsSend(f.call.Request) && s.isLargeCall(f.call) && s.r.elapsed()-f.at > s.r.cfg.briefWait()
 }
 
-// needsRoom reports whether a call may both wait for room at the leader and cross a busy link: a large Publish before that wait, or a
-// response with messages after it. Any such response may be large, because a replica that lags does not know the sizes.
-func (s *service) needsRoom(c *Call) bool {
+// needsCapacity reports whether a call may both wait for capacity at the leader and cross a busy link: a large Publish before that wait, or
+// a response with messages after it. Any such response may be large, because a replica that lags does not know the sizes.
+func (s *service) needsCapacity(c *Call) bool {
 	if s.r.cfg.Flow == nil {
 		return false
 	}

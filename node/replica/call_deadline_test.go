@@ -25,7 +25,7 @@ func TestLongestSendFitsInTheRetryWindow(t *testing.T) {
 	}
 }
 
-// The leader has no room, and from some instant on its responses are lost, so that the last attempt takes as long as it may.
+// The leader has no capacity, and from some instant on its responses are lost, so that the last attempt takes as long as it may.
 func TestCallEndsWithinMaxRequestDuration(t *testing.T) {
 	c := DefaultConfig()
 	for _, req := range []wire.Request{largeNews(), receiveAll("q"), longPoll("q"), &wire.PeekRequest{QueueRef: refTo("q")}} {

@@ -48,9 +48,9 @@ type service struct {
 	confirmations confirmationTable
 	// polls has the long polls that wait for messages.
 	polls polls.Table[*receive]
-	// roomWaits has the operations that wait for room in a flow-control window, in order of arrival. A wait that has ended stays in the
+	// windowWaits has the operations that wait for capacity in a flow-control window, in order of arrival. A wait that has ended stays in the
 	// list until the next tick.
-	roomWaits []*roomWait
+	windowWaits []*windowWait
 	// stalledLines has the queues and windows in which an operation had waited for a whole tick, as of the latest tick. Receives that
 	// wait there reserve no messages.
 	stalledLines map[line]bool
@@ -116,7 +116,7 @@ func (s *service) becomeReady() {
 func (s *service) endLeadership() {
 	s.dropTransfers()
 	s.sendHeldResponses()
-	s.endRoomWaits()
+	s.endWindowWaits()
 	s.leaveWindows()
 
 	all := append(s.takeWaiting(), s.dropSplit()...)

@@ -47,7 +47,7 @@
 //   - A reservation is a claim on visible messages by a receive that is proposed but not yet applied.
 //   - A copy is a topic's message on its way to a subscribed queue. It waits in an outbox until that queue's shard accepts it.
 //   - A delivery hands a message to a consumer.
-//   - A window is a pool of bytes in package flow that bounds work in progress. An operation has room in it while it holds a ticket.
+//   - A window is a pool of bytes in package flow that bounds work in progress. A ticket is an operation's share of a window's capacity.
 //   - An expiry deferral is the part of a shard's state that postpones the expiry of messages while the time is in doubt.
 //   - A probe is a named rare path. The simulator counts probes to show that its seeds reach them.
 //
@@ -69,7 +69,7 @@
 //	replica_tick.go             periodic work and timers
 //	replica_checkpoint.go       syncing the state and truncating the log
 //	replica_log_retention.go    retaining the log for members that lag
-//	replica_evict.go            evicting kept messages to make room
+//	replica_evict.go            evicting kept messages to free space
 //	replica_status.go           status for health checks and metrics
 //	replica_coverage_probe.go   coverage probes
 //	replica_disk_space.go       behavior when disk space is low
@@ -99,7 +99,7 @@
 //	request_pipeline.go         when an entry may follow those in flight
 //	request_dedup.go            deduplication of sends that an SDK retries
 //	request_receive.go          ReceiveMessage
-//	request_window.go           waiting for room in a flow-control window
+//	request_window.go           waiting for capacity in a flow-control window
 //	request_cold_read.go        reading cold messages after their receive is applied
 //	request_publish.go          publishing to topics: waiting for the copies to arrive
 //	request_long_poll.go        long polls

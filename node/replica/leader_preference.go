@@ -21,7 +21,7 @@ func (r *Replica) preferred() topology.NodeID { return PreferredLeader(r.cfg.Sha
 // VotersInZone returns the voters that are in a leader zone, or all voters if there is none. The caller must not modify the result.
 //
 // The order spreads the leaders even if shards have different voters. It is by zone, because an order by ID could give one zone every turn.
-// It shifts after each round (a, b, b, a, a, b), because consecutive shards also alternate between the nodes of a zone.
+// The order shifts after each cycle (a, b, b, a, a, b), because consecutive shards also alternate between the nodes of a zone.
 func VotersInZone(shard topology.ShardID, voters []topology.NodeID, leaderZoneOf func(topology.NodeID) string) []topology.NodeID {
 	var inZone []topology.NodeID
 	for _, id := range voters {
@@ -34,8 +34,8 @@ func VotersInZone(shard topology.ShardID, voters []topology.NodeID, leaderZoneOf
 	}
 
 	slices.SortStableFunc(inZone, func(a, b topology.NodeID) int { return cmp.Compare(leaderZoneOf(a), leaderZoneOf(b)) })
-	round := shard / topology.ShardID(len(inZone))
-	return rotated(round, inZone)
+	cycle := shard / topology.ShardID(len(inZone))
+	return rotated(cycle, inZone)
 }
 
 func (r *Replica) votersInZone() []topology.NodeID {

@@ -55,9 +55,9 @@ func (r *Replica) Advance() {
 	r.takeEvents()
 	r.runClock()
 
-	// Each round moves work one stage on: from waiting operations into raft, from raft to the disk and the peers, and from the log into the
-	// state. A later stage can feed an earlier one, so the loop ends only after a round without progress. For example, an applied send
-	// makes a message visible, and the next round proposes the long poll that waits for it.
+	// Each pass moves work one stage on: from waiting operations into raft, from raft to the disk and the peers, and from the log into the
+	// state. A later stage can feed an earlier one, so the loop ends only after a pass without progress. For example, an applied send
+	// makes a message visible, and the next pass proposes the long poll that waits for it.
 	for r.failed == nil {
 		worked := r.service.propose()
 		worked = r.service.startConfirmation() || worked

@@ -18,8 +18,8 @@ import (
 type committedQueue struct {
 	entries []*raftpb.Entry // consecutive; the first one follows the applied index
 	next    *decodedEntry   // entries[0] while it waits for its prefetch; otherwise nil
-	// latestRound is how long the latest round of a prefetch took, which includes its wait behind those of other shards.
-	latestRound time.Duration
+	// latestReadRound is how long the latest read round of a prefetch took, which includes its wait behind those of other shards.
+	latestReadRound time.Duration
 }
 
 func (c *committedQueue) add(entries []*raftpb.Entry) { c.entries = append(c.entries, entries...) }
@@ -31,9 +31,9 @@ type decodedEntry struct {
 	commands []wire.Request
 	err      error // why it cannot be decoded
 
-	prefetch *queue.Prefetch // reads ahead what the commands will need; nil before the first round
-	reading  bool            // a round of the prefetch is in progress
-	waited   bool            // the latest round has waited for the device
+	prefetch *queue.Prefetch // reads ahead what the commands will need; nil before the first read round
+	reading  bool            // a read round of the prefetch is in progress
+	waited   bool            // the latest read round has waited for the device
 }
 
 // applyCommitted applies entries until one has to wait for the disk, and reports whether it applied any.
@@ -99,7 +99,8 @@ func (r *Replica) decode(entry *raftpb.Entry) *decodedEntry {
 	return e
 }
 
-// continuePrefetch starts the next round of an entry's prefetch if the previous one has completed. It reports whether one is in progress.
+// continuePrefetch starts the next read round of an entry's prefetch if the previous one has completed. It reports whether one is in
+// progress.
 func (r *Replica) continuePrefetch(e *decodedEntry) bool {
 	var reads []queue.Read
 	switch {
@@ -116,7 +117,7 @@ func (r *Replica) continuePrefetch(e *decodedEntry) bool {
 		r.awaitReads(r.env.Disk.State.Snapshot(), disk.Blocking, reads, func(waited bool) {
 			e.reading = false
 			e.waited = waited
-			r.committed.latestRound = r.elapsed() - began
+			r.committed.latestReadRound = r.elapsed() - began
 		})
 	}
 	return e.reading

@@ -31,7 +31,7 @@ const (
 	ProbeNoticeWithheld        Probe = "leader responds itself because a queue is near a limit"
 
 	// Flow control.
-	ProbeRoomAwaited     Probe = "receive waits for room for its response"
+	ProbeCapacityAwaited Probe = "receive waits for room for its response"
 	ProbeResponseReduced Probe = "receive limited to fewer messages under pressure"
 	ProbeCreditWithheld  Probe = "credit withheld for lack of response memory"
 	ProbeCreditExpired   Probe = "credit reclaimed after its lease"
@@ -111,7 +111,7 @@ var Probes = [...]Probe{
 	ProbeLeaderAnnounced, ProbeForwardStaleTerm, ProbeForwardDuplicated, ProbeForwardToNonLeader, ProbeOrphanedPollEnded,
 	ProbePolledQueueReplaced, ProbeReceiveOvertaken, ProbeResponseHeld,
 	ProbeFollowerResponded, ProbeNoticeIgnoredMemory, ProbeNoticeIgnoredDiverged, ProbeReadAwaitsAnnounced, ProbeNoticeWithheld,
-	ProbeRoomAwaited, ProbeResponseReduced, ProbeCreditWithheld, ProbeCreditExpired,
+	ProbeCapacityAwaited, ProbeResponseReduced, ProbeCreditWithheld, ProbeCreditExpired,
 	ProbePendingBytesLimit, ProbeEntryPipelined, ProbeProposalDropped, ProbeProposalLost, ProbeOutcomeInSnapshot,
 	ProbeTransfersSent, ProbeTransfersRetried, ProbeSplitChunkSent, ProbeSplitSendThrottled, ProbeCutoverSubmitted, ProbeCutoverWait,
 	ProbeLeaderDeposed, ProbeLeaderSteppedDown, ProbeSilentLeaderForgotten, ProbeExitedLeaderForgotten, ProbeFastElection,

@@ -35,7 +35,7 @@ func (s *service) nextLimits(now wire.Time) queue.Limits {
 	}
 
 	// The other shards may be idle, or the disk fast. Work that is waiting therefore doubles its share while the disk is prompt.
-	if isUrgent && due <= now && s.r.committed.latestRound < s.r.cfg.Tick {
+	if isUrgent && due <= now && s.r.committed.latestReadRound < s.r.cfg.Tick {
 		share = max(share, min(2*s.dueWork.share, maxGrownShare))
 	}
 	s.dueWork.share = share

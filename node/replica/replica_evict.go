@@ -12,15 +12,15 @@ import (
 //
 //	when                                                       each queue keeps at most
 //	a quota is exceeded                                        what the meter allows it; see quota.Meter.KeptLimit
-//	the leader's disk nears its reserve, or a voter's is low   three quarters of the shard's largest amount, in rounds
+//	the leader's disk nears its reserve, or a voter's is low   three quarters of the shard's largest amount, per step
 //
-// An eviction cannot be undone, and a disk can be low for a moment or because of other data. So the rounds are slow, and spare a shard
+// An eviction cannot be undone, and a disk can be low for a moment or because of other data. So the steps are slow, and spare a shard
 // whose kept messages are too small to have filled a disk.
 
 const (
 	evictionInterval = time.Second
-	// spaceEvictionInterval separates the rounds for disk space. The store frees the space only after a compaction, so compactionTime
-	// follows a round that should be enough.
+	// spaceEvictionInterval separates the eviction steps for disk space. The store frees the space only after a compaction, so compactionTime
+	// follows a step that should be enough.
 	spaceEvictionInterval, compactionTime = 10 * time.Second, 2 * time.Minute
 )
 
@@ -54,7 +54,7 @@ func (s *service) evictKept() {
 	}
 }
 
-// evict proposes one eviction. The next round repeats it if it fails.
+// evict proposes one eviction. If the eviction fails, evictKept proposes it again.
 func (s *service) evict(cmd *queue.EvictCommand, messages uint64, cause string) {
 	s.start(&Call{Request: cmd, Done: func(res Result) {
 		if res.Err == nil {
@@ -63,7 +63,7 @@ func (s *service) evict(cmd *queue.EvictCommand, messages uint64, cause string) 
 	}})
 }
 
-// keptLimitForSpace begins a round for disk space if one is due, and returns how many bytes each queue may keep in it.
+// keptLimitForSpace begins an eviction step for disk space if one is due, and returns how many bytes each queue may keep after that step.
 func (s *service) keptLimitForSpace(keptBytes uint64) uint64 {
 	if s.r.cfg.DiskSpace == nil || s.r.elapsed() < s.evictions.forSpace || keptBytes < s.r.cfg.SmallQueueBytes {
 		return math.MaxUint64

@@ -127,7 +127,7 @@ func (r *Replica) tickRaft(own leadership.Conditions) {
 func (s *service) tickCalls() {
 	// The leader's own limits come before the deadlines: their rejections tell a client that its request had no effect.
 	s.tickCredits()
-	s.endRoomWaits()
+	s.endWindowWaits()
 	s.shedSends()
 
 	// An expired call only marks its operation as canceled, so the removal of such operations follows.

@@ -29,8 +29,8 @@ func (s *service) readWindow(id queue.ID) (window *flow.Pool, cost int) {
 	return s.r.cfg.Flow.ReadWindow(), cost
 }
 
-// enqueueAfterReads enqueues a command. One that keeps or restores cold or large messages first waits for room in the read window, because
-// its own size does not show that work.
+// enqueueAfterReads enqueues a command. A command that keeps or restores cold or large messages first waits for capacity in the read
+// window, because its own size does not show that work.
 func (s *service) enqueueAfterReads(q *command) {
 	raw := s.abridgeUsers(q)
 	copied, cost := s.r.machine.KeptWork(q.req, s.r.now())
@@ -42,17 +42,17 @@ func (s *service) enqueueAfterReads(q *command) {
 		return
 	}
 
-	s.withRoom(s.r.cfg.Flow.ReadWindow(), q, cost, nil, func(reads *flow.Ticket) {
+	s.withCapacity(s.r.cfg.Flow.ReadWindow(), q, cost, nil, func(reads *flow.Ticket) {
 		s.enqueue(pending{q: q, raw: raw, copied: copied, tickets: ticketPair{reads: reads}})
 	})
 }
 
 // complete passes the result of a command to its operation, as soon as it has all its messages.
 func (s *service) complete(c pending, res queue.Result, at Position) {
-	tickets := c.tickets // others get the room only after the result has been charged in its place
+	tickets := c.tickets // others get the capacity only after the result has been charged in its place
 	c.tickets = ticketPair{}
 	s.retire(c)
-	tickets.room.Replicated()
+	tickets.output.Replicated()
 	tickets.reads.Replicated()
 
 	if len(res.Unread) == 0 {

@@ -11,11 +11,11 @@ import (
 )
 
 // confirmationTable holds operations until a quorum has confirmed that this replica is still the leader (raft's ReadIndex). At most one
-// round is in flight. Operations that arrive during a round share the next one, because the current read index may predate them.
+// ReadIndex round is in flight. Operations that arrive during a round share the next one, because the current read index may predate them.
 type confirmationTable struct {
-	// waiting has the operations for the next round.
+	// waiting has the operations for the next ReadIndex round.
 	waiting []operation
-	// confirming has the operations of the round in flight, and context identifies that round.
+	// confirming has the operations of the ReadIndex round in flight, and context identifies that round.
 	//
 	// Invariant: confirming is empty if context is nil.
 	confirming []operation
@@ -24,7 +24,7 @@ type confirmationTable struct {
 	index uint64
 	// announced is leaderState.announced when the round began. The read index is at least that high.
 	announced uint64
-	// count is the number of rounds started in this boot. It makes contexts unique, so it outlasts the leadership.
+	// count is the number of ReadIndex rounds started in this boot. It makes contexts unique, so it outlasts the leadership.
 	count uint64
 	// timed has the confirmed reads that wait for a tick command to advance queue time.
 	timed []*read
@@ -69,15 +69,15 @@ func (s *service) startConfirmation() bool {
 	return true
 }
 
-// restart moves the operations of the round in flight to the next round. A membership change requires this: raft does not re-evaluate a
-// pending round, which would never complete if only one voter remains.
+// restart moves the operations of the ReadIndex round in flight to the next round. A membership change requires this: raft does not
+// re-evaluate a pending round, which would never complete if only one voter remains.
 func (t *confirmationTable) restart() {
 	t.waiting = append(t.confirming, t.waiting...)
 	t.confirming = nil
 	t.context = nil
 }
 
-// readConfirmed records the read index of the round in flight. It ignores the results of abandoned rounds.
+// readConfirmed records the read index of the ReadIndex round in flight. It ignores the results of abandoned rounds.
 func (s *service) readConfirmed(c raft.ReadState) {
 	if t := &s.confirmations; t.context != nil && bytes.Equal(c.RequestCtx, t.context) {
 		// A follower may have acknowledged writes that this leader does not yet know to be committed.
@@ -89,7 +89,7 @@ func (s *service) readConfirmed(c raft.ReadState) {
 	}
 }
 
-// runConfirmed resumes the operations of a confirmed round, once its read index is applied.
+// runConfirmed resumes the operations of a confirmed ReadIndex round, once its read index is applied.
 func (s *service) runConfirmed() {
 	t := &s.confirmations
 	if t.context == nil || t.index == 0 || s.r.applied.Index < t.index {
@@ -119,8 +119,8 @@ func (s *service) runConfirmed() {
 	}
 }
 
-// dropCanceledConfirmations declines the abandoned operations. They would pile up while a round waits for an announced entry that cannot
-// commit, as when one follower is down and the other's disk hangs.
+// dropCanceledConfirmations declines the abandoned operations. They would pile up while a ReadIndex round waits for an announced entry that
+// cannot commit, as when one follower is down and the other's disk hangs.
 func (s *service) dropCanceledConfirmations() {
 	declineIfCanceled := func(q operation) bool {
 		if q.base().canceled {

@@ -31,7 +31,7 @@ type request struct {
 	from     requester
 	arrived  time.Duration // when the request reached its first node, on this replica's monotonic clock
 	canceled bool          // the requester has stopped waiting
-	delayed  bool          // it has waited for room for more than briefWait; see endDelayedAttempt
+	delayed  bool          // it has waited for capacity for more than briefWait; see endDelayedAttempt
 	redirect redirectCheck // see divert
 	emptyAt  Position      // where a receive last found its queue empty; zero if it has not
 	ticket   *flow.Ticket  // the response's charge to its window; nil until there is a response with messages

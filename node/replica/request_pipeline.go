@@ -32,8 +32,8 @@ func (s *service) measureRoundTrip() {
 	s.pacer.MeasureRoundTrip(trips, topology.Quorum(len(s.r.members.Voters)))
 }
 
-// pipelineHasRoom reports whether a new entry may follow those in flight.
-func (s *service) pipelineHasRoom() bool {
+// pipelineAllowsEntry reports whether a new entry may follow those in flight.
+func (s *service) pipelineAllowsEntry() bool {
 	p := &s.proposer
 	switch n := len(p.inFlight); {
 	case n == 0:

@@ -49,12 +49,12 @@ type pending struct {
 
 // ticketPair is a command's share of the windows. Either ticket may be nil.
 type ticketPair struct {
-	room  *flow.Ticket // for a receive's response or a Publish's copies
-	reads *flow.Ticket // for the disk reads of a receive, or of a command that keeps or restores messages
+	output *flow.Ticket // for a receive's response or a Publish's copies
+	reads  *flow.Ticket // for the disk reads of a receive, or of a command that keeps or restores messages
 }
 
 func (t ticketPair) release() {
-	t.room.Release()
+	t.output.Release()
 	t.reads.Release()
 }
 
@@ -131,7 +131,7 @@ func (s *service) mayEnqueue(q *request, raw []byte) bool {
 	}
 	switch q.req.(type) {
 	case *queue.AcceptCommand, *queue.IngestCommand:
-		needed = 1 // smaller commands would take all room before a whole batch fits; its sender has only one in flight
+		needed = 1 // smaller commands would use up the limit before a whole batch fits; its sender has only one in flight
 	}
 
 	if ahead > 0 && ahead+needed > s.r.cfg.Budget.PendingLimit(s.r.cfg.MaxPendingBytes) {
@@ -312,9 +312,9 @@ func (s *service) dropWaiting(match func(pending) bool, then func(operation)) bo
 // mayPropose reports whether this replica serves as leader and can propose an entry now.
 func (s *service) mayPropose() bool { return s.r.lead.ready && s.mayAppend() }
 
-// mayAppend reports whether the pipeline has room, and the leader knows the time and has not diverged.
+// mayAppend reports whether the pipeline allows another entry, and the leader knows the time and has not diverged.
 func (s *service) mayAppend() bool {
-	return s.pipelineHasRoom() && s.r.clusterNow() != 0 && !s.r.divergence.Diverged()
+	return s.pipelineAllowsEntry() && s.r.clusterNow() != 0 && !s.r.divergence.Diverged()
 }
 
 // claimTurn is mayAppend for an entry that is tried only at ticks. Sustained load may keep the pipeline full at every tick.

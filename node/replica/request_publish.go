@@ -15,8 +15,8 @@ import (
 // publishers cannot outrun the fan-out. The response does not wait for a stalled outbox, so a shard that is down delays only its own
 // subscribers.
 //
-// The topics of a shard share its outboxes. A Publish therefore needs room for all its copies in the shard's CopyWindow, which keeps
-// the backlog in front of a light topic short. It keeps the room until they have arrived, or their shards are down.
+// The topics of a shard share its outboxes. A Publish therefore needs capacity for all its copies in the shard's CopyWindow, which keeps
+// the backlog in front of a light topic short. The Publish keeps its ticket until the copies have arrived, or their shards are down.
 
 // publishTable tracks the pending copies of the shard's topics on the leader.
 type publishTable struct {
@@ -30,7 +30,7 @@ type heldPublish struct {
 	q       *command // nil once it has been responded to
 	result  Result
 	pending []queue.OutboxPosition // what the response waits for
-	ticket  *flow.Ticket           // its room in the shard's CopyWindow; nil once released, or without flow control
+	ticket  *flow.Ticket           // its capacity in the shard's CopyWindow; nil once released, or without flow control
 	owed    []queue.OutboxPosition // what the ticket waits for
 	copies  uint64                 // the most in one outbox
 }
@@ -44,8 +44,8 @@ type outboxProgress struct {
 	owed   uint64        // the latest result of owe
 }
 
-// copyRoom returns the window in which a command needs room for its copies. The window is nil unless the command is a Publish.
-func (s *service) copyRoom(q *command) (window *flow.Pool, copies, bytes int) {
+// copyWindow returns the window in which a command needs capacity for its copies. The window is nil unless the command is a Publish.
+func (s *service) copyWindow(q *command) (window *flow.Pool, copies, bytes int) {
 	publish, ok := q.req.(*wire.PublishRequest)
 	if !ok || s.r.cfg.Flow == nil {
 		return nil, 0, 0
@@ -57,7 +57,7 @@ func (s *service) copyRoom(q *command) (window *flow.Pool, copies, bytes int) {
 func (s *service) holdPublish(q *command, result Result, ends []queue.OutboxPosition) {
 	q.from.reached(s, stageCopies)
 	h := heldPublish{q: q, result: result, pending: ends}
-	if window, copies, bytes := s.copyRoom(q); window != nil {
+	if window, copies, bytes := s.copyWindow(q); window != nil {
 		h.ticket = window.Charge(q.req.Resource().Key(), bytes)
 		for _, end := range ends {
 			n := min(s.extendOutbox(end), uint64(copies))
@@ -95,18 +95,18 @@ func (t *publishTable) noteFailure(shard uint32, err *wire.Error) {
 	}
 }
 
-// owe returns the position that an outbox must settle before a Publish releases its room. Normally that is end, where its own copies end.
+// owe returns the position that an outbox must settle before a Publish releases its ticket. Normally that is end, where its own copies end.
 //
-// After an outage, however, the outbox has an old backlog that holds no room, and waiting for all of it would block the topics. Each new
+// After an outage, however, the outbox has an old backlog that holds no tickets, and waiting for all of it would block the topics. Each new
 // copy then waits for only two older ones, so the backlog shrinks while the topics stay open. For example, if copies 100 to 999 are
-// pending, a Publish of 5 copies releases its room at position 110, and the next one at 120.
+// pending, a Publish of 5 copies releases its ticket at position 110, and the next one at 120.
 func (s *service) owe(end queue.OutboxPosition, copies uint64) queue.OutboxPosition {
 	p := s.publishes.progress[queue.TargetShard(end.To)]
 	p.owed = min(end.Next, max(p.owed, p.first)+2*copies)
 	return queue.OutboxPosition{To: end.To, Next: p.owed}
 }
 
-// releasePublishes sends the held responses, and returns the room, that need not wait any longer.
+// releasePublishes sends the held responses, and releases the tickets, that need not wait any longer.
 func (s *service) releasePublishes() {
 	t := &s.publishes
 	s.trackOutboxes()

@@ -53,7 +53,7 @@ func TestPublishWaitsForCopyForwardedAcrossTwoSplits(t *testing.T) {
 	settle(0, 0, queue.Forwarded)
 	settle(1, 0, queue.Forwarded)
 	if settle(0, 1, queue.Accepted); c.ended {
-		t.Fatal("the response did not wait for the delivery to shard 3")
+		t.Fatal("the response did not wait for the copy to shard 3")
 	}
 	if settle(3, 0, queue.Accepted); !c.ended || c.res.Err != nil {
 		t.Errorf("ended %t with %v, want success", c.ended, c.res.Err)
@@ -65,7 +65,7 @@ func TestPublishWaitsOnceForStalledOutbox(t *testing.T) {
 	w.lose = isCrossShard
 	first := submit(w.leader(), publishNews())
 	if w.settle(); first.ended {
-		t.Fatal("the response did not wait for the delivery")
+		t.Fatal("the response did not wait for the copy")
 	}
 	if w.run(DefaultConfig().CallTimeout / 4); !first.ended || first.res.Err != nil {
 		t.Fatalf("ended %t with %v, want success", first.ended, first.res.Err)

@@ -45,7 +45,7 @@ func TestTopicAcceptsPublishesWhileBacklogDrains(t *testing.T) {
 	deliver := func(copies uint64) {
 		for leader.Status().FanOut.Delivered < copies {
 			if !w.round() {
-				t.Fatalf("delivery stopped at %+v", leader.Status().FanOut)
+				t.Fatalf("the copies stopped at %+v", leader.Status().FanOut)
 			}
 		}
 	}
@@ -65,7 +65,7 @@ func TestPublishesForwardedTogetherHoldWindowCapacitySeparately(t *testing.T) {
 	s.publishes.track(1, &outboxProgress{})
 	for _, want := range []uint64{4, 8, 10} {
 		if got := s.owe(end, 2).Next; got != want {
-			t.Errorf("the room is held until position %d, want %d", got, want)
+			t.Errorf("the capacity is held until position %d, want %d", got, want)
 		}
 	}
 }
@@ -79,7 +79,7 @@ func TestWaitingTransferMovesToTheWindowOfTheNextLeader(t *testing.T) {
 	}
 	submit(leader, largeNews())
 	if w.run(leader.cfg.Tick); w.stored("q") != "0" {
-		t.Fatal("the transfer did not wait for room")
+		t.Fatal("the transfer did not wait for capacity")
 	}
 	control.SetLeader(0, 1)
 	if w.run(leader.cfg.Tick); w.stored("q") != "1" {

@@ -13,7 +13,7 @@ type read struct {
 	asOf wire.Time // the queue time that the state must reach before the read executes
 }
 
-// respond executes the read. A peek returns messages, so it first waits for room and for the disk.
+// respond executes the read. A peek returns messages, so it first waits for capacity and for the disk.
 func (q *read) respond(s *service) {
 	peek, ok := q.req.(*wire.PeekRequest)
 	if !ok {
@@ -26,7 +26,7 @@ func (q *read) respond(s *service) {
 	if peek.Deleted { // the sizes of the queue's messages say nothing about those that it keeps
 		bytes = 2 * wire.MaxMessageBytes
 	}
-	s.withRoom(s.responseWindow(&q.request), q, bytes, nil, func(ticket *flow.Ticket) {
+	s.withCapacity(s.responseWindow(&q.request), q, bytes, nil, func(ticket *flow.Ticket) {
 		q.from.reached(s, stageReading)
 		s.r.afterPrefetch(s.r.machine.PrefetchPeek(peek, s.r.now()), func() {
 			if !s.r.lead.ready { // the replica has lost its leadership while it waited

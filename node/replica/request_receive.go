@@ -68,8 +68,8 @@ func (s *service) visibleByNow(id queue.ID) bool {
 	return ok && due <= s.r.now()
 }
 
-// enqueueReceive enqueues a receive for at most n messages once its response has room, and returns how many messages that reserves for now.
-// incoming is the size of each message that is anticipated, or 0.
+// enqueueReceive enqueues a receive for at most n messages once the response window has capacity, and returns how many messages the receive
+// reserves for now. incoming is the size of each message that is anticipated, or 0.
 func (s *service) enqueueReceive(q *receive, n, incoming int) int {
 	window := s.responseWindow(&q.request)
 	readWindow, readCost := s.readWindow(q.poll.Queue)
@@ -90,12 +90,12 @@ func (s *service) enqueueReceive(q *receive, n, incoming int) int {
 	reserve := func() reservation { return s.polls.Reserve(q.poll.Queue, n) }
 	since := s.r.elapsed()
 	reached := min(stored, max(n, s.r.machine.ExpectedMoves(q.poll.Queue, s.r.now())))
-	s.withRoom(window, q, max(s.expectedBytes(q.poll.Queue, n), n*incoming), reserve, func(room *flow.Ticket) {
-		w := s.withRoom(readWindow, q, reached*readCost, reserve, func(reads *flow.Ticket) {
-			s.enqueue(pending{q: q, raw: raw, reserved: reserve(), tickets: ticketPair{room, reads}})
+	s.withCapacity(window, q, max(s.expectedBytes(q.poll.Queue, n), n*incoming), reserve, func(output *flow.Ticket) {
+		w := s.withCapacity(readWindow, q, reached*readCost, reserve, func(reads *flow.Ticket) {
+			s.enqueue(pending{q: q, raw: raw, reserved: reserve(), tickets: ticketPair{output, reads}})
 		})
 		if w != nil {
-			w.follow(room, since)
+			w.follow(output, since)
 		}
 	})
 	return s.polls.Reserved(q.poll.Queue) - before

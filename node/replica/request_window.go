@@ -9,21 +9,21 @@ import (
 	"sqsd/wire"
 )
 
-// A leader takes or reads messages only after it has reserved room for them in the response window of the node that will respond. Once the
+// A leader takes or reads messages only after reserving capacity in the response window of the node that will respond. Once the
 // response exists, its actual size replaces the reservation (call_credit.go).
 
-// roomWait is an operation that waits for room in a window.
-type roomWait struct {
+// windowWait is an operation that waits for capacity in a window.
+type windowWait struct {
 	q        operation // nil once the wait has ended
 	line     line
-	ticket   *flow.Ticket  // its place in the line, and then its room
-	held     *flow.Ticket  // its room in an earlier window; may be nil
+	ticket   *flow.Ticket  // its place in the line, and then its capacity
+	held     *flow.Ticket  // its capacity in an earlier window; may be nil
 	reserved reservation   // the messages that a receive keeps from other polls; zero once the line has stalled
 	since    time.Duration // when it began to wait, for this window or the earlier one
 }
 
 // follow makes this wait the second of an operation that has a ticket in another window. Both waits share one time limit.
-func (w *roomWait) follow(held *flow.Ticket, since time.Duration) { w.held, w.since = held, since }
+func (w *windowWait) follow(held *flow.Ticket, since time.Duration) { w.held, w.since = held, since }
 
 // line identifies the operations of one queue that wait for one window.
 type line struct {
@@ -31,8 +31,9 @@ type line struct {
 	queue  string
 }
 
-// noRoom is the reason for rejecting a request that has waited too long. The responding node tries again for a while; see service.extend.
-func noRoom(req wire.Request) wire.Reason {
+// noCapacity is the reason for rejecting a request that has waited too long. The responding node tries again for a while; see
+// service.extend.
+func noCapacity(req wire.Request) wire.Reason {
 	if wire.IsSend(req) {
 		return wire.ReasonCopyWindow
 	}
@@ -64,17 +65,17 @@ func (s *service) portion(window *flow.Pool, q *receive, n, size int) int {
 	return portion
 }
 
-// expectedBytes returns the room to reserve for n messages, whose sizes are unknown until they are read. A quarter of the worst case bounds
-// the error, and keeps a rare large message from slowing a queue of small ones.
+// expectedBytes returns the capacity to reserve for n messages, whose sizes are unknown until they are read. A quarter of the worst case
+// bounds the error, and keeps a rare large message from slowing a queue of small ones.
 func (s *service) expectedBytes(id queue.ID, n int) int {
 	stored, mean, largest := s.r.machine.MessageSizes(id)
 	return min(n, stored) * max(mean, largest/4)
 }
 
-// withRoom calls then, at once or later, with a ticket that it must release. Until then the operation keeps its reservation, so that a
+// withCapacity calls then, at once or later, with a ticket that it must release. Until then the operation keeps its reservation, so that a
 // short wait wakes no other long poll. In a line that has stalled for a tick it does not, which leaves the messages to other nodes.
 // The result is nil if the operation does not wait.
-func (s *service) withRoom(window *flow.Pool, q operation, bytes int, reserve func() reservation, then func(*flow.Ticket)) *roomWait {
+func (s *service) withCapacity(window *flow.Pool, q operation, bytes int, reserve func() reservation, then func(*flow.Ticket)) *windowWait {
 	if window == nil {
 		then(nil)
 		return nil
@@ -86,13 +87,13 @@ func (s *service) withRoom(window *flow.Pool, q operation, bytes int, reserve fu
 		return nil
 	}
 
-	s.r.probe(ProbeRoomAwaited)
-	q.base().from.reached(s, stageRoom)
-	w := &roomWait{q: q, line: line{window, name}, since: s.r.elapsed()}
+	s.r.probe(ProbeCapacityAwaited)
+	q.base().from.reached(s, stageWindow)
+	w := &windowWait{q: q, line: line{window, name}, since: s.r.elapsed()}
 	if reserve != nil && !s.stalledLines[w.line] {
 		w.reserved = reserve()
 	}
-	s.roomWaits = append(s.roomWaits, w)
+	s.windowWaits = append(s.windowWaits, w)
 
 	w.ticket = window.Wait(name, bytes, s.r.later(func() {
 		if w.q != nil {
@@ -117,21 +118,21 @@ func (r *Replica) later(f func()) func() {
 	return func() { r.cfg.Post(r.cfg.Shard, func(*Replica) { r.completions = append(r.completions, f) }) }
 }
 
-// endRoomWaits ends the waits that have expired or were canceled, and all of them on a non-leader.
-func (s *service) endRoomWaits() {
-	waits := s.roomWaits
+// endWindowWaits ends the waits that have expired or were canceled, and all of them on a non-leader.
+func (s *service) endWindowWaits() {
+	waits := s.windowWaits
 	now := s.r.elapsed()
-	s.roomWaits = nil
+	s.windowWaits = nil
 	clear(s.stalledLines)
 
 	for _, w := range waits {
 		switch {
 		case w.q == nil:
 		case !s.r.lead.ready || w.q.base().canceled:
-			s.decline(s.endRoomWait(w))
+			s.decline(s.endWindowWait(w))
 		case now-w.since >= s.r.cfg.backlogWait():
-			q := s.endRoomWait(w).base()
-			s.finish(q, Result{Err: noRoom(q.req).Err()})
+			q := s.endWindowWait(w).base()
+			s.finish(q, Result{Err: noCapacity(q.req).Err()})
 		default:
 			w.q.base().delayed = w.q.base().delayed || now-w.since > s.r.cfg.briefWait()
 			if now-w.since >= s.r.cfg.Tick {
@@ -139,13 +140,13 @@ func (s *service) endRoomWaits() {
 				w.reserved = reservation{}
 				s.stalledLines[w.line] = true
 			}
-			s.roomWaits = append(s.roomWaits, w)
+			s.windowWaits = append(s.windowWaits, w)
 		}
 	}
 }
 
-// leaveWindows returns the room of the commands in flight. A shard without a quorum would otherwise keep it from the node's other shards.
-// If such a command commits after all, its result is charged without a reservation.
+// leaveWindows releases the tickets of the commands in flight. A shard without a quorum would otherwise keep that capacity from the node's
+// other shards. If such a command commits after all, its result is charged without a reservation.
 func (s *service) leaveWindows() {
 	for _, e := range s.proposer.inFlight {
 		for _, c := range e.commands {
@@ -154,7 +155,7 @@ func (s *service) leaveWindows() {
 	}
 }
 
-func (s *service) endRoomWait(w *roomWait) (q operation) {
+func (s *service) endWindowWait(w *windowWait) (q operation) {
 	q = w.q
 	w.q = nil
 	w.ticket.Release()

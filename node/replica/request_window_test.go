@@ -205,10 +205,10 @@ func TestShardWithoutQuorumLeavesTheReadWindowToOthers(t *testing.T) {
 	w.isolate(leader.cfg.Node)
 	submit(leader, receiveAll("q"))
 	if w.settle(); window.Try("q", 1) != nil {
-		t.Fatal("the receive holds no room")
+		t.Fatal("the receive holds no capacity")
 	}
 	if w.run(3 * leader.electionTimeout()); window.Try("q", 1) == nil {
-		t.Error("the former leader still holds its room")
+		t.Error("the former leader still holds its capacity")
 	}
 }
 
@@ -225,6 +225,6 @@ func TestShardWithoutQuorumLeavesTheResponseWindowToOthers(t *testing.T) {
 	}
 
 	if w.run(time.Minute); window.Try("in another shard", 12<<10) == nil {
-		t.Error("the former leader still holds its room")
+		t.Error("the former leader still holds its capacity")
 	}
 }

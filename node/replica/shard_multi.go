@@ -98,7 +98,7 @@ func (s *service) listPage(c *Call, maxResults wire.OptInt, part func(size int32
 
 // shareOfPage returns how many names of a page one shard is unlikely to exceed: its mean plus four standard deviations.
 func (c *Config) shareOfPage(limit int32) int32 {
-	parts := c.Shards // a shard that has not split in this round of linear hashing holds 1/parts of the names
+	parts := c.Shards // a shard that has not split at the current level of linear hashing holds 1/parts of the names
 	for c.Settled != nil && 2*parts <= c.Settled() {
 		parts *= 2
 	}

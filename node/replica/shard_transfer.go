@@ -23,7 +23,7 @@ type transferTable map[uint32]*transfer
 type transfer struct {
 	calls    shardCalls    // the AcceptCommand, while it awaits a response
 	ticket   *flow.Ticket  // in the transfer window, until the target responds
-	awaits   *flow.Pool    // the window in which it waits for room, if any
+	awaits   *flow.Pool    // the window in which it waits for capacity, if any
 	since    time.Duration // when it was sent, or began to wait
 	accepted bool          // only its settlement remains
 }
@@ -67,7 +67,8 @@ func (s *service) mustRestart(to uint32, h *transfer) bool {
 	return s.r.elapsed() >= h.since+2*s.r.cfg.CallTimeout || s.r.env.Hooks.Fires(hook.RestartTransfer)
 }
 
-// reserveTransfer reports whether a batch has room. If not, the transfer starts again once it has, and holds no messages meanwhile.
+// reserveTransfer reports whether the transfer window has capacity for a batch. If not, the transfer holds no messages, and starts again
+// once the window has.
 func (s *service) reserveTransfer(to uint32, h *transfer, bytes int) bool {
 	if s.r.cfg.Flow == nil || h.ticket != nil {
 		return true
@@ -115,7 +116,7 @@ func (s *service) saveOutbox(to uint32) bool {
 }
 
 func (s *service) startTransfer(to uint32, h *transfer, maxBytes int) {
-	isWanted := s.transfers[to] == h && slices.Contains(s.r.machine.TransferTargets(), to) // it may have waited for the disk or for room
+	isWanted := s.transfers[to] == h && slices.Contains(s.r.machine.TransferTargets(), to) // it may have waited for the disk or for capacity
 	if !isWanted || !s.saveOutbox(to) {
 		s.endTransfer(to, h)
 		return

@@ -111,6 +111,6 @@ func (r *Replica) blocksSnapshot() bool {
 		return false
 	}
 
-	room := free + r.diskBytes(store.StateRange(r.cfg.Shard)) // other generations are part of this snapshot, or about to be reclaimed
-	return size <= room && size+r.diskBytes(r.state.Bounds()) > room
+	usable := free + r.diskBytes(store.StateRange(r.cfg.Shard)) // other generations are part of this snapshot, or about to be reclaimed
+	return size <= usable && size+r.diskBytes(r.state.Bounds()) > usable
 }

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// roundTicks is the least length of a round. A stall extends its round, so it counts once however long it is.
+	// roundTicks is the least length of a measurement round. A stall extends its round, so it counts once however long it is.
 	roundTicks = 8
 	// leastSamples is the fewest samples over which a node averages the lateness of its own timers. A stall that begins with a round is its
 	// only sample, whereas peers that share the stall may average it with a round of punctual ones.

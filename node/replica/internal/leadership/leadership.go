@@ -140,14 +140,14 @@ func (f *Facts) prefers(p, q Peer) bool {
 // pause returns the interval between transfers. A leader cannot propose during one, so it backs off once it has tried every candidate,
 // by up to three doublings, unless waiting prolongs an outage.
 func (f *Facts) pause() time.Duration {
-	rounds := f.Attempts
+	doublings := f.Attempts
 	switch unfit := f.Own.rank() > 0; {
-	case unfit && rounds == 0, f.BlocksSends && f.Rejected:
+	case unfit && doublings == 0, f.BlocksSends && f.Rejected:
 		return 0
 	case f.BlocksSends:
 		return 2 * f.ElectionTimeout // a lost transfer takes one, which leaves the other for receives and deletes
 	case unfit:
-		rounds /= max(1, len(f.Peers))
+		doublings /= max(1, len(f.Peers))
 	}
-	return 3 * f.ElectionTimeout << min(rounds, 3)
+	return 3 * f.ElectionTimeout << min(doublings, 3)
 }
