@@ -51,7 +51,23 @@
 //   - An expiry deferral is the part of a shard's state that postpones the expiry of messages while the time is in doubt.
 //   - A probe is a named rare path. The simulator counts probes to show that its seeds reach them.
 //
-// # Related packages
+// # Who owns what
+//
+// [Replica] is the raft loop, and service the request layer on top of it. Both are made of components, such as leaderView, peerState and
+// proposer. Only the file that declares a component assigns its fields, which cmd/internal/lint checks. The components that need nothing
+// but values are packages:
+//
+//	budget               the limits that the replicas of a node share
+//	clocks               the node's time, and whether it may expire messages
+//	fitness              whether a node is too slow to lead
+//	internal/catchup     how much log to retain for members that lag, and how fast they replay it
+//	internal/credit      the leases on forwarded responses
+//	internal/divergence  whether the replica's state differs from its shard's
+//	internal/leadership  when to transfer leadership, and to which voter
+//	internal/pipeline    when an entry may follow those in flight
+//	internal/polls       the waiting long polls, and reservations
+//	internal/sessions    the deduplication of forwarded calls
+//	internal/snapshot    the transport of a snapshot's chunks
 //
 // node/README.md lists the packages above and below the replica.
 //

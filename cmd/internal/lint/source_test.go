@@ -94,6 +94,7 @@ type source struct {
 	fset  *token.FileSet
 	files []*ast.File
 	info  *types.Info
+	pkg   *types.Package
 }
 
 // load parses and type-checks a package.
@@ -110,7 +111,8 @@ func load(t *testing.T, p *goPackage, all map[string]*goPackage) *source {
 	config := types.Config{Importer: importer.ForCompiler(s.fset, "gc", func(path string) (io.ReadCloser, error) {
 		return os.Open(all[path].Export)
 	})}
-	if _, err := config.Check(p.ImportPath, s.fset, s.files, s.info); err != nil {
+	var err error
+	if s.pkg, err = config.Check(p.ImportPath, s.fset, s.files, s.info); err != nil {
 		t.Fatal(err)
 	}
 	return s

@@ -1,5 +1,6 @@
 // Package clocks decides what time it is, and whether that time may expire messages. Both decisions are pure functions: [Decide] runs once
-// for a node, and [Postpone] for each log entry.
+// for a node, and [Postpone] for each log entry. The replicas of a node share the readings in a [Table], and the decision in a
+// [SharedTime].
 //
 // A clock reading is an offset: the wall clock minus the local monotonic clock. It therefore stays valid as time passes.
 package clocks
