@@ -1,6 +1,8 @@
 package world
 
 import (
+	"io/fs"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -39,6 +41,38 @@ func TestHooksCombineAndReplay(t *testing.T) {
 	}
 	if hash := Run(saved, Options{}).Hash; hash != report.Hash {
 		t.Errorf("the saved plan has the hash %x, want %x", hash, report.Hash)
+	}
+}
+
+// A hold point that is named after a missing package would silently never match.
+func TestHoldsNameOnlyPackagesOfTheNode(t *testing.T) {
+	packages := map[string]bool{}
+	err := filepath.WalkDir("../../node", func(path string, _ fs.DirEntry, err error) error {
+		if strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") {
+			packages[filepath.Base(filepath.Dir(path))] = true
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, pkg := range waitsForCaller {
+		if !packages[pkg] {
+			t.Errorf("waitsForCaller names package %s, which is not in node", pkg)
+		}
+	}
+	for _, kind := range taskHolds {
+		if pkg := strings.TrimPrefix(string(kind.point), "hold-"); !packages[pkg] || slices.Contains(waitsForCaller, pkg) {
+			t.Errorf("%s can never match: package %s is not in node, or is in waitsForCaller", kind.point, pkg)
+		}
+	}
+	for command, points := range commandHolds {
+		for _, point := range points {
+			if !slices.ContainsFunc(taskHolds, func(kind hookKind) bool { return kind.point == point }) {
+				t.Errorf("commandHolds names %s for %s, which is not among taskHolds", point, command)
+			}
+		}
 	}
 }
 

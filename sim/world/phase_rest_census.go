@@ -45,6 +45,12 @@ var keptAtRest = []string{
 	"replica.Replica.machine",  // see countTransfers; the specification and the comparison of replicas cover the rest
 }
 
+// These fields count a node's replicas or shards, not its requests.
+const (
+	replicaCounter = "budget.Budget.replicas"
+	shardOffsets   = "replica.service.offsets"
+)
+
 // restingTasks exceeds the number of a node's permanent tasks.
 const restingTasks = 12
 
@@ -139,7 +145,7 @@ func (c *census) walk(v reflect.Value, field string, limit int) {
 	case reflect.Struct:
 		c.walkStruct(v, field, limit)
 	case reflect.Int, reflect.Int32, reflect.Int64:
-		if field == "budget.Budget.replicas" {
+		if field == replicaCounter {
 			c.note(field, int(v.Int())-c.replicas)
 		} else if v.Type().PkgPath() == "" { // not a time or an enumeration
 			c.note(field, int(v.Int()))
@@ -169,7 +175,7 @@ func (c *census) walkStruct(v reflect.Value, field string, limit int) {
 			case slices.Contains(keptAtRest, name), t.Field(i).IsExported() && v.Field(i).CanInt():
 			case slices.Contains(emptyAtRest, name):
 				c.walk(v.Field(i), name, 0)
-			case name == "replica.service.offsets": // one for each shard, not for a request
+			case name == shardOffsets:
 				c.walk(v.Field(i), name, c.replicas)
 			default:
 				c.walk(v.Field(i), name, limit)
