@@ -17,8 +17,6 @@ import (
 // callsCommand is the hidden command with which an instrumented binary serves a callsRequest.
 const callsCommand = "calls-worker"
 
-const suspectsUsage = "add the functions that match a failure best to its report, with their latest calls; needs the source and Go"
-
 type callsRequest struct {
 	Job   runner.Job
 	Query explain.CallQuery

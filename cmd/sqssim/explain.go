@@ -23,7 +23,6 @@ func explainRun(args []string) (bool, error) {
 	workers := flags.Int("workers", runtime.NumCPU(), "number of parallel runs while shrinking")
 	out := flags.String("out", "", "write the page to this `file` (default out/seed-N.html)")
 	command := flags.String("command", "", "replay `command` to show on the page (default: sqssim replay for this run)")
-	flags.BoolVar(&from.suspects, "suspects", false, suspectsUsage)
 	j, err := from.parse(flags, args)
 	if err != nil {
 		return false, err
@@ -69,7 +68,7 @@ func explainRun(args []string) (bool, error) {
 	}
 
 	fmt.Printf("FAIL %v\n", report.Violation)
-	return false, from.writePage(*out, commands, j, report, recording, facts...)
+	return false, writePage(*out, commands, j, report, recording, facts...)
 }
 
 // record executes a run and records all its events.
@@ -88,7 +87,7 @@ func record(j runner.Job) (*world.Report, *explain.Recording, error) {
 const mostShown = 200
 
 // writePage writes the page of a failed run to a file.
-func (s *source) writePage(path string, commands []string, j runner.Job, report *world.Report, recording *explain.Recording,
+func writePage(path string, commands []string, j runner.Job, report *world.Report, recording *explain.Recording,
 	facts ...explain.Fact) error {
 	page, err := explain.New(report, recording)
 	if err != nil {
@@ -98,15 +97,7 @@ func (s *source) writePage(path string, commands []string, j runner.Job, report 
 	page.Facts = append(page.Facts, facts...)
 
 	printFacts(os.Stdout, page.Lead)
-	if !s.suspects {
-		if !j.Pebble {
-			fmt.Printf("suspects: %s --suspects\n", commands[0])
-		}
-	} else if page.Calls, err = listCalls(callsRequest{j, page.CallQuery, report.Hash}, s.mutant); err != nil {
-		fmt.Printf("no suspects: %v\n", err) // the rest of the page needs neither the source nor a compiler
-	} else {
-		fmt.Println("functions that match the violation best, with their latest calls:")
-		printLines(os.Stdout, page.Calls)
+	if !j.Pebble {
 		fmt.Printf("calls: %s %s\n", commands[0], page.CallFlags)
 	}
 	fmt.Printf("steps: %s %s\n", commands[0], page.FollowFlags)

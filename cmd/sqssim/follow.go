@@ -81,8 +81,8 @@ func setInstant(at *time.Duration) func(string) error {
 	}
 }
 
-// check rejects flags that conflict with each other, or with --trace and --suspects.
-func (f *following) check(trace, suspects bool) error {
+// check rejects flags that conflict with each other, or with --trace.
+func (f *following) check(trace bool) error {
 	switch {
 	case f.To != 0 && f.To < f.From:
 		return fmt.Errorf("--to %v is before --from %v", f.To, f.From)
@@ -90,10 +90,8 @@ func (f *following) check(trace, suspects bool) error {
 		return errors.New("--node needs --calls")
 	case f.calls != "" && (f.Operation != explain.NoOperation || f.Frames || f.breakAt != 0):
 		return errors.New("--calls cannot be combined with --follow, --frames or --break: select a time with --from and --to")
-	case f.calls != "" && (trace || suspects):
-		return errors.New("--calls cannot be combined with --trace or --suspects: it writes no files")
-	case suspects && !trace && (f.lists || f.Frames || f.breakAt != 0):
-		return errors.New("--suspects adds to the failure report, which --follow, --shard, --from, --to, --frames and --break replace")
+	case f.calls != "" && trace:
+		return errors.New("--calls cannot be combined with --trace: it writes no files")
 	}
 	return nil
 }

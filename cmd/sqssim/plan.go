@@ -21,12 +21,11 @@ const maxPlan = 16 << 20
 
 // source selects a run: by seed and profile, or by plan file.
 type source struct {
-	seed     uint64
-	profile  string
-	file     string
-	store    string
-	mutant   string
-	suspects bool
+	seed    uint64
+	profile string
+	file    string
+	store   string
+	mutant  string
 }
 
 // flagsFor defines the flags of a source.
@@ -54,8 +53,8 @@ func (s *source) parse(flags *flag.FlagSet, args []string, checks ...func() erro
 		return j, errors.New("--profile cannot be combined with --plan: the plan file sets the profile")
 	case s.mutant != "" && runner.IsSet(flags, "break"):
 		return j, errors.New("--break cannot be combined with --mutant, which runs in another process: apply the change to the source instead")
-	case s.store == "pebble" && (s.suspects || runner.IsSet(flags, "calls")):
-		return j, errors.New("--calls and --suspects cannot be combined with --store pebble, which has goroutines")
+	case s.store == "pebble" && runner.IsSet(flags, "calls"):
+		return j, errors.New("--calls cannot be combined with --store pebble, which has goroutines")
 	}
 
 	for _, check := range checks {

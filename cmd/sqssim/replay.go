@@ -25,8 +25,7 @@ func replay(args []string) (bool, error) {
 	follow.flagsFor(flags)
 	out := flags.String("out", "out", "write the trace, plan, history and failure page to this `directory`")
 	trace := flags.Bool("trace", false, "write the trace even if the run passes")
-	flags.BoolVar(&from.suspects, "suspects", false, suspectsUsage)
-	j, err := from.parse(flags, args, func() error { return follow.check(*trace, from.suspects) })
+	j, err := from.parse(flags, args, func() error { return follow.check(*trace) })
 	if err != nil {
 		return false, err
 	}
@@ -139,7 +138,7 @@ func (s *source) writeFailure(stem string, j runner.Job, report *world.Report) e
 	}
 
 	if again.Violation != nil {
-		err = s.writePage(path(".html"), []string{s.replay(j)}, j, again, recording)
+		err = writePage(path(".html"), []string{s.replay(j)}, j, again, recording)
 	}
 	fmt.Printf("written: %s, %s, %s\n", path(".trace"), path(".plan"), path(".history.jsonl"))
 	return err

@@ -45,14 +45,9 @@ func TestReplayOfFailureWritesAllDocumentedFiles(t *testing.T) {
 
 func TestReplayRejectsConflictingFlagsBeforeItBuildsOrRuns(t *testing.T) {
 	for args, want := range map[string]string{
-		"--suspects --follow 1":     "--suspects adds to the failure report",
-		"--suspects --from 1s":      "--suspects adds to the failure report",
-		"--suspects --shard 0":      "--suspects adds to the failure report",
-		"--suspects --calls f":      "--calls cannot be combined with --trace or --suspects",
-		"--trace --calls f":         "--calls cannot be combined with --trace or --suspects",
-		"--store pebble --calls f":  "cannot be combined with --store pebble",
-		"--store pebble --suspects": "cannot be combined with --store pebble",
-		"--node 1":                  "--node needs --calls",
+		"--trace --calls f":        "--calls cannot be combined with --trace",
+		"--store pebble --calls f": "cannot be combined with --store pebble",
+		"--node 1":                 "--node needs --calls",
 	} {
 		// Any later check would fail on the mutant instead.
 		if _, err := replay(strings.Fields("--seed 2 --mutant unknown " + args)); err == nil || !strings.Contains(err.Error(), want) {

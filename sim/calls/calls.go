@@ -1,5 +1,5 @@
 // Package calls records which functions of the product a run calls, and how they end. The product has no code for this:
-// package instrument adds it to a copy of the source, from which sqssim builds a second binary when it explains a failure.
+// package instrument adds it to a copy of the source, from which sqssim builds a second binary for replay --calls.
 //
 // Formatting every call would take minutes. So a first run only sorts the calls into outcomes, and a second one captures the latest
 // call of the outcomes that will be shown. Both have the same trace, but not always the same calls: the product loops over maps where the
@@ -24,8 +24,6 @@ type Function struct {
 	Hash   uint64
 	// Muted marks a function that only reports to a tracer. Its calls would suggest that its caller has consulted them.
 	Muted bool
-	// Fields are those that it has assigned.
-	Fields []string
 
 	isWanted bool // one of its outcomes is to be captured
 	owners   int  // how often its calls have written to Recorder.owners
@@ -39,8 +37,7 @@ type Place struct{ Machine, Shard int }
 type Key struct {
 	*Function
 	Place
-	Line        int  // 0 if the call had not returned
-	InFocus     bool // the call began in one of the recorder's Focus events
+	Line        int // 0 if the call had not returned
 	flags, path uint64
 }
 
@@ -51,7 +48,6 @@ type Outcome struct {
 	First, Last  time.Duration
 	Began, Ended uint64 // the events of the latest call
 	Callers      [3]*Function
-	Error        string // of the first call
 	// Call is the latest call, after [Recorder.Capture].
 	Call *Call
 
@@ -76,19 +72,15 @@ type Call struct {
 // Recorder collects the outcomes of the calls between From and To. Only one can run at a time, in a run without goroutines.
 type Recorder struct {
 	From, To time.Duration
-	// Focus has the sorted numbers of the events whose calls are kept apart from the others.
-	Focus    []uint64
 	Outcomes map[Key]*Outcome
 	// Now is set by the simulator.
 	Now func() (at time.Duration, event uint64, place Place)
 
-	top     *Frame
-	free    []*Frame
-	event   uint64 // of the latest call
-	inFocus bool
-	owners  map[any]Place // by receiver, for the calls that checks make
-	depth   int           // of the captured callees; 0 in the first run
-	began   map[start]bool
+	top    *Frame
+	free   []*Frame
+	owners map[any]Place // by receiver, for the calls that checks make
+	depth  int           // of the captured callees; 0 in the first run
+	began  map[start]bool
 }
 
 // start identifies the calls to capture, whose keys are not known until they end.
@@ -169,11 +161,6 @@ func Enter(f *Function, receiver any) *Frame {
 	r.free = r.free[:len(r.free)-1]
 	*c = Frame{key: Key{Function: f, Place: place}, caller: r.top, receiver: receiver, began: event, muted: f.Muted}
 
-	if event != r.event {
-		r.event = event
-		_, r.inFocus = slices.BinarySearch(r.Focus, event)
-	}
-	c.key.InFocus = r.inFocus
 	if r.top != nil {
 		c.key.Place = r.top.key.Place
 		c.depth = r.top.depth - 1
@@ -218,15 +205,12 @@ func (c *Frame) Return(line int) {
 }
 
 // Assigns records the assignment of a field, and reports whether [Frame.Value] must follow. c may be nil.
-func (c *Frame) Assigns(field string, hash uint) bool {
+func (c *Frame) Assigns(hash uint) bool {
 	if c == nil {
 		return false
 	}
 
 	c.key.path |= 1 << (hash % 64)
-	if !slices.Contains(c.key.Fields, field) {
-		c.key.Fields = append(c.key.Fields, field)
-	}
 	return c.depth > 1
 }
 
@@ -306,7 +290,6 @@ func (c *Frame) Exit(err error, flags ...bool) {
 		o.Count++
 		if o.Count == 1 {
 			o.First = at
-			o.Error = errorText(err)
 		}
 		o.Last = at
 		o.Began, o.Ended = c.began, event

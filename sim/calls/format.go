@@ -23,14 +23,6 @@ func pause() (resume func()) {
 	return func() { active = r }
 }
 
-func errorText(err error) string {
-	if err == nil {
-		return ""
-	}
-	defer pause()()
-	return fmt.Sprint(err)
-}
-
 // formatAll formats a list of values. If they have names, it omits those that cannot be shown.
 func formatAll(names []string, values []any) string {
 	defer pause()()

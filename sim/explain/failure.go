@@ -54,15 +54,23 @@ func New(report *world.Report, recording *Recording) (*Page, error) {
 		page.Lead = append([]Fact{{"Compared", m.Path}, {"Expected", m.Want}, {"Actual", m.Got}}, page.Lead...)
 	}
 
-	page.CallQuery = f.callQuery(page, recording)
-	page.Lead = append(page.Lead, f.activeFaults()...) // after the query, which would rank functions by the names of faults
-	page.CallFlags = fmt.Sprintf("--to %.3f --calls FUNCTION", (page.CallQuery.To + time.Millisecond).Seconds())
+	page.Lead = append(page.Lead, f.activeFaults()...)
+	page.CallFlags = f.callFlags()
 
 	for _, v := range report.Also {
 		page.Also = append(page.Also, clip(f.words.plain(v.Show(plainTime)), 300))
 	}
 	err := f.addPorcupine(page)
 	return page, err
+}
+
+// callFlags returns the flags with which replay prints the calls that precede the violation.
+func (f *failure) callFlags() string {
+	to := f.brokenAt
+	if at := f.violation.Location; at != nil && at.Read && len(f.violation.Operations) == 0 {
+		to = f.end // a backup or a repair is wrong about that position, but ran later
+	}
+	return fmt.Sprintf("--to %.3f --calls FUNCTION", (to + time.Millisecond).Seconds())
 }
 
 func newFailure(report *world.Report, events []world.Event) *failure {

@@ -348,7 +348,7 @@ func (f *failure) clues(r *Recording, s Selection) (facts []Fact) {
 }
 
 // isWrongResult reports whether the specification disagrees with a response. The request's waits then say nothing about the cause, and
-// would mislead both the reader and the ranking of suspects.
+// would mislead the reader.
 func (f *failure) isWrongResult() bool {
 	isAboutTime := f.violation.Guarantee == model.Live || f.violation.Guarantee == model.GracefulOverload
 	return f.violation.Check == model.ByReplay && !isAboutTime

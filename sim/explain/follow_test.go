@@ -105,7 +105,7 @@ func TestPageOfWrongResultOmitsTheWaits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if shown := fmt.Sprint(page.Lead, page.CallQuery.Context); strings.Contains(shown, "startWaiting") {
+	if shown := fmt.Sprint(page.Lead); strings.Contains(shown, "startWaiting") {
 		t.Errorf("the page leads with %s", shown)
 	}
 }

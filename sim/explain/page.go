@@ -25,9 +25,7 @@ type Page struct {
 	// Steps are those of the failing request, or the latest ones of the shard. With FollowFlags, replay prints them.
 	Steps       []TraceLine
 	FollowFlags string
-	// Calls are those that CallQuery selects. They need another binary, so the caller of [New] adds them. With CallFlags, replay prints more.
-	Calls     []TraceLine
-	CallQuery CallQuery
+	// With CallFlags, replay prints the latest calls of a function before the violation.
 	CallFlags string
 	// Facts state where and when the violation occurred, and which requests were involved.
 	Facts []Fact

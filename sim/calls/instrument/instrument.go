@@ -30,10 +30,7 @@ var (
 
 // Overlay adds the instrumented files of the module in root to changed, which has file contents by path. It starts from the contents that
 // changed already has.
-func Overlay(root string, changed map[string]string) (err error) {
-	if changed[filepath.Join(root, "sim/explain/instrumented.go")], err = checkTable(root); err != nil {
-		return err
-	}
+func Overlay(root string, changed map[string]string) error {
 	changed[filepath.Join(root, "sim/calls/instrumented.go")] = "package calls\n\nfunc init() { Instrumented = true }\n"
 
 	return fs.WalkDir(os.DirFS(root), "node", func(name string, _ fs.DirEntry, err error) error {
@@ -121,10 +118,11 @@ func (f *file) function(d *ast.FuncDecl) {
 		}
 	}
 
+	doc := strings.Join(strings.Fields(d.Doc.Text()), " ")
 	hash := xxhash.Sum64String(f.name + name)
 	variable := fmt.Sprintf("_function%x_%d", hash, len(f.insertions))
 	f.table += fmt.Sprintf("\nvar %s = _calls.Function{Name: %q, File: %q, Doc: %q, Params: %#v, Hash: %d, Muted: %t}\n",
-		variable, name, f.name, docOf(d), params, hash, muted.MatchString(d.Name.Name))
+		variable, name, f.name, doc, params, hash, muted.MatchString(d.Name.Name))
 
 	results, ends := f.nameResults(d.Type.Results)
 	f.insert(d.Body.Lbrace+1, "_c := _calls.Enter(&%s, %s); if _c != nil { if _c.Captures() { _c.Args(%s) }; "+
@@ -221,8 +219,8 @@ func (f *file) assignments(s ast.Stmt) {
 		isMoved := slices.ContainsFunc(targets, func(other ast.Expr) bool { return strings.HasPrefix(name, types.ExprString(other)+".") })
 		if field.MatchString(name) && !isMoved {
 			// A variable may be named "any".
-			f.insert(s.End(), "; if _c.Assigns(%q, %d) { _c.Value(%[1]q, func() interface{} { return %[1]s }) }",
-				name, xxhash.Sum64String(name)%64)
+			f.insert(s.End(), "; if _c.Assigns(%d) { _c.Value(%q, func() interface{} { return %[2]s }) }",
+				xxhash.Sum64String(name)%64, name)
 		}
 	}
 }
