@@ -2,12 +2,13 @@ package world
 
 import (
 	"cmp"
+	"encoding/json"
 	"net/netip"
 	"strings"
 
 	"sqsd/model"
+	"sqsd/node/access/roles"
 	"sqsd/sim/internal/engine"
-	"sqsd/sim/internal/timed"
 	"sqsd/wire"
 )
 
@@ -15,23 +16,6 @@ import (
 // Those clients are administrators, so that no policy starves a workload. In the trial of access, policies decide the requests.
 //
 // Blind spots: requests carry neither in runs that measure their size, which are those with load or limited bandwidth.
-
-var accessWorkload = workload{
-	stream: "access",
-	draw: func(p *Plan, r engine.Random) {
-		if p.Profile.hasTrials() {
-			p.accessRounds = r.Between(5, 15)
-		}
-	},
-	end:    accessPhase,
-	probes: rarities{timed.ProbeAllowed: {Default: 2}, timed.ProbeDenied: {Default: 2}},
-}
-
-func accessPhase(w *World) {
-	if w.plan.accessRounds > 0 {
-		timed.Trial{Seed: w.plan.environment(), Trace: w.Trace, Probe: w.probe}.CheckAccess(w.plan.accessRounds)
-	}
-}
 
 // accessOf returns what a node's front end knows about the holder of an access key, or nil.
 func (p *Plan) accessOf(key string) *wire.Access {
@@ -64,4 +48,29 @@ func (p *process) checkCaller(req wire.Request) {
 		engine.Violate(model.Linearizable, req.Resource().Key(), "node %d authorizes %s for another caller than its client: %v", p.id,
 			req.Action(), model.Compare("Access", got, want))
 	}
+}
+
+// roleDocument is the part of the user database that has the roles.
+type roleDocument struct {
+	Roles []*roles.Role `json:"roles"`
+}
+
+// roles returns the roles that a node knows.
+func (p *process) roles() (roles.Index, []*roles.Role) {
+	var d roleDocument
+	_ = json.Unmarshal([]byte(p.users.Latest().Document), &d) // other documents have no roles
+	index := roles.Index{}
+	for _, r := range d.Roles {
+		index.Add(r)
+	}
+	return index, d.Roles
+}
+
+// checkRole denies a request whose role the node knows to be revoked.
+func (p *process) checkRole(req wire.Request) (err *wire.Error) {
+	if identity := req.By().Identity; roles.IsKeyID(identity) {
+		index, _ := p.roles()
+		_, err = index.Resolve(identity)
+	}
+	return err
 }

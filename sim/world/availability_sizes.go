@@ -58,3 +58,6 @@ func (w *World) measuredSince(call time.Duration) time.Duration {
 	}
 	return since - measurementLag
 }
+
+// measurementLag is how old the sizes of other shards' queues may be in a healthy cluster.
+const measurementLag = 5 * time.Second

@@ -201,12 +201,12 @@ func (g *groupLog) leader() *replicaCopy {
 // couldReplicate reports whether a replica has led since an instant, and no fault has kept it from replicating to another.
 func (r *replicaCopy) couldReplicate(to *replicaCopy, since time.Duration) bool {
 	w := r.world
-	return r.ledSince < since && !w.absence.isThrottled(r.group, since) && to.hadFreeSpace(since) && w.wasSteady(r.at, to.at, since)
+	return r.ledSince < since && !w.throttle.hasSlowed(r.group, since) && to.hadFreeSpace(since) && w.wasSteady(r.at, to.at, since)
 }
 
 // hadFreeSpace reports whether a replica's disk has had space for anything since an instant.
 func (r *replicaCopy) hadFreeSpace(since time.Duration) bool {
-	return r.at.disk.Space() == replica.SpaceOK && r.at.hadSpace(since) && !r.world.absence.hasLimited(r.at)
+	return r.at.disk.Space() == replica.SpaceOK && r.at.hadSpace(since) && !r.at.diskLimit.wasEverSet
 }
 
 // retransmitTicks is the longest pause before a leader repeats a chunk.

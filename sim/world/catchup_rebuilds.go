@@ -38,7 +38,7 @@ func mayLoseReplica(w *World, id topology.NodeID, e event.Members) bool {
 	}
 	p := w.byNode(id)
 	switch {
-	case p.isAbandoned(), p.metadata.Leaving, w.absence.hasLimited(p), w.faults.divergence.explains(lostZone{p, e}):
+	case p.isAbandoned(), p.metadata.Leaving, p.diskLimit.wasEverSet, w.faults.divergence.explains(lostZone{p, e}):
 		return true
 	case w.plan.cluster.placement.replicas == 0:
 		return false

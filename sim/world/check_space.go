@@ -92,8 +92,8 @@ func unlessStopped(p *process, since time.Duration, e event.Entry) string {
 //
 // A small queue accepts sends until a disk is full, not just low. Its size may change during a request, so an accepted send is checked
 // against the least size that the leader may have seen, and a rejected one against the most. A topic's own size is 0. A
-// leader admits a Publish by the sizes of the subscribers, so either response is allowed on low disks. The trial of teams (phase_teams.go)
-// gives backlogQueue a byte quota, within which a large queue may accept sends too.
+// leader admits a Publish by the sizes of the subscribers, so either response is allowed on low disks. Within a byte quota, a large queue
+// may accept sends too.
 func checkSends(w *World) {
 	w.on.Responded.Subscribe(func(e event.Response) {
 		if !wire.IsSend(e.Op.Request) {
@@ -112,7 +112,7 @@ func checkSends(w *World) {
 		small := w.plan.cluster.smallQueue
 		switch err := e.Result.Err; {
 		case e.Result.At.Proposer != 0 && (err == nil || (err.Code == wire.QueueDoesNotExist && !e.Result.At.Read)): // either fills the log
-			mayHaveQuota := resource.Key() == backlogQueue // the trial of teams demands the exact responses
+			mayHaveQuota := w.queueWithQuota != "" && resource.Key() == w.queueWithQuota
 			checkAcceptedSend(w, e.Op, e.Result, least < small || mayHaveQuota)
 		case saysLowSpace.matches(err):
 			checkRejectedSend(w, e.Op, most, most < small && !isTopic)

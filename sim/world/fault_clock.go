@@ -313,6 +313,9 @@ func (f *faults) leaderTime(at int64) (earliest, latest wire.Time) {
 	return Epoch + wire.Time((now-off)/time.Millisecond), Epoch + wire.Time((now+off)/time.Millisecond)
 }
 
+// ordinarySkew bounds the error of each clock from faults.allSkewedAt on.
+const ordinarySkew = 4 * time.Second
+
 // clockError is how wrong the clock of a leader may be. Nodes measure the clocks of others with an error of half a round trip.
 func (f *faults) clockError(at time.Duration) time.Duration {
 	w := f.world

@@ -37,8 +37,8 @@ var dataLossWorkload = workload{
 	stream: "log damage", draw: (*Plan).drawLogDamage, stopped: takeOutCorrupt,
 	probes: rarities{
 		probeRollbackEarlier: {Default: 300, Moves: 300, Corruption: 12}, probeRollbackWithin: {Default: 2000, Moves: 2000, Corruption: 60},
-		probeMajorityLost: {Corruption: 5}, probeRejoined: common, probeRejoinedForSpace: {Default: 60, Placement: 30},
-		probeRejoinedCorrupt: {Default: 60}, lossProbes[identity.ErrDataLost]: {Default: 200, Moves: 200, Corruption: 6},
+		probeMajorityLost: {Corruption: 5}, probeRejoined: common,
+		lossProbes[identity.ErrDataLost]:   {Default: 200, Moves: 200, Corruption: 6},
 		lossProbes[identity.ErrRolledBack]: {Default: 400, Moves: 400, Corruption: 15},
 		lossProbes[disk.ErrCorrupt]:        {Default: 300, Moves: 300, Corruption: 10}, lossProbes[identity.ErrDeclaredLost]: {Recovery: 5},
 	},

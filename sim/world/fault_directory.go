@@ -208,3 +208,24 @@ func (s legacyStore) Get(key []byte) ([]byte, error) {
 	}
 	return s.Reader.Get(key)
 }
+
+// failedDeletion fails the first attempt of a node that has rejoined for space to delete its old data, which still fills its disk.
+type failedDeletion struct {
+	of *process
+	at time.Duration
+}
+
+func (f *failedDeletion) attempt(p *process) error {
+	switch now := p.world.Now(); {
+	case f.of != p:
+	case p.metadata.EmptyQuarantine: // the disk was replaced, and this is the data of an abandoned bootstrap
+	case f.at == 0:
+		f.at = now
+		return disk.ErrNoSpace
+	case now > f.at+recoveryTime:
+		engine.Violate(model.Live, "", "node %d took %v to retry the deletion of its quarantined data", p.id, now-f.at)
+	default:
+		f.of = nil
+	}
+	return nil
+}

@@ -209,3 +209,17 @@ func (d directory) KeepDiverged(shard topology.ShardID, _ uint64, write func(io.
 	d.world.probe(probeDivergedSaved)
 	return nil
 }
+
+// trueBoot undoes forgeOtherLeader, so that the entry can be compared with the canonical log.
+func (d *divergence) trueBoot(boot uint64) uint64 {
+	if d != nil && d.forgedBoot != 0 && boot == d.forgedBoot {
+		return boot - 1
+	}
+	return boot
+}
+
+// hasForked reports whether a machine's replica is the one with the forgotten entries, which the canonical log lacks.
+func (p *process) hasForked(shard topology.ShardID) bool {
+	d := p.world.faults.divergence
+	return d != nil && d.forked && d.at == p && d.shard == shard && p.generation(shard) == d.generation
+}

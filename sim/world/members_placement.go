@@ -67,7 +67,7 @@ type (
 func (l lostZone) hasCause() bool {
 	p := l.dropped
 	w := l.dropped.world
-	if w.faults.divergence.explains(l) || w.absence.hasLimited(p) { // the node replaces its own replica
+	if w.faults.divergence.explains(l) || p.diskLimit.wasEverSet { // the node replaces its own replica
 		return true
 	}
 	return slices.ContainsFunc(l.Before.Voters, w.leavers.mayLeave) || mayHaveFailed(p) || w.disaster.running ||

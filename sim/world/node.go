@@ -34,6 +34,7 @@ type process struct {
 	hardware   hardwareClock
 	settings   nodeSettings
 	disk       *simdisk.Disk
+	diskLimit  diskLimit
 	metadata   daemon.Metadata   // the metadata of its data directory; zero if the directory is empty
 	staged     *daemon.Metadata  // takes effect at the next start
 	quarantine *quarantine       // the data from before a rejoin, if the data directory has it

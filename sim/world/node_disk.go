@@ -108,7 +108,7 @@ func (d nodeDisk) StateSizeOf(lo, hi []byte) (size uint64) {
 	factor := uint64(sizeFactor)
 	switch {
 	case d.world.plan.cluster.placement.large:
-	case d.world.absence != nil:
+	case d.world.trueSizes:
 		factor = 1
 	default:
 		return 0

@@ -39,7 +39,7 @@ func (l *loops) Open(cfg replica.Config) (err error) {
 	}
 
 	w.on.ReplicaOpening.Publish(p.replica(shard))
-	cfg.Throttle = w.throttle(shard, cfg.Throttle)
+	cfg.Throttle = w.wrapThrottle(shard, cfg.Throttle)
 	env := replica.Env{
 		Clock: m.clock, Network: p.transport, Random: &p.tasks, Host: replicaHost{p}, Clocks: l.clocks, Observer: replicaObserver{p},
 		Hooks: w.hooks.of(p.replica(shard)), Tracer: w.follow.Tracer(p.id, shard),

@@ -18,12 +18,8 @@ var operatorWorkload = workload{
 	stream: "has drills",
 	draw:   func(p *Plan, r engine.Random) { p.drills = p.Profile != Lite && p.solo.until == 0 && r.Chance(60) },
 	setUp:  func(w *World) { w.operator = newOperator(w) },
-	start:  func(w *World) { w.operator.startDrills() },
 	finish: func(w *World) { w.operator.finish() },
-	probes: rarities{
-		probeChangeImpossible: common, probeCommandRejected: common, probeOneWilling: {Default: 60, Placement: 30},
-		probeCommandInShutdown: common, probeQueryFailed: common,
-	},
+	probes: rarities{probeChangeImpossible: common, probeCommandInShutdown: common, probeQueryFailed: common},
 }
 
 const probeChangeImpossible replica.Probe = "operator: change not possible"

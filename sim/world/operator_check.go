@@ -8,12 +8,11 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/model/lists"
 	"sqsd/node/control/controller"
-	"sqsd/node/control/membership"
-	"sqsd/node/replica"
+	"sqsd/node/queue"
 	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
+	"sqsd/wire"
 )
 
 // The postconditions of the commands that change nodes, as docs/operate/cluster.md states them. The other commands have theirs in their own
@@ -125,55 +124,6 @@ func unlessJoined(p *process) string {
 	return ""
 }
 
-// During faults the operator tolerates the failure of most commands, so one that always failed would satisfy its postcondition. In a
-// converged cluster they must succeed.
-
-func checkCommandsSucceed(w *World) {
-	const failedQueryPercent = 50
-	r := engine.NewRandom(w.plan.environment(), "commands at rest")
-	if !w.plan.trials {
-		return
-	}
-
-	at := oneOf(r, w.cluster()...)
-	other := oneOf(r, w.cluster()...)
-	if r.Chance(failedQueryPercent) {
-		w.verdicts.surveyWithFailedQuery(at)
-		return
-	}
-
-	mustSucceed(at, "members", listMembers)
-	mustSucceed(at, "key create", rewriteUsers)
-	mustSucceed(at, "queue list", func(ctx context.Context, at *process) error {
-		_, err := gatherOverview(ctx, at, 1000)
-		return err
-	})
-
-	if w.operator.isRedundant() {
-		drainAllButOne(at, other)
-	}
-}
-
-const probeOneWilling replica.Probe = "trial: all nodes but one are drained"
-
-// drainAllButOne leaves each leader at most one right successor, which the promise of a drain requires it to find.
-func drainAllButOne(at, willing *process) {
-	w := at.world
-	others := slices.DeleteFunc(w.cluster(), func(p *process) bool { return p == willing })
-	w.probe(probeOneWilling)
-
-	mustChange(at, "drain", others[0])
-	for _, p := range others[1:] { // the command would wait for groups that have no willing voter
-		p.setDrained(true)
-	}
-
-	w.Until(w.Now()+w.plan.failover()+w.plan.handover(), nil)
-	w.verdicts.awaitSurvey()
-
-	mustChange(at, "undrain", others[0])
-	undrainAll(w)
-}
-
 func undrainAll(w *World) {
 	for _, p := range w.cluster() {
 		p.setDrained(false)
@@ -208,20 +158,16 @@ func mustSucceed(at *process, name string, run adminCommand) {
 
 func rewriteUsers(ctx context.Context, at *process) error { return storeUsers(ctx, at, "the last key") }
 
-// listMembers fails unless a node describes each member as the simulator knows it.
-func listMembers(_ context.Context, at *process) error {
-	w := at.world
-	got, err := at.daemon.Members.Status()
-	if err != nil {
+// storeUsers stores the next version of the user database.
+func storeUsers(ctx context.Context, at *process, document string) error {
+	behind, err := at.users.Change(ctx, func(now queue.Users) (queue.Users, *wire.Error) {
+		return queue.Users{Version: now.Version + 1, Document: document}, nil
+	})
+	switch {
+	case err != nil:
 		return err
-	}
-	for _, p := range w.cluster() {
-		want := membership.MemberStatus{ID: p.metadata.Node, Address: p.daemonConfig().Address, Zone: w.plan.Zone(p.id)}
-		want.Voter = p.votingShards()
-		want.Leads = lists.Count(groupsOf(w.shards(), false), p.leads)
-		if !slices.Contains(got.Nodes, want) {
-			return fmt.Errorf("it does not list %+v, but %+v", want, got.Nodes)
-		}
+	case len(behind) > 0:
+		return fmt.Errorf("shards %v are behind", behind)
 	}
 	return nil
 }

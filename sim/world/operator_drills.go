@@ -8,19 +8,18 @@ import (
 
 	"sqsd/model"
 	"sqsd/node/control/controller"
-	"sqsd/node/control/recovery"
 	"sqsd/node/replica"
 	"sqsd/node/topology"
 	"sqsd/node/topology/cluster"
 	"sqsd/sim/internal/engine"
-	"sqsd/wire"
 )
 
 // In runs with drills the operator tests the guarantees of commands. It leaves emptied and removed nodes running, makes new shards and
 // replicas appear while a node is drained, empty, low on space or shutting down, and tries the commands that the manual rejects.
 
-// drillLasts is long enough for two rounds of the controller.
-const drillLasts = 7 * time.Second
+var adminScenario = workload{start: func(w *World) { w.operator.startDrills() }, probes: rarities{probeCommandRejected: common}}
+
+const probeCommandRejected replica.Probe = "operator: invalid command rejected"
 
 func (o *operator) startDrills() {
 	w := o.world
@@ -74,16 +73,6 @@ func (o *operator) drawCondition(r engine.Random, id topology.NodeID) FaultEvent
 		FaultEvent{Kind: faultLowSpace, Node: id, Duration: drillLasts, Full: r.Chance(50)},
 		FaultEvent{Kind: faultStop, Node: id, Delay: drillLasts / 2, Duration: 100 * time.Millisecond},
 	)...)
-}
-
-// linger calls then, in some drills only after a while.
-func (o *operator) linger(then func()) {
-	const lingerPercent = 50
-	if w := o.world; w.plan.drills && !w.faults.stopped && o.drills.Chance(lingerPercent) {
-		w.After(drillLasts, then)
-		return
-	}
-	then()
 }
 
 // invalidCommand is an admin command that must fail.
@@ -147,44 +136,4 @@ func (o *operator) invalidCommands() []invalidCommand {
 		all = append(all, members(oneOf(o.drills, "remove", "empty"), 1, "the only node"))
 	}
 	return all
-}
-
-// tryLosingSurvivor confirms a plan with a running node among the lost ones, which must fail before any node is fenced.
-func (d *disaster) tryLosingSurvivor(ctx context.Context, at *process, plan *recovery.Plan) {
-	const tryPercent = 30
-	w := d.world
-	id := at.metadata.Node
-	if !w.plan.drills || at.isAbandoned() || d.isDeclared(id) || !w.operator.drills.Chance(tryPercent) {
-		return
-	}
-
-	c := recovery.Confirmation{Lost: append(slices.Clone(plan.Lost), id), Shards: plan.ShardIDs(), Empty: true}
-	hasFenced := func(p *process) bool { return slices.Contains(p.daemon.Peers.Lost(), id) }
-	if at.daemon.Recovery.Recover(ctx, c, func(string) {}) == nil || slices.ContainsFunc(w.sound(), hasFenced) {
-		engine.Violate(model.Durable, "", "sqsd recover has declared node %d lost, although it is running", at.id)
-	}
-}
-
-// tryReading asks the shards that wait for an import for a queue, which they must not report as missing or half restored. Clients seldom
-// do so: most are still waiting for the requests that the disaster has interrupted.
-func (d *disaster) tryReading(ctx context.Context, at *process) {
-	w := d.world
-	r := w.imports.restores
-	if !w.plan.drills {
-		return
-	}
-	for _, shard := range r.waiting() {
-		wait := r.waits[shard]
-		name := oneOf(w.operator.drills, w.plan.work.queues...)
-		_, err := at.daemon.Host.DoIn(ctx, shard, &wire.GetQueueAttributesRequest{QueueRef: refTo(name)})
-		if (err == nil || err.Code == wire.QueueDoesNotExist) && wait != nil && r.waits[shard] == wait && !at.isAbandoned() {
-			engine.Violate(model.Durable, name, "%v served GetQueueAttributes while it waited for an import", model.Shard(shard))
-		}
-	}
-}
-
-// delaysImport reports whether the operator lets an empty shard wait, until other shards have retried their transfers to it.
-func (d *disaster) delaysImport() bool {
-	w := d.world
-	return w.plan.drills && slices.ContainsFunc(d.waits, func(wait *cause) bool { return w.Now() < wait.from+2*w.plan.cluster.callTimeout })
 }

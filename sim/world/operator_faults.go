@@ -64,3 +64,16 @@ func (l stuckLoops) Inspect(shards []topology.ShardID, f func(int, *replica.Repl
 	}
 	l.loops.Inspect(shards, f, done)
 }
+
+// drillLasts is long enough for two rounds of the controller.
+const drillLasts = 7 * time.Second
+
+// linger calls then, in some drills only after a while.
+func (o *operator) linger(then func()) {
+	const lingerPercent = 50
+	if w := o.world; w.plan.drills && !w.faults.stopped && o.drills.Chance(lingerPercent) {
+		w.After(drillLasts, then)
+		return
+	}
+	then()
+}

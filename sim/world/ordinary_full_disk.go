@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/node/disk"
 	"sqsd/node/replica"
 	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
@@ -96,8 +95,8 @@ func (a *absenceTrial) fillDiskDuringSnapshot() {
 	}
 
 	p.fillDiskBriefly(r)
-	a.capacity = 0
-	a.throttled = false
+	a.absent.diskLimit.capacity = 0
+	a.unthrottle()
 	a.awaitSnapshotResumed("a briefly full disk")
 	stop()
 
@@ -120,25 +119,4 @@ func fillDiskDuringFork(w *World) {
 			w.injectTrial(FaultEvent{Kind: faultLowSpace, Node: p.id, Duration: 3 * time.Second})
 		}
 	})
-}
-
-// failedDeletion fails the first attempt of a node that has rejoined for space to delete its old data, which still fills its disk.
-type failedDeletion struct {
-	of *process
-	at time.Duration
-}
-
-func (f *failedDeletion) attempt(p *process) error {
-	switch now := p.world.Now(); {
-	case f.of != p:
-	case p.metadata.EmptyQuarantine: // the disk was replaced, and this is the data of an abandoned bootstrap
-	case f.at == 0:
-		f.at = now
-		return disk.ErrNoSpace
-	case now > f.at+recoveryTime:
-		engine.Violate(model.Live, "", "node %d took %v to retry the deletion of its quarantined data", p.id, now-f.at)
-	default:
-		f.of = nil
-	}
-	return nil
 }

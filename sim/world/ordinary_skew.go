@@ -11,11 +11,7 @@ import (
 // Without NTP, all clocks drift apart by seconds. That is no fault, and excuses nothing: the cluster must keep serving, also if it restarts
 // with one node down.
 
-const (
-	probeOrdinarySkew replica.Probe = "ordinary: all clocks are seconds apart"
-	// ordinarySkew bounds the error of each clock.
-	ordinarySkew = 4 * time.Second
-)
+const probeOrdinarySkew replica.Probe = "ordinary: all clocks are seconds apart"
 
 // skewAllClocks runs that trial in some runs, and reports whether it has.
 func (t *failoverTrial) skewAllClocks(leader *process) bool {

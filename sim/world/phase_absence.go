@@ -1,6 +1,7 @@
 package world
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -44,11 +45,7 @@ type absenceTrial struct {
 	shard          int
 	leader, absent *process
 	snapshots      int           // snapshots that were started for the follower since it left
-	throttled      bool          // snapshots take slowCopy
 	longestPause   time.Duration // between two throttled chunks
-	pausedUntil    time.Duration // the end of the latest such pause
-	limited        bool          // the follower has had a capacity
-	capacity       uint64        // the size of the follower's disk; 0 if it is unlimited
 	lowAtStart     time.Duration // how long the follower's disk is low when it returns
 	chunks, fills  int           // see watchDisk
 }
@@ -77,7 +74,8 @@ func (t *failoverTrial) missWrites(leader *process, shard int) bool {
 
 	followers := slices.DeleteFunc(w.having(shard), func(p *process) bool { return p == leader })
 	a := &absenceTrial{failoverTrial: t, shard: shard, leader: leader, absent: oneOf(r, followers...), longestPause: slowCopy / 4}
-	w.absence = a
+	w.trueSizes = true
+	forbid(w, &w.on.SnapshotInstalled, model.Live, a.unthrottledSnapshot)
 
 	ref := refTo(t.queue)
 	send := &wire.SendMessageRequest{QueueRef: ref, NewMessage: wire.NewMessage{MessageBody: strings.Repeat("b", backlogBody)}}
@@ -203,7 +201,7 @@ func (a *absenceTrial) returnForSnapshot() bool {
 		}
 	}
 
-	a.throttled = true
+	a.throttle()
 	if a.lowAtStart > 0 {
 		w.injectTrial(FaultEvent{Kind: faultLowSpace, Node: a.absent.id, Duration: a.lowAtStart})
 	}
@@ -266,29 +264,36 @@ func (a *absenceTrial) disturb(r engine.Random, others []*process) {
 		}
 	}
 
-	a.throttled = false
+	a.unthrottle()
 	a.awaitCaughtUp(when, catchingUp)
-}
-
-// throttle wraps a replica's replica.Config.Throttle.
-func (w *World) throttle(shard int, usual func(int) time.Duration) func(int) time.Duration {
-	return func(bytes int) time.Duration {
-		if a := w.absence; a != nil && a.throttled && a.shard == shard {
-			pause := min(slowCopy*time.Duration(bytes)/(backlogMessages*backlogBody), a.longestPause)
-			a.pausedUntil = max(a.pausedUntil, w.Now()+pause)
-			return pause
-		}
-		return usual(bytes)
-	}
-}
-
-// isThrottled reports whether the trial has slowed a shard's catch-ups since an instant. a may be nil.
-func (a *absenceTrial) isThrottled(shard int, since time.Duration) bool {
-	return a != nil && a.shard == shard && a.pausedUntil > since
 }
 
 // logStart returns the last entry that a machine has truncated on its disk.
 func (p *process) logStart(shard int) uint64 {
 	meta, _ := nodestore.ReadLogMeta(p.disk.Log.Visible, topology.ShardID(shard), codec.NextFormat)
 	return meta.Index
+}
+
+// throttle makes the shard's catch-ups so slow that the backlog takes slowCopy.
+func (a *absenceTrial) throttle() {
+	a.world.throttle.shard = a.shard
+	a.world.throttle.pause = func(bytes int) time.Duration {
+		return min(slowCopy*time.Duration(bytes)/(backlogMessages*backlogBody), a.longestPause)
+	}
+}
+
+func (a *absenceTrial) unthrottle() { a.world.throttle.pause = nil }
+
+// unthrottledSnapshot: a snapshot never exceeds --move-rate while the other voters are up.
+func (a *absenceTrial) unthrottledSnapshot(w *World, e event.Snapshot) string {
+	if w.throttle.pause == nil || a.snapshots != 1 || a.absent.replica(a.shard) != e.Replica || w.plan.cluster.chunk > 2*backlogBody {
+		return ""
+	}
+
+	isDown := func(p *process) bool { return !p.open }
+	least := min(slowCopy/4, 4*a.longestPause) // the backlog has eight chunks
+	if took := w.Now() - a.absent.startedAt; took < least && !slices.ContainsFunc(w.having(a.shard), isDown) {
+		return fmt.Sprintf("node %d received %v in %v, but --move-rate needs at least %v", e.Machine, model.Shard(e.Shard), took, least)
+	}
+	return ""
 }

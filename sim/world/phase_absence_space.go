@@ -1,13 +1,10 @@
 package world
 
 import (
-	"math"
 	"time"
 
 	"sqsd/model"
 	"sqsd/node/replica"
-	nodestore "sqsd/node/store"
-	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 )
@@ -17,31 +14,8 @@ import (
 // smallReserve is the reserve of that disk. A disk is full when less than half of its reserve is free.
 const smallReserve = 8 * backlogBody
 
-// diskSpace implements daemon.Config.DiskSpace.
-func (p *process) diskSpace() (free, reserve uint64) {
-	switch a := p.world.absence; {
-	case p.disk.Space() == replica.SpaceFull:
-		return 0, 0
-	case p.disk.Space() == replica.SpaceLow:
-		return math.MaxInt64 - 1, math.MaxInt64
-	case a != nil && a.capacity > 0 && p == a.absent:
-		return a.capacity - min(a.capacity, a.usedBytes()), smallReserve
-	}
-	return math.MaxInt64, 0
-}
-
-func (a *absenceTrial) usedBytes() uint64 {
-	return nodeDisk{a.absent}.StateSizeOf(nodestore.StateRange(topology.ShardID(a.shard)))
-}
-
 // limitDisk leaves the follower too little space for a second copy of the backlog.
-func (a *absenceTrial) limitDisk() {
-	a.capacity = a.usedBytes() + smallReserve
-	a.limited = true
-}
-
-// hasLimited reports whether the trial has ever limited a machine's disk. a may be nil.
-func (a *absenceTrial) hasLimited(p *process) bool { return a != nil && a.limited && a.absent == p }
+func (a *absenceTrial) limitDisk() { a.absent.limitDisk(a.shard, smallReserve) }
 
 // canLimitDisk reports whether a snapshot has many chunks, and the replica has nowhere else to go.
 func (a *absenceTrial) canLimitDisk() bool {
@@ -78,7 +52,7 @@ func (a *absenceTrial) outgrowDisk() {
 	old := w.seen.Members.Of[a.shard].ID(p.metadata.Node)
 	a.limitDisk()
 	w.Until(w.Now()+time.Second, nil) // a heartbeat announces the size
-	a.throttled = false
+	a.unthrottle()
 
 	if !w.Until(w.Now()+slowCopy/2, func() bool { return !w.seen.Members.Of[a.shard].Has(old) }) {
 		engine.Violate(model.Live, "", "node %d keeps its replica of %v, beside which the snapshot does not fit", p.id, model.Shard(a.shard))
@@ -107,8 +81,8 @@ func (a *absenceTrial) overflowDisk(r engine.Random) {
 			a.absent.id, a.fills, model.Shard(a.shard))
 	}
 
-	a.capacity = 0
-	a.throttled = false
+	a.absent.diskLimit.capacity = 0
+	a.unthrottle()
 	a.awaitSnapshotResumed("the growth of its disk")
 	p.start()
 	if w.Until(w.Now()+settling, func() bool { return !w.seen.Members.Of[a.shard].Has(member) }) {
@@ -122,7 +96,7 @@ func (a *absenceTrial) returnWithLowDisk() {
 	a.lowAtStart = slowSnapshots
 	a.leaveAgain()
 	w.Until(max(w.Now(), a.absent.disk.LowUntil), nil)
-	a.throttled = false
+	a.unthrottle()
 	a.awaitCaughtUp("of its return with a low disk", catchingUp)
 }
 
@@ -139,7 +113,7 @@ func (a *absenceTrial) awaitSnapshotResumed(after string) {
 // leaveAgain repeats the long absence, and reports whether its snapshot has begun.
 func (a *absenceTrial) leaveAgain() bool {
 	w := a.world
-	a.capacity = 0
+	a.absent.diskLimit.capacity = 0
 	awaitRejoined(w)
 	a.absent.crash("misses writes")
 	w.Until(w.Now()+w.plan.failover(), nil)

@@ -6,7 +6,6 @@ import (
 	"sqsd/model"
 	"sqsd/node/queue"
 	"sqsd/node/replica/clocks"
-	"sqsd/node/task"
 	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
 	"sqsd/wire"
@@ -47,7 +46,7 @@ func (t *clockTrial) leapAhead() {
 	t.quorum = 5
 	t.wrong = 7 * day
 	t.run(3 * time.Second)
-	rt := trialRuntime{node: n}
+	rt := inlineRuntime{node: n}
 	if behind := rt.Now().Sub(n.config.Time.Now(rt)); behind > agreement {
 		engine.Violate(model.MonotonicTime, "", "keys expire %v late: %s", behind, t.story)
 	}
@@ -113,12 +112,3 @@ func (t *clockTrial) restartWithSharedTime() {
 	}
 	t.restartAll()
 }
-
-// trialRuntime has only the clocks of a runtime.
-type trialRuntime struct {
-	task.Runtime
-	node *trialNode
-}
-
-func (r trialRuntime) Now() time.Time         { return time.UnixMilli(int64(r.node.Now())) }
-func (r trialRuntime) Elapsed() time.Duration { return r.node.Elapsed() }

@@ -32,7 +32,7 @@ func drainPhase(w *World) {
 
 	convergePhase(w) // while the queues still hold messages
 	checkGathered(w)
-	awaitRejoin := forceRejoin(w)
+	w.runStage(func(l workload) stage { return l.draining })
 
 	var drainers []*drainer
 	for i, name := range w.queuesToDrain() {
@@ -53,7 +53,7 @@ func drainPhase(w *World) {
 
 	drainedAt := w.Now()
 	w.on.reporting.Subscribe(func(r *Report) { r.History.DrainedAt = int64(drainedAt) })
-	awaitRejoin()
+	w.on.drained.Publish(struct{}{})
 }
 
 // queuesToDrain returns the queues of the plan, and those that an import has created because a subscription names them.

@@ -1,7 +1,6 @@
 package world
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -25,12 +24,6 @@ var failoverWorkload = workload{
 		probeRollout: {Default: 60}, probeForkSaved: {Default: 60}, probeForkKept: {Default: 120}, probeOneLinkCut: {Default: 60},
 		probeDisksReplaced: {Default: 200}, probeMachinesReplaced: {Placement: 100},
 	},
-}
-
-// Failover is the time from a leader's fault until the last of the other nodes first served a write, and the limit for that time.
-type Failover struct {
-	Idle        bool
-	Took, Limit time.Duration
 }
 
 // failoverTrial is the shard that the failover phase measures.
@@ -131,13 +124,6 @@ func (t *failoverTrial) checkInterruptedWrites(servedAt time.Duration) {
 	}
 }
 
-// injectTrial injects a fault without adding it to the script, which has only those of the chaos phase.
-func (w *World) injectTrial(e FaultEvent) {
-	e.At = w.Now()
-	e.Kind.inject(w.faults, e)
-	w.on.injected.Publish(e)
-}
-
 // failoverLimit is the manual's limit for the time from a leader's fault to the first success.
 func (p *Plan) failoverLimit(kind *faultKind, idle bool, splitVotes int) time.Duration {
 	limit := p.failover() + time.Duration(splitVotes)*p.electionRound() + p.cluster.tick // the interval of keepAsking
@@ -179,12 +165,4 @@ func (t *failoverTrial) request(p *process, req wire.Request, then func()) *oper
 	s := Step{Number: w.clients.numbers, Client: t.client.id, Node: p.id, Request: req}
 	w.clients.numbers++
 	return t.client.perform(s, then)
-}
-
-func unusedName(w *World, shard int) string {
-	for i := 0; ; i++ {
-		if name := fmt.Sprintf("failover-%d", i); int(w.plan.sharding().Owner(name, w.shards())) == shard {
-			return name
-		}
-	}
 }

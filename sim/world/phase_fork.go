@@ -2,7 +2,6 @@ package world
 
 import (
 	"fmt"
-	"math"
 	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -157,14 +156,6 @@ func (p *process) forgeOtherLeader(s replica.Status) (boot uint64) {
 	return header.Boot
 }
 
-// trueBoot undoes forgeOtherLeader, so that the entry can be compared with the canonical log.
-func (d *divergence) trueBoot(boot uint64) uint64 {
-	if d != nil && d.forgedBoot != 0 && boot == d.forgedBoot {
-		return boot - 1
-	}
-	return boot
-}
-
 // forgetCommit makes a stopped replica's forgotten entries look uncommitted, and ends them with a copy of an earlier command, if the log
 // has one. The replica must not run again.
 func (p *process) forgetCommit(s replica.Status) {
@@ -175,33 +166,4 @@ func (p *process) forgetCommit(s replica.Status) {
 		log.SetHardState(&b, &raftpb.HardState{Term: &s.Term, Vote: log.HardState().Vote, Commit: &s.Applied})
 		p.disk.Log.Tamper(&b)
 	}
-}
-
-// commandsIn returns the entries of a log that have commands.
-func commandsIn(log disk.Reader, shard topology.ShardID) (all []*raftpb.Entry) {
-	_ = nodestore.ScanReadable(log, shard, 0, math.MaxUint64, codec.NextFormat, func(e *raftpb.Entry) bool {
-		if nodestore.EntryFormat(e) != 0 {
-			all = append(all, e)
-		}
-		return true
-	})
-	return all
-}
-
-// quarantinesLostCommand reports whether a machine has rejoined, other than for space, with a command that the canonical log lacks.
-func (p *process) quarantinesLostCommand() bool {
-	for shard, terms := range p.world.seen.Log.Terms {
-		for _, e := range commandsIn(p.quarantine.log, topology.ShardID(shard)) {
-			if e.GetIndex() >= uint64(len(terms)) || terms[e.GetIndex()] != e.GetTerm() {
-				return !p.metadata.HandedOver
-			}
-		}
-	}
-	return false
-}
-
-// hasForked reports whether a machine's replica is the one with the forgotten entries, which the canonical log lacks.
-func (p *process) hasForked(shard topology.ShardID) bool {
-	d := p.world.faults.divergence
-	return d != nil && d.forked && d.at == p && d.shard == shard && p.generation(shard) == d.generation
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"sqsd/node/identity"
 	"sqsd/node/replica"
 	"sqsd/sim/internal/engine"
 )
@@ -12,13 +11,18 @@ import (
 // A node must rejoin if its state is corrupt, or if its own data fills its disk and the cluster's data has shrunk ("Full disks" in
 // docs/reference/capacity-rules.md). Random faults rarely get that far, so some runs cause either just before their queues are drained.
 
+var rejoinScenario = workload{
+	draining: forceRejoin,
+	probes:   rarities{probeRejoinedForSpace: {Default: 60, Placement: 30}, probeRejoinedCorrupt: {Default: 60}},
+}
+
 const (
 	probeRejoinedForSpace replica.Probe = "trial: node with a full disk rejoined"
 	probeRejoinedCorrupt  replica.Probe = "trial: node with a corrupt state rejoined"
 )
 
-// forceRejoin gives a machine a reason to rejoin, in some runs. The returned function waits for the rejoin.
-func forceRejoin(w *World) (await func()) {
+// forceRejoin gives a machine a reason to rejoin, in some runs. It waits for the rejoin once the queues are drained.
+func forceRejoin(w *World) {
 	const trialPercent = 25
 	const fullDiskPercent = 60
 	r := engine.NewRandom(w.plan.environment(), "full disk")
@@ -28,14 +32,13 @@ func forceRejoin(w *World) (await func()) {
 		w.outgrown = p
 		w.deletion.of = p
 		w.injectTrial(FaultEvent{Kind: faultLowSpace, Node: p.id, Full: true, Duration: longest})
-		return func() { awaitSpace(w, p) }
+		w.on.drained.Subscribe(func(struct{}) { awaitSpace(w, p) })
 	case p.loss == nil && w.disaster.strikes == 0 && p.corruptState():
-		return func() {
+		w.on.drained.Subscribe(func(struct{}) {
 			awaitRejoined(w)
 			w.probe(probeRejoinedCorrupt)
-		}
+		})
 	}
-	return func() {}
 }
 
 func awaitRejoined(w *World) {
@@ -72,21 +75,4 @@ func (p *process) messages() (n int) {
 		}
 	}
 	return n
-}
-
-// awaitQuarantinesReviewed waits until each node has deleted its quarantined data, or has decided to keep it. Only a recovery, a lost
-// disk, a lost commit index or a command that the cluster lacks is a reason to keep it.
-func awaitQuarantinesReviewed(w *World) {
-	w.operator.awaitEnd(func() string {
-		for _, p := range w.cluster() {
-			mayKeep := w.disaster.strikes > 0 || w.bootstraps.rebuilt[p] || (p.loss != nil && p.loss.expected == identity.ErrDataLost)
-			switch {
-			case p.quarantine == nil: // it is deleted
-			case p.metadata.KeepQuarantine && (mayKeep || p.quarantine.lostCommit || p.quarantinesLostCommand()): // it is kept for a reason
-			default:
-				return fmt.Sprintf("node %d has not deleted its quarantined data", p.id)
-			}
-		}
-		return ""
-	})
 }

@@ -15,7 +15,7 @@ import (
 // restPhase checks a cluster that has converged and gets no more requests.
 func restPhase(w *World) {
 	undrainAll(w) // a drain request may have arrived after the operator gave up on it
-	checkCommandsSucceed(w)
+	w.runStage(func(l workload) stage { return l.resting })
 	checkLeadersPlaced(w)
 	checkLogsTrimmed(w)
 

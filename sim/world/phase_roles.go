@@ -33,31 +33,6 @@ const (
 
 const keptSubject, droppedSubject = "system:serviceaccount:shop:api", "system:serviceaccount:shop:batch"
 
-// roleDocument is the part of the user database that has the roles.
-type roleDocument struct {
-	Roles []*roles.Role `json:"roles"`
-}
-
-// roles returns the roles that a node knows.
-func (p *process) roles() (roles.Index, []*roles.Role) {
-	var d roleDocument
-	_ = json.Unmarshal([]byte(p.users.Latest().Document), &d) // other documents have no roles
-	index := roles.Index{}
-	for _, r := range d.Roles {
-		index.Add(r)
-	}
-	return index, d.Roles
-}
-
-// checkRole denies a request whose role the node knows to be revoked.
-func (p *process) checkRole(req wire.Request) (err *wire.Error) {
-	if identity := req.By().Identity; roles.IsKeyID(identity) {
-		index, _ := p.roles()
-		_, err = index.Resolve(identity)
-	}
-	return err
-}
-
 type roleTrial struct {
 	world  *World
 	random engine.Random

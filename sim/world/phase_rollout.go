@@ -70,9 +70,10 @@ func (t *failoverTrial) rollOut(shard int) bool {
 // newRollout begins a rollout that throttles the catch-ups of one shard.
 func (t *failoverTrial) newRollout(shard int, systemd bool) *rolloutTrial {
 	w := t.world
-	w.absence = &absenceTrial{failoverTrial: t, shard: shard, longestPause: checkEvery}
+	a := &absenceTrial{failoverTrial: t, shard: shard, longestPause: checkEvery}
+	w.trueSizes = true
 	w.faults.addressesFixed = true
-	return &rolloutTrial{absenceTrial: w.absence, systemd: systemd, writing: true}
+	return &rolloutTrial{absenceTrial: a, systemd: systemd, writing: true}
 }
 
 // keepWriting sends writes through the nodes that are ready. The availability oracle checks them.
@@ -115,9 +116,9 @@ func (o *rolloutTrial) restart(p *process) {
 // startThrottled starts a node, and slows its catch-up for so long that the node could mistake it for a stall.
 func (o *rolloutTrial) startThrottled(p *process, until func() bool) {
 	p.start()
-	o.throttled = true
+	o.throttle()
 	o.world.Until(o.world.Now()+stallTime+slowSnapshots, until)
-	o.throttled = false
+	o.unthrottle()
 }
 
 func (o *rolloutTrial) restartWithFullDisk(p *process) {

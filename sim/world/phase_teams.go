@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"sqsd/model"
-	"sqsd/node/queue"
 	"sqsd/node/replica"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/inspect"
@@ -35,9 +34,6 @@ const (
 	probeQuotaOnLowDisk       replica.Probe = "trial: a large queue within its quota uses low disks"
 	probeSlowSubscriber       replica.Probe = "trial: a subscriber without a consumer stops its topic"
 )
-
-// measurementLag is how old the sizes of other shards' queues may be in a healthy cluster.
-const measurementLag = 5 * time.Second
 
 const (
 	// Team A sends to failing, directly and through a topic, and to spare. Team B has a queue, a topic that feeds it, and a backlog.
@@ -69,6 +65,7 @@ func (t *failoverTrial) shareCluster() bool {
 	}
 
 	t.client.judgesLimits = true
+	w.queueWithQuota = backlogQueue
 	s := &teamsTrial{
 		failoverTrial: t, random: r, large: max(100, w.plan.cluster.smallQueue),
 		deadLetters: fmt.Sprint(oneOf(r, "team-a-failed-", "failed-"), r.IntN(10)),
@@ -391,18 +388,4 @@ func (s *teamsTrial) reject(req wire.Request, want phrase) {
 		engine.Violate(model.NoSilentCorruption, req.Resource().Key(), "%s, operation %d, was not rejected with %q", req.Action(),
 			model.OperationID(op.ID), string(want))
 	}
-}
-
-// storeUsers stores the next version of the user database.
-func storeUsers(ctx context.Context, at *process, document string) error {
-	behind, err := at.users.Change(ctx, func(now queue.Users) (queue.Users, *wire.Error) {
-		return queue.Users{Version: now.Version + 1, Document: document}, nil
-	})
-	switch {
-	case err != nil:
-		return err
-	case len(behind) > 0:
-		return fmt.Errorf("shards %v are behind", behind)
-	}
-	return nil
 }

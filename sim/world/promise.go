@@ -113,7 +113,6 @@ const (
 	probeGroupWhileEmpty replica.Probe = "promise: new group while a node is empty"
 	probeGroupRevoked    replica.Probe = "promise: new group after a revocation"
 	probeRemovedUnready  replica.Probe = "promise: removed node is not ready"
-	probeCommandRejected replica.Probe = "operator: invalid command rejected"
 )
 
 // Some promises need nodes to communicate. They are due only after a time without faults.

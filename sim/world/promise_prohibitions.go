@@ -33,7 +33,6 @@ func checkProhibitions(w *World) {
 	forbid(w, &on.RaftSent, model.Durable, conflictingTail)
 	forbid(w, &on.RaftSent, model.Live, uselessCampaign)
 	forbid(w, &on.Probed, model.Live, balancingDuringSnapshot)
-	forbid(w, &on.SnapshotInstalled, model.Live, unthrottledSnapshot)
 	forbid(w, &on.ChangeAccepted, model.Live, removalBeforeCatchUp)
 	forbid(w, &on.ChangeAccepted, model.Live, deadLearner)
 	forbid(w, &on.ChangeFinished, model.Live, removals.earlyConfirmation)
@@ -184,21 +183,6 @@ func (p *process) mayAvoidLeading(shard topology.ShardID) bool {
 	s := p.member(int(shard)).replica.Status()
 	return s.Drained || s.Diverged || p.disk.Space() != replica.SpaceOK || p.world.causes.hadNoSpace(p) ||
 		p.daemon.Fitness.IsSlow(p.metadata.Node)
-}
-
-// unthrottledSnapshot: a snapshot never exceeds --move-rate while the other voters are up.
-func unthrottledSnapshot(w *World, e event.Snapshot) string {
-	a := w.absence
-	if a == nil || !a.throttled || a.snapshots != 1 || a.absent.replica(a.shard) != e.Replica || w.plan.cluster.chunk > 2*backlogBody {
-		return ""
-	}
-
-	isDown := func(p *process) bool { return !p.open }
-	least := min(slowCopy/4, 4*a.longestPause) // the backlog has eight chunks
-	if took := w.Now() - a.absent.startedAt; took < least && !slices.ContainsFunc(w.having(a.shard), isDown) {
-		return fmt.Sprintf("node %d received %v in %v, but --move-rate needs at least %v", e.Machine, model.Shard(e.Shard), took, least)
-	}
-	return ""
 }
 
 // removalBeforeCatchUp: a leader never removes a voter while the others need one that is far behind for their quorum. A voter without disk

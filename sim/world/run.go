@@ -93,24 +93,26 @@ type World struct {
 	advancing event.Replica // the replica that is advancing; zero if none is
 
 	// The state of the workloads.
-	clients    *clients
-	faults     *faults
-	hooks      *hooks
-	operator   *operator
-	keys       *keyRotation
-	splits     *splits
-	backups    *backups
-	imports    *imports
-	disaster   *disaster
-	verdicts   *verdicts
-	readings   *readings
-	stalls     *stallRecord
-	activities *activities
-	bootstraps *bootstraps
-	settings   settingsFaults
-	outgrown   *process // its own data fills its disk, until it rejoins: see forceRejoin
-	deletion   failedDeletion
-	absence    *absenceTrial // nil unless that trial has begun
+	clients        *clients
+	faults         *faults
+	hooks          *hooks
+	operator       *operator
+	keys           *keyRotation
+	splits         *splits
+	backups        *backups
+	imports        *imports
+	disaster       *disaster
+	verdicts       *verdicts
+	readings       *readings
+	stalls         *stallRecord
+	activities     *activities
+	bootstraps     *bootstraps
+	settings       settingsFaults
+	outgrown       *process // its own data fills its disk, until it rejoins
+	deletion       failedDeletion
+	throttle       catchUpThrottle
+	queueWithQuota string // whoever has set its byte quota checks the responses to its sends; "" if there is none
+	trueSizes      bool   // stores report the size of their state, even if shards do not count as large
 
 	// The observed state of the cluster.
 	seen     *check.Record
@@ -118,7 +120,7 @@ type World struct {
 	oracle   *availability
 	leavers  *leavers
 	findings check.Findings
-	timedOut bool                               // see timeOutTrial
+	timedOut bool                               // a scenario is ending with a tolerable violation
 	foundAt  map[*model.Violation]time.Duration // when each finding was made
 }
 
@@ -141,6 +143,7 @@ type events struct {
 	taskBegan     event.Feed[memberTask]
 	recoveryStep  event.Feed[*process] // the coordinator of a recovery reports progress
 	recovered     event.Feed[struct{}] // sqsd recover has nothing left to do
+	drained       event.Feed[struct{}] // the drain phase has emptied every queue
 	injected      event.Feed[FaultEvent]
 	activityBegan event.Feed[shardActivity]
 
@@ -231,24 +234,6 @@ func (w *World) guard(part func()) (violation *model.Violation) {
 	return nil
 }
 
-// runTrial runs a trial that may time out. No later stage may use the cluster, which then keeps the trial's faults.
-func (w *World) runTrial(trial stage) {
-	defer func() {
-		if w.timedOut {
-			w.timedOut = false
-			_ = recover()
-		}
-	}()
-	trial(w)
-}
-
-// timeOutTrial ends the trial of runTrial with a tolerable violation. Unlike [engine.Violate], it lets the remaining checks run.
-func (w *World) timeOutTrial(format string, args ...any) {
-	w.findings.Tolerable(model.Live, "", format, args...)
-	w.timedOut = true
-	engine.Violate(model.Live, "", format, args...) // outside runTrial, this ends the run and is strict
-}
-
 func (w *World) boot() {
 	for _, p := range w.processes {
 		p.start()
@@ -323,4 +308,10 @@ func (w *World) report(violation *model.Violation) *Report {
 	r.Operations = len(r.History.Operations)
 	r.check(w)
 	return r
+}
+
+// Failover is the time from a leader's fault until the last of the other nodes first served a write, and the limit for that time.
+type Failover struct {
+	Idle        bool
+	Took, Limit time.Duration
 }

@@ -2,6 +2,7 @@ package world
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -119,4 +120,12 @@ func (w *World) leaderOf(group int) *process {
 func (w *World) noticeTime() time.Duration {
 	c := &w.plan.cluster
 	return 2*time.Duration(c.electionTicks)*c.tick + w.plan.clock.maxSkew + w.faults.tolerance()
+}
+
+func unusedName(w *World, shard int) string {
+	for i := 0; ; i++ {
+		if name := fmt.Sprintf("failover-%d", i); int(w.plan.sharding().Owner(name, w.shards())) == shard {
+			return name
+		}
+	}
 }

@@ -13,13 +13,15 @@ type workload struct {
 	draw   func(*Plan, engine.Random)
 	stream string
 
-	setUp   stage // creates the state and subscribes to events; no machine exists yet
-	start   stage // the chaos phase begins
-	healed  stage // all faults have ended, and the clients are still running
-	stopped stage // the clients have stopped; the run ends after this stage if a majority has lost its data
-	finish  stage // waits for admin commands in progress
-	check   stage // all nodes are ready and no request is in flight; the queues still hold messages
-	end     stage // the queues are drained and the cluster is at rest; it may be left damaged
+	setUp    stage // creates the state and subscribes to events; no machine exists yet
+	start    stage // the chaos phase begins
+	healed   stage // all faults have ended, and the clients are still running
+	stopped  stage // the clients have stopped; the run ends after this stage if a majority has lost its data
+	finish   stage // waits for admin commands in progress
+	check    stage // all nodes are ready and no request is in flight; the queues still hold messages
+	draining stage // the replicas have converged, and the drain of the queues begins
+	resting  stage // the queues are drained and the replicas have converged again; the checks at rest follow
+	end      stage // the queues are drained and the cluster is at rest; it may be left damaged
 
 	probes rarities
 }
@@ -28,12 +30,12 @@ type stage func(*World)
 
 // workloads is the order within each stage, and therefore that of subscribers and of simultaneous events. Reordering it changes the runs.
 var workloads = []workload{
-	leaderZoneWorkload, loadWorkload, topicWorkload, limitWorkload, clientWorkload, backoffWorkload,
+	leaderZoneWorkload, leaderZoneScenario, loadWorkload, topicWorkload, limitWorkload, clientWorkload, backoffWorkload,
 	faultWorkload, {start: startInspections}, readingWorkload, slowNodeWorkload, dataLossWorkload, absenceWorkload, fullDiskWorkload,
 	upgradeLossWorkload,
 	{stream: "uptimes", draw: func(p *Plan, r engine.Random) { p.clock.uptimes = r.Chance(70) }},
 	{stream: "fault schedule", draw: (*Plan).drawSchedule},
-	repairWorkload, splitWorkload, bootstrapWorkload, keyWorkload, operatorWorkload, backupWorkload, importWorkload, disasterWorkload,
+	repairWorkload, splitWorkload, bootstrapWorkload, keyWorkload, operatorWorkload, adminScenario, backupWorkload, importWorkload, disasterWorkload,
 	repeatedImportWorkload,
 	activityWorkload, healthWorkload, hookWorkload,
 
@@ -46,7 +48,8 @@ var workloads = []workload{
 	{setUp: checkRestarts}, {setUp: checkFallbacks}, {setUp: checkCreditTaken}, catchUpWorkload,
 
 	// These need a cluster that the others have finished with.
-	outageWorkload, {end: importTrialPhase}, roleWorkload, failoverWorkload, omittedFlagsWorkload, settingsWorkload, clockWorkload,
+	outageWorkload, rejoinScenario, commandsAtRestScenario,
+	{end: importTrialPhase}, roleWorkload, failoverWorkload, omittedFlagsWorkload, settingsWorkload, clockWorkload,
 	{end: firstUpgradePhase}, {end: slowSnapshotsPhase},
 	targetsWorkload, timedWorkload, coldWorkload, accessWorkload, tenantWorkload, teamsWorkload,
 }

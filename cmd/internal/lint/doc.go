@@ -3,6 +3,7 @@
 //   - determinism: simulated code has no goroutine, channel, wall clock, file, socket or global randomness, and no map iteration
 //     whose order could matter (locks are allowed);
 //   - imports: packages depend only on lower layers;
+//   - scenarios: in the simulator, only the table of workloads refers to a scenario;
 //   - encoders: a function that encodes a record does not write to it;
 //   - size: files have at most 500 lines, and functions at most 70;
 //   - formats: production code compares a data format only with a named feature gate, using >= or <;
