@@ -13,7 +13,7 @@ func TestAttributesAndCounters(t *testing.T) {
 	queue := at(0, Created("q", "MessageRetentionPeriod", "60"))
 	filled := story(queue, at(0, Send("q", "a").Sent("m1"), Send("q", "b").Sent("m2"), SendDelayed("q", "c", 9).Sent("m3"),
 		ReceiveMax("q", 1).Got("m1#1")))
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"counter is wrong", story(filled, at(1, counterAttributes("q", 2, 0, 1))), model.Linearizable},
 		{"attribute is missing", story(queue, at(1, GetAttributes("q").Result(&wire.GetQueueAttributesResponse{}))), model.Linearizable},
 		{"acknowledged change is lost", story(queue, at(1, SetAttributes("q", "VisibilityTimeout", "9").OK(),

@@ -12,7 +12,7 @@ func TestRetryBackoff(t *testing.T) {
 	tagged := at(0, Created("q", wire.AttrVisibilityTimeout, "1"), Tagged(wire.RetryBackoffTag, "2s jitter=0").OK(),
 		Send("q", "a").Sent("m1"), Receive("q").Got("m1#1"))
 	second := story(tagged, at(3000, Receive("q").Got("m1#2")))
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"retry is early", story(tagged, at(2999, Receive("q").Got("m1#2"))), model.ExclusiveDelivery},
 		{"retry is late", story(tagged, at(3000, Receive("q").Got())), model.PromptDelivery},
 		{"delay does not grow", story(second, at(7999, Receive("q").Got("m1#3"))), model.ExclusiveDelivery},
@@ -27,7 +27,7 @@ func TestPause(t *testing.T) {
 		return at(0, Created("q"), SetAttributes("q", wire.AttrPaused, value).OK(), Send("q", "a").Sent("m1"))
 	}
 	resume := SetAttributes("q", wire.AttrPaused, "false").OK()
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"paused queue delivers", story(paused("true"), at(1, Receive("q").Got("m1#1"))), model.Linearizable},
 		{"pause ends early", story(paused("2s"), at(1999, Receive("q").Got("m1#1"))), model.Linearizable},
 		{"pause ends late", story(paused("2s"), at(2000, Receive("q").Got())), model.PromptDelivery},

@@ -9,7 +9,7 @@ import (
 )
 
 func TestCatalog(t *testing.T) {
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"two creates with different attributes succeed", at(0, Created("q"), Created("q", "DelaySeconds", "1")), model.Linearizable},
 		{"response names another queue", at(0, Create("q").Result(&wire.CreateQueueResponse{QueueURL: "p"})), model.Linearizable},
 		{"queue is rejected without reason", at(0, Create("q").Rejected(wire.QueueNameExists)), model.Linearizable},
@@ -55,7 +55,7 @@ func TestCreateQueueComparesTagsAndPolicySemantics(t *testing.T) {
 		return s
 	}
 	first := tagged(Created("q", policy("a", "sqs:SendMessage")...), "a")
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"different tags are accepted", at(0, first, tagged(Created("q"), "b")), model.Linearizable},
 		{"different statement ID is rejected", at(0, first,
 			Create("q", policy("b", "sqs:SendMessage")...).Rejected(wire.QueueNameExists)), model.Linearizable},
@@ -69,7 +69,7 @@ func TestCreateQueueComparesTagsAndPolicySemantics(t *testing.T) {
 func TestPurge(t *testing.T) {
 	three := at(0, Created("q"), Send("q", "a").Sent("m1"), Send("q", "b").Sent("m2"), SendDelayed("q", "c", 9).Sent("m3"),
 		ReceiveMax("q", 1).Got("m1#1"))
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"delayed message survives", story(three, at(1, Purge("q").OK()), at(9000, Receive("q").Got("m3#1"))), model.AtomicPurge},
 		{"later send in the same millisecond is purged", story(three, at(1, Purge("q").OK(), Send("q", "d").Sent("m4"),
 			Receive("q").Got())), model.AtomicPurge},

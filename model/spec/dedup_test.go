@@ -10,7 +10,7 @@ import (
 
 func TestDeduplicationViolations(t *testing.T) {
 	once := at(0, Created(FIFOQueue), SendTo("a", "x").Sent("m1"))
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"duplicate is stored", story(once, at(1, SendTo("a", "x").Sent("m2"))), model.AtMostOnce},
 		{"duplicate in another group is stored", story(once, at(1, SendTo("b", "x").Sent("m2"))), model.AtMostOnce},
 		{"duplicate is stored at the end of the window", story(once, at(299_999, SendTo("a", "x").Sent("m2"))), model.AtMostOnce},
@@ -42,7 +42,7 @@ func TestDeduplication(t *testing.T) {
 	perGroup := at(0, Created(FIFOQueue, "DeduplicationScope", "messageGroup"), SendTo("a", "x").Sent("m1"))
 	content := at(0, Created(FIFOQueue, "ContentBasedDeduplication", "true"), SendDedup("a", "x", "").Sent("m1"))
 	const shaOfX = "2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881"
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"duplicate gets the original's IDs and its own digests",
 			story(once, at(299_999, SendDedup("a", "other", "x").Duplicate("m1"), Receive(FIFOQueue).Got("m1#1"))), ""},
 		{"window ends after five minutes", story(once, at(300_000, SendTo("a", "x").Sent("m2"))), ""},
@@ -82,7 +82,7 @@ func sameBodies(entries ...string) Exchange {
 
 func TestReceiveAttempts(t *testing.T) {
 	taken := story(abc(), at(0, Attempted("t").Got("a1#1", "a2#1")))
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"retried receive returns different messages", story(taken, at(1, Attempted("t").Got("b1#1", "b2#1"))), model.Linearizable},
 		{"retried receive returns new handles", story(taken, at(1, Attempted("t").Same("a1#2", "a2#2"))), model.Linearizable},
 		{"retried receive increments the receive count", story(taken, at(1, Attempted("t").Got("a1#1", "a2#1"))), model.Linearizable},

@@ -17,7 +17,7 @@ func limited(tags ...string) []Exchange {
 func TestDeliveryRate(t *testing.T) {
 	const tag, rate = wire.DeliveryRateTag, "3/s burst=1"
 	start, second, empty := limited(tag, rate), Receive("q").Got("m2#1"), Receive("q").Got()
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"delivery is early", story(start, at(333, second)), model.Linearizable},
 		{"delivery is late", story(start, at(334, empty)), model.PromptDelivery},
 		{"idle time exceeds the burst", story(start, at(9000, Receive("q").Got("m1#2", "m2#1"))), model.Linearizable},
@@ -29,7 +29,7 @@ func TestDeliveryRate(t *testing.T) {
 func TestBackoffFreesTheInFlightLimit(t *testing.T) {
 	start := limited(wire.MaxInFlightTag, "1", wire.RetryBackoffTag, "5s jitter=0")
 	second, empty := Receive("q").Got("m2#1"), Receive("q").Got()
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"limit is exceeded", story(start, at(999, second)), model.Linearizable},
 		{"backoff uses up the limit", story(start, at(1000, empty)), model.PromptDelivery},
 		{"timeout frees a slot", story(start, at(999, empty), at(1000, second)), ""},
@@ -41,7 +41,7 @@ func TestBackoffFreesTheInFlightLimit(t *testing.T) {
 func TestRetryNow(t *testing.T) {
 	start := story(limited(wire.RetryBackoffTag, "5s jitter=0"), at(500, Receive("q").Got("m2#1")),
 		at(1000, SetAttributes("q", wire.AttrRetryNow, "true").OK()))
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"ends nothing", story(start, at(1000, Receive("q").Got())), model.PromptDelivery},
 		{"ends a later backoff", story(start, at(2000, Receive("q").Got("m1#2", "m2#2"))), model.ExclusiveDelivery},
 		{"ends the current backoff", story(start, at(2000, Receive("q").Got("m1#2"))), ""},
@@ -53,7 +53,7 @@ func TestNewRateInheritsSpentTokens(t *testing.T) {
 	halfway := func(rate string, then []Exchange) []Exchange {
 		return story(limited(wire.DeliveryRateTag, "1/200ms burst=1"), at(100, Tagged(wire.DeliveryRateTag, rate).OK()), then)
 	}
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"delivery is early", halfway("1/s", at(599, second)), model.Linearizable},
 		{"delivery is late", halfway("1/s", at(600, empty)), model.PromptDelivery},
 		{"larger burst frees a slot", halfway("1/s burst=2", at(100, second)), ""},

@@ -21,7 +21,7 @@ func oneGroup() []Exchange {
 }
 
 func TestFIFOOrderViolations(t *testing.T) {
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"two messages of a group are swapped", story(abc(), at(1, Receive(FIFOQueue).Got("a2#1"))), model.AtMostOnce},
 		{"two messages of a group are swapped in one receive", story(abc(), at(1, Receive(FIFOQueue).Got("a1#1", "a3#1", "a2#1"))),
 			model.AtMostOnce},
@@ -52,7 +52,7 @@ func TestFIFOOrderViolations(t *testing.T) {
 
 func TestFIFODelivery(t *testing.T) {
 	held := story(abc(), at(1, ReceiveMax(FIFOQueue, 3).Got("a1#1", "a2#1", "a3#1")))
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"several messages of a group, then the next group", story(abc(), at(1, Receive(FIFOQueue).Got("a1#1", "a2#1", "a3#1", "b1#1", "b2#1"))),
 			""},
 		{"last group is truncated at the limit", story(abc(), at(1, ReceiveMax(FIFOQueue, 4).Got("a1#1", "a2#1", "a3#1", "b1#1"))), ""},
@@ -88,7 +88,7 @@ func TestFIFODelivery(t *testing.T) {
 
 func TestFIFOInFlightLimit(t *testing.T) {
 	full := story(abc(), at(1, SendTo("c", "c1").Sent("c1"), Receive(FIFOQueue).Got("a1#1", "a2#1", "a3#1", "b1#1", "b2#1")))
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"short poll is rejected at the limit", story(full, at(2, Receive(FIFOQueue).Rejected(wire.OverLimit))), model.Live},
 		{"receive delivers at the limit", story(full, at(2, Receive(FIFOQueue).Got("c1#1"))), model.Linearizable},
 		{"receives are empty at the limit", story(full, at(2, Receive(FIFOQueue).Got(), Poll(FIFOQueue, 1).Got())), ""},
@@ -104,7 +104,7 @@ func TestFIFOHandles(t *testing.T) {
 			Entries: []wire.DeleteMessageBatchEntry{{ID: "e", ReceiptHandle: handle}}}}
 	}
 	invalid := &wire.BatchResponse{Failed: []wire.BatchResultError{Failure("e", wire.ReceiptHandleIsInvalid)}}
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"expired handle deletes", story(held, at(30_001, DeleteMessage(FIFOQueue, "a1#1").OK())), model.StaleHandles},
 		{"expired handle changes the visibility", story(held, at(30_001, ChangeVisibility(FIFOQueue, "a1#1", 5).OK())), model.StaleHandles},
 		{"stale handle deletes", story(again, at(30_002, DeleteMessage(FIFOQueue, "a1#1").OK())), model.StaleHandles},
@@ -127,7 +127,7 @@ func TestSequenceNumbers(t *testing.T) {
 	number := func(n string) func(*wire.SendMessageResponse) {
 		return func(r *wire.SendMessageResponse) { r.SequenceNumber = n }
 	}
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"number is missing", at(0, Created(FIFOQueue), SendTo("a", "a1").SentWith("a1", number(""))), model.AtMostOnce},
 		{"number is too short", at(0, Created(FIFOQueue), SendTo("a", "a1").SentWith("a1", number("1"))), model.AtMostOnce},
 		{"number starts with zero", at(0, Created(FIFOQueue), SendTo("a", "a1").SentWith("a1", number("0"+strings.Repeat("1", 19)))),
@@ -147,7 +147,7 @@ func TestSequenceNumbers(t *testing.T) {
 }
 
 func TestFIFOGroupsAreServedRoundRobin(t *testing.T) {
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"group of the oldest message is served first", story(abc(), at(1, ReceiveMax(FIFOQueue, 1).Got("a1#1"))), ""},
 		{"another group is served first", story(abc(), at(1, ReceiveMax(FIFOQueue, 1).Got("b1#1"))), model.Live},
 		{"served group waits behind the others",

@@ -12,7 +12,7 @@ func TestHandles(t *testing.T) {
 	held := at(0, Created("q"), Created("p"), Send("q", "a").Sent("m1"), Receive("q").Got("m1#1"))
 	again := story(held, at(30_000, Receive("q").Got("m1#2")))
 	recreated := story(held, at(1, DeleteQueue("q").OK()), at(60_001, Created("q")))
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"delete with a stale handle returns an error", story(again, at(30_001, DeleteMessage("q", "m1#1").
 			Rejected(wire.ReceiptHandleIsInvalid))), model.StaleHandles},
 		{"change with a stale handle succeeds", story(again, at(30_001, ChangeVisibility("q", "m1#1", 5).OK())), model.StaleHandles},

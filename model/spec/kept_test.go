@@ -28,7 +28,7 @@ func TestKeptMessages(t *testing.T) {
 	evict := Exchange{Req: &model.Evict{QueueName: "q", Through: 2}}.OK()
 	const wrong = model.Linearizable
 
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"kept for the period", story(two, at(63_999, keptPeek("m1", "m2"))), ""},
 		{"gone before its end", story(two, at(63_999, keptPeek("m2"))), wrong},
 		{"gone at its end", story(two, at(64_000, keptPeek())), ""},

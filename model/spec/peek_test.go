@@ -24,7 +24,7 @@ func peeked(change func(*wire.PeekResponse)) Exchange {
 
 func TestPeek(t *testing.T) {
 	two := at(0, Created("q"), Send("q", "a").Sent("m1"), Send("q", "b").Sent("m2"), ReceiveMax("q", 1).Got("m1#1"))
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"correct listing", story(two, at(1, peeked(func(*wire.PeekResponse) {}))), ""},
 		{"message is omitted", story(two, at(1, peeked(func(r *wire.PeekResponse) { r.Messages = r.Messages[:1] }))), model.Linearizable},
 		{"partial page sets More", story(two, at(1, peeked(func(r *wire.PeekResponse) {

@@ -11,7 +11,7 @@ import (
 func TestReceiveViolations(t *testing.T) {
 	oneHeld := story(at(0, Created("q")), at(1, Send("q", "a").Sent("m1")), at(2, Receive("q").Got("m1#1")))
 	twice := story(oneHeld, at(30_002, Receive("q").Got("m1#2")))
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"message is delivered while its timeout runs", story(oneHeld, at(30_001, Receive("q").Got("m1#2"))), model.ExclusiveDelivery},
 		{"message is delivered twice by one receive", story(at(0, Created("q"), Send("q", "a").Sent("m1"),
 			Send("q", "b").Sent("m2"), Receive("q").Got("m1#1", "m1#2"))), model.ExclusiveDelivery},
@@ -52,7 +52,7 @@ func TestReceiveViolations(t *testing.T) {
 func TestReceiveRules(t *testing.T) {
 	oneHeld := story(at(0, Created("q")), at(1, Send("q", "a").Sent("m1")), at(2, Receive("q").Got("m1#1")))
 	three := at(0, Created("q"), Send("q", "a").Sent("m1"), Send("q", "b").Sent("m2"), Send("q", "c").Sent("m3"))
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"redelivery is due exactly when the timeout ends", story(oneHeld, at(30_001, Receive("q").Got()),
 			at(30_002, Receive("q").Got("m1#2"))), ""},
 		{"delay ends exactly on time", story(at(0, Created("q"), SendDelayed("q", "a", 5).Sent("m1")),
@@ -85,7 +85,7 @@ func TestInFlightLimit(t *testing.T) {
 	aged := story(at(0, Created("q", "MessageRetentionPeriod", "60", "VisibilityTimeout", "100"), Send("q", "1").Sent("m1"),
 		Send("q", "2").Sent("m2"), Send("q", "3").Sent("m3"), Receive("q").Got("m1#1", "m2#1", "m3#1")),
 		at(30_000, Send("q", "4").Sent("m4"), Send("q", "5").Sent("m5"), Send("q", "6").Sent("m6")))
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"short poll fails with OverLimit", story(full, at(1, Receive("q").Rejected(wire.OverLimit))), ""},
 		{"short poll returns empty", story(full, at(1, Receive("q").Got())), model.Linearizable},
 		{"long poll is empty", story(full, at(1, Poll("q", 1).Got())), ""},

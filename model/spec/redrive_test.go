@@ -16,7 +16,7 @@ func poisoned() []Exchange {
 
 func TestDeadLetterMoveViolations(t *testing.T) {
 	moved := story(poisoned(), at(1, ReceiveMax("q", 1).Got("m2#1")))
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"message is delivered more often than allowed", story(poisoned(), at(1, Receive("q").Got("m1#2", "m2#1"))), model.Linearizable},
 		{"message is moved before the limit", story(at(0, Created("d"), Created("q", Redrive("d", "2")...),
 			Send("q", "a").Sent("m1"), Receive("q").Got("m1#1"), ChangeVisibility("q", "m1#1", 0).OK(), Receive("q").Got())),
@@ -49,7 +49,7 @@ func TestDeadLetterMoveViolations(t *testing.T) {
 
 func TestDeadLetterMoves(t *testing.T) {
 	moved := story(poisoned(), at(1, ReceiveMax("q", 1).Got("m2#1")))
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"message moves with the receive that would deliver it too often", story(moved, at(1, Receive("d").From("q", "m1#2"),
 			DeleteMessage("d", "m1#2").OK()), at(60_000, Receive("d").Got(), ReceiveMax("q", 1).Got())), ""},
 		{"receives count regardless of their timeout", story(at(0, Created("d"), Created("q", Redrive("d", "2")...),
@@ -112,7 +112,7 @@ func TestFIFODeadLetterMoves(t *testing.T) {
 		m.Attributes = m.Attributes.With("MessageDeduplicationId", "a1").With("SentTimestamp", "500").With("sqsd:retention-start", "1000").
 			With("SequenceNumber", "20000000000000000000").With("DeadLetterQueueSourceArn", "arn:aws:sqs:here:1:"+FIFOQueue)
 	}
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"group stays blocked", story(poisoned, at(501, Receive(FIFOQueue).Got())), model.PromptDelivery},
 		{"in-flight successor is delivered again after the move", story(moved, at(1001, Receive(FIFOQueue).Got("a2#2"))),
 			model.ExclusiveDelivery},

@@ -10,8 +10,8 @@ import (
 	"sqsd/wire"
 )
 
-// scenario is a sequence of steps for the specification. All but the last must be valid. The last violates the guarantee broken, if set.
-type scenario struct {
+// testCase is a sequence of steps for the specification. All but the last must be valid. The last violates the guarantee broken, if set.
+type testCase struct {
 	name   string
 	steps  []Exchange
 	broken model.Guarantee
@@ -32,21 +32,21 @@ func story(parts ...[]Exchange) (all []Exchange) {
 	return all
 }
 
-func runScenarios(t *testing.T, scenarios []scenario) {
+func runCases(t *testing.T, cases []testCase) {
 	t.Helper()
-	runShardScenarios(t, DefaultConfig, scenarios)
+	runShardCases(t, DefaultConfig, cases)
 }
 
-func runShardScenarios(t *testing.T, config model.Config, scenarios []scenario) {
+func runShardCases(t *testing.T, config model.Config, cases []testCase) {
 	t.Helper()
-	for _, sc := range scenarios {
-		t.Run(sc.name, func(t *testing.T) {
+	for _, tc := range cases {
+		t.Run(tc.name, func(t *testing.T) {
 			shards, b := newCluster(config), NewLedger()
-			for i, st := range sc.steps {
+			for i, st := range tc.steps {
 				err := runStep(&st, shards.Spec(st.Shard), b)
 				var want model.Guarantee
-				if i == len(sc.steps)-1 {
-					want = sc.broken
+				if i == len(tc.steps)-1 {
+					want = tc.broken
 				}
 				if got := guaranteeOf(err); got != want {
 					t.Fatalf("step %d, %s: got %v, want guarantee %q violated", i, describe.Request(st.Req), err, want)

@@ -18,7 +18,7 @@ func TestSend(t *testing.T) {
 		MessageSystemAttributes: wire.MessageAttributes{{Name: "AWSTraceHeader", DataType: "String", StringValue: "Root=1"}},
 		MessageGroupID:          "tenant",
 	}}}
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"oversized message is accepted", at(0, Created("q", "MaximumMessageSize", "1024"),
 			Send("q", long+"y").Sent("m1")), model.Linearizable},
 		{"standard queue returns a sequence number",
@@ -67,7 +67,7 @@ func TestBatches(t *testing.T) {
 		return resp
 	}
 	invalid := []wire.BatchResultError{Failure("id-nonsense", wire.ReceiptHandleIsInvalid)}
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"entry is missing from the response", at(0, Created("q"), BatchSend("q", "a", "b").Results("a=m1")), model.Linearizable},
 		{"invalid entry is accepted", at(0, Created("q"), BatchSend("q", "a", "!b").Results("a=m1", "b=m2")), model.Linearizable},
 		{"entry has two results", at(0, Created("q"), BatchSend("q", "a").Results("a=m1", "a=m2")), model.Linearizable},

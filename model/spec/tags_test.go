@@ -12,7 +12,7 @@ func TestTags(t *testing.T) {
 	untag := Exchange{Req: &wire.UntagQueueRequest{QueueRef: Ref("q"), TagKeys: wire.Names{"a", "unknown"}}}
 	base := at(0, Exchange{Req: &wire.CreateQueueRequest{QueueName: "q", Tags: Pairs("a", "1")}}.
 		Result(&wire.CreateQueueResponse{QueueURL: "q"}))
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"tag is lost", story(base, at(1, Tagged("b", "2").OK(), Tags("b", "2"))), model.Linearizable},
 		{"tag keeps its old value", story(base, at(1, Tagged("a", "2").OK(), Tags("a", "1"))), model.Linearizable},
 		{"removed tag remains", story(base, at(1, untag.OK(), Tags("a", "1"))), model.Linearizable},
@@ -26,7 +26,7 @@ func TestTags(t *testing.T) {
 }
 
 func TestPermissions(t *testing.T) {
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"label is used twice", at(0, Created("q"), Grant("x").OK(), Grant("x").OK()), model.Linearizable},
 		{"unknown label is removed", at(0, Created("q"), Revoke("x").OK()), model.Linearizable},
 		{"permission is lost", at(0, Created("q"), Grant("x").OK(), allAttributes("q")), model.Linearizable},

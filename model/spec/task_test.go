@@ -35,7 +35,7 @@ func dead() []Exchange {
 func TestMoveTaskViolations(t *testing.T) {
 	running := story(dead(), at(10, StartTask("", 1).Task("1")))
 	rate := func(r *wire.MoveTaskResult) { r.MaxNumberOfMessagesPerSecond = wire.Int(1) }
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"message keeps its ID", story(running, at(1010, Receive("q").Got("m1#2"))), model.AtomicMoves},
 		{"message is moved twice", story(running, at(1010, Receive("q").Redriven("a", "n1#1", 1010), Receive("q").Redriven("a", "n2#1", 1010))),
 			model.Linearizable},
@@ -66,7 +66,7 @@ func TestMoveTasks(t *testing.T) {
 	failed := func(why string) func(*wire.MoveTaskResult) {
 		return func(r *wire.MoveTaskResult) { r.FailureReason = why }
 	}
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"messages return one at a time, as new messages, oldest first", story(back, at(1009, Receive("q").Got()),
 			at(1010, Receive("q").Redriven("a", "n1#1", 1010), listedTask(wire.MoveTaskRunning, 1, 3, rate)),
 			at(3010, listedTask(wire.MoveTaskCompleted, 3, 3, rate)),
@@ -114,7 +114,7 @@ func TestMoveTasksBetweenShards(t *testing.T) {
 	}
 	sentAway := story(in1(Created("d"), Send("d", "a").Sent("m1"), Send("d", "b").Sent("m2")),
 		in1(at(10, StartTask("s", 0).Task("1"))...), in1(at(110, listedTask(wire.MoveTaskRunning, 0, 2, to("")), Receive("d").Got())...))
-	runShardScenarios(t, shardsConfig, []scenario{
+	runShardCases(t, shardsConfig, []testCase{
 		{"task completes when its transfers are settled", story(sentAway, at(0, Created("s"),
 			Exchange{Req: move(0, "m1", "m2")}.Result(outcomes(0, true, true)), ReceiveMax("s", 1).Redriven("a", "n1#1", 0)),
 			in1(at(120, back(true, true), listedTask(wire.MoveTaskRunning, 2, 2, to("")))...),
@@ -157,7 +157,7 @@ func TestMoveTaskTransfersFIFOGroup(t *testing.T) {
 	}
 	all := story(oneGroup(), at(0, start.Task("1")), at(100, Exchange{Req: &model.Tick{}}.OK()))
 	refused := story(all, in1(move(0, to, "a1").Result(outcomes(0, false))), at(200, settled(0, false)))
-	for _, sc := range []scenario{
+	for _, tc := range []testCase{
 		{"whole group is in transfer at once", story(in1(Created(to)), all, in1(move(0, to, "a1", "a2", "a3").
 			Result(outcomes(0, true, true, true)))), ""},
 		{"group delivers while a message is in transfer", story(refused, at(200, Receive(FIFOQueue).Got("a1#1"))), model.AtMostOnce},
@@ -171,7 +171,7 @@ func TestMoveTaskTransfersFIFOGroup(t *testing.T) {
 		{"retried command adds transfers", story(all, in1(move(0, to, "a1").Result(outcomes(0, false)), Created(to),
 			move(0, to, "a1", "a2").Result(outcomes(0, false, true)))), model.AtomicMoves},
 	} {
-		runShardScenarios(t, shardsConfig, []scenario{sc})
+		runShardCases(t, shardsConfig, []testCase{tc})
 	}
 	shards, b := newCluster(shardsConfig), NewLedger()
 	for _, st := range refused {

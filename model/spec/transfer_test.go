@@ -49,7 +49,7 @@ func inTransfer(target ...Exchange) []Exchange {
 func TestTransferViolations(t *testing.T) {
 	taken := story(inTransfer(Created("d")), in1(accept(0, outcomes(0, true), "m1")))
 	refused := story(inTransfer(), in1(accept(0, outcomes(0, false), "m1")))
-	runShardScenarios(t, shardsConfig, []scenario{
+	runShardCases(t, shardsConfig, []testCase{
 		{"message in transfer is received from its source", story(inTransfer(Created("d")), at(1, Receive("q").Got("m1#2"))), model.AtomicMoves},
 		{"message in transfer is received from its target", story(inTransfer(Created("d")), in1(Receive("d").From("q", "m1#2"))),
 			model.Linearizable},
@@ -83,7 +83,7 @@ func TestTransferViolations(t *testing.T) {
 func TestTransfer(t *testing.T) {
 	taken := story(inTransfer(Created("d")), in1(accept(0, outcomes(0, true), "m1")))
 	refused := story(inTransfer(), in1(accept(0, outcomes(0, false), "m1")))
-	runShardScenarios(t, shardsConfig, []scenario{
+	runShardCases(t, shardsConfig, []testCase{
 		{"message is in its target once accepted", story(taken, in1(Receive("d").From("q", "m1#2")), at(2, settled(0, true), Receive("q").Got())),
 			""},
 		{"commands are idempotent", story(taken, in1(accept(0, outcomes(0, true), "m1")), at(2, settled(0, true), settled(0, true)),
@@ -114,7 +114,7 @@ func TestFIFOTransfer(t *testing.T) {
 	cmd := func(result *model.Outcomes) []Exchange {
 		return in1(Exchange{Req: &model.Accept{Transfers: []model.Transfer{{Source: FIFOQueue, Target: d, MessageID: "a1"}}}}.Result(result))
 	}
-	runShardScenarios(t, shardsConfig, []scenario{
+	runShardCases(t, shardsConfig, []testCase{
 		{"successor overtakes a message in transfer", story(away, at(1, Receive(FIFOQueue).Got("a2#1"))), model.AtMostOnce},
 		{"group is never unlocked", story(in1(Created(d)), away, cmd(outcomes(0, true)), at(1, settled(0, true), Receive(FIFOQueue).Got())),
 			model.PromptDelivery},

@@ -18,7 +18,7 @@ func TestFairQueueServesTenantsRoundRobin(t *testing.T) {
 	one := func(handle string) Exchange { return ReceiveMax("q", 1).Got(handle) }
 	failed := at(0, Created("q"), Send("q", "a").Sent("bad"), Send("q", "b").Sent("good"), receiveFor("q", 0).Got("bad#1", "good#1"),
 		Send("q", "c").Sent("new"))
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"redelivered message starves the others",
 			story(failed, at(1, ReceiveMax("q", 1).Got("bad#2"), ChangeVisibility("q", "bad#2", 0).OK(), one("bad#3"))),
 			model.Linearizable},
@@ -52,7 +52,7 @@ func TestFairQueueServesTenantsRoundRobin(t *testing.T) {
 func TestMoveWithinQueueKeepsRoundRobinPosition(t *testing.T) {
 	moved := at(0, Created("d"), SendFor("B", "d", "a").Sent("b1"), SendFor("A", "d", "b").Sent("a1"), SendFor("B", "d", "c").Sent("b2"),
 		ReceiveMax("d", 1).Got("b1#1"), StartTask("d", 1).Task("1"))
-	runScenarios(t, []scenario{
+	runCases(t, []testCase{
 		{"group of the moved message is skipped", story(moved, at(1000, ReceiveMax("d", 1).Got("b2#1"))), model.Linearizable},
 		{"group of the moved message is next", story(moved, at(1000, ReceiveMax("d", 1).GotWith("n1#1", func(m *wire.Message) {
 			m.Body, m.MD5OfBody = "b", ""

@@ -46,7 +46,7 @@ import (
 //	split                       migrate the "later…" queues to the shard of the "far…" queues; copy only starts the first migration
 //
 // Together the scripts reach every probe except those of topics (topic_copy_test.go), kept messages (message_kept_test.go) and routes
-// (sim/world/scenario_reroute_test.go).
+// (sim/world/directed_reroute_test.go).
 // A HANDLE is BODY#N, the N-th receive of the message with that body; NAME:HANDLE refers to another queue.
 //
 // Each script runs in every format, and must print the same output. Where a format changed a result, use "do-in-format N…" for the

@@ -16,7 +16,7 @@ const attack = `</script></pre><script>alert("1")</script>'"<b>&amp;`
 // samplePage returns a small page with attack in every field that can hold text from a run.
 func samplePage() *Page {
 	return &Page{
-		Title: "G2 broken " + attack, Guarantee: "G2", GuaranteeName: "one holder", Statement: "A promise. " + attack,
+		Title: "G2 broken " + attack, Guarantee: "G2", GuaranteeName: "one holder", Statement: "A statement. " + attack,
 		Sentence: "Message m1 was given away. " + attack, Details: attack, Also: []string{attack},
 		Facts: []Fact{{"When", attack}}, Commands: []string{"go run ./cmd/sqssim replay --seed 7"},
 		Lifecycle: Lifecycle{Title: "message m1", Note: attack, Omitted: 3, Rows: []Row{

@@ -76,7 +76,7 @@ type causeKind uint8
 
 const (
 	absent       causeKind = iota // the machine or link does nothing: the others fail over
-	slow                          // it works, but slowly or with a skewed clock: see slow.go for when it must transfer leadership
+	slow                          // it works, but slowly or with a skewed clock: see fault_stalls.go for when it must transfer leadership
 	lowSpace                      // the machine does not count toward the quorum for sends
 	lagging                       // the replica does not count toward the quorum until it has caught up after a fault
 	ofShard                       // it concerns one shard on all machines

@@ -15,7 +15,7 @@ import (
 )
 
 func TestRequestToStoppedNodeIsCountedButNotChecked(t *testing.T) {
-	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
+	s := newTestCluster(t, 3, 1, 1<<20, 4096, "q")
 	s.processes[2].crash("test")
 	op := s.askAt(2, &wire.CreateQueueRequest{QueueName: "q"})
 	s.Until(s.Now()+recoveryTime, func() bool { return op.ended })
@@ -25,7 +25,7 @@ func TestRequestToStoppedNodeIsCountedButNotChecked(t *testing.T) {
 }
 
 func TestRegistryStateExcusesOnlyARequestedDeparture(t *testing.T) {
-	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
+	s := newTestCluster(t, 3, 1, 1<<20, 4096, "q")
 	s.Until(s.Now()+recoveryTime, func() bool { return s.seen.Registry.Latest.Node(2) != nil })
 	expect := func(when string, state controller.State, want bool) {
 		t.Helper()
@@ -44,7 +44,7 @@ func TestRegistryStateExcusesOnlyARequestedDeparture(t *testing.T) {
 }
 
 func TestSnapshotExcusesAnUnknownOutcomeOnlyWithAShortLog(t *testing.T) {
-	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
+	s := newTestCluster(t, 3, 1, 1<<20, 4096, "q")
 	op := s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 	op.unavailable = wire.ReasonSnapshotInstalled.Err()
 	leader := s.causes.shards[0].leaders[0].at
@@ -59,7 +59,7 @@ func TestSnapshotExcusesAnUnknownOutcomeOnlyWithAShortLog(t *testing.T) {
 }
 
 func TestTinyLimitsExcuseDelaysButNoUnknownOutcome(t *testing.T) {
-	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
+	s := newTestCluster(t, 3, 1, 1<<20, 4096, "q")
 	late := s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 	lost := *late
 	lost.Unknown = true
@@ -91,7 +91,7 @@ func TestManyRunsAreTimed(t *testing.T) {
 }
 
 func TestInjectedDelayExcusesOnlyTheAffectedStartup(t *testing.T) {
-	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
+	s := newTestCluster(t, 3, 1, 1<<20, 4096, "q")
 	op := s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 	op.node.startedAt = s.Now()
 	for _, c := range []struct {
@@ -115,7 +115,7 @@ func TestInjectedDelayExcusesOnlyTheAffectedStartup(t *testing.T) {
 }
 
 func TestExcusedDelayIsCountedOncePerRequest(t *testing.T) {
-	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
+	s := newTestCluster(t, 3, 1, 1<<20, 4096, "q")
 	op := s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 	r := s.report(nil)
 	for range 2 {
@@ -129,7 +129,7 @@ func TestExcusedDelayIsCountedOncePerRequest(t *testing.T) {
 }
 
 func TestDepartureAfterUndrainIsExcusedOnlyByRecentFullDisk(t *testing.T) {
-	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
+	s := newTestCluster(t, 3, 1, 1<<20, 4096, "q")
 	p := s.machine(2)
 	s.causes.note(p, nil, fullDiskCause)
 	s.Until(s.Now()+catchingUp+time.Second, nil)
@@ -148,9 +148,9 @@ func TestDepartureAfterUndrainIsExcusedOnlyByRecentFullDisk(t *testing.T) {
 
 // A split takes queues from shard 1 to shard 3. Shard 0 has two transfers on the old route when it learns of that, and adds a third.
 func TestTransferDelayIsExcusedOnlyWhileOldRouteDrains(t *testing.T) {
-	plan := scenarioPlan(3, 4, 1<<20, 4096, "q")
+	plan := testClusterPlan(3, 4, 1<<20, 4096, "q")
 	plan.cluster.later, plan.cluster.spares = 2, 0
-	s := playScenario(t, plan)
+	s := startTestCluster(t, plan)
 	c := &outboxCheck{availability: s.oracle}
 	settle := func(number uint64) {
 		s.Until(s.Now()+time.Millisecond, nil)
@@ -186,7 +186,7 @@ func TestTransferDelayIsExcusedOnlyWhileOldRouteDrains(t *testing.T) {
 }
 
 func TestDivergedSnapshotExcusesBoundedReplicaReplacements(t *testing.T) {
-	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
+	s := newTestCluster(t, 3, 1, 1<<20, 4096, "q")
 	d := &divergence{at: s.machine(1), sent: 5}
 	expect := func(when string, shard int, want bool) {
 		t.Helper()

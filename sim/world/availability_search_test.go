@@ -35,7 +35,7 @@ func TestExcusesForFailedRequest(t *testing.T) {
 		write := model.Operation{Call: int64(recent), Return: int64(recent), At: &model.Position{}}
 		w.causes.noteServed(&operation{node: q.entry, Operation: write})
 	}
-	round := new(scenarioPlan(5, 2, 1<<20, 4096)).electionRound()
+	round := new(testClusterPlan(5, 2, 1<<20, 4096)).electionRound()
 	offered := func(to int, at, crashed time.Duration) { // n3 crashes, and n1 keeps leading
 		w.causes.shards[0].offers, q.resumes = []offer{{w.processes[to-1], at}}, true
 		fault(pauseCause, crashed, engine.Forever, 3)
@@ -81,7 +81,7 @@ func TestExcusesForFailedRequest(t *testing.T) {
 		{"a lost request frame of the entry node", func() { frames(1, 2, true) }, true},
 		{"a lost request frame of another node", func() { frames(1, 3, true) }, false},
 	} {
-		plan := scenarioPlan(5, 2, 1<<20, 4096)
+		plan := testClusterPlan(5, 2, 1<<20, 4096)
 		w = newWorld(plan, Options{})
 		for _, p := range w.cluster() {
 			p.open = true
@@ -99,7 +99,7 @@ func TestExcusesForFailedRequest(t *testing.T) {
 
 func TestExcusesExpire(t *testing.T) {
 	const sent = 100 * time.Second
-	w := newWorld(scenarioPlan(3, 1, 1<<20, 4096), Options{})
+	w := newWorld(testClusterPlan(3, 1, 1<<20, 4096), Options{})
 	n1, n2, n3 := w.machine(1), w.machine(2), w.machine(3)
 	w.causes.noteLeader(n1, 0, true)
 	expect := func(when string, entry *process, want Excuse) {
@@ -125,7 +125,7 @@ func TestExcusesExpire(t *testing.T) {
 }
 
 func TestFailureWithoutFaultViolatesLiveness(t *testing.T) {
-	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
+	s := newTestCluster(t, 3, 1, 1<<20, 4096, "q")
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 	s.Until(s.Now()+5*time.Second, nil)
 	collect(s.World) // no frame arrives, and the fault record has no entry for that

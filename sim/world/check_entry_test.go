@@ -66,7 +66,7 @@ func TestWorkPerEntryIsBounded(t *testing.T) {
 // A changed delay applies to all recently sent messages of a FIFO queue.
 func TestChangedDelayTakesEffectInSteps(t *testing.T) {
 	const name = "a.fifo"
-	s := newScenario(t, 1, 1, 1<<20, 4, name)
+	s := newTestCluster(t, 1, 1, 1<<20, 4, name)
 	ref := wire.QueueRef{QueueURL: name, Name: name}
 	s.call(t, &wire.CreateQueueRequest{QueueName: name, Attributes: wire.Pairs{{Name: wire.AttrFIFOQueue, Value: "true"}}})
 	for i := range 30 {

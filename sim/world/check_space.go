@@ -16,10 +16,11 @@ import (
 	"sqsd/wire"
 )
 
-// checkSpace checks "Full disks" of docs/reference/capacity-rules.md. It returns the promise that is in force while a node is low on space.
-func checkSpace(w *World) *promise[*process] {
-	low := newBootPromise(w, model.Live, "it ran low on disk space")
-	full := newBootPromise(w, model.NoSilentCorruption, "its disk filled up")
+// checkSpace checks "Full disks" of docs/reference/capacity-rules.md. It returns the invariant that is in force while a node is low on
+// space.
+func checkSpace(w *World) *invariant[*process] {
+	low := newBootInvariant(w, model.Live, "it ran low on disk space")
+	full := newBootInvariant(w, model.NoSilentCorruption, "its disk filled up")
 	w.on.spaceReported.Subscribe(func(p *process) {
 		low.follow(p, p.disk.Space() != replica.SpaceOK)
 		full.follow(p, p.disk.Space() == replica.SpaceFull)
@@ -107,7 +108,7 @@ func checkSends(w *World) {
 			most += deadLetters
 		}
 
-		// A topic is small if its subscribers are, which only the trial of teams checks.
+		// A topic is small if its subscribers are, which only the scenario of teams checks.
 		isTopic := resource.Kind == wire.TopicKind
 		small := w.plan.cluster.smallQueue
 		switch err := e.Result.Err; {

@@ -37,7 +37,7 @@ func TestEffectTimeMustBeWithinClockSkewOfCall(t *testing.T) {
 			w.clients.history = append(w.clients.history, op)
 			v := wrongEffectTime(w)
 			if (v == nil && c.want != "") || (v != nil && v.Guarantee != c.want) {
-				t.Errorf("got %v, want promise %q broken", v, c.want)
+				t.Errorf("got %v, want invariant %q broken", v, c.want)
 			}
 		})
 	}

@@ -65,7 +65,7 @@ type client struct {
 	lastPeek      *operation // a recent peek that returned messages
 	lastKept      *operation // the same for deleted messages
 	readsCounters bool       // the client only reads counters
-	judgesLimits  bool       // its trial decides which of its requests a limit must reject
+	judgesLimits  bool       // its scenario decides which of its requests a limit must reject
 	latest        *operation // the latest completed operation, or nil
 	otherForms    int        // percent of single-message requests converted by otherForm
 }

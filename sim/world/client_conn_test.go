@@ -9,8 +9,8 @@ import (
 )
 
 // receiveSlowly stores one large message, and has a slow client receive it through a follower.
-func receiveSlowly(t *testing.T, slow time.Duration) (s *scenario, op *operation) {
-	s = newScenario(t, 3, 1, 1<<20, 100, "q")
+func receiveSlowly(t *testing.T, slow time.Duration) (s *testCluster, op *operation) {
+	s = newTestCluster(t, 3, 1, 1<<20, 100, "q")
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 	for _, step := range []Step{
 		{Node: 1, Size: largestMessage, Request: &wire.SendMessageRequest{QueueRef: refTo("q"), NewMessage: s.client.loadMessage("q")}},

@@ -65,73 +65,28 @@
 //
 // # Structure
 //
-// A [World] holds the cluster of a run. Each feature is a workload, which owns its state and its probes; the table in workload.go orders
-// them. Nodes, clients and the operator publish typed events, to which checks and triggered faults subscribe. The packages below internal
-// never see the World:
+// A [World] holds the cluster of a run. Nodes, clients and the operator publish typed events, to which checks and triggered faults
+// subscribe. The packages below internal never see the World: sim/README.md lists them.
 //
-//   - engine: virtual time, random streams and the trace.
-//   - simdisk, simnet: disks and links, each with its fault model.
-//   - event: the events and their bus.
-//   - check: the invariants that need only events, and the facts that they derive, such as the canonical log.
-//   - offline: repairs and exports of damaged copies of a replica's stores.
-//   - timed: requests at the instants at which timed states end, and retries, on replicas with exact clocks.
-//   - cold: backlogs that have left the cache of a slow volume.
-//   - follow: the steps of each operation and all frames, for replays.
-//   - inspect: requests and responses as text, and in the terms of package model.
+// The prefix of a file names its group, and the file without a suffix introduces the group. From the bottom up:
 //
-// In this package, start with the file of a group that has no suffix. A feature's files hold its draws, commands, faults and checks:
-//
-//	backup_*.go, disaster_*.go, repair_*.go  backups and imports, the loss of a quorum, offline repairs
-//	bootstrap.go, members_*.go, split_*.go  rebuilt machines, membership and placement, added shards
-//	crossing.go                             dead letters between shards, during splits and disasters
-//	tenants.go                              a slow tenant in a fair queue
-//	access.go                               clients' principals and addresses
-//	keys.go, settings.go, upgrade.go        access keys, wrong settings, old binaries
-//	settings_change.go                      a change of the account and region
-//	upgrade_loss.go                         data loss during an upgrade
-//	catchup_*.go                            log retention, snapshots and rebuilt replicas
-//	health.go, health_disruption.go         verdicts, and whether they report what clients see
-//	readiness_*.go, readings.go             the load balancer and shutdowns, statistics
-//	leader_zones.go                         --leader-zone and its rolling edit
-//	long_delays.go                          delays of over 15 minutes
-//	kept.go                                 kept messages, undeletes and evictions
-//	load_*.go, limits.go, slow.go           bursts, size limits, stalling nodes
-//	topics_*.go, retries.go, hooks_*.go     topics and policies, SDK retries, forced branches
-//	follower.go                             responses by followers, and the requests that race them
-//	backoff.go                              retry backoff, pauses and delivery limits
-//
-// All features share these:
-//
-//	workload.go        the stages of a workload, and the table
-//	run_*.go           the World and its order of phases, the verdict, and the events for package explain
 //	plan_*.go          settings and profiles, scripts, the .plan file format, and simpler plans for package shrink
 //	node_*.go          a machine: what package daemon is given, tasks as coroutines, the clock, and the events of its replicas
 //	net_*.go           frames, handshakes, streams and refused connections
 //	client_*.go        random requests, and their path to a node and back
 //	operator_*.go      admin commands and their postconditions
-//	promise_*.go       postconditions that last, and what must never happen
-//	fault_*.go         the injector and the general fault kinds, each with its fault model
+//	fault_*.go         the injector, and the fault kinds with their fault models
+//	hooks_*.go         forced branches and held tasks
 //	availability_*.go  the fault record, the table of excuses and the oracle
-//	check_*.go         other checks that read machines or clients
+//	check_*.go         the invariants and other checks that read machines or clients
 //	coverage_*.go      probes, their rarity, and pairs of activities and features
-//	ordinary_*.go      events of a normal day, which excuse no failure beyond a failover
-//	phase_*.go         the phases and trials after the chaos, which wait for the cluster to reach a state
+//	workload_*.go      one feature each, with its draws, commands, faults, checks and probes; workload.go has the table that orders them
+//	phase_*.go         the phases after the chaos, which wait for the cluster to reach a state
+//	run_*.go           the World and its order of phases, the verdict, and the events for package explain
+//	scenario_*.go      situations that random faults rarely reach, each with a check of its outcome
 //
-// A trial sets up a situation that random faults rarely reach, and checks its outcome. The phases and trials by concern:
+// The groups use each other, except that only the table in workload.go may refer to a scenario.
 //
-//	end of a run  phase_drain.go, phase_converge.go, phase_rest_*.go; lost messages, equal replicas and leaks
-//	availability  phase_liveness.go, phase_failover.go, phase_links.go, phase_degraded.go, phase_cold.go
-//	catching up   phase_absence_*.go, phase_snapshots.go, phase_rejoin.go, phase_fork.go
-//	time          phase_clock_*.go, phase_sole_voter.go, phase_timed.go
-//	upgrades      phase_rollout_*.go, phase_upgrade.go
-//
-// The faults by concern:
-//
-//	machines      fault_process.go, fault_clock.go
-//	network       fault_network.go, fault_redeliver.go, fault_control_plane.go
-//	storage       fault_disk.go, fault_data_loss.go, fault_rollback.go, fault_directory.go, fault_diverge.go
-//	scheduling    fault_draw.go, fault_trigger.go, fault_coincide.go; which ones a run has, and when
-//
-// Four packages serve sqssim: shrink minimizes a failing plan, explain renders its failure page, calls records the product's function
-// calls, and mutants has the deliberate bugs.
+// In a directed test, the test itself drives one client and injects the faults. Those tests are in the files with the prefix directed, and
+// in testdata/directed.
 package world

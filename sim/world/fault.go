@@ -17,7 +17,7 @@ import (
 // copy. A fault that is impossible at its scheduled time is skipped. All faults end with the chaos phase.
 //
 // Fault kinds are defined with their feature, or in fault_*.go. Some wait for the moment at which they do most harm: see
-// fault_trigger.go and members_disturb.go.
+// fault_trigger.go and workload_members_disturb.go.
 
 var faultWorkload = workload{
 	setUp: func(w *World) { w.faults = newFaults(w) },

@@ -18,7 +18,7 @@ import (
 // node reads.
 //
 // A wrong clock may overlap with every other fault, from the first boot on. It is corrected only if a shard is left with a sole voter,
-// which may have no other clock to read: phase_sole_voter.go covers that.
+// which may have no other clock to read: scenario_timeline.go covers that.
 
 // maxWrongClock bounds the offset of a wrong clock. It exceeds the longest retention period.
 const maxWrongClock = 30 * 24 * time.Hour

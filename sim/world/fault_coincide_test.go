@@ -10,7 +10,7 @@ import (
 
 // coincidingPlan has no faults or admin commands but one backup and what that triggers.
 func coincidingPlan(group ...Activity) Plan {
-	p := scenarioPlan(3, 1, 1<<20, 4096, "q0")
+	p := testClusterPlan(3, 1, 1<<20, 4096, "q0")
 	p.cluster.spares, p.cluster.limits.PurgeWindow = 0, 0
 	p.Chaos, p.backups, p.keys = 4*time.Second, 0, 0
 	p.work.clients, p.work.readers, p.work.together, p.work.think = 3, 0, 0, 20*time.Millisecond
@@ -55,7 +55,7 @@ func TestSavedCoincidencePlanHasSameTrace(t *testing.T) {
 
 func TestActivitiesOverlapOnlyWithinAShard(t *testing.T) {
 	queues := inShards(2, "")
-	s := newScenario(t, 3, 2, 1<<20, 4096, queues...)
+	s := newTestCluster(t, 3, 2, 1<<20, 4096, queues...)
 	s.call(t, &wire.CreateQueueRequest{QueueName: queues[0]})
 	s.Until(s.Now()+5*time.Second, nil)
 	s.call(t, &wire.PurgeQueueRequest{QueueRef: refTo(queues[0])})

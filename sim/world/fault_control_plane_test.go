@@ -9,7 +9,7 @@ import (
 
 func TestControlPlaneFaultExcusesCommandsButNotRequests(t *testing.T) {
 	for _, kind := range []*faultKind{faultSlowTasks, faultStallStreams, faultResetStreams} {
-		s := newScenario(t, 3, 1, 1<<20, 4096, "q0")
+		s := newTestCluster(t, 3, 1, 1<<20, 4096, "q0")
 		s.Until(2*settling, nil)
 		s.faults.inject(FaultEvent{Kind: kind, Node: 1, Delay: time.Second, Duration: time.Minute})
 		op := s.call(t, &wire.CreateQueueRequest{QueueName: "q0"})
@@ -25,7 +25,7 @@ func TestControlPlaneFaultExcusesCommandsButNotRequests(t *testing.T) {
 }
 
 func TestStalledStreamResumes(t *testing.T) {
-	s := newScenario(t, 3, 1, 1<<20, 4096, "q0")
+	s := newTestCluster(t, 3, 1, 1<<20, 4096, "q0")
 	s.operator.add(memberTask{add: 4})
 	s.faults.inject(FaultEvent{Kind: faultStallStreams, Node: 4, Duration: 5 * time.Second})
 	hasID := func() bool { return len(s.processes[3].ids) > 0 }

@@ -14,7 +14,7 @@ import (
 )
 
 // follower is a node that does not lead the shard and will not, once the preferred node does.
-func (s *scenario) follower() *process {
+func (s *testCluster) follower() *process {
 	s.Until(s.Now()+5*time.Second, nil)
 	for _, p := range s.cluster() {
 		if p.id != s.seen.Leaders.Latest[0] {
@@ -25,7 +25,7 @@ func (s *scenario) follower() *process {
 }
 
 // sendSome has the cluster acknowledge something.
-func (s *scenario) sendSome(t *testing.T) {
+func (s *testCluster) sendSome(t *testing.T) {
 	t.Helper()
 	for i := range 5 {
 		s.call(t, &wire.SendMessageRequest{
@@ -38,29 +38,29 @@ func (s *scenario) sendSome(t *testing.T) {
 func TestNodeRejoinsUnderNewIDAfterDataLoss(t *testing.T) {
 	for _, c := range []struct {
 		name string
-		lie  func(s *scenario, p *process, before *diskCopy)
+		lie  func(s *testCluster, p *process, before *diskCopy)
 		want error
 	}{
-		{"lost", func(s *scenario, p *process, _ *diskCopy) {
+		{"lost", func(s *testCluster, p *process, _ *diskCopy) {
 			s.faults.inject(FaultEvent{Kind: faultDiskLoss, Node: p.id, Duration: time.Second})
 		}, identity.ErrDataLost},
-		{"rolled back within its incarnation", func(s *scenario, p *process, before *diskCopy) {
+		{"rolled back within its incarnation", func(s *testCluster, p *process, before *diskCopy) {
 			s.faults.rollBack(FaultEvent{Kind: faultRollback, Node: p.id, Duration: time.Second}, before, 2)
 		}, identity.ErrRolledBack},
-		{"rolled back to an earlier incarnation", func(s *scenario, p *process, before *diskCopy) {
+		{"rolled back to an earlier incarnation", func(s *testCluster, p *process, before *diskCopy) {
 			p.crash("test")
 			p.start()
 			s.Until(s.Now()+2*time.Second, nil)
 			s.faults.rollBack(FaultEvent{Kind: faultRollback, Node: p.id, Duration: time.Second}, before, 1)
 		}, identity.ErrRolledBack},
-		{"log permanently unreadable", func(s *scenario, p *process, _ *diskCopy) {
+		{"log permanently unreadable", func(s *testCluster, p *process, _ *diskCopy) {
 			s.faults.inject(FaultEvent{Kind: faultCorrupt, Node: p.id, Last: 1000, Persistent: true})
 			p.crash("test")
 			p.start()
 		}, disk.ErrCorrupt},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := newScenario(t, 3, 1, 1<<20, 4096, "q")
+			s := newTestCluster(t, 3, 1, 1<<20, 4096, "q")
 			s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 			p := s.follower()
 			before := &diskCopy{
@@ -83,7 +83,7 @@ func TestNodeRejoinsUnderNewIDAfterDataLoss(t *testing.T) {
 }
 
 func TestNodeContinuesAfterHarmlessRollback(t *testing.T) {
-	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
+	s := newTestCluster(t, 3, 1, 1<<20, 4096, "q")
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 	s.Until(s.Now()+time.Second, nil)
 	p := s.follower()
@@ -100,7 +100,7 @@ func TestNodeContinuesAfterHarmlessRollback(t *testing.T) {
 
 func TestProfileLimitsNodesWithDataLoss(t *testing.T) {
 	for profile, want := range map[Profile]int{Default: 1, Corruption: 2} {
-		s := newScenario(t, 3, 1, 1<<20, 4096, "q")
+		s := newTestCluster(t, 3, 1, 1<<20, 4096, "q")
 		s.plan.Profile = profile
 		for _, p := range s.cluster() {
 			s.faults.inject(FaultEvent{Kind: faultDiskLoss, Node: p.id, Duration: time.Hour})

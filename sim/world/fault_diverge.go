@@ -22,7 +22,7 @@ import (
 // No other replica may be reported as diverged, unless a snapshot has spread the checksum before its sender knew. The replacement is a
 // membership change, so the operator makes no other one meanwhile.
 //
-// Blind spots: a diverged replica differs only in its checksum, in empty entries, or in an entry's leader (phase_fork.go).
+// Blind spots: a diverged replica differs only in its checksum, in empty entries, or in an entry's leader (scenario_fork.go).
 
 var faultDiverge = &faultKind{
 	name: "diverge", about: "the node restarts with a replica that differs from the others",

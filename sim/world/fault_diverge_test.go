@@ -9,7 +9,7 @@ import (
 
 // The fault does nothing if it finds no checksum on the disk, and no other check would notice that.
 func TestInjectedDivergenceIsNoticed(t *testing.T) {
-	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
+	s := newTestCluster(t, 3, 1, 1<<20, 4096, "q")
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 	p := s.follower()
 	s.sendSome(t)

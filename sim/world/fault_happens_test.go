@@ -10,7 +10,7 @@ import (
 )
 
 // told returns the list of faults that the world records from now on.
-func (s *scenario) told() *[]string {
+func (s *testCluster) told() *[]string {
 	told := new([]string)
 	s.watch = func(e Event) {
 		if e.Kind == EventFault {
@@ -23,16 +23,16 @@ func (s *scenario) told() *[]string {
 func TestFaultsAreRecordedOnlyIfTheyTakeEffect(t *testing.T) {
 	skipIfShort(t)
 	const hour = time.Hour
-	down := func(s *scenario) { s.processes[0].crash("test") }
-	wrong := func(s *scenario) {
+	down := func(s *testCluster) { s.processes[0].crash("test") }
+	wrong := func(s *testCluster) {
 		s.Until(s.Now()+5*time.Second, nil)
 		s.faults.inject(FaultEvent{Kind: faultStuck, Node: 2, Duration: hour})
 	}
-	early := func(s *scenario) { s.processes[2].admitted = false }
+	early := func(s *testCluster) { s.processes[2].admitted = false }
 	once := []time.Duration{time.Second}
 	flicker := []time.Duration{time.Second, time.Second, time.Second}
 	for _, c := range []struct {
-		before  func(s *scenario) // nil if nothing is wrong
+		before  func(s *testCluster) // nil if nothing is wrong
 		fault   FaultEvent
 		happens bool
 	}{
@@ -73,7 +73,7 @@ func TestFaultsAreRecordedOnlyIfTheyTakeEffect(t *testing.T) {
 		{early, FaultEvent{Kind: faultReplace, Peer: 4}, false},
 		{nil, FaultEvent{Kind: faultReplace, Peer: 4}, true},
 	} {
-		s := newScenario(t, 3, 1, 1<<20, 4096)
+		s := newTestCluster(t, 3, 1, 1<<20, 4096)
 		c.fault.Node = 1
 		if c.before != nil {
 			c.before(s)

@@ -10,7 +10,7 @@ import (
 
 // Frames received shortly before a crash are redelivered after the restart. Older frames and frames to the node itself are not.
 func TestRedeliveryReplaysFramesFromBeforeCrash(t *testing.T) {
-	s := newScenario(t, 3, 1, 1<<20, 4096)
+	s := newTestCluster(t, 3, 1, 1<<20, 4096)
 	s.faults.echoes = newEchoes(s.World)
 	victim := s.processes[1]
 	var got []string

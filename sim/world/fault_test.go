@@ -10,7 +10,7 @@ import (
 )
 
 func TestFlappingPartitionEndsHealed(t *testing.T) {
-	s := newScenario(t, 3, 1, 1<<20, 4096)
+	s := newTestCluster(t, 3, 1, 1<<20, 4096)
 	const ms = time.Millisecond
 	at := s.Now()
 	s.faults.inject(FaultEvent{Kind: faultFlap, Node: 1, Side: []topology.NodeID{2}, Times: []time.Duration{10 * ms, 20 * ms, 10 * ms}})
@@ -41,7 +41,7 @@ func TestFrozenWallClockIsCorrected(t *testing.T) {
 }
 
 func TestSlowNodeRespondsLate(t *testing.T) {
-	s := newScenario(t, 1, 1, 1<<20, 4096)
+	s := newTestCluster(t, 1, 1, 1<<20, 4096)
 	took := func() time.Duration {
 		at := s.Now()
 		op := s.ask(&wire.ListQueuesRequest{})
@@ -59,7 +59,7 @@ func TestSlowNodeRespondsLate(t *testing.T) {
 }
 
 func TestFullDeviceRegainsSpace(t *testing.T) {
-	s := newScenario(t, 3, 1, 1<<20, 4096, "q0")
+	s := newTestCluster(t, 3, 1, 1<<20, 4096, "q0")
 	s.faults.inject(FaultEvent{Kind: faultFull, Node: 1, Duration: 2 * time.Second})
 	p := s.processes[0]
 	for i := 0; s.Now() < 10*time.Second; i++ {

@@ -10,10 +10,10 @@ import (
 )
 
 // leader returns the latest observed leader of shard 0.
-func (s *scenario) leader() *process { return s.processes[s.seen.Leaders.Latest[0]-1] }
+func (s *testCluster) leader() *process { return s.processes[s.seen.Leaders.Latest[0]-1] }
 
 func TestLeaderIsSuspendedWhileConfirmingRead(t *testing.T) {
-	s := newScenario(t, 3, 1, 1<<20, 4096)
+	s := newTestCluster(t, 3, 1, 1<<20, 4096)
 	s.Until(s.Now()+5*time.Second, nil)
 	old := s.leader()
 	s.faults.waiting[onRead] = true
@@ -45,7 +45,7 @@ func TestLeaderIsSuspendedWhileConfirmingRead(t *testing.T) {
 }
 
 func TestSnapshotSenderTransfersLeadershipDuringWrite(t *testing.T) {
-	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
+	s := newTestCluster(t, 3, 1, 1<<20, 4096, "q")
 	s.call(t, &wire.CreateQueueRequest{QueueName: "q"})
 	s.Until(s.Now()+5*time.Second, nil)
 	sender := s.leader()
@@ -65,7 +65,7 @@ func TestSnapshotSenderTransfersLeadershipDuringWrite(t *testing.T) {
 }
 
 func TestOnlyOneClockIsWrongAtATime(t *testing.T) {
-	s := newScenario(t, 3, 1, 1<<20, 4096)
+	s := newTestCluster(t, 3, 1, 1<<20, 4096)
 	s.Until(s.Now()+5*time.Second, nil)
 	old := s.leader()
 	wrong := topology.NodeID(int(old.id)%3 + 1)

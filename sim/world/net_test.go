@@ -59,11 +59,11 @@ func TestCloggedLinkDelaysFrames(t *testing.T) {
 }
 
 // floodNarrowLink has a leader send responses to a follower, over a link that carries ten of them per second. It counts their arrivals.
-func floodNarrowLink(t *testing.T, budget, responses int) (s *scenario, follower *process, arrived *int) {
+func floodNarrowLink(t *testing.T, budget, responses int) (s *testCluster, follower *process, arrived *int) {
 	const size = 50_000
-	plan := scenarioPlan(3, 1, 1<<20, 4096, "q")
+	plan := testClusterPlan(3, 1, 1<<20, 4096, "q")
 	plan.link.Narrow, plan.link.Ordered, plan.cluster.budget = 10*size, true, budget
-	s, arrived = playScenario(t, plan), new(int)
+	s, arrived = startTestCluster(t, plan), new(int)
 	s.Until(s.Now()+recoveryTime, nil)
 	deliver := s.network.deliver
 	s.network.deliver = func(to, from topology.NodeID, boot uint64, shard topology.ShardID, frame []byte) {

@@ -59,7 +59,7 @@ func TestWaitCompensatesForClockDrift(t *testing.T) {
 }
 
 func TestNextClockFaultWaitsUntilPreviousClockIsRemeasured(t *testing.T) {
-	s := newScenario(t, 3, 1, 1<<20, 4096)
+	s := newTestCluster(t, 3, 1, 1<<20, 4096)
 	stray := func(p *process) bool { return s.faults.misset(p, 100*time.Millisecond, func() {}) }
 	if !stray(s.processes[0]) {
 		t.Fatal("no clock goes astray")

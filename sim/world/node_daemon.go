@@ -152,7 +152,7 @@ func (p *process) stopAfterFailure() {
 
 // rejoin ends the replicas and connections of a node with unusable data. The process stays to obtain a new ID, and then restarts.
 func (p *process) rejoin(reason error) {
-	const killedInTrialPercent = 40
+	const killedInScenarioPercent = 40
 	const killedPercent = 20
 	w := p.world
 	d := p.daemon
@@ -164,8 +164,8 @@ func (p *process) rejoin(reason error) {
 	p.crash(reason.Error())
 
 	// The node may be killed first, and must then notice again after its next start. It has recorded every reason but corruption.
-	rereads := w.plan.trials && !errors.Is(reason, disk.ErrCorrupt) && !errors.Is(reason, errStart) &&
-		engine.NewNumberedRandom(w.plan.environment(), "rejoins", int(p.boot)).Chance(killedInTrialPercent)
+	rereads := w.plan.scenarios && !errors.Is(reason, disk.ErrCorrupt) && !errors.Is(reason, errStart) &&
+		engine.NewNumberedRandom(w.plan.environment(), "rejoins", int(p.boot)).Chance(killedInScenarioPercent)
 	if (p.jitter("failures").Chance(killedPercent) && !w.faults.stopped) || rereads {
 		w.faults.restart(p, 10*time.Millisecond)
 		return

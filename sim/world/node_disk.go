@@ -13,7 +13,7 @@ import (
 	"sqsd/sim/internal/simdisk"
 )
 
-// Blind spots: the log's writer and reclaimer take turns. Only the trial at rest writes during a relocation, and it has no crashes.
+// Blind spots: the log's writer and reclaimer take turns. Only the scenario at rest writes during a relocation, and it has no crashes.
 
 // storeOwner implements simdisk.Owner for a replica, or for the node itself.
 type storeOwner struct {

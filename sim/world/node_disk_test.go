@@ -44,7 +44,7 @@ func TestReadsAndWritesTakeVirtualTime(t *testing.T) {
 
 // One queue's work delays the other queues of its shard.
 func TestCallWaitsForBusyShard(t *testing.T) {
-	s := newScenario(t, 1, 1, 1<<20, 4096, "a", "b")
+	s := newTestCluster(t, 1, 1, 1<<20, 4096, "a", "b")
 	for _, name := range s.plan.work.queues {
 		s.call(t, &wire.CreateQueueRequest{QueueName: name})
 	}

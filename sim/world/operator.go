@@ -16,7 +16,9 @@ import (
 
 var operatorWorkload = workload{
 	stream: "has drills",
-	draw:   func(p *Plan, r engine.Random) { p.drills = p.Profile != Lite && p.solo.until == 0 && r.Chance(60) },
+	draw: func(p *Plan, r engine.Random) {
+		p.adminScenarios = p.Profile != Lite && p.solo.until == 0 && r.Chance(60)
+	},
 	setUp:  func(w *World) { w.operator = newOperator(w) },
 	finish: func(w *World) { w.operator.finish() },
 	probes: rarities{probeChangeImpossible: common, probeCommandInShutdown: common, probeQueryFailed: common},
@@ -29,7 +31,7 @@ const probeChangeImpossible replica.Probe = "operator: change not possible"
 type operator struct {
 	world       *World
 	random      engine.Random
-	drills      engine.Random
+	scenarios   engine.Random
 	waiting     []memberTask
 	deferred    *memberTask   // a wipe that was impossible during other faults and changes; it runs last
 	running     int           // the number of running tasks and other commands
@@ -64,7 +66,7 @@ func (t *memberTask) removed() []topology.NodeID {
 
 func newOperator(w *World) *operator {
 	return &operator{
-		world: w, random: engine.NewRandom(w.plan.environment(), "operator"), drills: engine.NewRandom(w.plan.environment(), "drills"),
+		world: w, random: engine.NewRandom(w.plan.environment(), "operator"), scenarios: engine.NewRandom(w.plan.environment(), "drills"),
 		undrains: map[*process]int{}, undrainedAt: map[*process]time.Duration{}, failingQuery: map[*process]int{},
 	}
 }
@@ -324,7 +326,7 @@ func (o *operator) drain(p *process, lasts time.Duration) {
 	}
 
 	o.world.After(lasts, func() {
-		if !o.world.plan.drills || o.world.faults.stopped || !slices.Contains(o.staying(), p) { // the command would also undo an emptying
+		if !o.world.plan.adminScenarios || o.world.faults.stopped || !slices.Contains(o.staying(), p) { // the command would also undo an emptying
 			reset()
 			return
 		}

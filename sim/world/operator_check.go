@@ -32,7 +32,7 @@ type memberCommand struct {
 func (c memberCommand) observe(run func() error) error {
 	w := c.machine.world
 	c.since = w.Now()
-	if c.name == "drain" { // those of trials are not in the plan
+	if c.name == "drain" { // those of scenarios are not in the plan
 		w.causes.disturbedAt = max(w.causes.disturbedAt, w.Now())
 	}
 	w.on.memberCommand.Publish(c)

@@ -8,15 +8,15 @@ import (
 	"sqsd/sim/internal/engine"
 )
 
-// Fault model of admin commands: in runs with drills, a command's own node, or any that it may ask, shuts down during the command. Or one
-// of that node's queries of its replicas times out, on which surveys and preconditions rely. That excuses no request.
+// Fault model of admin commands: in runs with admin scenarios, a command's own node, or any that it may ask, shuts down during the command.
+// Or one of that node's queries of its replicas times out, on which surveys and preconditions rely. That excuses no request.
 
 const (
 	probeCommandInShutdown replica.Probe = "operator: command at a node that shuts down"
 	probeQueryFailed       replica.Probe = "operator: query of the replicas timed out"
 )
 
-// disturbCommands causes each of the two faults only a few times, because they suspend the promises that need a time without faults.
+// disturbCommands causes each of the two faults only a few times, because they suspend the invariants that need a time without faults.
 func (o *operator) disturbCommands() {
 	const failingQueryPercent = 25
 	w := o.world
@@ -29,7 +29,7 @@ func (o *operator) disturbCommands() {
 		}
 
 		p := oneOf(r, at, oneOf(r, w.cluster()...))
-		lasts := r.Duration(0, drillLasts/2)
+		lasts := r.Duration(0, conditionLasts/2)
 		untilStop--
 		if untilStop == 0 && w.plan.Script == nil && w.Now() >= w.faults.exclusiveUntil {
 			w.faults.begin(FaultEvent{Kind: faultStop, Node: p.id, Delay: lasts, Duration: 100 * time.Millisecond})
@@ -65,14 +65,14 @@ func (l stuckLoops) Inspect(shards []topology.ShardID, f func(int, *replica.Repl
 	l.loops.Inspect(shards, f, done)
 }
 
-// drillLasts is long enough for two rounds of the controller.
-const drillLasts = 7 * time.Second
+// conditionLasts is long enough for two rounds of the controller.
+const conditionLasts = 7 * time.Second
 
-// linger calls then, in some drills only after a while.
+// linger calls then, in runs with admin scenarios often only after a while.
 func (o *operator) linger(then func()) {
 	const lingerPercent = 50
-	if w := o.world; w.plan.drills && !w.faults.stopped && o.drills.Chance(lingerPercent) {
-		w.After(drillLasts, then)
+	if w := o.world; w.plan.adminScenarios && !w.faults.stopped && o.scenarios.Chance(lingerPercent) {
+		w.After(conditionLasts, then)
 		return
 	}
 	then()

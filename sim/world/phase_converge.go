@@ -96,7 +96,7 @@ func startInspections(w *World) {
 
 	left := inspections
 	w.on.Probed.Subscribe(func(e event.Probe) {
-		if e.Name == queue.ProbeStepEnded && left > 0 && w.plan.trials {
+		if e.Name == queue.ProbeStepEnded && left > 0 && w.plan.scenarios {
 			left--
 			w.After(0, func() { compareStates(w, w.sound(), int(e.Shard)) })
 		}

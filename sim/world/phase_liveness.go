@@ -176,7 +176,7 @@ func outagePhase(w *World) {
 	r := engine.NewRandom(w.plan.environment(), "outage")
 	nodes := w.cluster()
 	r.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
-	if w.plan.trials && w.plan.work.targeted && w.plan.outage > 1 && w.shards() > w.plan.cluster.first() {
+	if w.plan.scenarios && w.plan.work.targeted && w.plan.outage > 1 && w.shards() > w.plan.cluster.first() {
 		aimAtParent(w, nodes)
 	}
 
@@ -301,7 +301,7 @@ func crashBesideFullDisk(w *World, nodes []*process) bool {
 	if c := &w.plan.cluster.placement; c.replicas == 0 || c.replaceAfter >= recoveryTime { // no repair would begin during the outage
 		return false
 	}
-	if !w.plan.trials || w.plan.outage != 2 || len(nodes) < 5 || !r.Chance(fullDiskPercent) {
+	if !w.plan.scenarios || w.plan.outage != 2 || len(nodes) < 5 || !r.Chance(fullDiskPercent) {
 		return false
 	}
 

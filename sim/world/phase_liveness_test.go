@@ -12,7 +12,7 @@ import (
 
 func TestNodesOutsideCoreStayFaulty(t *testing.T) {
 	for seed := range scaled[uint64](40, 12) {
-		s := newScenario(t, 5, 1, 1<<20, 4096)
+		s := newTestCluster(t, 5, 1, 1<<20, 4096)
 		s.plan.Seed, s.plan.core = seed, []topology.NodeID{1, 3, 4}
 		s.processes[1].crash("test")
 		s.faults.restart(s.processes[1], time.Millisecond)
@@ -33,7 +33,7 @@ func TestNodesOutsideCoreStayFaulty(t *testing.T) {
 }
 
 func TestUnavailableCoreIsReported(t *testing.T) {
-	s := newScenario(t, 3, 1, 1<<20, 4096)
+	s := newTestCluster(t, 3, 1, 1<<20, 4096)
 	s.plan.core = []topology.NodeID{1, 2}
 	s.network.deliver = func(topology.NodeID, topology.NodeID, uint64, topology.ShardID, []byte) {} // drop all frames
 	if v := engine.Catch(func() { corePhase(s.World) }); v == nil || v.Guarantee != model.Live {

@@ -9,11 +9,11 @@ import (
 	"sqsd/wire"
 )
 
-// newBrief returns a three-node scenario with constant log truncation, so that a lagging node needs a snapshot in many small chunks. Node 3
-// has missed writes.
-func newBrief(t *testing.T) *scenario {
+// newBrief returns a three-node test cluster with constant log truncation, so that a lagging node needs a snapshot in many small chunks.
+// Node 3 has missed writes.
+func newBrief(t *testing.T) *testCluster {
 	t.Helper()
-	s := newScenario(t, 3, 1, 1<<20, 4096, "q")
+	s := newTestCluster(t, 3, 1, 1<<20, 4096, "q")
 	s.plan.cluster.checkpoint, s.plan.cluster.keep, s.plan.cluster.chunk = 4000, 0, 100
 	for _, p := range s.processes[:3] {
 		p.crash("test")
@@ -28,11 +28,11 @@ func newBrief(t *testing.T) *scenario {
 }
 
 // isolate partitions node 3 from the others, or heals them.
-func (s *scenario) isolate(yes bool) {
+func (s *testCluster) isolate(yes bool) {
 	s.network.partition(func(from, to int) bool { return yes && (from == 2) != (to == 2) })
 }
 
-func (s *scenario) sendMany(t *testing.T, n int) {
+func (s *testCluster) sendMany(t *testing.T, n int) {
 	t.Helper()
 	for i := range n {
 		s.call(t, &wire.SendMessageRequest{QueueRef: refTo("q"), NewMessage: wire.NewMessage{MessageBody: fmt.Sprint("m", i)}})
@@ -40,7 +40,7 @@ func (s *scenario) sendMany(t *testing.T, n int) {
 }
 
 // begun waits until the leader begins to send a snapshot, and a little longer.
-func (s *scenario) begun(t *testing.T) {
+func (s *testCluster) begun(t *testing.T) {
 	t.Helper()
 	if !s.Until(s.Now()+recoveryTime, func() bool { return s.probes[replica.ProbeSnapshotSent] > 0 }) {
 		t.Fatal("no snapshot is sent")

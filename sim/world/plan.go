@@ -22,40 +22,40 @@ type Plan struct {
 	Profile Profile
 	// A non-zero Variation reseeds the network, disks, clocks and scheduling, and leaves the settings and the script unchanged.
 	Variation uint64
-	// Timing is a milder variation. It redraws delays, losses and hooks, but keeps the machines, election timeouts and trials.
+	// Timing is a milder variation. It redraws delays, losses and hooks, but keeps the machines, election timeouts and scenarios.
 	Timing uint64
 	// Script lists the requests and faults. If it is nil, they are drawn during the run.
 	Script *Script
 
-	cluster   clusterPlan
-	link      simnet.Config
-	disk      diskPlan
-	clock     clockPlan
-	work      workPlan
-	load      loadPlan
-	faults    faultPlan
-	faultFree bool              // no faults between nodes; promptness is checked throughout
-	batching  time.Duration     // the longest time that a node batches events before it advances
-	Chaos     time.Duration     // how long clients run under faults
-	settle    time.Duration     // how long they continue after everything has healed
-	core      []topology.NodeID // the majority whose faults end first; empty if all end together
-	outage    int               // how many nodes fail in the outage after the cluster has recovered
-	drills    bool              // see operator_drills.go
-	surveys   int               // how often the operator asks for the health verdicts at random times; 0 turns their checks off
-	quiet     time.Duration     // a final idle period, in which messages expire
-	backups   time.Duration     // mean time between two backups, if the script is drawn; 0 for none
-	keys      time.Duration     // mean time until a key is replaced; 0 for none
-	idle      idlePlan
-	solo      soloPlan // a period in which one client has a shard to itself
-	recreate  recreatePlan
-	hooks     []enabledHook
+	cluster        clusterPlan
+	link           simnet.Config
+	disk           diskPlan
+	clock          clockPlan
+	work           workPlan
+	load           loadPlan
+	faults         faultPlan
+	faultFree      bool              // no faults between nodes; promptness is checked throughout
+	batching       time.Duration     // the longest time that a node batches events before it advances
+	Chaos          time.Duration     // how long clients run under faults
+	settle         time.Duration     // how long they continue after everything has healed
+	core           []topology.NodeID // the majority whose faults end first; empty if all end together
+	outage         int               // how many nodes fail in the outage after the cluster has recovered
+	adminScenarios bool              // see scenario_admin.go
+	surveys        int               // how often the operator asks for the health verdicts at random times; 0 turns their checks off
+	quiet          time.Duration     // a final idle period, in which messages expire
+	backups        time.Duration     // mean time between two backups, if the script is drawn; 0 for none
+	keys           time.Duration     // mean time until a key is replaced; 0 for none
+	idle           idlePlan
+	solo           soloPlan // a period in which one client has a shard to itself
+	recreate       recreatePlan
+	hooks          []enabledHook
 
-	trials        bool // see "Scenarios" in docs/internals/simulation.md
-	editsProfiles bool // see ordinary_credentials.go
+	scenarios     bool // see scenario.go
+	editsProfiles bool // see workload_credentials.go
 	importWindow  int  // the smallest daemon.Config.ImportWindow
-	longDelay     int  // in seconds, or 0; see long_delays.go
-	timedEnds     int  // the length of the trial of timed states; 0 for none
-	accessRounds  int  // the number of policies in the trial of access; 0 for none
+	longDelay     int  // in seconds, or 0; see workload_long_delays.go
+	timedEnds     int  // the length of the scenario of timed states; 0 for none
+	accessRounds  int  // the number of policies in the scenario of access; 0 for none
 	timesFailover bool // the run ends with the failover phase
 
 	coinciding activitySet  // activities that start one another, if the script is drawn
@@ -136,11 +136,11 @@ type workPlan struct {
 	redriven  int  // percent of settings with a redrive policy
 	foreign   int  // percent of deletes and changes that may use another client's delivery
 	targeted  bool // see client_targeted.go
-	crossing  bool // see crossing.go
+	crossing  bool // see workload_crossing.go
 	unusual   bool // see client_unusual.go
-	backoff   bool // see backoff.go
-	limited   bool // clients also use the delivery limits of backoff.go
-	keeps     bool // see kept.go
+	backoff   bool // see workload_backoff.go
+	limited   bool // clients also use the delivery limits of workload_backoff.go
+	keeps     bool // see workload_kept.go
 	sameSize  bool // all messages have uniformSize, which makes the sizes of queues exact
 	weights   []int
 	topics    topicPlan
@@ -181,11 +181,11 @@ const (
 	Placement Profile = "placement"
 	// Recovery has up to six nodes, of which two or three are lost at once. The operator recovers the shards that lose their quorum.
 	Recovery Profile = "recovery"
-	// Upgrade has a rolling upgrade, during which a minority of the nodes loses data. Its runs are short, and have no trials.
+	// Upgrade has a rolling upgrade, during which a minority of the nodes loses data. Its runs are short, and have no scenarios.
 	Upgrade Profile = "upgrade"
 )
 
-func (p Profile) hasTrials() bool { return p != Lite && p != Upgrade }
+func (p Profile) hasScenarios() bool { return p != Lite && p != Upgrade }
 
 // ParseProfile validates a profile name.
 func ParseProfile(name string) (Profile, error) {

@@ -22,12 +22,12 @@ func NewPlan(seed uint64, profile Profile) Plan {
 		}
 	}
 	p.timesFailover = !p.faultFree
-	p.trials = !p.faultFree && p.Profile.hasTrials()
+	p.scenarios = !p.faultFree && p.Profile.hasScenarios()
 	return p
 }
 
-// drawWithoutLoad draws the part of a plan that precedes the draws of the workloads, such as the burst of load.go. A dense run has most
-// optional features at once, on few queues (plan_dense.go).
+// drawWithoutLoad draws the part of a plan that precedes the draws of the workloads, such as the burst of workload_load.go. A dense run has
+// most optional features at once, on few queues (plan_dense.go).
 //
 // The name of a random stream never changes, or its seeds would produce other runs. Some names therefore differ from their features'.
 func drawWithoutLoad(seed uint64, profile Profile, dense bool) Plan {

@@ -98,7 +98,7 @@ func (p *Plan) environmentSettings() []setting {
 		omitEmpty(duration("fault-period", &p.faults.burst, 0, longest)),
 		omitEmpty(duration("calm-period", &p.faults.calm, 0, longest)),
 		omitEmpty(boolean("failover", &p.timesFailover)),
-		omitEmpty(boolean("trials", &p.trials)),
+		omitEmpty(boolean("trials", &p.scenarios)), // saved plans have this keyword
 		omitEmpty(number("long-delay", &p.longDelay, 0, monthDelay)),
 		omitEmpty(number("timed-ends", &p.timedEnds, 0, 1000)),
 		omitEmpty(number("access-rounds", &p.accessRounds, 0, 1000)),
@@ -107,7 +107,7 @@ func (p *Plan) environmentSettings() []setting {
 		omitEmpty(number("surveys", &p.surveys, 0, 100)),
 		omitEmpty(boolean("uptimes", &p.clock.uptimes)),
 		omitEmpty(number("import-window", &p.importWindow, 0, 1<<20)),
-		omitEmpty(boolean("drills", &p.drills)),
+		omitEmpty(boolean("drills", &p.adminScenarios)), // saved plans have this keyword
 		omitEmpty(number("disk-busy", &p.disk.busy, 0, 1000)),
 		omitEmpty(duration("cold-latency", &p.disk.device.Latency, 0, time.Second)),
 		omitEmpty(number("cold-iops", &p.disk.device.IOPS, 0, 1_000_000)),

@@ -10,7 +10,7 @@ import (
 )
 
 func TestPanicDuringApplyNamesCommandAndQueue(t *testing.T) {
-	s := newScenario(t, 1, 1, 1<<20, 4096, "jobs")
+	s := newTestCluster(t, 1, 1, 1<<20, 4096, "jobs")
 	s.call(t, &wire.CreateQueueRequest{QueueName: "jobs"})
 	p := s.processes[0]
 	v := s.guard(func() {
@@ -43,7 +43,7 @@ func TestFailureClass(t *testing.T) {
 		t.Errorf("two violations of a check are of the classes %q and %q", a, b)
 	}
 	if a, b := broken(model.Live, "no answer"), broken(model.PromptDelivery, "no answer"); a == b {
-		t.Errorf("violations of two promises are of class %q", a)
+		t.Errorf("violations of two invariants are of class %q", a)
 	}
 }
 
@@ -66,7 +66,7 @@ func TestPanicsAtSameLineShareFailureClass(t *testing.T) {
 func TestPanicOutsideReplicaNamesComponent(t *testing.T) {
 	for want, panics := range map[string]func(){
 		"panic: node/replica.(*Replica).": func() { (*replica.Replica)(nil).Advance() },
-		"panic: the simulator":    func() { panic("a bug") },
+		"panic: the simulator":            func() { panic("a bug") },
 	} {
 		if v := newWorld(quietPlan(1, 1), Options{}).guard(panics); !strings.HasPrefix(v.Text.String(), want) {
 			t.Errorf("got %v, want %q", v, want)

@@ -9,26 +9,26 @@ import (
 // they use everything else, and only the table in workload.go names them. When a check or a machine must know what a scenario has done,
 // the scenario records that below, as any fault does: see fault_catchup.go for an example. Package lint enforces the direction.
 
-// runTrial runs a trial that may time out. No later stage may use the cluster, which then keeps the trial's faults.
-func (w *World) runTrial(trial stage) {
+// runScenario runs a scenario that may time out. No later stage may use the cluster, which then keeps the scenario's faults.
+func (w *World) runScenario(scenario stage) {
 	defer func() {
 		if w.timedOut {
 			w.timedOut = false
 			_ = recover()
 		}
 	}()
-	trial(w)
+	scenario(w)
 }
 
-// timeOutTrial ends the trial of runTrial with a tolerable violation. Unlike [engine.Violate], it lets the remaining checks run.
-func (w *World) timeOutTrial(format string, args ...any) {
+// timeOutScenario ends the scenario of runScenario with a tolerable violation. Unlike [engine.Violate], it lets the remaining checks run.
+func (w *World) timeOutScenario(format string, args ...any) {
 	w.findings.Tolerable(model.Live, "", format, args...)
 	w.timedOut = true
-	engine.Violate(model.Live, "", format, args...) // outside runTrial, this ends the run and is strict
+	engine.Violate(model.Live, "", format, args...) // outside runScenario, this ends the run and is strict
 }
 
-// injectTrial injects a fault without adding it to the script, which has only those of the chaos phase.
-func (w *World) injectTrial(e FaultEvent) {
+// injectUnscripted injects a fault without adding it to the script, which has only those of the chaos phase.
+func (w *World) injectUnscripted(e FaultEvent) {
 	e.At = w.Now()
 	e.Kind.inject(w.faults, e)
 	w.on.injected.Publish(e)

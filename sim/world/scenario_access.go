@@ -5,21 +5,21 @@ import (
 	"sqsd/sim/internal/timed"
 )
 
-// In the trial of access, queue policies decide the requests of various callers: see package timed.
+// In the scenario of access, queue policies decide the requests of various callers: see package timed.
 
 var accessWorkload = workload{
 	stream: "access",
 	draw: func(p *Plan, r engine.Random) {
-		if p.Profile.hasTrials() {
+		if p.Profile.hasScenarios() {
 			p.accessRounds = r.Between(5, 15)
 		}
 	},
-	end:    accessPhase,
+	end:    runAccessScenario,
 	probes: rarities{timed.ProbeAllowed: {Default: 2}, timed.ProbeDenied: {Default: 2}},
 }
 
-func accessPhase(w *World) {
+func runAccessScenario(w *World) {
 	if w.plan.accessRounds > 0 {
-		timed.Trial{Seed: w.plan.environment(), Trace: w.Trace, Probe: w.probe}.CheckAccess(w.plan.accessRounds)
+		w.timedScenario().CheckAccess(w.plan.accessRounds)
 	}
 }

@@ -14,14 +14,14 @@ import (
 // During faults the operator tolerates the failure of most commands, so one that always failed would satisfy its postcondition. In a
 // converged cluster they must succeed.
 
-var commandsAtRestScenario = workload{resting: checkCommandsSucceed, probes: rarities{probeOneWilling: {Default: 60, Placement: 30}}}
+var commandsAtRestWorkload = workload{resting: checkCommandsSucceed, probes: rarities{probeOneWilling: {Default: 60, Placement: 30}}}
 
-const probeOneWilling replica.Probe = "trial: all nodes but one are drained"
+const probeOneWilling replica.Probe = "scenario: all nodes but one are drained"
 
 func checkCommandsSucceed(w *World) {
 	const failedQueryPercent = 50
 	r := engine.NewRandom(w.plan.environment(), "commands at rest")
-	if !w.plan.trials {
+	if !w.plan.scenarios {
 		return
 	}
 
@@ -44,7 +44,7 @@ func checkCommandsSucceed(w *World) {
 	}
 }
 
-// drainAllButOne leaves each leader at most one right successor, which the promise of a drain requires it to find.
+// drainAllButOne leaves each leader at most one right successor, which the invariant of a drain requires it to find.
 func drainAllButOne(at, willing *process) {
 	w := at.world
 	others := slices.DeleteFunc(w.cluster(), func(p *process) bool { return p == willing })

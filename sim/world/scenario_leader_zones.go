@@ -8,14 +8,14 @@ import (
 	"sqsd/sim/internal/engine"
 )
 
-// This trial changes --leader-zone node by node, perhaps while one node is down. After each step, leaders must go where the majority's
+// This scenario changes --leader-zone node by node, perhaps while one node is down. After each step, leaders must go where the majority's
 // value puts them, and stay there.
 //
 // Blind spots: the edit restarts no node.
 
-var leaderZoneScenario = workload{end: editLeaderZones, probes: rarities{probeLeaderZonesEdited: {Default: 60}}}
+var leaderZoneEditWorkload = workload{end: editLeaderZones, probes: rarities{probeLeaderZonesEdited: {Default: 60}}}
 
-const probeLeaderZonesEdited replica.Probe = "trial: rolling edit of the leader zones"
+const probeLeaderZonesEdited replica.Probe = "scenario: rolling edit of the leader zones"
 
 func editLeaderZones(w *World) {
 	const nodeDownPercent = 50
@@ -24,7 +24,7 @@ func editLeaderZones(w *World) {
 	if len(z.agreed) > 0 {
 		checkLeadersSettle(w)
 	}
-	if !w.plan.trials || len(z.agreed) == 0 || !w.operator.isRedundant() {
+	if !w.plan.scenarios || len(z.agreed) == 0 || !w.operator.isRedundant() {
 		return
 	}
 

@@ -15,12 +15,12 @@ import (
 // other, and may create missing queues meanwhile (G15).
 
 const (
-	probeStaleFiles    replica.Probe = "trial: node returns with stale files"
-	probeStaleMinority replica.Probe = "trial: stale nodes reach only each other"
+	probeStaleFiles    replica.Probe = "scenario: node returns with stale files"
+	probeStaleMinority replica.Probe = "scenario: stale nodes reach only each other"
 )
 
-var settingsWorkload = workload{
-	end:    staleFilesPhase,
+var staleFilesWorkload = workload{
+	end:    runStaleFilesScenario,
 	probes: rarities{probeStaleFiles: {Default: 60}, probeStaleMinority: {Default: 300, Placement: 60}},
 }
 
@@ -29,9 +29,9 @@ var (
 	newFiles = editedFiles{[]string{"reports:2"}, "new", nodesettings.Enforced} // one profile is removed, and one restricted
 )
 
-func staleFilesPhase(w *World) {
+func runStaleFilesScenario(w *World) {
 	nodes := w.cluster()
-	if !w.plan.trials || w.plan.hasFailoverPhase() || len(nodes) < 3 {
+	if !w.plan.scenarios || w.plan.hasFailoverPhase() || len(nodes) < 3 {
 		return
 	}
 
@@ -75,7 +75,7 @@ func staleFilesPhase(w *World) {
 
 // startPartitioned starts nodes with stale files, and lets them reach only each other for a while.
 func startPartitioned(w *World, stale []*process) {
-	w.injectTrial(FaultEvent{Kind: faultPartition, Node: stale[0].id, Side: machineIDs(stale[1:]), Duration: 2 * voteTime})
+	w.injectUnscripted(FaultEvent{Kind: faultPartition, Node: stale[0].id, Side: machineIDs(stale[1:]), Duration: 2 * voteTime})
 	for _, p := range stale {
 		p.start()
 	}

@@ -6,8 +6,8 @@ import (
 	"sqsd/sim/internal/engine"
 )
 
-// workload is one feature's part in a run. Its functions are called in the order of the fields, and any of them may be nil. It keeps its
-// state in its subscriptions, or in one field of the [World] if other code needs it.
+// workload is the part of one feature or scenario in a run. Its functions are called in the order of the fields, and any of them may be
+// nil. It keeps its state in its subscriptions, or in one field of the [World] if other code needs it.
 type workload struct {
 	// draw adds the feature to a plan whose cluster, clients and fault kinds are decided. stream names its random stream.
 	draw   func(*Plan, engine.Random)
@@ -29,28 +29,29 @@ type workload struct {
 type stage func(*World)
 
 // workloads is the order within each stage, and therefore that of subscribers and of simultaneous events. Reordering it changes the runs.
+// This table is the only code outside the scenarios that may name one.
 var workloads = []workload{
-	leaderZoneWorkload, leaderZoneScenario, loadWorkload, topicWorkload, limitWorkload, clientWorkload, backoffWorkload,
+	leaderZoneWorkload, leaderZoneEditWorkload, loadWorkload, topicWorkload, limitWorkload, clientWorkload, backoffWorkload,
 	faultWorkload, {start: startInspections}, readingWorkload, slowNodeWorkload, dataLossWorkload, absenceWorkload, fullDiskWorkload,
 	upgradeLossWorkload,
 	{stream: "uptimes", draw: func(p *Plan, r engine.Random) { p.clock.uptimes = r.Chance(70) }},
 	{stream: "fault schedule", draw: (*Plan).drawSchedule},
-	repairWorkload, splitWorkload, bootstrapWorkload, keyWorkload, operatorWorkload, adminScenario, backupWorkload, importWorkload, disasterWorkload,
-	repeatedImportWorkload,
+	repairWorkload, splitWorkload, bootstrapWorkload, keyWorkload, operatorWorkload, adminScenarioWorkload,
+	backupWorkload, importWorkload, disasterWorkload, repeatedImportWorkload,
 	activityWorkload, healthWorkload, hookWorkload,
 
 	credentialsWorkload, longDelayWorkload, crossingWorkload, followerWorkload, keptWorkload,
 
 	// These only observe.
 	{setUp: countProbes}, {setUp: checkReleases}, {setUp: checkAvailability}, {setUp: checkEffectTimes}, {setUp: checkQuorums},
-	retryWorkload, readinessWorkload, promiseWorkload,
+	retryWorkload, readinessWorkload, invariantWorkload,
 	{setUp: checkSoleVoters}, {setUp: checkQuiescence}, {setUp: checkVoters}, {setUp: checkRemovals}, {setUp: checkRecoveries},
 	{setUp: checkRestarts}, {setUp: checkFallbacks}, {setUp: checkCreditTaken}, catchUpWorkload,
 
 	// These need a cluster that the others have finished with.
-	outageWorkload, rejoinScenario, commandsAtRestScenario,
-	{end: importTrialPhase}, roleWorkload, failoverWorkload, omittedFlagsWorkload, settingsWorkload, clockWorkload,
-	{end: firstUpgradePhase}, {end: slowSnapshotsPhase},
+	outageWorkload, rejoinWorkload, commandsAtRestWorkload,
+	{end: runImportScenario}, roleWorkload, failoverWorkload, omittedFlagsWorkload, staleFilesWorkload, clockWorkload,
+	{end: runFirstUpgradeScenarios}, {end: runSnapshotScenarios},
 	targetsWorkload, timedWorkload, coldWorkload, accessWorkload, tenantWorkload, teamsWorkload,
 }
 

@@ -45,10 +45,12 @@ const (
 
 var namespace = queue.Namespace{Account: "000000000000", Region: "us-east-1"}
 
-func (t *trial) shardOf(name string) int { return int(model.Sharding{Initial: t.shards}.First(name)) }
+func (t *scenario) shardOf(name string) int {
+	return int(model.Sharding{Initial: t.shards}.First(name))
+}
 
 // prepareBacklogs stores the backlogs, and lets them leave the cache. The result starts to drain them.
-func (t *trial) prepareBacklogs() (resume func()) {
+func (t *scenario) prepareBacklogs() (resume func()) {
 	var resumes []func()
 	for shard := range t.backlogs {
 		resumes = append(resumes, t.prepareBacklog(shard))
@@ -67,7 +69,7 @@ func (t *trial) prepareBacklogs() (resume func()) {
 	}
 }
 
-func (t *trial) prepareBacklog(shard int) (resume func()) {
+func (t *scenario) prepareBacklog(shard int) (resume func()) {
 	target := t.createQueue(t.random.IntN(t.shards), fmt.Sprint("target", shard, "-"), nil)
 	groups := engine.OneOf(t.random, 0, manyGroups)
 	consumers := t.consumers
@@ -116,7 +118,7 @@ func redrivePolicy(to wire.QueueRef) wire.Pairs {
 	return wire.Pairs{}.With(wire.AttrRedrivePolicy, policy.String())
 }
 
-func (t *trial) createQueue(shard int, prefix string, attributes wire.Pairs) wire.QueueRef {
+func (t *scenario) createQueue(shard int, prefix string, attributes wire.Pairs) wire.QueueRef {
 	suffix := ""
 	if _, isFIFO := attributes.Get(wire.AttrFIFOQueue); isFIFO {
 		suffix = ".fifo"
@@ -131,7 +133,7 @@ func (t *trial) createQueue(shard int, prefix string, attributes wire.Pairs) wir
 }
 
 // fill sends n messages. Random groups scatter the messages of each receive.
-func (t *trial) fill(ref wire.QueueRef, n, groups int) {
+func (t *scenario) fill(ref wire.QueueRef, n, groups int) {
 	var sends []wire.Request
 	for batch := range n / wire.MaxBatchEntries {
 		send := &wire.SendMessageBatchRequest{QueueRef: ref}
@@ -149,7 +151,7 @@ func (t *trial) fill(ref wire.QueueRef, n, groups int) {
 }
 
 // failHalf receives all messages and deletes about half, which scatters the rest.
-func (t *trial) failHalf(ref wire.QueueRef) {
+func (t *scenario) failHalf(ref wire.QueueRef) {
 	var receives, deletes []wire.Request
 	for range t.messages / wire.MaxReceiveMessages {
 		receives = append(receives, receive(ref, hiddenSeconds, 0))
@@ -173,7 +175,7 @@ func receive(ref wire.QueueRef, visibility, wait int32) wire.Request {
 }
 
 // process checks received messages, and returns the request that deletes them.
-func (t *trial) process(ref wire.QueueRef, got []wire.Message) wire.Request {
+func (t *scenario) process(ref wire.QueueRef, got []wire.Message) wire.Request {
 	req := &wire.DeleteMessageBatchRequest{QueueRef: ref}
 	for i, m := range got {
 		if !t.stored[m.Body] {
@@ -185,14 +187,14 @@ func (t *trial) process(ref wire.QueueRef, got []wire.Message) wire.Request {
 	return req
 }
 
-func (t *trial) startConsumers(ref wire.QueueRef, n int) {
+func (t *scenario) startConsumers(ref wire.QueueRef, n int) {
 	for range n {
 		t.consume(ref)
 	}
 }
 
-// consume hides messages for longer than the trial lasts, so that the backlog does not drain if a response is lost.
-func (t *trial) consume(ref wire.QueueRef) {
+// consume hides messages for longer than the scenario lasts, so that the backlog does not drain if a response is lost.
+func (t *scenario) consume(ref wire.QueueRef) {
 	const visibility, wait = 3600, 20 // seconds
 	t.call(receive(ref, visibility, wait), func(r wire.Response) {
 		if got := r.(*wire.ReceiveMessageResponse).Messages; len(got) > 0 {
@@ -203,7 +205,7 @@ func (t *trial) consume(ref wire.QueueRef) {
 	})
 }
 
-func (t *trial) watchExpiry(ref wire.QueueRef) {
+func (t *scenario) watchExpiry(ref wire.QueueRef) {
 	t.call(&wire.GetQueueAttributesRequest{QueueRef: ref}, func(r wire.Response) {
 		if count, _ := r.(*wire.GetQueueAttributesResponse).Attributes.Get(wire.AttrMessages); count == "0" {
 			maps.DeleteFunc(t.stored, func(body string, _ bool) bool { return strings.HasPrefix(body, ref.Name+"/") })

@@ -28,7 +28,7 @@ const (
 
 // machine is a node with production settings, whose replicas share one event loop.
 type machine struct {
-	trial     *trial
+	scenario  *scenario
 	id        topology.NodeID
 	disk      *simdisk.Disk
 	replicas  []*replica.Replica
@@ -37,8 +37,8 @@ type machine struct {
 	timers    map[time.Duration]bool
 }
 
-func (t *trial) newMachine(disks *simdisk.Env, id topology.NodeID, peers []topology.NodeID) *machine {
-	m := &machine{trial: t, id: id, disk: simdisk.New(disks, id, disks.Device.Latency), timers: map[time.Duration]bool{}}
+func (t *scenario) newMachine(disks *simdisk.Env, id topology.NodeID, peers []topology.NodeID) *machine {
+	m := &machine{scenario: t, id: id, disk: simdisk.New(disks, id, disks.Device.Latency), timers: map[time.Duration]bool{}}
 	m.replicas = make([]*replica.Replica, t.shards)
 
 	c := t.config
@@ -72,11 +72,11 @@ func (t *trial) newMachine(disks *simdisk.Env, id topology.NodeID, peers []topol
 
 // post runs an event after a delay, and then a round of the loop.
 func (m *machine) post(delay time.Duration, event func()) {
-	m.trial.After(delay, func() {
+	m.scenario.After(delay, func() {
 		event()
 		if !m.scheduled {
 			m.scheduled = true
-			m.trial.At(max(m.trial.Now(), m.busyUntil), m.advance)
+			m.scenario.At(max(m.scenario.Now(), m.busyUntil), m.advance)
 		}
 	})
 }
@@ -89,9 +89,9 @@ func (m *machine) advance() {
 	})
 
 	m.scheduled = false
-	m.busyUntil = m.trial.Now() + work.Cost() + wait
+	m.busyUntil = m.scenario.Now() + work.Cost() + wait
 	if work.DeviceReads > maxLoopReads {
-		m.trial.violate(model.GracefulOverload, "the event loop of node %d waited for %d cold reads", m.id, work.DeviceReads)
+		m.scenario.violate(model.GracefulOverload, "the event loop of node %d waited for %d cold reads", m.id, work.DeviceReads)
 	}
 }
 
@@ -99,27 +99,28 @@ func (m *machine) leads() bool { return m.replicas[0].BasicStatus().Leading }
 
 // The methods below implement replica.Clock, replica.Network, replica.Host and simdisk.Owner.
 
-func (m *machine) Now() wire.Time         { return epoch + wire.Time(m.trial.Now().Milliseconds()) }
-func (m *machine) Elapsed() time.Duration { return m.trial.Now() }
+func (m *machine) Now() wire.Time         { return epoch + wire.Time(m.scenario.Now().Milliseconds()) }
+func (m *machine) Elapsed() time.Duration { return m.scenario.Now() }
 
 func (m *machine) WakeAt(at time.Duration) {
 	if !m.timers[at] {
 		m.timers[at] = true
-		m.post(max(at-m.trial.Now(), time.Microsecond), func() { delete(m.timers, at) })
+		m.post(max(at-m.scenario.Now(), time.Microsecond), func() { delete(m.timers, at) })
 	}
 }
 
 func (m *machine) Send(to topology.NodeID, shard topology.ShardID, frame []byte) {
-	peer := m.trial.machines[to-1]
+	peer := m.scenario.machines[to-1]
 	peer.post(linkLatency, func() { peer.replicas[shard].Deliver(m.id, frame) })
 }
 
 func (m *machine) Fail(_ topology.ShardID, err error) {
-	m.trial.violate(model.NoSilentCorruption, "a replica failed with %q", err)
+	m.scenario.violate(model.NoSilentCorruption, "a replica failed with %q", err)
 }
 
 func (m *machine) Logf(shard topology.ShardID, format string, args ...any) {
-	m.trial.runTrace.Printf(0, "cold backlog at %v: node %d, %v: %s", m.trial.Now(), m.id, model.Shard(shard), fmt.Sprintf(format, args...))
+	text := fmt.Sprintf(format, args...)
+	m.scenario.runTrace.Printf(0, "cold backlog at %v: node %d, %v: %s", m.scenario.Now(), m.id, model.Shard(shard), text)
 }
 
 func (m *machine) Warnf(shard topology.ShardID, format string, args ...any) {
@@ -134,7 +135,7 @@ func (*machine) DiskFailed()                            {}
 func (*machine) CallFailed(error)                       {}
 func (m *machine) Complete(done func(error), err error) { m.post(0, func() { done(err) }) }
 
-// poolClock is the part of a runtime that the pools of flow control use. The trial has no tasks.
+// poolClock is the part of a runtime that the pools of flow control use. The scenario has no tasks.
 type poolClock struct {
 	task.Runtime
 	engine *engine.Engine

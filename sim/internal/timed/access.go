@@ -15,12 +15,12 @@ import (
 	"sqsd/wire"
 )
 
-// The trial of access sets queue policies, and sends the requests of various callers through every node. Its oracle parses nothing: each
+// The scenario of access sets queue policies, and sends the requests of various callers through every node. Its oracle parses nothing: each
 // element of a policy is listed with its meaning according to docs/reference/access.md.
 //
 // Blind spots: topics have no policies, only sends race with a change of the policy, and a user's own policies are only their verdict.
 
-// The coverage probes of the trial of access.
+// The coverage probes of the scenario of access.
 const (
 	ProbeAllowed replica.Probe = "access: only the queue policy allows a request"
 	ProbeDenied  replica.Probe = "access: the queue policy overrules a user's policies"
@@ -73,8 +73,8 @@ func sentFrom(addresses ...string) func(wire.Request) bool {
 	return func(r wire.Request) bool { return slices.Contains(addresses, r.By().Access.Address.String()) }
 }
 
-// CheckAccess runs the trial of access with some policies. It requires [engine.SeedRaft], and ends the run at a violation.
-func (t Trial) CheckAccess(policies int) {
+// CheckAccess runs the scenario of access with some policies. It requires [engine.SeedRaft], and ends the run at a violation.
+func (t Scenario) CheckAccess(policies int) {
 	const (
 		nodes             = 3
 		requestsPerPolicy = 8
@@ -168,7 +168,7 @@ func (c *client) checkDecision(req wire.Request, change *call, before, after pol
 	isLogged := slices.ContainsFunc(c.history.Commits[logged:], func(e model.Commit) bool { return e.Request.Action() == req.Action() })
 
 	fail := func(what string) {
-		engine.Violate(model.Linearizable, c.queue, "%s "+what+" (request %d of the trial of access): the caller is %s, under %s and %s",
+		engine.Violate(model.Linearizable, c.queue, "%s "+what+" (request %d of the scenario of access): the caller is %s, under %s and %s",
 			req.Action(), o.ID, inspect.JSON(caller), p.allow.text, p.deny.text)
 	}
 	switch {

@@ -17,12 +17,12 @@ import (
 
 // The chances of the client's choices.
 const (
-	fifoPercent     = 55 // of trials
-	limitsPercent   = 40 // of trials, which use limitFeatures
+	fifoPercent     = 55 // of scenarios
+	limitsPercent   = 40 // of scenarios, which use limitFeatures
 	gracefulPercent = 60 // of restarts
 )
 
-// client sends the trial's requests one at a time, but does not wait for long polls. It also decides when time passes.
+// client sends the scenario's requests one at a time, but does not wait for long polls. It also decides when time passes.
 type client struct {
 	*cluster
 	random    engine.Random
@@ -54,7 +54,7 @@ type delivery struct {
 	by     *call
 }
 
-func newClient(t Trial) *client {
+func newClient(t Scenario) *client {
 	r := engine.NewRandom(t.Seed, "timed states")
 	nodes := engine.OneOf(r, 1, 1, 3)
 	c := &client{cluster: newCluster(t, "timed states", r, nodes), random: r, isFIFO: r.Chance(fifoPercent), aimed: make([]int, len(states))}

@@ -20,8 +20,8 @@ import (
 
 // cluster is a set of replicas whose work, frames and writes take no time.
 type cluster struct {
-	Trial
-	name     string // of the trial
+	Scenario
+	name     string // of the scenario
 	now      wire.Time
 	nodes    []topology.NodeID
 	replicas []*member // by shard, then node
@@ -42,7 +42,7 @@ type member struct {
 	hasEvents bool
 }
 
-func newCluster(t Trial, name string, r engine.Random, nodes int) *cluster {
+func newCluster(t Scenario, name string, r engine.Random, nodes int) *cluster {
 	config := replica.DefaultConfig()
 	config.Peers = []topology.NodeID{1, 2, 3}[:nodes]
 	config.Shards = r.Between(1, 2)
@@ -57,7 +57,7 @@ func newCluster(t Trial, name string, r engine.Random, nodes int) *cluster {
 	l.DeletedQueueWindow = engine.OneOf(r, 700, l.DeletedQueueWindow)
 
 	c := &cluster{
-		Trial: t, name: name, now: engine.Epoch + second, nodes: config.Peers,
+		Scenario: t, name: name, now: engine.Epoch + second, nodes: config.Peers,
 		commits: map[model.Location]int{}, latest: make([]model.Position, config.Shards),
 	}
 	c.history.Config = model.Config{
@@ -199,7 +199,7 @@ func (n *member) Warnf(shard topology.ShardID, format string, args ...any) {
 	n.Logf(shard, format, args...)
 }
 
-// Probe counts nothing, or the trial would hide that the run's own workload has become too weak.
+// Probe counts nothing, or the scenario would hide that the run's own workload has become too weak.
 func (*member) Probe(string) {}
 
 func (*member) Debugf(topology.ShardID, string, ...any) {}

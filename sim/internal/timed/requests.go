@@ -40,7 +40,7 @@ var commonFeatures = []feature{
 	{"another setting", 2, (*client).setOther},
 }
 
-// Only some trials have limitFeatures, because limits leave the other features fewer deliveries.
+// Only some scenarios have limitFeatures, because limits leave the other features fewer deliveries.
 var limitFeatures = []feature{
 	{"a new delivery rate", 10, func(c *client) *call { return c.tag(wire.DeliveryRateTag, rates...) }},
 	{"a new in-flight limit", 8, func(c *client) *call { return c.tag(wire.MaxInFlightTag, "1", "2", "5", "off") }},

@@ -12,14 +12,14 @@ import (
 	"sqsd/wire"
 )
 
-// In the trial of tenants, consumers share a fair queue in which one tenant has slow jobs. The clients of a run rarely hold many messages
-// of one tenant while another has a backlog. Requests do not overlap here, so the invariants can check most turns against the manual.
-// In half of the trials, an operator keeps changing what the tenants share.
+// In the scenario of tenants, consumers share a fair queue in which one tenant has slow jobs. The clients of a run rarely hold many
+// messages of one tenant while another has a backlog. Requests do not overlap here, so the invariants can check most turns against the
+// manual. In half of the scenarios, an operator keeps changing what the tenants share.
 
-// ProbeSlowTenant is the coverage probe of the trial of tenants.
-const ProbeSlowTenant replica.Probe = "trial: a slow tenant beside quiet ones"
+// ProbeSlowTenant is the coverage probe of the scenario of tenants.
+const ProbeSlowTenant replica.Probe = "scenario: a slow tenant beside quiet ones"
 
-type tenantTrial struct {
+type tenantScenario struct {
 	*client
 	tenants []string // the first is the slow one
 	jobs    []job
@@ -34,11 +34,11 @@ type job struct {
 	ends   wire.Time
 }
 
-// CheckTenants runs the trial of tenants and returns its first violation, or nil. It requires [engine.SeedRaft].
-func (t Trial) CheckTenants() *model.Violation {
+// CheckTenants runs the scenario of tenants and returns its first violation, or nil. It requires [engine.SeedRaft].
+func (t Scenario) CheckTenants() *model.Violation {
 	engine.SwitchRaft(engine.NewByteStream(t.Seed, "tenant elections"))
 	r := engine.NewRandom(t.Seed, "tenant trial")
-	c := &tenantTrial{
+	c := &tenantScenario{
 		client:  &client{cluster: newCluster(t, "tenants", r, engine.OneOf(r, 1, 3)), random: r, queue: "fair"},
 		tenants: []string{"a", "b", ""}, timeout: engine.OneOf[int32](r, 15, 90),
 		operator: engine.NewRandom(t.Seed, "tenant operator"),
@@ -55,7 +55,7 @@ func (t Trial) CheckTenants() *model.Violation {
 	}))
 }
 
-func (c *tenantTrial) createQueue() {
+func (c *tenantScenario) createQueue() {
 	limits := replica.DefaultConfig().Limits
 	c.history.Config.MaxInFlight = limits.MaxInFlight
 	c.history.Config.DueBatch = limits.DueBatch
@@ -74,16 +74,16 @@ func (c *tenantTrial) createQueue() {
 }
 
 // next sends a request in a millisecond of its own, so that the history shows its order.
-func (c *tenantTrial) next(req wire.Request) *call {
+func (c *tenantScenario) next(req wire.Request) *call {
 	c.sleepUntil(c.now + 1)
 	return c.do(req)
 }
 
-func (c *tenantTrial) work() {
+func (c *tenantScenario) work() {
 	const (
 		seconds            = 90
 		slowBacklog        = 20 // messages
-		operatorPercent    = 50 // of trials
+		operatorPercent    = 50 // of scenarios
 		changeSharePercent = 12 // per second
 		restartPercent     = 3  // per second
 	)
@@ -116,7 +116,7 @@ func (c *tenantTrial) work() {
 	}
 }
 
-func (c *tenantTrial) changeShare() {
+func (c *tenantScenario) changeShare() {
 	value := engine.OneOf(c.operator, "deliveries", "deliveries", "consumers", "")
 	if value == "" {
 		c.next(&wire.UntagQueueRequest{QueueRef: c.ref(), TagKeys: wire.Names{wire.FairShareTag}})
@@ -125,13 +125,13 @@ func (c *tenantTrial) changeShare() {
 	c.next(&wire.TagQueueRequest{QueueRef: c.ref(), Tags: wire.Pairs{{Name: wire.FairShareTag, Value: value}}})
 }
 
-func (c *tenantTrial) sendFor(tenant string) {
+func (c *tenantScenario) sendFor(tenant string) {
 	c.serial++
 	message := wire.NewMessage{MessageBody: fmt.Sprint("job ", c.serial), MessageGroupID: tenant}
 	c.next(&wire.SendMessageRequest{QueueRef: c.ref(), NewMessage: message})
 }
 
-func (c *tenantTrial) startJobs(n int) {
+func (c *tenantScenario) startJobs(n int) {
 	req := &wire.ReceiveMessageRequest{QueueRef: c.ref(), MaxNumberOfMessages: wire.Int(int32(n)), VisibilityTimeout: wire.Int(c.timeout)}
 	for _, m := range inspect.Received(c.next(req).Response) {
 		seconds := c.random.Between(0, 4)
@@ -143,7 +143,7 @@ func (c *tenantTrial) startJobs(n int) {
 }
 
 // attend reports whether a job has ended. Most succeed, some fail, and a few are abandoned. A running one may send a heartbeat.
-func (c *tenantTrial) attend(j job) (hasEnded bool) {
+func (c *tenantScenario) attend(j job) (hasEnded bool) {
 	const heartbeatPercent = 3                    // of running jobs
 	const successPercent, failurePercent = 80, 17 // of ended jobs
 	change := func(seconds int32) {

@@ -1,16 +1,16 @@
-// Package timed is the trial of timed states, such as a delay or a visibility timeout. Its client sends requests that are stamped one
+// Package timed is the scenario of timed states, such as a delay or a visibility timeout. Its client sends requests that are stamped one
 // millisecond before the end of a state, exactly at it, and one millisecond after it. The client also retries its requests after other
 // features have acted on their queue.
 //
 // The cluster of a run cannot do that: its latencies and clocks blur every instant, and five idle minutes cost as much as a whole run. The
-// trial therefore has its own replicas, with exact clocks and no latency, and skips idle time. The specification checks their history
+// scenario therefore has its own replicas, with exact clocks and no latency, and skips idle time. The specification checks their history
 // without any tolerance.
 //
-// The trials in access.go and tenants.go use such replicas too.
+// The scenarios in access.go and tenants.go use such replicas too.
 //
 // To add a timed state, add a row to the table in states.go. To add a feature, add a row to that in requests.go.
 //
-// Blind spots: the trial has no splits, snapshots, backups, filters, old formats or holds of expiry, and its only faults are restarts.
+// Blind spots: the scenario has no splits, snapshots, backups, filters, old formats or holds of expiry, and its only faults are restarts.
 package timed
 
 import (
@@ -27,8 +27,8 @@ import (
 	"sqsd/wire"
 )
 
-// Trial describes one trial. A longer trial begins like a shorter one with the same seed.
-type Trial struct {
+// Scenario describes one scenario. A longer scenario begins like a shorter one with the same seed.
+type Scenario struct {
 	Seed uint64
 	// Ends is the number of ends at which the client aims.
 	Ends int
@@ -38,8 +38,8 @@ type Trial struct {
 	Probe      func(replica.Probe)
 }
 
-// Run executes the trial and returns its first violation, or nil. It requires [engine.SeedRaft].
-func (t Trial) Run() *model.Violation {
+// Run executes the scenario and returns its first violation, or nil. It requires [engine.SeedRaft].
+func (t Scenario) Run() *model.Violation {
 	engine.SwitchRaft(engine.NewByteStream(t.Seed, "timed elections"))
 	c := newClient(t)
 
@@ -55,7 +55,7 @@ func (t Trial) Run() *model.Violation {
 	return c.verdict(stopped)
 }
 
-// verdict returns the first violation of the specification, or else the one that has stopped the trial.
+// verdict returns the first violation of the specification, or else the one that has stopped the scenario.
 func (c *client) verdict(stopped *model.Violation) *model.Violation {
 	for _, open := range c.open {
 		c.history.Operations = append(c.history.Operations, open.Operation)
@@ -67,7 +67,7 @@ func (c *client) verdict(stopped *model.Violation) *model.Violation {
 	}
 
 	// Operations and locations would be taken for those of the run.
-	place := "the trial of " + c.cluster.name
+	place := "the scenario of " + c.cluster.name
 	if len(v.Operations) > 0 {
 		place = fmt.Sprintf("request %d of %s", slices.Max(v.Operations), place)
 	}
@@ -92,5 +92,5 @@ func Probes() (all []replica.Probe) {
 
 const second wire.Time = 1000
 
-// elapsed returns the time since the start of the trial.
+// elapsed returns the time since the start of the scenario.
 func elapsed(t wire.Time) time.Duration { return time.Duration(t-engine.Epoch) * time.Millisecond }

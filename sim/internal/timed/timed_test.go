@@ -9,14 +9,14 @@ import (
 	"sqsd/sim/internal/engine"
 )
 
-func TestTrialsPassAndReachEveryProbe(t *testing.T) {
+func TestScenariosPassAndReachEveryProbe(t *testing.T) {
 	defer engine.SeedRaft(0)()
 	missing := Probes()
 	reach := func(p replica.Probe) {
 		missing = slices.DeleteFunc(missing, func(q replica.Probe) bool { return q == p })
 	}
 	for seed := uint64(1); seed <= 100 && len(missing) > 0; seed++ {
-		if v := (Trial{Seed: seed, Ends: 25, Trace: engine.New(nil).Trace, Probe: reach}).Run(); v != nil {
+		if v := (Scenario{Seed: seed, Ends: 25, Trace: engine.New(nil).Trace, Probe: reach}).Run(); v != nil {
 			t.Fatalf("seed %d: %v", seed, v)
 		}
 	}
@@ -25,11 +25,11 @@ func TestTrialsPassAndReachEveryProbe(t *testing.T) {
 	}
 }
 
-func TestTrialDependsOnlyOnItsSeed(t *testing.T) {
+func TestScenarioDependsOnlyOnItsSeed(t *testing.T) {
 	text := func(seed, raftSeed uint64) string {
 		defer engine.SeedRaft(raftSeed)()
 		var b strings.Builder
-		Trial{Seed: seed, Ends: 10, Trace: engine.New(&b).Trace, Probe: func(replica.Probe) {}}.Run()
+		Scenario{Seed: seed, Ends: 10, Trace: engine.New(&b).Trace, Probe: func(replica.Probe) {}}.Run()
 		return b.String()
 	}
 	for seed := range uint64(6) {
@@ -42,8 +42,8 @@ func TestTrialDependsOnlyOnItsSeed(t *testing.T) {
 func TestPoliciesDecideRequestsThroughEveryNode(t *testing.T) {
 	defer engine.SeedRaft(0)()
 	hits := map[replica.Probe]int{}
-	trial := Trial{Seed: 1, Trace: engine.New(nil).Trace, Probe: func(p replica.Probe) { hits[p]++ }}
-	if v := engine.Catch(func() { trial.CheckAccess(200) }); v != nil || hits[ProbeAllowed] == 0 || hits[ProbeDenied] == 0 {
+	scenario := Scenario{Seed: 1, Trace: engine.New(nil).Trace, Probe: func(p replica.Probe) { hits[p]++ }}
+	if v := engine.Catch(func() { scenario.CheckAccess(200) }); v != nil || hits[ProbeAllowed] == 0 || hits[ProbeDenied] == 0 {
 		t.Errorf("got the violation %v and the probes %v", v, hits)
 	}
 }
@@ -51,16 +51,16 @@ func TestPoliciesDecideRequestsThroughEveryNode(t *testing.T) {
 func TestSlowTenantSharesConsumers(t *testing.T) {
 	defer engine.SeedRaft(0)()
 	for seed := range uint64(4) {
-		if v := (Trial{Seed: seed, Trace: engine.New(nil).Trace, Probe: func(replica.Probe) {}}).CheckTenants(); v != nil {
+		if v := (Scenario{Seed: seed, Trace: engine.New(nil).Trace, Probe: func(replica.Probe) {}}).CheckTenants(); v != nil {
 			t.Errorf("seed %d: %v", seed, v)
 		}
 	}
 }
 
-func TestTrialsWithLongDelaysPass(t *testing.T) {
+func TestScenariosWithLongDelaysPass(t *testing.T) {
 	defer engine.SeedRaft(0)()
 	for seed := range uint64(20) {
-		if v := (Trial{Seed: seed, Ends: 25, LongDelays: true, Trace: engine.New(nil).Trace, Probe: func(replica.Probe) {}}).Run(); v != nil {
+		if v := (Scenario{Seed: seed, Ends: 25, LongDelays: true, Trace: engine.New(nil).Trace, Probe: func(replica.Probe) {}}).Run(); v != nil {
 			t.Errorf("seed %d: %v", seed, v)
 		}
 	}

@@ -235,7 +235,7 @@ func TestInterruptStopsCampaignAndKeepsRecordedSeeds(t *testing.T) {
 	}
 }
 
-func TestWorkersRunAheadOfASlowTrial(t *testing.T) {
+func TestWorkersRunAheadOfASlowAttempt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := fakeCampaign(t, "", map[string]fakeBinary{"a": {fails: seeds(10)}})
 		c.delay(func(seed uint64) time.Duration {

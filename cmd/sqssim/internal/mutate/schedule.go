@@ -12,16 +12,16 @@ import (
 	"sqsd/cmd/sqssim/internal/runner"
 )
 
-// lookahead is the number of trials per worker that may be scheduled but not yet evaluated.
+// lookahead is the number of attempts per worker that may be scheduled but not yet evaluated.
 const lookahead = 8
 
-// trial is one run of a search.
-type trial struct {
+// attempt is one run of a search.
+type attempt struct {
 	search  *search
 	job     runner.Job
-	compare bool // run only the baseline, to compare it with an earlier trial
+	compare bool // run only the baseline, to compare it with an earlier attempt
 	cpu     time.Duration
-	ctx     context.Context // ends if the search no longer needs the trial
+	ctx     context.Context // ends if the search no longer needs the attempt
 	cancel  context.CancelFunc
 
 	ended   chan struct{} // closed once the following fields are valid
@@ -31,8 +31,8 @@ type trial struct {
 
 // searchAll runs the searches. They take turns, so a survivor delays no other mutant.
 //
-// Trials pass through a sliding window: they are evaluated in the order of scheduling, and each evaluation admits another. Workers
-// therefore run ahead of a slow trial, but the choice of seeds does not depend on which worker is faster.
+// Attempts pass through a sliding window: they are evaluated in the order of scheduling, and each evaluation admits another. Workers
+// therefore run ahead of a slow attempt, but the choice of seeds does not depend on which worker is faster.
 func (c *campaign) searchAll(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	size := lookahead * c.workers
@@ -41,7 +41,7 @@ func (c *campaign) searchAll(ctx context.Context) error {
 		breadth = 2 * c.workers
 	}
 
-	queue := make(chan *trial, size)
+	queue := make(chan *attempt, size)
 	var workers sync.WaitGroup
 	defer func() { cancel(); close(queue); workers.Wait() }()
 	for range c.workers {
@@ -49,15 +49,15 @@ func (c *campaign) searchAll(ctx context.Context) error {
 	}
 
 	var open []*search
-	var window []*trial
+	var window []*attempt
 	for waiting := c.selected; len(waiting)+len(open) > 0; {
 		for ; len(waiting) > 0 && len(open) < breadth; waiting = waiting[1:] {
 			open = append(open, c.newSearch(waiting[0]))
 		}
 
-		// Fill the window round-robin, until it is full or no open search has a trial to run.
+		// Fill the window round-robin, until it is full or no open search has an attempt to run.
 		for skipped := 0; len(window) < size && skipped < len(open); open = append(open[1:], open[0]) {
-			if t := c.nextTrial(ctx, open[0]); t != nil {
+			if t := c.nextAttempt(ctx, open[0]); t != nil {
 				window = append(window, t)
 				skipped = 0
 				queue <- t
@@ -70,7 +70,7 @@ func (c *campaign) searchAll(ctx context.Context) error {
 			if err := c.judge(ctx, window[0]); err != nil {
 				return err
 			}
-			window = slices.DeleteFunc(window[1:], (*trial).cancelIfNeedless)
+			window = slices.DeleteFunc(window[1:], (*attempt).cancelIfNeedless)
 		}
 
 		for _, s := range open {
@@ -86,15 +86,15 @@ func (c *campaign) searchAll(ctx context.Context) error {
 	return nil
 }
 
-func (t *trial) cancelIfNeedless() bool {
+func (t *attempt) cancelIfNeedless() bool {
 	if t.search.done {
 		t.cancel()
 	}
 	return t.search.done
 }
 
-// work runs trials, and the baselines that their evaluation will need.
-func (c *campaign) work(ctx context.Context, queue <-chan *trial) {
+// work runs attempts, and the baselines that their evaluation will need.
+func (c *campaign) work(ctx context.Context, queue <-chan *attempt) {
 	for t := range queue {
 		t.err = t.ctx.Err()
 		if t.err == nil && !t.compare {
@@ -109,7 +109,7 @@ func (c *campaign) work(ctx context.Context, queue <-chan *trial) {
 }
 
 // needsBaseline is true for a failure, which says nothing about the mutant unless the seed passes without it.
-func (t *trial) needsBaseline() bool { return t.compare || failureOf(t.outcome) != nil }
+func (t *attempt) needsBaseline() bool { return t.compare || failureOf(t.outcome) != nil }
 
 // each runs n independent tasks on the workers and shows their progress. It stops at the first error.
 func (c *campaign) each(ctx context.Context, what string, n int, task func(i int) error) error {

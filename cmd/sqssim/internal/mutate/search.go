@@ -37,7 +37,7 @@ type search struct {
 	triedProbes   map[string]int
 
 	maxRuns    uint64
-	pending    int               // trials that are not evaluated yet
+	pending    int               // attempts that are not evaluated yet
 	reached    uint64            // runs that executed the mutated code
 	uncompared map[uint64]uint64 // their trace hashes by seed, until the baseline is known
 	toCompare  []uint64          // the uncompared seeds whose baseline is not scheduled yet
@@ -113,9 +113,9 @@ func (c *campaign) seemsEquivalent(s *search) bool {
 	return c.equivalentAfter > 0 && s.ChangedTraces == 0 && s.reached >= c.equivalentAfter+recordedSeedFactor*s.recorded
 }
 
-// nextTrial returns nil if a search has nothing to run. That ends the search, unless it has pending trials.
-func (c *campaign) nextTrial(ctx context.Context, s *search) *trial {
-	t := &trial{search: s, compare: c.seemsEquivalent(s), cpu: runner.RunLimit, ended: make(chan struct{})}
+// nextAttempt returns nil if a search has nothing to run. That ends the search, unless it has pending attempts.
+func (c *campaign) nextAttempt(ctx context.Context, s *search) *attempt {
+	t := &attempt{search: s, compare: c.seemsEquivalent(s), cpu: runner.RunLimit, ended: make(chan struct{})}
 	ok := false
 	switch {
 	case t.compare && len(s.toCompare) > 0: // only now, so that a mutant that is caught earlier costs no baselines
@@ -139,8 +139,8 @@ func (c *campaign) nextTrial(ctx context.Context, s *search) *trial {
 	return t
 }
 
-// judge waits for a trial and adds it to its search.
-func (c *campaign) judge(ctx context.Context, t *trial) error {
+// judge waits for an attempt and adds it to its search.
+func (c *campaign) judge(ctx context.Context, t *attempt) error {
 	<-t.ended
 	err := cmp.Or(context.Cause(ctx), t.err)
 	if err == nil && t.needsBaseline() {

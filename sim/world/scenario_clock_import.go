@@ -1,0 +1,185 @@
+package world
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"sqsd/model"
+	"sqsd/node/backup"
+	"sqsd/node/queue"
+	"sqsd/node/replica"
+	"sqsd/node/task"
+	"sqsd/node/topology"
+	"sqsd/sim/internal/engine"
+	"sqsd/wire"
+)
+
+// This scenario imports one server's backup into another, after wrong clocks may have left either's queue time ahead. It uses the timeline
+// of scenario_timeline.go.
+
+// importPausedDeadLetter imports a paused queue in the middle of a chain of dead-letter queues. The pause must end by the clock, and the
+// queue must then deliver its dead letter, although that has no receives left.
+func importPausedDeadLetter(r engine.Random, sourceLead, targetLead time.Duration) {
+	source := newServerWithLead(r, sourceLead)
+	target := newServerWithLead(r, targetLead)
+	middle := refTo("middle")
+	var redrive wire.Pairs
+	for _, name := range []string{"last", middle.Name, "q"} {
+		source.call(&wire.CreateQueueRequest{QueueName: name, Attributes: redrive})
+		redrive = wire.Pairs{}.With(wire.AttrRedrivePolicy, wire.RedrivePolicy{TargetARN: arnOf(name), MaxReceiveCount: 1}.String())
+	}
+
+	source.send()
+	for range 2 {
+		source.call(&wire.ReceiveMessageRequest{QueueRef: refTo("q"), VisibilityTimeout: wire.Int(0)})
+	}
+	source.call(&wire.SetQueueAttributesRequest{QueueRef: middle, Attributes: wire.Pairs{}.With(wire.AttrPaused, "1h")})
+
+	target.now = source.now
+	target.importFrom(source)
+
+	for _, after := range []time.Duration{59 * time.Minute, time.Hour} {
+		target.now = source.now + after
+		got := target.call(&wire.GetQueueAttributesRequest{QueueRef: middle}).Response.(*wire.GetQueueAttributesResponse)
+		if until, isPaused := got.Attributes.Get(wire.AttrPaused); isPaused != (after < time.Hour) {
+			engine.Violate(model.MonotonicTime, "", "after %v, a pause of one hour is %q: %s", after, until, target.story)
+		}
+	}
+
+	if got := target.call(&wire.ReceiveMessageRequest{QueueRef: middle}).Response.(*wire.ReceiveMessageResponse); len(got.Messages) == 0 {
+		engine.Violate(model.AtomicMoves, "", "an imported dead letter is not delivered from its queue: %s", target.story)
+	}
+}
+
+// importDeduplicationID imports a FIFO message when it has the given age, and repeats its send. That is a duplicate for five minutes by
+// the clock.
+func importDeduplicationID(r engine.Random, sourceLead, targetLead, age time.Duration) {
+	source := newServerWithLead(r, sourceLead)
+	target := newServerWithLead(r, targetLead)
+	order := wire.NewMessage{MessageBody: "order", MessageGroupID: "g", MessageDeduplicationID: "d"}
+	send := func(server *timeline) (id string) {
+		result := server.call(&wire.SendMessageRequest{QueueRef: refTo("q.fifo"), NewMessage: order})
+		return result.Response.(*wire.SendMessageResponse).MessageID
+	}
+
+	source.call(&wire.CreateQueueRequest{QueueName: "q.fifo", Attributes: wire.Pairs{}.With(wire.AttrFIFOQueue, "true")})
+	first := send(source)
+
+	target.now = source.now + age
+	target.importFrom(source)
+	if isDuplicate := send(target) == first; isDuplicate != (age < dedup) {
+		engine.Violate(model.AtMostOnce, "", "a send that is repeated after %v counts as a duplicate: %t; %s", age, isDuplicate, target.story)
+	}
+}
+
+// importDelays imports a short and a long delay when they have the given age. Each must end when it would have, by the clock.
+func importDelays(r engine.Random, sourceLead, targetLead, age time.Duration) {
+	source := newServerWithLead(r, sourceLead)
+	target := newServerWithLead(r, targetLead)
+	source.call(&wire.CreateQueueRequest{QueueName: "q", Tags: wire.Pairs{}.With(wire.MaxDelayTag, "7d")})
+
+	delays := []time.Duration{10 * time.Minute, 3 * day}
+	for _, delay := range delays {
+		message := wire.NewMessage{MessageBody: "m", DelaySeconds: wire.Int(int32(delay.Seconds()))}
+		source.call(&wire.SendMessageRequest{QueueRef: refTo("q"), NewMessage: message})
+	}
+
+	target.now = source.now + age
+	target.importFrom(source)
+
+	const margin = time.Minute
+	for _, delay := range delays {
+		for _, after := range []time.Duration{delay - margin, delay + margin} {
+			if after < age && after < delay {
+				continue
+			}
+			target.now = max(target.now, source.now+after)
+			receive := &wire.ReceiveMessageRequest{QueueRef: refTo("q")}
+			got := target.call(receive).Response.(*wire.ReceiveMessageResponse).Messages
+			if isDelivered := len(got) > 0; isDelivered != (after > delay) {
+				engine.Violate(model.MonotonicTime, "", "after %v, a message with a delay of %v is delivered: %t; %s", after, delay, isDelivered,
+					target.story)
+			}
+			for _, m := range got {
+				target.call(&wire.DeleteMessageRequest{QueueRef: refTo("q"), ReceiptHandle: m.ReceiptHandle})
+			}
+		}
+	}
+}
+
+func (t *timeline) importFrom(source *timeline) {
+	t.story = fmt.Sprintf("%s imports a backup of %s", t.story, source.story)
+	if err := t.nodes[0].importFrom(source.nodes[0]); err != nil {
+		engine.Violate(model.Durable, "", "the import failed with %q: %s", err, t.story)
+	}
+}
+
+func (n *timelineNode) importFrom(source *timelineNode) error {
+	view, err := source.replica.View()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+
+	m, err := view.Machine()
+	if err != nil {
+		return err
+	}
+
+	var file bytes.Buffer
+	header := backup.Header{ID: "trial", Account: account, Region: region}
+	parts := []backup.Part{backup.Local([]*queue.Machine{m}, nil)}
+	if _, err := backup.Write(&file, header, parts, backup.Options{Leads: true}); err != nil {
+		return err
+	}
+	_, err = backup.Restore(context.Background(), n.importTarget(), backup.Selection{}, &file)
+	return err
+}
+
+func (n *timelineNode) importTarget() backup.Cluster {
+	execute := func(_ context.Context, req wire.Request) replica.Result {
+		result := replica.Result{Err: wire.Errorf(wire.InternalFailure, "The shard did not respond.")}
+		n.replica.Submit(&replica.Call{Request: req, Done: func(r replica.Result) { result = r }})
+		n.timeline.run(time.Second)
+		return result
+	}
+	return backup.Cluster{
+		Runtime: inlineRuntime{engine.NewByteStream(1, "import"), n},
+		Shards:  1, Settled: 1, Account: account, Region: region, Execute: execute,
+		Survey:       func(context.Context) ([]replica.Status, error) { return []replica.Status{n.replica.Status()}, nil },
+		Topics:       func(context.Context) ([]queue.TopicStatus, error) { return nil, nil },
+		BlockedNames: func(context.Context) map[string]wire.Time { return nil },
+		DoIn: func(ctx context.Context, _ topology.ShardID, req wire.Request) (wire.Response, *wire.Error) {
+			result := execute(ctx, req)
+			return result.Response, result.Err
+		},
+	}
+}
+
+// inlineRuntime runs each task to its end at once, on a scenario's clock. No task therefore ever has to wait for another.
+type inlineRuntime struct {
+	io.Reader
+	node *timelineNode
+}
+
+func (inlineRuntime) Go(f func())              { f() }
+func (inlineRuntime) NewSignal() task.Signal   { return unusedSignal{} }
+func (r inlineRuntime) Now() time.Time         { return time.UnixMilli(int64(r.node.Now())) }
+func (r inlineRuntime) Elapsed() time.Duration { return r.node.Elapsed() }
+
+func (inlineRuntime) WithCancel(ctx context.Context) (context.Context, context.CancelCauseFunc) {
+	return ctx, func(error) {}
+}
+
+func (r inlineRuntime) WithTimeout(ctx context.Context, _ time.Duration, _ error) (context.Context, context.CancelFunc) {
+	engine.Violate(model.Live, "", "an import into a healthy server has to retry: %s", r.node.timeline.story)
+	return ctx, nil
+}
+
+type unusedSignal struct{}
+
+func (unusedSignal) Notify()                        {}
+func (unusedSignal) Wait(_, _ context.Context) bool { panic("a task of an inlineRuntime waits") }

@@ -1,0 +1,25 @@
+package world
+
+import (
+	"testing"
+
+	"sqsd/sim/internal/engine"
+)
+
+func TestRollingUpgradeWithHoldKeepsServing(t *testing.T) {
+	defer engine.SeedRaft(1)()
+	for _, order := range upgradeOrders {
+		if v := engine.Catch(func() { upgradeWithHold(engine.NewRandom(1, "test"), order) }); v != nil {
+			t.Errorf("order %v: %v", order, v)
+		}
+	}
+}
+
+func TestFirstUpgradeScenariosPass(t *testing.T) {
+	defer engine.SeedRaft(1)()
+	for seed := range uint64(10) {
+		if v := engine.Catch(func() { checkFirstUpgrades(engine.NewRandom(seed, "test")) }); v != nil {
+			t.Errorf("seed %d: %v", seed, v)
+		}
+	}
+}
