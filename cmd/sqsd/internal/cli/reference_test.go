@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -27,9 +28,14 @@ func TestCommandReferenceIsCurrent(t *testing.T) {
 			t.Fatal(err)
 		}
 	} else if string(page) != want {
-		t.Error("docs/reference/commands.md differs from the commands' help: run go test ./cmd/sqsd/internal/cli -run CommandReference -rewrite")
+		t.Error("the reference differs from the commands' help: run go test ./cmd/sqsd/internal/cli -run CommandReference -rewrite")
 	}
 }
+
+// repeated matches the parts of a help text that the reference omits: the flags of the command's group, and the hints at --help.
+var repeated = regexp.MustCompile(`\nGlobal Flags:\n( .*\n)+|\nUse ".*\n|\nFlags:\n  -h, --help .*\n(\nGlobal Flags:\n( .*\n)+)`)
+
+var helpFlag = regexp.MustCompile(`  -h, --help +help for .*\n`)
 
 // reference returns a section with a command's help, and one for each command below it.
 func reference(t *testing.T, c *cobra.Command) string {
@@ -39,11 +45,12 @@ func reference(t *testing.T, c *cobra.Command) string {
 		t.Fatalf("%s --help: exit code %d: %s", c.CommandPath(), code, &help)
 	}
 
+	text := helpFlag.ReplaceAllString(repeated.ReplaceAllString(help.String(), ""), "")
 	level := "##"
 	if len(arguments) > 1 {
 		level = "###"
 	}
-	sections := fmt.Sprintf("\n%s %s\n\n```text\n%s```\n", level, c.CommandPath(), &help)
+	sections := fmt.Sprintf("\n%s %s\n\n```text\n%s```\n", level, c.CommandPath(), text)
 
 	for _, sub := range c.Commands() {
 		if sub.IsAvailableCommand() {
