@@ -32,7 +32,7 @@ func (m *Machine) discardMessage(q *queue, at *stored, size uint64) {
 	g := m.group(q, at.group)
 	switch {
 	case status == wire.Delayed:
-		q.delayed.remove(m, q.keyspace, m.delayedState(q, at))
+		q.delayed.Remove(m.sets(), q.keyspace, m.delayedState(q, at))
 	case !m.pickFresh(q, at.ordinal):
 		g = m.detach(q, s)
 		g.unblock(at.ordinal)

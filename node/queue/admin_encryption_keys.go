@@ -7,6 +7,7 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/node/disk"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -67,7 +68,7 @@ func (m *Machine) KeyScanStep(s *KeyScan) Read {
 			}
 		}
 		add(scheduledPart, q.scheduled.ordinals(), q.scheduled.messages)
-		add(enteredPart, run{q.oldest.first, q.next}, uint64(q.entered()))
+		add(enteredPart, run{q.oldest.ordinal, q.next}, uint64(q.entered()))
 		if kept, _ := q.kept.total(); kept > 0 {
 			add(keptPart, run{q.kept.spans[0].first, q.kept.last + 1}, kept)
 		}
@@ -94,7 +95,7 @@ func (m *Machine) toScan(s *KeyScan, q *queue, part scanPart, ordinals run, mess
 	}
 
 	if part == keptPart {
-		next.messages = messageRange{keyspace: q.keyspace, class: classKept, end: ordinals.end}
+		next.messages = messageRange{keyspace: q.keyspace, class: keys.Kept, end: ordinals.end}
 	} else if messages > 0 {
 		next.messages = q.messagesFrom(next.first)
 	}

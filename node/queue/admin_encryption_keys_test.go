@@ -15,10 +15,10 @@ func encryptedQueues(t *testing.T, queues ...string) *Machine {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, keys := range queues {
+	for i, ids := range queues {
 		name := fmt.Sprint("q", i)
 		commands := []wire.Request{&wire.CreateQueueRequest{QueueName: name}}
-		for _, key := range keys {
+		for _, key := range ids {
 			send := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: name}}
 			if send.MessageBody = "plain"; key != '-' {
 				send.MessageBody = string(wire.EncryptedHeader{Size: 1}.Append(nil)) + strings.Repeat(string(key), wire.KeyIDLength)

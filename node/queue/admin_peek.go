@@ -55,7 +55,7 @@ func (r *message) peeked(o origin, s *state) wire.Message {
 // only if the handle is usable: the message is in flight, or was received from a standard queue.
 func (m *Machine) visit(q *queue, from uint64, f func(wire.PeekedMessage) (more bool)) {
 	origin := m.peekOrigin(q)
-	m.eachMessage(q, max(from, q.oldest.first), func(at *stored, r *message) bool {
+	m.eachMessage(q, max(from, q.oldest.ordinal), func(at *stored, r *message) bool {
 		s, now := m.locate(q, at)
 		seen := wire.PeekedMessage{Position: at.ordinal, State: now, Message: r.peeked(origin, s)}
 

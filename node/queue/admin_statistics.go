@@ -151,7 +151,7 @@ func (m *Machine) Total() (sum Status, queues int) {
 func (q *queue) status() Status {
 	policy, _ := q.attributes.Get(wire.AttrPolicy)
 	s := Status{
-		Name: q.name, Visible: int(q.visible), InFlight: q.inFlight.len(), InBackoff: q.inFlight.inBackoff.len(), Delayed: int(q.delayed.count),
+		Name: q.name, Visible: int(q.visible), InFlight: q.inFlight.len(), InBackoff: q.inFlight.inBackoff.Len(), Delayed: int(q.delayed.Len()),
 		Bytes: q.bytes(), Retention: q.retention, DeadLetterQueue: q.redrive.target, MaxReceives: int(q.redrive.maxReceives), Policy: policy,
 		PauseEnd: q.pauseEnd, Backoff: q.backoff, Rate: q.rate, MaxInFlight: q.maxHeld, Throttled: q.isThrottled(),
 		ThrottledPoll: q.throttledPoll, GroupsBlocked: q.visible > 0 && q.ready == 0, EmptyReceives: q.emptyReceives, Statistics: q.Statistics,
@@ -177,12 +177,12 @@ func (m *Machine) Oldest(queueName string) wire.Time {
 		return 0
 	}
 
-	first, ok := m.storedFrom(q, q.oldest.first)
+	first, ok := m.storedFrom(q, q.oldest.ordinal)
 	if !ok {
 		return 0
 	}
-	if q.ages.count > 0 {
-		return min(first.sent, q.ages.at(0).sent)
+	if q.ages.Len() > 0 {
+		return min(first.sent, q.ages.At(0).sent)
 	}
 	return first.sent
 }

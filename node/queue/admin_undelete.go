@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -32,7 +33,7 @@ func (m *Machine) visitKept(q *queue, req *wire.PeekRequest, f func(wire.PeekedM
 			err = m.coder.Read(string(value), &k)
 			more = err == nil && k.at < cmp.Or(req.Until, never)
 			if more && k.at >= req.Since { // an earlier delete can have borrowed its position
-				more = f(wire.PeekedMessage{Position: lastNumber(key), State: wire.Deleted, Message: k.peeked(m.peekOrigin(q))})
+				more = f(wire.PeekedMessage{Position: keys.LastNumber(key), State: wire.Deleted, Message: k.peeked(m.peekOrigin(q))})
 			}
 			return more, err
 		})
@@ -101,7 +102,7 @@ func (m *Machine) findKept(q *queue, ref wire.MessageRef) (k keptMessage, positi
 	m.each(lo, q.keptKey(nil, ref.Position+maxPositionShift), func(key, value []byte) (more bool, err error) {
 		k = keptMessage{}
 		err = m.coder.Read(string(value), &k)
-		position = lastNumber(key)
+		position = keys.LastNumber(key)
 		found = err == nil && k.id.String() == ref.ID
 		return !found, err
 	})

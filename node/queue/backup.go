@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -345,7 +346,7 @@ func (a *Backup) addEntries(m *Machine, b outbox, in inbox, failing map[uint64]b
 
 // outboxEntry reads an outbox entry, including a shared message record. A missing entry stops the machine.
 func (m *Machine) outboxEntry(to uint32, number uint64) (o outboxEntry, ok bool) {
-	if ok = m.get(outboxEntryKey(m.key[:0], to, number), &o); !ok {
+	if ok = m.get(keys.ForOutboxEntry(m.key[:0], to, number), &o); !ok {
 		m.failInvariant("transfer %d to shard %d is missing from the outbox", number, to)
 	}
 	m.loadRecord(&o, to, number)
@@ -358,7 +359,7 @@ func (a *Backup) Queue(m *Machine, name string, f func(*BackupMessage) (more boo
 	salvaged := salvagedMessages{name, m.salvaged[name]}
 	hasMessages := q != nil && (q.stored() != 0 || len(a.returning[q]) > 0)
 	if !hasMessages || a.hasMigrated(m, q) {
-		salvaged.emitBefore(maxPosition, f)
+		salvaged.emitBefore(keys.MaxPosition, f)
 		return
 	}
 
@@ -374,7 +375,7 @@ func (a *Backup) Queue(m *Machine, name string, f func(*BackupMessage) (more boo
 
 	m.eachMessage(q, 0, func(at *stored, r *message) bool {
 		emitReturning(at.ordinal)
-		more = more && salvaged.emitBefore(position{uint64(at.enqueued), at.ordinal}, f)
+		more = more && salvaged.emitBefore(keys.At(uint64(at.enqueued), at.ordinal), f)
 		if !more {
 			return false
 		}
@@ -385,7 +386,7 @@ func (a *Backup) Queue(m *Machine, name string, f func(*BackupMessage) (more boo
 
 	emitReturning(q.next)
 	if more {
-		salvaged.emitBefore(maxPosition, f)
+		salvaged.emitBefore(keys.MaxPosition, f)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"hash"
 
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -51,15 +52,15 @@ func (v *Inventory) List(fresh func(first, end uint64), other func(ordinal uint6
 	q := v.q
 	scan := func(class byte, count uint64, f func(key, value []byte) error) {
 		if count > 0 {
-			m.each(classKey(nil, q.keyspace, class), classKey(nil, q.keyspace, class+1), func(key, value []byte) (bool, error) {
+			m.each(keys.Prefix(nil, q.keyspace, class), keys.Prefix(nil, q.keyspace, class+1), func(key, value []byte) (bool, error) {
 				return true, f(key, value)
 			})
 		}
 	}
 
 	if v.scheduled {
-		scan(classDelayed, q.scheduled.messages, func(key, _ []byte) error {
-			if ordinal := lastNumber(key); wire.IsScheduled(ordinal) {
+		scan(keys.Delayed, q.scheduled.messages, func(key, _ []byte) error {
+			if ordinal := keys.LastNumber(key); wire.IsScheduled(ordinal) {
 				other(ordinal, 0, 0)
 			}
 			return nil
@@ -69,32 +70,32 @@ func (v *Inventory) List(fresh func(first, end uint64), other func(ordinal uint6
 
 	fresh(q.firstRun.first, q.firstRun.end)
 	fresh(q.lastRun.first, q.lastRun.end)
-	scan(classFresh, q.fresh.count, func(key, _ []byte) error {
+	scan(keys.Fresh, q.fresh.Len(), func(key, _ []byte) error {
 		var r run
-		r.parseKey(key)
+		r.ParseKey(key)
 		fresh(r.first, r.end)
 		return nil
 	})
 
 	var s state
-	scan(classVisible, q.visible-q.freshCount, func(key, value []byte) error {
+	scan(keys.Visible, q.visible-q.freshCount, func(key, value []byte) error {
 		s = state{}
 		err := m.coder.Read(string(value), &s)
-		other(lastPosition(key).first, s.first, s.receives)
+		other(keys.LastPosition(key).First, s.first, s.receives)
 		return err
 	})
 
 	hidden := func(key, value []byte) error {
-		if wire.IsScheduled(lastNumber(key)) {
+		if wire.IsScheduled(keys.LastNumber(key)) {
 			return nil
 		}
 		s = state{}
 		err := m.coder.Read(string(value), withGroup{&s})
-		other(lastNumber(key), s.first, s.receives)
+		other(keys.LastNumber(key), s.first, s.receives)
 		return err
 	}
-	scan(classInFlight, uint64(q.inFlight.len()), hidden)
-	scan(classDelayed, q.delayed.count-q.scheduled.messages, hidden)
+	scan(keys.InFlight, uint64(q.inFlight.len()), hidden)
+	scan(keys.Delayed, q.delayed.Len()-q.scheduled.messages, hidden)
 
 	for _, key := range v.returning {
 		o, _ := m.outboxEntry(key.to, key.number)
@@ -104,7 +105,7 @@ func (v *Inventory) List(fresh func(first, end uint64), other func(ordinal uint6
 
 // Fingerprint identifies the record under an ordinal, with its random ID and its arrival time. It is nil if the queue stores none.
 func (v *Inventory) Fingerprint(ordinal uint64) []byte {
-	record, ok := v.m.valueOf(numberKey(nil, v.q.keyspace, classMessage, ordinal))
+	record, ok := v.m.valueOf(keys.Numbered(nil, v.q.keyspace, keys.Message, ordinal))
 	if !ok {
 		return nil
 	}
@@ -141,11 +142,11 @@ func (v *Inventory) Read(first, end uint64, f func(*BackupMessage) (more bool)) 
 		}
 	}
 
-	lo, hi := numberKey(nil, q.keyspace, classMessage, first), numberKey(nil, q.keyspace, classMessage, end)
+	lo, hi := keys.Numbered(nil, q.keyspace, keys.Message, first), keys.Numbered(nil, q.keyspace, keys.Message, end)
 	m.each(lo, hi, func(key, value []byte) (bool, error) {
 		var r message
 		m.check(m.coder.Read(string(value), &r))
-		emitReturning(lastNumber(key))
+		emitReturning(keys.LastNumber(key))
 		emit(&r)
 		return more, nil
 	})

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -43,11 +44,11 @@ func OpenForBackup(store Store, config Config) (*Machine, error) {
 	m.loadShard()
 
 	referenced := map[ID]bool{}
-	m.eachShardKey(classTask, func(key, _ []byte) error {
-		referenced[ID(lastPosition(key).first)] = true
+	m.eachShardKey(keys.Task, func(key, _ []byte) error {
+		referenced[ID(keys.LastPosition(key).First)] = true
 		return nil
 	})
-	m.eachShardKey(classOutboxEntry, func(_, value []byte) error {
+	m.eachShardKey(keys.OutboxEntry, func(_, value []byte) error {
 		var o outboxEntry
 		err := m.coder.Read(string(value), &o)
 		referenced[o.origin] = true
@@ -74,15 +75,16 @@ func (m *Machine) storedCatalog() (queues, topics []storedQueue) {
 	}
 	var c catalogName
 	all := make([]storedQueue, 0, m.count(CatalogBounds())) // growing would allocate five times as much
-	m.eachShardKey(classQueue, func(key, value []byte) error {
+	m.eachShardKey(keys.Queue, func(key, value []byte) error {
 		record := string(value)
 		err := m.coder.Read(record, &c)
-		all = append(all, storedQueue{name: c.name, id: ID(lastNumber(key)), catalog: record})
+		all = append(all, storedQueue{name: c.name, id: ID(keys.LastNumber(key)), catalog: record})
 		return err
 	})
 
-	m.eachShardKey(classCounts, func(key, value []byte) error {
-		if i, found := slices.BinarySearchFunc(all, ID(lastNumber(key)), func(s storedQueue, id ID) int { return cmp.Compare(s.id, id) }); found {
+	m.eachShardKey(keys.Counts, func(key, value []byte) error {
+		compare := func(s storedQueue, id ID) int { return cmp.Compare(s.id, id) }
+		if i, found := slices.BinarySearchFunc(all, ID(keys.LastNumber(key)), compare); found {
 			all[i].counts = string(value)
 		}
 		return nil
@@ -133,7 +135,7 @@ func (m *Machine) loadStored(q *queue, stored *storedQueue) {
 	}
 
 	m.check(m.coder.Read(stored.counts, countsRecord{q}))
-	if q.stored() == 0 && q.inFlight.expected == 0 && q.dedupRecords.count == 0 {
+	if q.stored() == 0 && q.inFlight.expected == 0 && q.dedupRecords.Len() == 0 {
 		return
 	}
 

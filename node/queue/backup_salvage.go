@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -22,7 +23,7 @@ type Salvage struct {
 
 // salvaged refers to a message. Another copy may contribute a whole backlog, so bodies are read when they are written out.
 type salvaged struct {
-	at     position // see Orphan
+	at     keys.Position // see Orphan
 	key    digest
 	source int
 	load   func() *BackupMessage
@@ -110,7 +111,7 @@ func (r *Salvage) addStored(from Source, other *Machine, q *queue) {
 			from.Shard.check(other.err)
 			return other.withRestart(record).toBackup(q.name, s.first, s.receives, other.now)
 		}
-		r.messages[q.name] = append(r.messages[q.name], salvaged{position{uint64(at.enqueued), ordinal}, record.digest(), from.Number, load})
+		r.messages[q.name] = append(r.messages[q.name], salvaged{keys.At(uint64(at.enqueued), ordinal), record.digest(), from.Number, load})
 		return true
 	})
 }
@@ -124,7 +125,7 @@ func (s *Source) keptBefore(queueName string) map[messageID]bool {
 	}
 
 	ids := map[messageID]bool{}
-	m.each(q.keptKey(nil, 0), classKey(nil, q.keyspace, classKept+1), func(_, value []byte) (more bool, err error) {
+	m.each(q.keptKey(nil, 0), keys.Prefix(nil, q.keyspace, keys.Kept+1), func(_, value []byte) (more bool, err error) {
 		var k keptMessage
 		err = m.coder.Read(string(value), &k)
 		ids[k.id] = k.at <= s.Since
@@ -273,9 +274,9 @@ func (r *Salvage) Finish() (counts map[int]int, recreated []string) {
 
 // lacking returns the candidates that a queue does not have, once each and in send order.
 func (m *Machine) lacking(q *queue, candidates []salvaged) (all []salvaged) {
-	known := map[digest]position{}
+	known := map[digest]keys.Position{}
 	m.eachMessage(q, 0, func(at *stored, r *message) bool {
-		known[r.digest()] = position{uint64(at.enqueued), at.ordinal}
+		known[r.digest()] = keys.At(uint64(at.enqueued), at.ordinal)
 		return true
 	})
 
@@ -288,13 +289,13 @@ func (m *Machine) lacking(q *queue, candidates []salvaged) (all []salvaged) {
 		}
 
 		// Within a millisecond, only the log shows which messages precede this one.
-		for i := len(all) - 1; i >= 0 && all[i].at == (position{at.first, noOrdinal}); i-- {
-			all[i].at.second = at.second - 1
+		for i := len(all) - 1; i >= 0 && all[i].at == keys.At(at.First, noOrdinal); i-- {
+			all[i].at.Second = at.Second - 1
 		}
 	}
 
 	slices.SortStableFunc(all, func(a, b salvaged) int {
-		return cmp.Or(cmp.Compare(a.at.first, b.at.first), cmp.Compare(a.at.second, b.at.second))
+		return cmp.Or(cmp.Compare(a.at.First, b.at.First), cmp.Compare(a.at.Second, b.at.Second))
 	})
 	return all
 }
@@ -306,8 +307,8 @@ type salvagedMessages struct {
 }
 
 // emitBefore calls f with the remaining messages before a position, until f returns false.
-func (r *salvagedMessages) emitBefore(end position, f func(*BackupMessage) bool) (more bool) {
-	for more = true; more && len(r.rest) > 0 && r.rest[0].at.before(end); r.rest = r.rest[1:] {
+func (r *salvagedMessages) emitBefore(end keys.Position, f func(*BackupMessage) bool) (more bool) {
+	for more = true; more && len(r.rest) > 0 && r.rest[0].at.Before(end); r.rest = r.rest[1:] {
 		next := r.rest[0].load()
 		next.Queue = r.queue
 		more = f(next)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -136,7 +137,7 @@ func (a *Backup) pendingCopies(f func(*BackupMessage)) {
 		r := o.messageFor(target)
 		r.header = header{group: r.group, sent: d.from.now, due: d.from.now} // its retention period begins on arrival: see acceptCopy
 		// Give each copy a distinct message ID.
-		r.id = newUUID(deriveToken(&[32]byte{}, 0, d.serial)^lastNumber(r.id[:8]), lastNumber(r.id[:]))
+		r.id = newUUID(deriveToken(&[32]byte{}, 0, d.serial)^keys.LastNumber(r.id[:8]), keys.LastNumber(r.id[:]))
 
 		got := r.toBackup(target, 0, 0, d.from.now)
 		got.From = wire.Topic(o.Source).Key()

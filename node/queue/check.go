@@ -9,6 +9,8 @@ import (
 	"reflect"
 	"slices"
 
+	"sqsd/node/queue/internal/keys"
+	"sqsd/node/queue/internal/set"
 	"sqsd/wire"
 )
 
@@ -62,11 +64,11 @@ func (m *Machine) Check() error {
 
 // keyspaces returns the non-empty keyspaces in ascending order, excluding the shard's own.
 func (m *Machine) keyspaces() (numbers []uint64) {
-	for next := uint64(shardKeyspace + 1); next != 0; {
+	for next := uint64(keys.ShardKeyspace + 1); next != 0; {
 		from := next
 		next = 0
-		m.each(classKey(nil, from, 0), classKey(nil, math.MaxUint64, 0), func(key, _ []byte) (bool, error) {
-			numbers = append(numbers, lastNumber(key[:8]))
+		m.each(keys.Prefix(nil, from, 0), keys.Prefix(nil, math.MaxUint64, 0), func(key, _ []byte) (bool, error) {
+			numbers = append(numbers, keys.KeyspaceOf(key))
 			next = numbers[len(numbers)-1] + 1
 			return false, nil
 		})
@@ -79,14 +81,14 @@ func (m *Machine) checkOutboxes() (moves []outboxEntry, err error) {
 	for _, b := range m.outboxes.boxes {
 		for n := b.first; n < b.next; n++ {
 			var o outboxEntry
-			if !m.get(outboxEntryKey(nil, b.to, n), &o) {
+			if !m.get(keys.ForOutboxEntry(nil, b.to, n), &o) {
 				return nil, errors.Join(fmt.Errorf("transfer %d to shard %d is missing from the store", n, b.to), m.err)
 			}
 			moves = append(moves, o)
 		}
 	}
 
-	if n := m.count(classKey(nil, shardKeyspace, classOutboxEntry), classKey(nil, shardKeyspace, classOutboxEntry+1)); n != len(moves) {
+	if n := m.count(keys.InShard(nil, keys.OutboxEntry), keys.InShard(nil, keys.OutboxEntry+1)); n != len(moves) {
 		return nil, fmt.Errorf("the store has %d transfers, want %d", n, len(moves))
 	}
 	return moves, nil
@@ -199,7 +201,7 @@ func (c *queueCheck) checkInFlight() error {
 // checkSets checks the sets that are not part of groups.
 func (c *queueCheck) checkSets() error {
 	c.runs = []run{c.firstRun}
-	c.located += int(c.freshCount + c.delayed.count)
+	c.located += int(c.freshCount + c.delayed.Len())
 
 	return errors.Join(
 		checkSet(c, &c.fresh, func(r *run) error {
@@ -228,8 +230,8 @@ func (c *queueCheck) checkSets() error {
 			c.keys++ // the acceptedSend or the attempt
 			var send acceptedSend
 			var receive attempt
-			hasSend := e.class == classSend && c.get(e.valueKey(nil, c.keyspace), &send) && send.number == e.number
-			hasAttempt := e.class == classAttempt && c.get(e.valueKey(nil, c.keyspace), &receive) && receive.number == e.number
+			hasSend := e.class == keys.Send && c.get(e.valueKey(nil, c.keyspace), &send) && send.number == e.number
+			hasAttempt := e.class == keys.Attempt && c.get(e.valueKey(nil, c.keyspace), &receive) && receive.number == e.number
 			if hasSend || hasAttempt {
 				return nil
 			}
@@ -239,20 +241,20 @@ func (c *queueCheck) checkSets() error {
 }
 
 // checkSet reads a set from the store and compares its first elements with those in memory.
-func checkSet[E comparable, P element[E]](c *queueCheck, s *set[E, P], check func(*E) error) error {
-	if s.count == 0 && s.cached() == 0 {
+func checkSet[E comparable, P set.Element[E]](c *queueCheck, s *set.Set[E, P], check func(*E) error) error {
+	if s.Len() == 0 && s.Cached() == 0 {
 		return nil // checkMessages finds orphaned keys
 	}
 
 	n := 0
-	lo, hi := s.prefix(c.keyspace), maxPosition.append(s.prefix(c.keyspace))
+	lo, hi := s.Prefix(c.keyspace), keys.MaxPosition.Append(s.Prefix(c.keyspace))
 	c.each(lo, hi, func(key, value []byte) (bool, error) {
 		var e E
-		P(&e).parseKey(key)
+		P(&e).ParseKey(key)
 		err := c.coder.Read(string(value), P(&e))
 		n++
-		if err == nil && n <= s.cached() && e != *s.at(n - 1) {
-			err = difference(fmt.Sprintf("set of %T[%d]", e, n-1), *s.at(n - 1), e)
+		if err == nil && n <= s.Cached() && e != *s.At(n - 1) {
+			err = difference(fmt.Sprintf("set of %T[%d]", e, n-1), *s.At(n - 1), e)
 		}
 		if err == nil {
 			err = check(&e)
@@ -261,10 +263,11 @@ func checkSet[E comparable, P element[E]](c *queueCheck, s *set[E, P], check fun
 	})
 
 	c.keys += n
-	hidesElements := s.cached() < n && !s.more
-	lacksFirst := n > 0 && s.cached() == 0
-	if n != int(s.count) || s.cached() > n || hidesElements || lacksFirst {
-		return fmt.Errorf("the counter is %d for the %T set, but %d elements are cached and %d are stored", s.count, *new(E), s.cached(), n)
+	_, hasUncached := s.FirstUncached()
+	hidesElements := s.Cached() < n && !hasUncached
+	lacksFirst := n > 0 && s.Cached() == 0
+	if n != int(s.Len()) || s.Cached() > n || hidesElements || lacksFirst {
+		return fmt.Errorf("the counter is %d for the %T set, but %d elements are cached and %d are stored", s.Len(), *new(E), s.Cached(), n)
 	}
 	return nil
 }
@@ -277,8 +280,8 @@ func (c *queueCheck) checkMessages() error {
 		n++
 		if !c.find(&at) {
 			c.failInvariant("message %d is in no index", at.ordinal)
-		} else if since := c.orderTime(at.ordinal, &at.header); at.ordinal < c.oldest.first || since < wire.Time(c.oldest.second) {
-			c.failInvariant("message %d of time %d precedes the recorded oldest, %d of time %d", at.ordinal, since, c.oldest.first, c.oldest.second)
+		} else if since := c.orderTime(at.ordinal, &at.header); at.ordinal < c.oldest.ordinal || since < wire.Time(c.oldest.time) {
+			c.failInvariant("message %d of time %d precedes the recorded oldest, %d of time %d", at.ordinal, since, c.oldest.ordinal, c.oldest.time)
 		}
 		return true
 	})
@@ -287,7 +290,7 @@ func (c *queueCheck) checkMessages() error {
 	if n != c.located || n != c.stored() {
 		return fmt.Errorf("the store has %d messages, the indexes have %d and the counters say %d", n, c.located, c.stored())
 	}
-	if total := c.count(classKey(nil, c.keyspace, 0), classKey(nil, c.keyspace, classChange)); total != c.keys+n {
+	if total := c.count(keys.Prefix(nil, c.keyspace, 0), keys.Prefix(nil, c.keyspace, keys.Change)); total != c.keys+n {
 		return fmt.Errorf("the keyspace has %d keys, but only %d are accounted for", total, c.keys+n)
 	}
 	return nil
@@ -344,5 +347,5 @@ func (c *queueCheck) find(at *stored) bool {
 		return true
 	}
 	waits := c.asDelayed(&at.header, &state{ordinal: at.ordinal})
-	return c.visibleState(c.queue, at) != nil || c.get(elementKey(nil, c.keyspace, waits), &delayed{})
+	return c.visibleState(c.queue, at) != nil || c.get(set.Key(nil, c.keyspace, waits), &delayed{})
 }

@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"sqsd/node/queue/internal/keys"
+	"sqsd/node/queue/internal/set"
 )
 
 // groupSums are the sums over the groups of a queue.
@@ -15,6 +18,7 @@ type groupSums struct{ visible, ready, turns uint64 }
 type groupCheck struct {
 	group
 	cached *group // the cached group, or nil
+	first  state  // the first visible message
 }
 
 // block records that a message is expected to block its group.
@@ -50,9 +54,9 @@ func (c *queueCheck) expectTransfers(moves []outboxEntry) error {
 func (c *queueCheck) checkGroups() (err error) {
 	c.sums = groupSums{visible: c.freshCount, ready: c.freshCount}
 	g := c.beginGroup("")
-	c.each(classKey(nil, c.keyspace, classVisible), classKey(nil, c.keyspace, classVisible+1), func(key, value []byte) (bool, error) {
+	c.each(keys.Prefix(nil, c.keyspace, keys.Visible), keys.Prefix(nil, c.keyspace, keys.Visible+1), func(key, value []byte) (bool, error) {
 		var s state
-		s.parseKey(key)
+		s.ParseKey(key)
 		bad := c.coder.Read(string(value), &s)
 		if g.id != s.group {
 			err = errors.Join(err, c.endGroup(g))
@@ -84,27 +88,27 @@ func (c *queueCheck) beginGroup(name string) *groupCheck {
 
 // add counts the group's next visible message and compares it with the cached copy.
 func (g *groupCheck) add(s *state) error {
-	n := int(g.visible.count)
+	n := int(g.visible.Len())
 	if n == 0 {
-		g.visible.load(0, *s)
+		g.first = *s
 	}
-	g.visible.count++
-	if g.cached != nil && n < g.cached.visible.cached() && *s != *g.cached.visible.at(n) {
-		return difference(fmt.Sprintf("groups[%q].visible[%d]", g.id, n), *g.cached.visible.at(n), *s)
+	g.visible.Load(uint64(n+1), g.first)
+	if g.cached != nil && n < g.cached.visible.Cached() && *s != *g.cached.visible.At(n) {
+		return difference(fmt.Sprintf("groups[%q].visible[%d]", g.id, n), *g.cached.visible.At(n), *s)
 	}
 	return nil
 }
 
 func (g *groupCheck) compare(got *group) error {
 	return cmp.Or(sameElements("blockers", got.blockers, g.blockers), sameValue("inTransfer", got.inTransfer, g.inTransfer),
-		sameValue("visible.count", got.visible.count, g.visible.count), sameValue("visible.first", got.visible.first(), g.visible.first()))
+		sameValue("visible.count", got.visible.Len(), g.visible.Len()), sameValue("visible.first", got.visible.First(), g.visible.First()))
 }
 
 // endGroup compares the expected state of a group with its stored record and its cached copy.
 func (c *queueCheck) endGroup(g *groupCheck) error {
-	c.located += int(g.visible.count)
-	c.keys += int(g.visible.count)
-	c.sums.visible += g.visible.count
+	c.located += int(g.visible.Len())
+	c.keys += int(g.visible.Len())
+	c.sums.visible += g.visible.Len()
 	c.sums.ready += g.receivable()
 
 	stored := c.rebuilt.group(c.other, g.id)
@@ -124,14 +128,14 @@ func (c *queueCheck) endGroup(g *groupCheck) error {
 	if g.id == "" {
 		return nil
 	}
-	if first := &g.visible.bound; c.singletons.has(c.keyspace, first.ordinal) && (g.cached != nil || !g.isSingleton(first)) {
+	if c.singletons.has(c.keyspace, g.first.ordinal) && (g.cached != nil || !g.isSingleton(&g.first)) {
 		return fmt.Errorf("group %q counts as an uncached singleton, but has %d visible messages, %d blockers and %d in transfer (cached: %t)",
-			g.id, g.visible.count, len(g.blockers), g.inTransfer, g.cached != nil)
+			g.id, g.visible.Len(), len(g.blockers), g.inTransfer, g.cached != nil)
 	}
 
 	c.keys++ // the group's record
 	t := stored.turn
-	lacksTurn := stored.saved && g.receivable() > 0 && (!c.get(elementKey(nil, c.keyspace, &t), &t) || t.group != g.id)
+	lacksTurn := stored.saved && g.receivable() > 0 && (!c.get(set.Key(nil, c.keyspace, &t), &t) || t.group != g.id)
 	if !stored.saved || lacksTurn {
 		return fmt.Errorf("group %q has no record or no turn", g.id)
 	}

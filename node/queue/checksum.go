@@ -5,6 +5,7 @@ import (
 	"math/bits"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 )
 
 // From format 4 the machine keeps a running checksum of its writes and of the counters of each queue that it touches. The checksum is
@@ -45,5 +46,5 @@ func (m *Machine) mixCounters(q *queue) {
 
 // IsChecksumKey reports whether a key holds the record that ends with the checksum, if there is one. The simulator corrupts it.
 func IsChecksumKey(key []byte) bool {
-	return string(key) == string(classKey(nil, shardKeyspace, classShard))
+	return string(key) == string(keys.InShard(nil, keys.Shard))
 }

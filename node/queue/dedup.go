@@ -2,6 +2,7 @@ package queue
 
 import (
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -12,7 +13,7 @@ import (
 type dedupRecord struct {
 	at     wire.Time // time of the send or receive
 	number uint64
-	class  byte // classSend or classAttempt
+	class  byte // keys.Send or keys.Attempt
 	group  string
 	id     string // deduplication ID or receive attempt ID
 }
@@ -31,15 +32,15 @@ const (
 	sweepEvery = second
 )
 
-func (e *dedupRecord) position() position { return position{uint64(e.at), e.number} }
+func (e *dedupRecord) Position() keys.Position { return keys.At(uint64(e.at), e.number) }
 
-func (e *dedupRecord) prefix(dst []byte, keyspace uint64) []byte {
-	return classKey(dst, keyspace, classDedupRecord)
+func (e *dedupRecord) Prefix(dst []byte, keyspace uint64) []byte {
+	return keys.Prefix(dst, keyspace, keys.DedupRecord)
 }
 
-func (e *dedupRecord) parseKey(key []byte) {
-	p := lastPosition(key)
-	e.at, e.number = wire.Time(p.first), p.second
+func (e *dedupRecord) ParseKey(key []byte) {
+	p := keys.LastPosition(key)
+	e.at, e.number = wire.Time(p.First), p.Second
 }
 
 // Code implements codec.Record.
@@ -48,7 +49,7 @@ func (e *dedupRecord) Code(c *codec.Coder) {
 	c.Byte(&e.class)
 	c.String(&e.group)
 	c.String(&e.id)
-	if e.class != classSend && e.class != classAttempt {
+	if e.class != keys.Send && e.class != keys.Attempt {
 		c.Fail(codec.ErrNumber)
 	}
 }
@@ -56,8 +57,8 @@ func (e *dedupRecord) Code(c *codec.Coder) {
 // valueKey returns the key of the acceptedSend or attempt that e indexes. The group is empty unless the queue
 // deduplicates per message group.
 func (e *dedupRecord) valueKey(dst []byte, keyspace uint64) []byte {
-	dst = classKey(dst, keyspace, e.class)
-	if e.class == classSend {
+	dst = keys.Prefix(dst, keyspace, e.class)
+	if e.class == keys.Send {
 		dst = append(append(dst, byte(len(e.group))), e.group...)
 	}
 	return append(dst, e.id...)
@@ -66,36 +67,36 @@ func (e *dedupRecord) valueKey(dst []byte, keyspace uint64) []byte {
 // addDedupRecord records a send or a receive. It calls value with the new record's number and stores the result under valueKey.
 func (m *Machine) addDedupRecord(q *queue, at wire.Time, class byte, group, id string, value func(number uint64) codec.Record) {
 	if m.format >= codec.FormatIncrementalDedupSweep && m.hasOldDedupRecord(q) {
-		m.removeDedupRecord(q, *q.dedupRecords.at(0))
+		m.removeDedupRecord(q, *q.dedupRecords.At(0))
 	}
 
 	q.recorded++
 	e := dedupRecord{at, q.recorded, class, group, id}
-	q.dedupRecords.add(m, q.keyspace, &e)
+	q.dedupRecords.Add(m.sets(), q.keyspace, &e)
 	m.put(e.valueKey(m.key[:0], q.keyspace), value(e.number))
-	if class == classSend {
+	if class == keys.Send {
 		q.sendsByScope[scopeOf(group)]++
 	}
 }
 
 func (m *Machine) removeDedupRecord(q *queue, e dedupRecord) {
 	m.store.Delete(e.valueKey(m.key[:0], q.keyspace))
-	q.dedupRecords.remove(m, q.keyspace, &e)
-	if e.class == classSend {
+	q.dedupRecords.Remove(m.sets(), q.keyspace, &e)
+	if e.class == keys.Send {
 		q.sendsByScope[scopeOf(e.group)]--
 	}
 }
 
 func (m *Machine) hasOldDedupRecord(q *queue) bool {
-	return q.dedupRecords.count > 0 && q.dedupRecords.at(0).at+dedupInterval <= m.now && m.err == nil
+	return q.dedupRecords.Len() > 0 && q.dedupRecords.At(0).at+dedupInterval <= m.now && m.err == nil
 }
 
 // nextSweep returns the first whole second at which a record has expired.
 func (q *queue) nextSweep() wire.Time {
-	if q.dedupRecords.count == 0 {
+	if q.dedupRecords.Len() == 0 {
 		return never
 	}
-	over := q.dedupRecords.at(0).at + dedupInterval
+	over := q.dedupRecords.At(0).at + dedupInterval
 	return max((over+sweepEvery-1)/sweepEvery*sweepEvery, q.swept+1)
 }
 
@@ -106,12 +107,12 @@ func sweptBefore(a, b *queue) bool {
 	return a.id < b.id
 }
 
-func (m *Machine) isSweepDue() bool { return m.sweeps.len() > 0 && m.sweeps.min().sweepDue <= m.now }
+func (m *Machine) isSweepDue() bool { return m.sweeps.Len() > 0 && m.sweeps.Min().sweepDue <= m.now }
 
 // sweep spends one step on the shard's expired records. No client can observe them, so they do not put their queue behind.
 func (m *Machine) sweep() {
 	for left := m.stepSize(); left > 0 && m.isSweepDue() && m.err == nil; {
-		q := m.sweeps.min()
+		q := m.sweeps.Min()
 		left -= m.sweepDedupRecords(q, left)
 		m.touch(q)
 	}
@@ -120,7 +121,7 @@ func (m *Machine) sweep() {
 // sweepDedupRecords deletes up to limit expired records and returns their number.
 func (m *Machine) sweepDedupRecords(q *queue, limit int) (n int) {
 	for ; n < limit && m.hasOldDedupRecord(q); n++ {
-		m.removeDedupRecord(q, *q.dedupRecords.at(0))
+		m.removeDedupRecord(q, *q.dedupRecords.At(0))
 	}
 	if n == limit {
 		m.probe(ProbeSweepEnded)

@@ -6,6 +6,7 @@ import (
 	"hash"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -31,7 +32,7 @@ func (a *Backup) TopicSends(m *Machine, f func(*BackupSend) (more bool)) {
 
 // SendBlocks is like Sends, but reads only the index. A block is valid until f returns.
 func (a *Backup) SendBlocks(m *Machine, name string, f func(*SendBlock) (more bool)) {
-	if q := m.queueToBackUp(name); q != nil && q.dedupRecords.count > 0 && !a.hasMigrated(m, q) {
+	if q := m.queueToBackUp(name); q != nil && q.dedupRecords.Len() > 0 && !a.hasMigrated(m, q) {
 		m.eachSendBlock(q, f)
 	}
 }
@@ -83,7 +84,7 @@ func (b *SendBlock) Read(f func(*BackupSend) (more bool)) (more bool) {
 }
 
 func (m *Machine) eachSendBlock(q *queue, f func(*SendBlock) (more bool)) {
-	if m.err != nil || q.dedupRecords.count == 0 {
+	if m.err != nil || q.dedupRecords.Len() == 0 {
 		return
 	}
 
@@ -96,15 +97,15 @@ func (m *Machine) eachSendBlock(q *queue, f func(*SendBlock) (more bool)) {
 		return more
 	}
 
-	lo, hi := q.dedupRecords.first().append(e.prefix(nil, q.keyspace)), maxPosition.append(e.prefix(nil, q.keyspace))
+	lo, hi := q.dedupRecords.First().Append(e.Prefix(nil, q.keyspace)), keys.MaxPosition.Append(e.Prefix(nil, q.keyspace))
 	m.each(lo, hi, func(key, value []byte) (bool, error) {
-		e.parseKey(key)
-		if err := m.coder.Read(string(value), &e); err != nil || e.class != classSend || e.at+dedupInterval <= m.now {
+		e.ParseKey(key)
+		if err := m.coder.Read(string(value), &e); err != nil || e.class != keys.Send || e.at+dedupInterval <= m.now {
 			return true, err
 		}
 
 		b.records = append(b.records, e)
-		b.sum.Write(key[prefixLen:])
+		b.sum.Write(key[keys.PrefixLen:])
 		b.sum.Write(value)
 		endsBlock := e.number%sendsPerBlock == 0 || len(b.records) >= 4*sendsPerBlock
 		return !endsBlock || flush(), nil

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -52,7 +53,7 @@ func codeMaxMessages(c *codec.Coder, n *uint32) {
 // priorAttempt returns the stored receive with the given attempt ID, even if it is no longer retryable, or nil.
 func (m *Machine) priorAttempt(q *queue, id string) *attempt {
 	a := &attempt{}
-	e := dedupRecord{class: classAttempt, id: id}
+	e := dedupRecord{class: keys.Attempt, id: id}
 	if id == "" || !m.get(e.valueKey(nil, q.keyspace), a) {
 		return nil
 	}
@@ -125,10 +126,10 @@ func (m *Machine) rememberAttempt(q *queue, req *wire.ReceiveMessageRequest, bef
 	id := req.ReceiveRequestAttemptID
 	if before != nil {
 		m.probe(ProbeAttemptReused)
-		m.removeDedupRecord(q, dedupRecord{before.at, before.number, classAttempt, "", id})
+		m.removeDedupRecord(q, dedupRecord{before.at, before.number, keys.Attempt, "", id})
 	}
 
-	m.addDedupRecord(q, m.now, classAttempt, "", id, func(number uint64) codec.Record {
+	m.addDedupRecord(q, m.now, keys.Attempt, "", id, func(number uint64) codec.Record {
 		a := &attempt{number: number, at: m.now}
 		if m.format >= codec.FormatExactReceiveRetries {
 			a.asked = parametersOf(req)

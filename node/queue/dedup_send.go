@@ -2,6 +2,7 @@ package queue
 
 import (
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -52,7 +53,7 @@ func (all *priorSends) original(now wire.Time) (first acceptedSend, found bool) 
 
 func (m *Machine) priorSend(q *queue, scope, dedupID string) (s acceptedSend) {
 	if q.sendsByScope[scopeOf(scope)] > 0 && m.err == nil {
-		e := dedupRecord{class: classSend, group: scope, id: dedupID}
+		e := dedupRecord{class: keys.Send, group: scope, id: dedupID}
 		m.get(e.valueKey(m.key[:0], q.keyspace), &s)
 	}
 	return s
@@ -71,9 +72,9 @@ func (m *Machine) rememberSend(q *queue, r *message, ordinal uint64, before *pri
 func (m *Machine) replaceSend(q *queue, scope, dedupID string, old, send acceptedSend) {
 	if old.number != 0 {
 		m.probe(ProbeDedupReused)
-		m.removeDedupRecord(q, dedupRecord{old.at, old.number, classSend, scope, dedupID})
+		m.removeDedupRecord(q, dedupRecord{old.at, old.number, keys.Send, scope, dedupID})
 	}
-	m.addDedupRecord(q, send.at, classSend, scope, dedupID, func(number uint64) codec.Record {
+	m.addDedupRecord(q, send.at, keys.Send, scope, dedupID, func(number uint64) codec.Record {
 		return &acceptedSend{number, send.at, send.ordinal, send.id}
 	})
 }

@@ -30,26 +30,26 @@ func afterBurst(t *testing.T, format byte) (*Machine, *queue, wire.Time) {
 
 func TestDedupSweepDoesNotStallClock(t *testing.T) {
 	m, q, at := afterBurst(t, byte(codec.FormatIncrementalDedupSweep))
-	if deleted := burst - int(q.dedupRecords.count); m.Now() != at || deleted != maxStep {
+	if deleted := burst - int(q.dedupRecords.Len()); m.Now() != at || deleted != maxStep {
 		t.Errorf("the entry at %d advanced the clock to %d and deleted %d IDs", at, m.Now(), deleted)
 	}
 }
 
 func TestDedupSweepStallsClockInFormat2(t *testing.T) {
 	m, q, at := afterBurst(t, byte(codec.FormatIncrementalDedupSweep-1))
-	if deleted := burst - int(q.dedupRecords.count); m.Now() == at || deleted != DefaultLimits().DueBatch {
+	if deleted := burst - int(q.dedupRecords.Len()); m.Now() == at || deleted != DefaultLimits().DueBatch {
 		t.Errorf("the entry at %d advanced the clock to %d and deleted %d IDs", at, m.Now(), deleted)
 	}
 }
 
 func TestDedupCleanupKeepsUpWithSends(t *testing.T) {
 	m, q, _ := afterBurst(t, byte(codec.FormatIncrementalDedupSweep))
-	before := q.dedupRecords.count
+	before := q.dedupRecords.Len()
 	for i := range 4 * maxStep {
 		m.Apply(sendToGroup("a", fmt.Sprint(burst+i)), false)
 	}
-	if q.dedupRecords.count != before {
-		t.Errorf("the number of records changed from %d to %d", before, q.dedupRecords.count)
+	if q.dedupRecords.Len() != before {
+		t.Errorf("the number of records changed from %d to %d", before, q.dedupRecords.Len())
 	}
 }
 
@@ -60,8 +60,8 @@ func TestDedupSweepDrainsIdleQueue(t *testing.T) {
 			due, _ := m.NextDue()
 			m.Begin(Stamp{Time: due, Limits: DefaultLimits(), Format: byte(format)})
 		}
-		if q.dedupRecords.count != 0 {
-			t.Errorf("%d records remain in format %d, want 0", q.dedupRecords.count, format)
+		if q.dedupRecords.Len() != 0 {
+			t.Errorf("%d records remain in format %d, want 0", q.dedupRecords.Len(), format)
 		}
 	}
 }

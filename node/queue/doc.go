@@ -41,7 +41,7 @@
 // A handle also carries the message's size, and then has a hash of the token and that size in place of the token
 // (request_receipt_handle.go).
 //
-// Each queue keeps its messages in its own key range, called a keyspace (store_keys.go). A purge assigns a new keyspace and removes the old
+// Each queue keeps its messages in its own key range, called a keyspace (package keys). A purge assigns a new keyspace and removes the old
 // one with a single range deletion. A queue can also keep the records of its deleted messages there (message_kept.go).
 //
 // # Groups and turns
@@ -96,7 +96,7 @@
 //
 // The machine keeps in memory the attributes and counters of each queue, the state (not the body) of each message in flight, a bounded
 // cache of groups, bounded summaries of the other groups (store_bloom_filter.go, store_singletons.go), and the first page of each ordered
-// set in the store (store_set.go). Because it knows the head of every set and the gaps between messages (store_gaps.go), a command scans
+// set in the store (package set). Because it knows the head of every set and the gaps between messages (package gaps), a command scans
 // neither the backlog nor the tombstones of deleted keys. work_test.go enforces that. These costs do grow with the data:
 //
 //   - firing timers, with the number of queues that become due in one entry;
@@ -115,7 +115,7 @@
 //
 // # Files
 //
-// Start with queue.go and store_keys.go. Then read machine.go, which applies the log; machine_step.go, which fires timers; and
+// Start with queue.go and internal/keys. Then read machine.go, which applies the log; machine_step.go, which fires timers; and
 // machine_changes.go, which saves and reports changes. A file's prefix names its group:
 //
 //	a queue and its counters        queue.go
@@ -132,9 +132,16 @@
 //	state besides queues            shard_*.go
 //	requests of operators           admin_*.go
 //	backups and imports             backup.go, backup_*.go
-//	keys and ordered sets           store.go, store_*.go
+//	access to the store             store.go, store_*.go
 //	reading cold records in time    prefetch.go, prefetch_*.go
 //	detecting corruption            checksum.go, check.go, check_*.go
 //	repairing it                    repair.go, repair_*.go
 //	encodings                       codec_*.go; testdata/golden pins them all
+//
+// The packages in internal own their state, and know nothing of the machine:
+//
+//	keys    the layout of the store
+//	set     an ordered set in the store, with its first page in memory
+//	gaps    the ordinals without a message, which scans skip
+//	heap    the order of timers and of messages in flight
 package queue

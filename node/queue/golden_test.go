@@ -12,6 +12,8 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
+	"sqsd/node/queue/internal/set"
 	"sqsd/wire"
 )
 
@@ -47,34 +49,34 @@ func keySamples(*testing.T) []sample {
 	const content = 0x0102
 	at := state{ordinal: 7, group: "lane"}
 	return []sample{
-		{"shard", classKey(nil, shardKeyspace, classShard)},
-		{"queue", numberKey(nil, shardKeyspace, classQueue, 5)},
-		{"counts", numberKey(nil, shardKeyspace, classCounts, 5)},
-		{"task", taskKey(nil, classTask, 5, 11)}, {"progress of a task", taskKey(nil, classProgress, 5, 11)},
-		{"tombstone", numberKey(nil, shardKeyspace, classTombstone, 9)},
-		{"outgoing", outboxEntryKey(nil, 3, 12)},
-		{"outboxes", classKey(nil, shardKeyspace, classOutboxes)},
-		{"inbox", shardKey(nil, classInbox, 3)},
-		{"users", classKey(nil, shardKeyspace, classUsers)},
-		{"nodes", classKey(nil, shardKeyspace, classNodes)},
-		{"split", classKey(nil, shardKeyspace, classSplit)},
-		{"namespace", classKey(nil, shardKeyspace, classNamespace)},
-		{"reprieve", classKey(nil, shardKeyspace, classDeferral)},
-		{"recovery", classKey(nil, shardKeyspace, classRecovery)},
-		{"message", numberKey(nil, content, classMessage, 7)},
-		{"kept message", numberKey(nil, content, classKept, 7)},
-		{"run", elementKey(nil, content, &run{7, 3})},
-		{"visible", elementKey(nil, content, &at)},
-		{"visible without a lane", elementKey(nil, content, &state{ordinal: 7})},
-		{"in flight", numberKey(nil, content, classInFlight, 7)},
-		{"waiting", elementKey(nil, content, &delayed{goldenSent, at})},
-		{"age", elementKey(nil, content, &age{goldenSent, 7})},
-		{"turn", elementKey(nil, content, &turn{3, 7, "lane"})},
-		{"lane", append(classKey(nil, content, classGroup), "lane"...)},
-		{"memory", elementKey(nil, content, &dedupRecord{at: goldenSent, number: 4})},
-		{"accepted send", (&dedupRecord{class: classSend, id: "id"}).valueKey(nil, content)},
-		{"accepted send of a lane", (&dedupRecord{class: classSend, group: "lane", id: "id"}).valueKey(nil, content)},
-		{"attempt", (&dedupRecord{class: classAttempt, id: "id"}).valueKey(nil, content)},
+		{"shard", keys.InShard(nil, keys.Shard)},
+		{"queue", keys.Numbered(nil, keys.ShardKeyspace, keys.Queue, 5)},
+		{"counts", keys.Numbered(nil, keys.ShardKeyspace, keys.Counts, 5)},
+		{"task", keys.ForTask(nil, keys.Task, 5, 11)}, {"progress of a task", keys.ForTask(nil, keys.Progress, 5, 11)},
+		{"tombstone", keys.Numbered(nil, keys.ShardKeyspace, keys.Tombstone, 9)},
+		{"outgoing", keys.ForOutboxEntry(nil, 3, 12)},
+		{"outboxes", keys.InShard(nil, keys.Outboxes)},
+		{"inbox", keys.ForRoute(nil, keys.Inbox, 3)},
+		{"users", keys.InShard(nil, keys.Users)},
+		{"nodes", keys.InShard(nil, keys.Nodes)},
+		{"split", keys.InShard(nil, keys.Split)},
+		{"namespace", keys.InShard(nil, keys.Namespace)},
+		{"reprieve", keys.InShard(nil, keys.Deferral)},
+		{"recovery", keys.InShard(nil, keys.Recovery)},
+		{"message", keys.Numbered(nil, content, keys.Message, 7)},
+		{"kept message", keys.Numbered(nil, content, keys.Kept, 7)},
+		{"run", set.Key(nil, content, &run{7, 3})},
+		{"visible", set.Key(nil, content, &at)},
+		{"visible without a lane", set.Key(nil, content, &state{ordinal: 7})},
+		{"in flight", keys.Numbered(nil, content, keys.InFlight, 7)},
+		{"waiting", set.Key(nil, content, &delayed{goldenSent, at})},
+		{"age", set.Key(nil, content, &age{goldenSent, 7})},
+		{"turn", set.Key(nil, content, &turn{3, 7, "lane"})},
+		{"lane", append(keys.Prefix(nil, content, keys.Group), "lane"...)},
+		{"memory", set.Key(nil, content, &dedupRecord{at: goldenSent, number: 4})},
+		{"accepted send", (&dedupRecord{class: keys.Send, id: "id"}).valueKey(nil, content)},
+		{"accepted send of a lane", (&dedupRecord{class: keys.Send, group: "lane", id: "id"}).valueKey(nil, content)},
+		{"attempt", (&dedupRecord{class: keys.Attempt, id: "id"}).valueKey(nil, content)},
 		{"subscription", subscriptionKey(nil, content, "id")},
 	}
 }
@@ -105,15 +107,15 @@ func goldenRecords() []codec.Record {
 	letter := m
 	letter.firstSent = goldenSent - 1
 	g := &group{blockers: []uint64{3, 300}, turn: turn{number: 9}}
-	g.visible.load(2, state{ordinal: 7})
+	g.visible.Load(2, state{ordinal: 7})
 	q := newQueue(1, catalog{}, settings{})
 	q.counts = counts{
-		next: 300, oldest: position{1, uint64(goldenSent)}, visible: 12, ready: 11, turnCount: 10, purgedTransfers: 9,
+		next: 300, oldest: oldestBound{1, uint64(goldenSent)}, visible: 12, ready: 11, turnCount: 10, purgedTransfers: 9,
 		freshCounts: freshCounts{freshCount: 8, firstRun: run{4, 5}, lastRun: run{6, 7}},
 		dedupCounts: dedupCounts{recorded: 3, sendsByScope: [2]uint64{2, 1}, swept: goldenSent},
 		Statistics:  Statistics{Sent: 1, Received: 2, Deleted: 3, SentBytes: 4, Duplicates: 5, Expired: 6, DeadLettered: 7, Moved: 8},
 	}
-	q.turns.load(2, turn{number: 3, ordinal: 4})
+	q.turns.Load(2, turn{number: 3, ordinal: 4})
 	delayedAgain := newQueue(1, catalog{}, settings{})
 	delayedAgain.delayTo = 300
 	sized := newQueue(1, catalog{}, settings{})
@@ -125,7 +127,7 @@ func goldenRecords() []codec.Record {
 	imported.sorted = sortedImport{300, goldenSent}
 	retrying := newQueue(1, catalog{}, settings{})
 	retrying.newIsNext = true
-	retrying.retries.load(2, turn{number: retryLine + 3, ordinal: 4})
+	retrying.retries.Load(2, turn{number: retryLine + 3, ordinal: 4})
 	return slices.Concat([]codec.Record{
 		&shard{now: goldenSent, limits: goldenLimits, numbers: 5, deletions: 2, barrier: 3, past: Statistics{Sent: 300, Moved: 1}},
 		&catalog{
@@ -141,7 +143,7 @@ func goldenRecords() []codec.Record {
 		&outboxes{transfers: 9, boxes: []outbox{{3, 1, 5, detour{}}}}, &inbox{first: 12, outcomes: []Outcome{Accepted, Rejected}},
 		&m, &run{}, &s, &state{}, &changed, &letter, withGroup{&inGroup}, &delayed{state: inGroup}, &age{}, &turn{group: "lane"}, g,
 		&group{inTransfer: 300},
-		&dedupRecord{class: classSend, group: "lane", id: "id"}, &acceptedSend{4, goldenSent, 7, goldenID},
+		&dedupRecord{class: keys.Send, group: "lane", id: "id"}, &acceptedSend{4, goldenSent, 7, goldenID},
 		&attempt{number: 4, at: goldenSent, ordinals: []uint64{7, 300}}, &Users{Version: 300, Document: "who"},
 		&Nodes{Version: 300, Document: "where"},
 		&split{

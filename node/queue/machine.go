@@ -10,6 +10,7 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/node/disk"
+	"sqsd/node/queue/internal/heap"
 	"sqsd/wire"
 	"sqsd/wire/cache"
 )
@@ -76,8 +77,8 @@ type Machine struct {
 	names  btree.Map[string, *queue] // the queues, by name
 	topics btree.Map[string, *queue] // the topics, by name; see topic.go
 	// timers and sweeps are derived. Invariant: each has exactly the queues and topics that are not frozen.
-	timers heap[*queue] // ordered by queue.due, then by ID
-	sweeps heap[*queue] // ordered by queue.sweepDue, then by ID
+	timers heap.Heap[*queue] // ordered by queue.due, then by ID
+	sweeps heap.Heap[*queue] // ordered by queue.sweepDue, then by ID
 
 	// indexes is derived, and serves listings and totals.
 	indexes indexes
@@ -195,8 +196,8 @@ func newMachine(store Store, config Config) *Machine {
 		shard:         shard{limits: DefaultLimits()},
 		queues:        map[ID]*queue{},
 		deletedNames:  map[string]tombstone{},
-		timers:        heap[*queue]{less: dueBefore, slot: func(q *queue) *int { return &q.timer }},
-		sweeps:        heap[*queue]{less: sweptBefore, slot: func(q *queue) *int { return &q.sweepSlot }},
+		timers:        heap.New(dueBefore, func(q *queue) *int { return &q.timer }),
+		sweeps:        heap.New(sweptBefore, func(q *queue) *int { return &q.sweepSlot }),
 		filters:       keyFilters{byClass: map[filterID]*keyFilter{}},
 		singletons:    singletons{bitmaps: map[uint64]map[uint64]uint64{}},
 		outboxRecency: map[uint32]recency{},

@@ -1,5 +1,7 @@
 package queue
 
+import "sqsd/node/queue/internal/keys"
+
 // changes tracks the dirty state that Flush must write, and the queues that Changed must report.
 type changes struct {
 	shard, outboxes bool
@@ -85,7 +87,7 @@ func (m *Machine) save() {
 	for i, q := range c.queues {
 		q.changed = false
 		if !q.deleted {
-			m.put(numberKey(m.key[:0], shardKeyspace, classCounts, uint64(q.id)), countsRecord{q})
+			m.put(keys.Numbered(m.key[:0], keys.ShardKeyspace, keys.Counts, uint64(q.id)), countsRecord{q})
 			m.saveTasks(q)
 			m.retally(q)
 			m.maintainFilters(q)
@@ -94,10 +96,10 @@ func (m *Machine) save() {
 	}
 
 	if c.outboxes {
-		m.put(classKey(m.key[:0], shardKeyspace, classOutboxes), &m.outboxes)
+		m.put(keys.InShard(m.key[:0], keys.Outboxes), &m.outboxes)
 	}
 	if c.shard {
-		m.put(classKey(m.key[:0], shardKeyspace, classShard), &m.shard)
+		m.put(keys.InShard(m.key[:0], keys.Shard), &m.shard)
 	}
 
 	c.shard = false

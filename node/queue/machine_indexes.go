@@ -112,7 +112,7 @@ func (m *Machine) retally(q *queue) {
 	}
 	m.indexes.sum.subtract(&q.tallied)
 	q.tallied = tally{
-		visible: q.visible, inFlight: uint64(q.inFlight.len()), inBackoff: uint64(q.inFlight.inBackoff.len()), delayed: q.delayed.count,
+		visible: q.visible, inFlight: uint64(q.inFlight.len()), inBackoff: uint64(q.inFlight.inBackoff.Len()), delayed: q.delayed.Len(),
 		bytes: q.bytes(), Statistics: q.Statistics,
 	}
 	q.tallied.kept, q.tallied.keptBytes = q.kept.total()

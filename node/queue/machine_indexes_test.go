@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -131,8 +132,8 @@ func TestBackupOnDemandMatchesFullLoad(t *testing.T) {
 
 func TestBackupFailsOnMissingCounters(t *testing.T) {
 	_, store := withQueues(t, 3, Config{})
-	keys := keysOf(store)
-	store.values.Delete(keys[slices.IndexFunc(keys, func(key string) bool { return key[8] == classCounts })])
+	stored := keysOf(store)
+	store.values.Delete(stored[slices.IndexFunc(stored, func(key string) bool { return key[8] == keys.Counts })])
 	m, err := OpenForBackup(store, Config{})
 	if err != nil {
 		t.Fatal(err)

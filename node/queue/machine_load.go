@@ -3,6 +3,7 @@ package queue
 import (
 	"fmt"
 
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -30,31 +31,31 @@ func (m *Machine) loadQueues() {
 // loadShardKeyspace reads the shard's keyspace, except for the counters of queues.
 func (m *Machine) loadShardKeyspace() {
 	m.loadShard()
-	m.eachShardKey(classQueue, func(key, value []byte) error { return m.registerStored(ID(lastNumber(key)), string(value)) })
+	m.eachShardKey(keys.Queue, func(key, value []byte) error { return m.registerStored(ID(keys.LastNumber(key)), string(value)) })
 	m.loadTasks()
 }
 
 // loadShard reads the records that belong to no queue.
 func (m *Machine) loadShard() {
-	m.get(classKey(m.key[:0], shardKeyspace, classShard), &m.shard)
-	m.get(classKey(m.key[:0], shardKeyspace, classOutboxes), &m.outboxes)
-	m.get(classKey(m.key[:0], shardKeyspace, classSplit), &m.split)
-	m.get(classKey(m.key[:0], shardKeyspace, classNamespace), &m.namespace)
-	m.get(classKey(m.key[:0], shardKeyspace, classRecovery), &m.recovery)
-	m.get(classKey(m.key[:0], shardKeyspace, classDeferral), &m.deferral)
+	m.get(keys.InShard(m.key[:0], keys.Shard), &m.shard)
+	m.get(keys.InShard(m.key[:0], keys.Outboxes), &m.outboxes)
+	m.get(keys.InShard(m.key[:0], keys.Split), &m.split)
+	m.get(keys.InShard(m.key[:0], keys.Namespace), &m.namespace)
+	m.get(keys.InShard(m.key[:0], keys.Recovery), &m.recovery)
+	m.get(keys.InShard(m.key[:0], keys.Deferral), &m.deferral)
 
 	users := m.Users()
 	m.setUsers(users)
 
-	m.eachShardKey(classInbox, func(key, value []byte) error {
-		b := inbox{from: uint32(lastNumber(key))} // the key ends with a 4-byte route
+	m.eachShardKey(keys.Inbox, func(key, value []byte) error {
+		b := inbox{from: uint32(keys.LastNumber(key))} // the key ends with a 4-byte route
 		err := m.coder.Read(string(value), &b)
 		m.inboxes = append(m.inboxes, b)
 		return err
 	})
 
-	m.eachShardKey(classTombstone, func(key, value []byte) error {
-		t := tombstone{number: lastNumber(key)}
+	m.eachShardKey(keys.Tombstone, func(key, value []byte) error {
+		t := tombstone{number: keys.LastNumber(key)}
 		err := m.coder.Read(string(value), &t)
 		m.tombstones = append(m.tombstones, t)
 		m.deletedNames[t.name] = t
@@ -87,17 +88,17 @@ func (m *Machine) decodeCatalog(record string) (c catalog, s settings, err error
 }
 
 func (m *Machine) loadTasks() {
-	m.eachShardKey(classTask, func(key, value []byte) error {
-		p := lastPosition(key)
-		q := m.queues[ID(p.first)]
+	m.eachShardKey(keys.Task, func(key, value []byte) error {
+		p := keys.LastPosition(key)
+		q := m.queues[ID(p.First)]
 		if q == nil {
-			return fmt.Errorf("a move task belongs to queue %d, which does not exist", p.first)
+			return fmt.Errorf("a move task belongs to queue %d, which does not exist", p.First)
 		}
 
-		t := &task{number: p.second}
+		t := &task{number: p.Second}
 		m.appendTask(q, t)
 		err := m.coder.Read(string(value), t)
-		if !m.get(taskKey(nil, classProgress, q.id, t.number), &t.taskProgress) {
+		if !m.get(keys.ForTask(nil, keys.Progress, uint64(q.id), t.number), &t.taskProgress) {
 			return fmt.Errorf("move task %d of queue %s has no progress record", t.number, q.name)
 		}
 		return err
@@ -106,14 +107,14 @@ func (m *Machine) loadTasks() {
 
 // eachShardKey calls f with the keys of a class in the shard's keyspace.
 func (m *Machine) eachShardKey(class byte, f func(key, value []byte) error) {
-	m.each(classKey(nil, shardKeyspace, class), classKey(nil, shardKeyspace, class+1), func(key, value []byte) (bool, error) {
+	m.each(keys.InShard(nil, class), keys.InShard(nil, class+1), func(key, value []byte) (bool, error) {
 		return true, f(key, value)
 	})
 }
 
 // loadQueue reads the counters and the message state of a queue, and starts its timers.
 func (m *Machine) loadQueue(q *queue) {
-	if !m.get(numberKey(m.key[:0], shardKeyspace, classCounts, uint64(q.id)), countsRecord{q}) {
+	if !m.get(keys.Numbered(m.key[:0], keys.ShardKeyspace, keys.Counts, uint64(q.id)), countsRecord{q}) {
 		m.failInvariant("%s has no counters record", q.resource())
 		return
 	}
@@ -137,12 +138,12 @@ func (m *Machine) loadQueue(q *queue) {
 
 // loadMessages reads a queue's messages in flight and the first elements of its sets. Its counters must be loaded.
 func (m *Machine) loadMessages(q *queue) {
-	q.fresh.fill(m, q.keyspace, 1)
-	q.turns.fill(m, q.keyspace, 1)
-	q.retries.fill(m, q.keyspace, 1)
-	q.delayed.fill(m, q.keyspace, 1)
-	q.ages.fill(m, q.keyspace, 1)
-	q.dedupRecords.fill(m, q.keyspace, 1)
+	q.fresh.Fill(m.sets(), q.keyspace, 1)
+	q.turns.Fill(m.sets(), q.keyspace, 1)
+	q.retries.Fill(m.sets(), q.keyspace, 1)
+	q.delayed.Fill(m.sets(), q.keyspace, 1)
+	q.ages.Fill(m.sets(), q.keyspace, 1)
+	q.dedupRecords.Fill(m.sets(), q.keyspace, 1)
 
 	if q.inFlight.expected > 0 {
 		m.loadInFlight(q)
@@ -151,6 +152,6 @@ func (m *Machine) loadMessages(q *queue) {
 		m.failInvariant("queue %s counts %d messages in flight, but the store has %d", q.name, q.inFlight.expected, found)
 	}
 
-	q.ungrouped.counted = q.ungrouped.visible.count + q.freshCount
+	q.ungrouped.counted = q.ungrouped.visible.Len() + q.freshCount
 	q.ungrouped.ready = q.ungrouped.counted
 }

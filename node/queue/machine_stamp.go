@@ -88,10 +88,10 @@ func (l *Limits) code(c *codec.Coder) {
 
 // NextDue returns when the next timer fires, if any is set.
 func (m *Machine) NextDue() (wire.Time, bool) {
-	if m.timers.len() == 0 {
+	if m.timers.Len() == 0 {
 		return 0, false
 	}
-	if due := min(m.timers.min().due, max(m.sweeps.min().sweepDue, m.nextStep())); due != never {
+	if due := min(m.timers.Min().due, max(m.sweeps.Min().sweepDue, m.nextStep())); due != never {
 		return due, true
 	}
 	return 0, false

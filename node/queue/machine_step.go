@@ -47,8 +47,8 @@ func (m *Machine) advance(target wire.Time) {
 	isStepDue := m.nextStep() <= target
 	left := max(1, m.limits.DueBatch)
 
-	for m.err == nil && m.timers.len() > 0 && m.timers.min().due <= target {
-		q := m.timers.min()
+	for m.err == nil && m.timers.Len() > 0 && m.timers.Min().due <= target {
+		q := m.timers.Min()
 		m.now = max(m.now, q.due)
 		m.endPause(q)
 		m.expireKept(q)
@@ -153,8 +153,8 @@ func (m *Machine) attributesDue(q *queue) wire.Time {
 		since = q.nextEndOfDelay()
 	}
 
-	if at := q.firstExpiry(&m.deferral); at <= m.now && at == m.deferral.expiry(q, wire.Time(q.oldest.second)) && m.err == nil {
-		s := m.mustBeStored(q, q.oldest.first) // q.oldest is only a lower bound, so tighten it
+	if at := q.firstExpiry(&m.deferral); at <= m.now && at == m.deferral.expiry(q, wire.Time(q.oldest.time)) && m.err == nil {
+		s := m.mustBeStored(q, q.oldest.ordinal) // q.oldest is only a lower bound, so tighten it
 		q.setOldest(s.ordinal, &s.header)
 	}
 	return min(since, q.firstExpiry(&m.deferral))
@@ -184,12 +184,12 @@ func (m *Machine) schedule(q *queue) {
 
 	if due != q.due {
 		q.due = due
-		m.timers.fix(q)
+		m.timers.Fix(q)
 	}
 
 	due = q.nextSweep()
 	if due != q.sweepDue {
 		q.sweepDue = due
-		m.sweeps.fix(q)
+		m.sweeps.Fix(q)
 	}
 }

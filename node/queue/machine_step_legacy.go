@@ -19,7 +19,7 @@ func (m *Machine) setStopsClock(stops bool) {
 		return
 	}
 	m.stopsClock = stops
-	for _, q := range slices.Clone(m.timers.items) {
+	for _, q := range slices.Clone(m.timers.Items()) {
 		m.schedule(q)
 	}
 }
@@ -37,12 +37,12 @@ func (m *Machine) advanceLegacy(target wire.Time) {
 	defer m.stepFurthestBehind(m.nextStep())
 	transitions := 0
 	for m.err == nil {
-		if m.timers.len() == 0 || m.timers.min().due > target {
+		if m.timers.Len() == 0 || m.timers.Min().due > target {
 			m.now = max(m.now, target)
 			return
 		}
 
-		q := m.timers.min()
+		q := m.timers.Min()
 		if q.due > m.now && transitions >= max(1, m.limits.DueBatch) {
 			m.probe(ProbeTimeStopped)
 			return

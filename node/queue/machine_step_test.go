@@ -78,7 +78,7 @@ func TestNeighborOfQueueThatIsBehindIsOnTime(t *testing.T) {
 	large, small := s.delay("large", burst, 1), s.delay("small", 1000, 2)
 	s.pass(second)
 	if s.pass(second); !large.behind || small.visible != 1000 {
-		t.Errorf("%d of the neighbor's 1000 messages are visible, beside %d that are late", small.visible, large.delayed.count)
+		t.Errorf("%d of the neighbor's 1000 messages are visible, beside %d that are late", small.visible, large.delayed.Len())
 	}
 }
 
@@ -91,7 +91,7 @@ func TestQueuesThatAreBehindTakeTurns(t *testing.T) {
 		s.pass(stepInterval)
 	}
 	if small.behind {
-		t.Errorf("after four steps, %d messages of the small queue are still delayed", small.delayed.count)
+		t.Errorf("after four steps, %d messages of the small queue are still delayed", small.delayed.Len())
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/node/disk"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -74,12 +75,12 @@ func applyRound(m *Machine, at wire.Time, commands ...wire.Request) (last Result
 	return last
 }
 
-func keysOf(s *memoryStore) (keys []string) {
+func keysOf(s *memoryStore) (all []string) {
 	s.values.Scan(func(k, _ string) bool {
-		keys = append(keys, k)
+		all = append(all, k)
 		return true
 	})
-	return keys
+	return all
 }
 
 func TestCheckDetectsMissingAndOrphanedKeys(t *testing.T) {
@@ -101,7 +102,7 @@ func TestCheckDetectsMissingAndOrphanedKeys(t *testing.T) {
 	if classes != "ccccijkopqqqqsuxafmmmmmmmmrvvwwlmmtvvddddellmmmmnnnnnrtvvv" {
 		t.Errorf("the fixture has unexpected key classes %s", classes)
 	}
-	store.values.Set(string(numberKey(nil, 77, classMessage, 1)), "x")
+	store.values.Set(string(keys.Numbered(nil, 77, keys.Message, 1)), "x")
 	if err := m.Check(); err == nil {
 		t.Error("Check did not detect a key that belongs to no queue")
 	}
@@ -123,7 +124,7 @@ func TestCheckDetectsCorruptRecords(t *testing.T) {
 	for _, key := range keysOf(store) {
 		value, _ := store.values.Get(key)
 		for i, corrupt := range []string{"", "\x09" + value[1:], value[:len(value)-1]} {
-			if i == 2 && key[8] == classMessage {
+			if i == 2 && key[8] == keys.Message {
 				continue // a truncated body still decodes; the disk's checksums detect that case
 			}
 			store.values.Set(key, corrupt)
@@ -190,7 +191,7 @@ func TestMachineStopsOnStoreError(t *testing.T) {
 func TestMachineStopsOnMissingRecord(t *testing.T) {
 	m, store := filled(t)
 	for _, key := range keysOf(store) {
-		if key[8] == classMessage {
+		if key[8] == keys.Message {
 			store.values.Delete(key)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -169,7 +170,7 @@ func (m *Machine) eachMessageIn(q *queue, ordinals run, f func(*stored, *message
 }
 
 func (m *Machine) readMessage(q *queue, ordinal uint64) message {
-	return m.decodeMessage(m.store.Get(numberKey(nil, q.keyspace, classMessage, ordinal)))
+	return m.decodeMessage(m.store.Get(keys.Numbered(nil, q.keyspace, keys.Message, ordinal)))
 }
 
 // decodeMessage takes over the result of a read. An error stops the machine.
@@ -183,17 +184,17 @@ func (m *Machine) decodeMessage(value []byte, err error) (r message) {
 
 func (m *Machine) writeMessage(q *queue, ordinal uint64, r *message) {
 	m.countBytes(q, ordinal, r)
-	q.gapsAt(ordinal).remove(ordinal)
-	m.put(numberKey(m.key[:0], q.keyspace, classMessage, ordinal), r)
+	q.gapsAt(ordinal).Remove(ordinal)
+	m.put(keys.Numbered(m.key[:0], q.keyspace, keys.Message, ordinal), r)
 	if m.config.NoteBody != nil {
-		m.config.NoteBody(numberKey(m.key[:0], q.keyspace, classMessage, ordinal), r.body)
+		m.config.NoteBody(keys.Numbered(m.key[:0], q.keyspace, keys.Message, ordinal), r.body)
 	}
 }
 
 func (m *Machine) deleteRecord(q *queue, ordinal, size uint64) {
 	m.uncountBytes(q, ordinal, size)
-	q.gaps.add(ordinal, q.oldest.first)
-	m.store.Delete(numberKey(m.key[:0], q.keyspace, classMessage, ordinal))
+	q.gaps.Add(ordinal, q.oldest.ordinal)
+	m.store.Delete(keys.Numbered(m.key[:0], q.keyspace, keys.Message, ordinal))
 }
 
 // messageID is a random UUID (version 4).

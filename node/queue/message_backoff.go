@@ -33,7 +33,7 @@ func (m *Machine) fail(q *queue, s *state) {
 
 // retryNow makes all messages in backoff due, without visiting them; see inFlightSet.endedBackoffRound.
 func (m *Machine) retryNow(q *queue) {
-	if q.inFlight.inBackoff.len() > 0 {
+	if q.inFlight.inBackoff.Len() > 0 {
 		m.probe(ProbeRetriedNow)
 		q.inFlight.endedBackoffRound++
 	}

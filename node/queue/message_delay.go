@@ -2,6 +2,8 @@ package queue
 
 import (
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
+	"sqsd/node/queue/internal/set"
 	"sqsd/wire"
 )
 
@@ -12,15 +14,15 @@ type delayed struct {
 	state
 }
 
-func (w *delayed) position() position { return position{uint64(w.from), w.ordinal} }
+func (w *delayed) Position() keys.Position { return keys.At(uint64(w.from), w.ordinal) }
 
-func (w *delayed) prefix(dst []byte, keyspace uint64) []byte {
-	return classKey(dst, keyspace, classDelayed)
+func (w *delayed) Prefix(dst []byte, keyspace uint64) []byte {
+	return keys.Prefix(dst, keyspace, keys.Delayed)
 }
 
-func (w *delayed) parseKey(key []byte) {
-	p := lastPosition(key)
-	w.from, w.ordinal = wire.Time(p.first), p.second
+func (w *delayed) ParseKey(key []byte) {
+	p := keys.LastPosition(key)
+	w.from, w.ordinal = wire.Time(p.First), p.Second
 }
 
 // Code implements codec.Record.
@@ -37,7 +39,7 @@ func (q *queue) asDelayed(h *header, s *state) *delayed {
 // delayedState reads a delayed message.
 func (m *Machine) delayedState(q *queue, at *stored) *delayed {
 	w := q.asDelayed(&at.header, &state{ordinal: at.ordinal})
-	m.get(elementKey(m.key[:0], q.keyspace, w), w)
+	m.get(set.Key(m.key[:0], q.keyspace, w), w)
 	return w
 }
 
@@ -50,16 +52,16 @@ func (q *queue) endOfDelay(w *delayed) wire.Time {
 
 // nextEndOfDelay returns the earliest end of a delay, or never.
 func (q *queue) nextEndOfDelay() wire.Time {
-	if q.delayed.count == 0 {
+	if q.delayed.Len() == 0 {
 		return never
 	}
-	return q.endOfDelay(q.delayed.at(0))
+	return q.endOfDelay(q.delayed.At(0))
 }
 
 // isDelayed reports whether a message is in q.delayed. The time cannot tell, because the queue may be behind.
 func (m *Machine) isDelayed(q *queue, at *stored) bool {
 	w := q.asDelayed(&at.header, &state{ordinal: at.ordinal})
-	return !w.position().before(q.delayed.first()) && m.has(elementKey(m.key[:0], q.keyspace, w))
+	return !w.Position().Before(q.delayed.First()) && m.has(set.Key(m.key[:0], q.keyspace, w))
 }
 
 // endDelays makes messages whose delay has elapsed visible until their cost reaches a budget, and returns that cost.
@@ -70,12 +72,12 @@ func (m *Machine) endDelays(q *queue, budget int) (cost int) {
 // endSomeDelays is like endDelays, and also limits the number of messages.
 func (m *Machine) endSomeDelays(q *queue, limit, budget int) (cost int) {
 	for n := 0; n < limit && cost < budget && q.nextEndOfDelay() <= m.now && m.err == nil; n++ {
-		w := *q.delayed.at(0)
+		w := *q.delayed.At(0)
 		if wire.IsScheduled(w.ordinal) {
 			cost += m.enter(q, w.ordinal)
 			continue
 		}
-		q.delayed.remove(m, q.keyspace, &w)
+		q.delayed.Remove(m.sets(), q.keyspace, &w)
 		m.makeVisible(q, &w.state)
 		cost++
 	}
@@ -87,17 +89,17 @@ func (m *Machine) endSomeDelays(q *queue, limit, budget int) (cost int) {
 func (m *Machine) reapplyDelay(q *queue) {
 	to := q.delayTo
 	q.delayTo = 0
-	if q.delay == 0 || q.oldest.first >= to {
+	if q.delay == 0 || q.oldest.ordinal >= to {
 		return
 	}
 
 	from := to - min(to, uint64(m.stepSize()))
-	within := m.enqueuedAfter(q, q.oldest.first, to, m.now-wire.Time(q.delay)*second)
+	within := m.enqueuedAfter(q, q.oldest.ordinal, to, m.now-wire.Time(q.delay)*second)
 	m.eachStored(q, max(from, within), to, func(at stored) bool {
 		if s := m.visibleState(q, &at); s != nil && s.token == 0 {
 			m.probe(ProbeDelayIncreased)
 			g := m.detach(q, s)
-			q.delayed.add(m, q.keyspace, q.asDelayed(&at.header, s))
+			q.delayed.Add(m.sets(), q.keyspace, q.asDelayed(&at.header, s))
 			m.updateGroup(q, g)
 		}
 		return true

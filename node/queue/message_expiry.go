@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -44,7 +45,7 @@ func (q *queue) isOutOfOrder(ordinal uint64, h *header) bool { return h.sent < q
 
 // setOldest records that no message precedes the given one.
 func (q *queue) setOldest(ordinal uint64, h *header) {
-	q.oldest = position{ordinal, uint64(q.orderTime(ordinal, h))}
+	q.oldest = oldestBound{ordinal, uint64(q.orderTime(ordinal, h))}
 }
 
 // age is the entry of a moved or imported message in queue.ages.
@@ -53,13 +54,13 @@ type age struct {
 	ordinal uint64
 }
 
-func (a *age) position() position { return position{uint64(a.sent), a.ordinal} }
+func (a *age) Position() keys.Position { return keys.At(uint64(a.sent), a.ordinal) }
 
-func (a *age) prefix(dst []byte, keyspace uint64) []byte { return classKey(dst, keyspace, classAge) }
+func (a *age) Prefix(dst []byte, keyspace uint64) []byte { return keys.Prefix(dst, keyspace, keys.Age) }
 
-func (a *age) parseKey(key []byte) {
-	p := lastPosition(key)
-	*a = age{wire.Time(p.first), p.second}
+func (a *age) ParseKey(key []byte) {
+	p := keys.LastPosition(key)
+	*a = age{wire.Time(p.First), p.Second}
 }
 
 // Code implements codec.Record.
@@ -77,10 +78,10 @@ func (q *queue) nextExpiry(r *ExpiryDeferral) wire.Time {
 func (q *queue) firstExpiry(r *ExpiryDeferral) wire.Time {
 	at := never
 	if q.entered() > 0 {
-		at = r.expiry(q, wire.Time(q.oldest.second))
+		at = r.expiry(q, wire.Time(q.oldest.time))
 	}
-	if q.ages.count > 0 {
-		at = min(at, r.expiry(q, q.ages.at(0).sent))
+	if q.ages.Len() > 0 {
+		at = min(at, r.expiry(q, q.ages.At(0).sent))
 	}
 	return at
 }
@@ -128,9 +129,9 @@ func (m *Machine) expire(q *queue, left *expiryBudget) (n int) {
 		return 0
 	}
 
-	for ; q.ages.count > 0 && q.ages.at(0).sent <= limit && !left.isSpent(); n++ {
+	for ; q.ages.Len() > 0 && q.ages.At(0).sent <= limit && !left.isSpent(); n++ {
 		m.probe(ProbeExpiredMoved)
-		first := *q.ages.at(0)
+		first := *q.ages.At(0)
 		r := m.readMessage(q, first.ordinal)
 		if m.err != nil {
 			return n
@@ -138,7 +139,7 @@ func (m *Machine) expire(q *queue, left *expiryBudget) (n int) {
 
 		left.spend(r.group, len(r.body))
 		m.updateGroup(q, m.removeExpired(q, &stored{first.ordinal, r.header}, r.source != ""))
-		q.ages.remove(m, q.keyspace, &first)
+		q.ages.Remove(m.sets(), q.keyspace, &first)
 		m.deleteRecord(q, first.ordinal, r.size())
 	}
 
@@ -150,7 +151,7 @@ func (m *Machine) expireOldest(q *queue, limit wire.Time, left *expiryBudget) (n
 	old := expiryScan{Machine: m, queue: q}
 	var fresh run // the current run, which counts as one transition
 
-	for q.entered() > 0 && wire.Time(q.oldest.second) <= limit && !left.isSpent() {
+	for q.entered() > 0 && wire.Time(q.oldest.time) <= limit && !left.isSpent() {
 		at := old.first()
 		if m.err != nil {
 			return n
@@ -208,7 +209,7 @@ func (b *expiryScan) first() *oldMessage {
 		return &b.page[0]
 	}
 
-	from := b.queue.oldest.first
+	from := b.queue.oldest.ordinal
 	bytes := 0
 	if n := len(b.removed); n > 0 {
 		from = b.removed[n-1] + 1
@@ -249,15 +250,15 @@ func (b *expiryScan) end() {
 	if n := len(b.removed); n > b.config.PageKeys/2 {
 		b.probe(ProbeExpiredBulk)
 		for _, ordinal := range b.removed {
-			b.noteChange(numberKey(b.key[:0], b.queue.keyspace, classMessage, ordinal))
+			b.noteChange(keys.Numbered(b.key[:0], b.queue.keyspace, keys.Message, ordinal))
 		}
-		b.store.DeleteRange(numberKey(nil, b.queue.keyspace, classMessage, b.removed[0]),
-			numberKey(nil, b.queue.keyspace, classMessage, b.removed[n-1]+1))
+		b.store.DeleteRange(keys.Numbered(nil, b.queue.keyspace, keys.Message, b.removed[0]),
+			keys.Numbered(nil, b.queue.keyspace, keys.Message, b.removed[n-1]+1))
 		return
 	}
 
 	for _, ordinal := range b.removed {
-		b.store.Delete(numberKey(b.key[:0], b.queue.keyspace, classMessage, ordinal))
+		b.store.Delete(keys.Numbered(b.key[:0], b.queue.keyspace, keys.Message, ordinal))
 	}
 }
 
@@ -311,11 +312,11 @@ func (m *Machine) removeExpired(q *queue, at *stored, isDeadLetter bool) *group 
 	s := &state{ordinal: at.ordinal, group: at.group}
 	if m.isDelayed(q, at) {
 		m.probe(ProbeExpiredDelayed)
-		q.delayed.remove(m, q.keyspace, q.asDelayed(&at.header, s))
+		q.delayed.Remove(m.sets(), q.keyspace, q.asDelayed(&at.header, s))
 		return m.group(q, at.group)
 	}
 
-	if at.group == "" || q.retries.count > 0 { // a redelivery is in another group
+	if at.group == "" || q.retries.Len() > 0 { // a redelivery is in another group
 		s = m.visibleState(q, at)
 		if s == nil {
 			m.failInvariant("message %d of queue %s has expired, but is in no index", at.ordinal, q.name)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -79,7 +80,7 @@ func (m *Machine) ExpiryDeferral() ExpiryDeferral { return m.deferral }
 
 func (m *Machine) setDeferral(r ExpiryDeferral) {
 	m.deferral = r
-	m.put(classKey(m.key[:0], shardKeyspace, classDeferral), &m.deferral)
+	m.put(keys.InShard(m.key[:0], keys.Deferral), &m.deferral)
 	m.names.Scan(func(_ string, q *queue) bool {
 		if (q.stored() > 0 || len(q.kept.spans) > 0) && !m.isFrozen(q) {
 			m.markChanged(q)

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -111,8 +112,9 @@ func TestImportInSendOrderStoresNoIndex(t *testing.T) {
 			m.Apply(cmd, true)
 			m.Flush()
 			var classes []byte
-			for _, key := range slices.DeleteFunc(keysOf(store), func(key string) bool { return lastNumber([]byte(key[:8])) == shardKeyspace }) {
-				classes = append(classes, key[prefixLen-1])
+			isOfShard := func(key string) bool { return keys.KeyspaceOf([]byte(key)) == keys.ShardKeyspace }
+			for _, key := range slices.DeleteFunc(keysOf(store), isOfShard) {
+				classes = append(classes, keys.ClassOf([]byte(key)))
 			}
 			if string(classes) != want {
 				t.Errorf("the queue has keys of the classes %q, want %q", classes, want)

@@ -4,6 +4,8 @@ import (
 	"sort"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
+	"sqsd/node/queue/internal/set"
 	"sqsd/wire"
 )
 
@@ -24,13 +26,15 @@ type freshCounts struct {
 // finds the run that contains it.
 type run struct{ first, end uint64 }
 
-func (r *run) position() position { return position{r.end, r.first} }
+func (r *run) Position() keys.Position { return keys.At(r.end, r.first) }
 
-func (r *run) prefix(dst []byte, keyspace uint64) []byte { return classKey(dst, keyspace, classFresh) }
+func (r *run) Prefix(dst []byte, keyspace uint64) []byte {
+	return keys.Prefix(dst, keyspace, keys.Fresh)
+}
 
-func (r *run) parseKey(key []byte) {
-	p := lastPosition(key)
-	*r = run{p.second, p.first}
+func (r *run) ParseKey(key []byte) {
+	p := keys.LastPosition(key)
+	*r = run{p.Second, p.First}
 }
 
 // Code implements codec.Record.
@@ -79,14 +83,14 @@ func (m *Machine) pickFresh(q *queue, ordinal uint64) (ok bool) {
 	case q.lastRun.has(ordinal):
 		r = q.lastRun
 		q.lastRun = run{}
-	case q.fresh.count > 0:
-		lo, hi := elementKey(nil, q.keyspace, &run{end: ordinal + 1}), maxPosition.append(r.prefix(nil, q.keyspace))
+	case q.fresh.Len() > 0:
+		lo, hi := set.Key(nil, q.keyspace, &run{end: ordinal + 1}), keys.MaxPosition.Append(r.Prefix(nil, q.keyspace))
 		m.each(lo, hi, func(key, _ []byte) (bool, error) {
-			r.parseKey(key)
+			r.ParseKey(key)
 			return false, nil
 		})
 		if r.has(ordinal) {
-			q.fresh.remove(m, q.keyspace, &r)
+			q.fresh.Remove(m.sets(), q.keyspace, &r)
 		}
 	}
 
@@ -105,7 +109,7 @@ func (m *Machine) pickFresh(q *queue, ordinal uint64) (ok bool) {
 // addRun adds a run to the set, unless it is empty.
 func (m *Machine) addRun(q *queue, r run) {
 	if r.first < r.end {
-		q.fresh.add(m, q.keyspace, &r)
+		q.fresh.Add(m.sets(), q.keyspace, &r)
 	}
 }
 
@@ -113,9 +117,9 @@ func (m *Machine) addRun(q *queue, r run) {
 func (m *Machine) beginRun(q *queue) {
 	switch {
 	case q.firstRun.first < q.firstRun.end:
-	case q.fresh.count > 0:
-		q.firstRun = *q.fresh.at(0)
-		q.fresh.remove(m, q.keyspace, &q.firstRun)
+	case q.fresh.Len() > 0:
+		q.firstRun = *q.fresh.At(0)
+		q.fresh.Remove(m.sets(), q.keyspace, &q.firstRun)
 	default:
 		q.firstRun = q.lastRun
 		q.lastRun = run{}

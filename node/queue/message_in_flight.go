@@ -4,6 +4,8 @@ import (
 	"strings"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/heap"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -11,8 +13,8 @@ import (
 // Invariant: each message of byOrdinal is in exactly one of the heaps.
 type inFlightSet struct {
 	byOrdinal map[uint64]*state // nil until the first receive
-	held      heap[*state]      // the messages whose visibility timeout runs
-	inBackoff heap[*state]      // the messages whose retry backoff runs, by backoff round and then by its end
+	held      heap.Heap[*state] // the messages whose visibility timeout runs
+	inBackoff heap.Heap[*state] // the messages whose retry backoff runs, by backoff round and then by its end
 	grouped   holdings          // the held messages of a standard queue, counted by tenant
 	// endedBackoffRound counts the requests to retry now, each of which ends a backoff round. A message that enters backoff joins the next
 	// round, and is due at once when that round ends.
@@ -21,15 +23,13 @@ type inFlightSet struct {
 }
 
 func newInFlightSet() inFlightSet {
-	byEnd := heap[*state]{
-		less: func(a, b *state) bool {
-			if a.backoffRound != b.backoffRound {
-				return a.backoffRound < b.backoffRound
-			}
-			return endsBefore(a, b)
-		},
-		slot: func(s *state) *int { return &s.slot },
+	less := func(a, b *state) bool {
+		if a.backoffRound != b.backoffRound {
+			return a.backoffRound < b.backoffRound
+		}
+		return endsBefore(a, b)
 	}
+	byEnd := heap.New(less, func(s *state) *int { return &s.slot })
 	return inFlightSet{held: byEnd, inBackoff: byEnd}
 }
 
@@ -40,11 +40,11 @@ func endsBefore(a, b *state) bool {
 	return a.ordinal < b.ordinal
 }
 
-func (f *inFlightSet) len() int { return f.held.len() + f.inBackoff.len() }
+func (f *inFlightSet) len() int { return f.held.Len() + f.inBackoff.Len() }
 
 // all yields the messages in no particular order.
 func (f *inFlightSet) all(yield func(*state) bool) {
-	for _, items := range [...][]*state{f.held.items, f.inBackoff.items} {
+	for _, items := range [...][]*state{f.held.Items(), f.inBackoff.Items()} {
 		for _, s := range items {
 			if !yield(s) {
 				return
@@ -55,16 +55,16 @@ func (f *inFlightSet) all(yield func(*state) bool) {
 
 // first returns the message whose timeout or backoff ends first, or nil.
 func (f *inFlightSet) first() (s *state) {
-	if f.inBackoff.len() > 0 {
-		s = f.inBackoff.min()
+	if f.inBackoff.Len() > 0 {
+		s = f.inBackoff.Min()
 	}
-	if f.held.len() == 0 {
+	if f.held.Len() == 0 {
 		return s
 	}
 
-	isBackoffFirst := s != nil && (f.isRetriedNow(s) || !endsBefore(f.held.min(), s))
+	isBackoffFirst := s != nil && (f.isRetriedNow(s) || !endsBefore(f.held.Min(), s))
 	if !isBackoffFirst {
-		s = f.held.min()
+		s = f.held.Min()
 	}
 	return s
 }
@@ -85,7 +85,7 @@ func (f *inFlightSet) nextEnd() wire.Time {
 	}
 }
 
-func (f *inFlightSet) heapOf(s *state) *heap[*state] {
+func (f *inFlightSet) heapOf(s *state) *heap.Heap[*state] {
 	if s.isInBackoff() {
 		return &f.inBackoff
 	}
@@ -110,7 +110,7 @@ func (q *queue) addInFlight(s *state) {
 		f.byOrdinal = map[uint64]*state{}
 	}
 	f.byOrdinal[s.ordinal] = s
-	f.heapOf(s).push(s)
+	f.heapOf(s).Push(s)
 	q.countHeld(s, 1)
 }
 
@@ -134,16 +134,16 @@ func (m *Machine) hide(q *queue, s *state) {
 
 	s.group = strings.TrimPrefix(s.group, retryPrefix) // the record stays valid in every format
 	q.addInFlight(s)
-	m.put(numberKey(m.key[:0], q.keyspace, classInFlight, s.ordinal), withGroup{s})
+	m.put(keys.Numbered(m.key[:0], q.keyspace, keys.InFlight, s.ordinal), withGroup{s})
 }
 
 // unhide removes a message from the in-flight set without making it visible. The caller must call hide or shortenWaits.
 func (m *Machine) unhide(q *queue, s *state) {
 	delete(q.inFlight.byOrdinal, s.ordinal)
-	q.inFlight.heapOf(s).remove(s)
+	q.inFlight.heapOf(s).Remove(s)
 	q.countHeld(s, -1)
 	s.slot = 0
-	m.store.Delete(numberKey(m.key[:0], q.keyspace, classInFlight, s.ordinal))
+	m.store.Delete(keys.Numbered(m.key[:0], q.keyspace, keys.InFlight, s.ordinal))
 }
 
 // endTimeouts ends up to limit visibility timeouts and backoffs that are due, and returns their number.
@@ -161,9 +161,9 @@ func (m *Machine) endTimeouts(q *queue, limit int) (n int) {
 }
 
 func (m *Machine) loadInFlight(q *queue) {
-	lo, hi := classKey(nil, q.keyspace, classInFlight), classKey(nil, q.keyspace, classInFlight+1)
+	lo, hi := keys.Prefix(nil, q.keyspace, keys.InFlight), keys.Prefix(nil, q.keyspace, keys.InFlight+1)
 	m.each(lo, hi, func(key, value []byte) (bool, error) {
-		s := &state{ordinal: lastNumber(key)}
+		s := &state{ordinal: keys.LastNumber(key)}
 		err := m.coder.Read(string(value), withGroup{s})
 		q.addInFlight(s)
 		return true, err

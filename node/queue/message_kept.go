@@ -6,10 +6,11 @@ import (
 	"slices"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
-// With wire.KeepDeletedTag, a delete moves the message's record to classKept, in the order of deletion. It is then no message of the
+// With wire.KeepDeletedTag, a delete moves the message's record to keys.Kept, in the order of deletion. It is then no message of the
 // queue: no receive, counter, size limit or backup sees it. It stays in the keyspace, so a purge removes it and a split copies it.
 //
 // The queue counts these records in a few spans. A span expires, or is evicted, with one range deletion and without a read.
@@ -154,7 +155,7 @@ func (k *keptSpans) nextExpiry(r *ExpiryDeferral) wire.Time {
 }
 
 func (q *queue) keptKey(dst []byte, position uint64) []byte {
-	return numberKey(dst, q.keyspace, classKept, position)
+	return keys.Numbered(dst, q.keyspace, keys.Kept, position)
 }
 
 // keep copies the record of a message that a consumer is deleting.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -75,14 +76,14 @@ func (m *Machine) addScheduled(q *queue, r *message) {
 
 func (m *Machine) storeScheduled(q *queue, ordinal uint64, r *message) {
 	m.writeMessage(q, ordinal, r)
-	q.delayed.add(m, q.keyspace, &delayed{r.due, state{ordinal: ordinal}})
+	q.delayed.Add(m.sets(), q.keyspace, &delayed{r.due, state{ordinal: ordinal}})
 }
 
 func (m *Machine) removeScheduled(q *queue, ordinal uint64, r *message) {
-	q.delayed.remove(m, q.keyspace, &delayed{r.due, state{ordinal: ordinal}})
+	q.delayed.Remove(m.sets(), q.keyspace, &delayed{r.due, state{ordinal: ordinal}})
 	q.scheduled.remove(r.size())
-	q.scheduledGaps.add(ordinal, 0)
-	m.store.Delete(numberKey(m.key[:0], q.keyspace, classMessage, ordinal))
+	q.scheduledGaps.Add(ordinal, 0)
+	m.store.Delete(keys.Numbered(m.key[:0], q.keyspace, keys.Message, ordinal))
 }
 
 // enter moves a scheduled message that is due to the end of its queue, and returns the cost.

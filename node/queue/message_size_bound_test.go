@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -117,7 +118,7 @@ func TestRepairRebuildsMessageSizeBounds(t *testing.T) {
 	s := newTestShard(t, 0, createSource)
 	s.sendSized(codec.FormatLargestMessage, 10, 9000)
 	id, _ := s.Lookup(testRef.Name)
-	s.disk.Delete(numberKey(nil, shardKeyspace, classCounts, uint64(id)))
+	s.disk.Delete(keys.Numbered(nil, keys.ShardKeyspace, keys.Counts, uint64(id)))
 	s.config.RepairFormat = codec.FormatLargestMessage
 	s.Machine, _ = repaired(t, s.disk, s.config)
 	s.wantSizes([3]int{2, 4505, 9000})

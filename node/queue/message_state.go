@@ -2,6 +2,8 @@ package queue
 
 import (
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
+	"sqsd/node/queue/internal/set"
 	"sqsd/wire"
 )
 
@@ -111,17 +113,17 @@ func (s *state) Code(c *codec.Coder) {
 	c.Bool(&s.deliverFirst)
 }
 
-// position, prefix and parseKey implement element for group.visible.
-func (s *state) position() position { return position{first: s.ordinal} }
+// Position, Prefix and ParseKey implement set.Element for group.visible.
+func (s *state) Position() keys.Position { return keys.At(s.ordinal, 0) }
 
-func (s *state) prefix(dst []byte, keyspace uint64) []byte {
-	return append(append(classKey(dst, keyspace, classVisible), s.group...), 0)
+func (s *state) Prefix(dst []byte, keyspace uint64) []byte {
+	return append(append(keys.Prefix(dst, keyspace, keys.Visible), s.group...), 0)
 }
 
-func (s *state) parseKey(key []byte) {
-	s.ordinal = lastPosition(key).first
-	if end := len(key) - positionLen - 1; end > prefixLen {
-		s.group = string(key[prefixLen:end])
+func (s *state) ParseKey(key []byte) {
+	s.ordinal = keys.LastPosition(key).First
+	if end := len(key) - keys.PositionLen - 1; end > keys.PrefixLen {
+		s.group = string(key[keys.PrefixLen:end])
 	}
 }
 
@@ -151,7 +153,7 @@ func (m *Machine) visibleState(q *queue, at *stored) *state {
 // stateIn returns the state of a message that is visible in the given group, or nil.
 func (m *Machine) stateIn(q *queue, group string, ordinal uint64) *state {
 	s := &state{ordinal: ordinal, group: group}
-	if !m.get(elementKey(m.key[:0], q.keyspace, s), s) {
+	if !m.get(set.Key(m.key[:0], q.keyspace, s), s) {
 		return nil
 	}
 	return s
@@ -176,7 +178,7 @@ func (m *Machine) receivedState(q *queue, ordinal uint64) *state {
 }
 
 func (m *Machine) exists(q *queue, ordinal uint64) bool {
-	return m.has(numberKey(m.key[:0], q.keyspace, classMessage, ordinal))
+	return m.has(keys.Numbered(m.key[:0], q.keyspace, keys.Message, ordinal))
 }
 
 // detach removes an in-flight or visible message from its index and returns its group. The message must not be fresh. The caller must erase
@@ -186,7 +188,7 @@ func (m *Machine) detach(q *queue, s *state) *group {
 	if q.inFlight.find(s.ordinal) != nil {
 		m.unhide(q, s)
 	} else {
-		g.visible.remove(m, q.keyspace, s)
+		g.visible.Remove(m.sets(), q.keyspace, s)
 	}
 	return g
 }
@@ -194,7 +196,7 @@ func (m *Machine) detach(q *queue, s *state) *group {
 // erase deletes the record of a detached message. size is the message's size, or 0 if that is unknown.
 func (m *Machine) erase(q *queue, s *state, size uint64) {
 	if s.sent != 0 {
-		q.ages.remove(m, q.keyspace, &age{s.sent, s.ordinal})
+		q.ages.Remove(m.sets(), q.keyspace, &age{s.sent, s.ordinal})
 	}
 	m.deleteRecord(q, s.ordinal, size)
 }

@@ -109,7 +109,7 @@ func (p *pair) task(t *rapid.T) {
 		MaxNumberOfMessagesPerSecond: wire.Int(rapid.SampledFrom([]int32{1, 20, 500}).Draw(t, "rate")),
 	}
 	if q, ok := p.both[0].names.Get(source); ok && rapid.Bool().Draw(t, "some") {
-		req.Positions = rapid.SliceOfNDistinct(rapid.Uint64Range(q.oldest.first, q.next+1), 1, 3, rapid.ID).Draw(t, "places")
+		req.Positions = rapid.SliceOfNDistinct(rapid.Uint64Range(q.oldest.ordinal, q.next+1), 1, 3, rapid.ID).Draw(t, "places")
 		slices.Sort(req.Positions)
 	}
 	p.apply(t, req)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -167,7 +168,7 @@ func (m *Machine) addTask(q *queue, t *task) {
 		m.removeTask(q, q.tasks[0])
 		q.tasks = slices.Clone(q.tasks[1:])
 	}
-	m.put(taskKey(m.key[:0], classTask, q.id, t.number), t)
+	m.put(keys.ForTask(m.key[:0], keys.Task, uint64(q.id), t.number), t)
 	m.markBusy(q)
 }
 
@@ -176,7 +177,7 @@ func (m *Machine) saveTasks(q *queue) {
 	for _, t := range q.tasks {
 		if t.changed {
 			t.changed = false
-			m.put(taskKey(m.key[:0], classProgress, q.id, t.number), &t.taskProgress)
+			m.put(keys.ForTask(m.key[:0], keys.Progress, uint64(q.id), t.number), &t.taskProgress)
 		}
 	}
 }
@@ -186,7 +187,7 @@ func (m *Machine) endTask(q *queue, t *task, s taskStatus) {
 	t.positions = nil
 	t.permitted = nil
 	t.changed = true
-	m.put(taskKey(m.key[:0], classTask, q.id, t.number), t)
+	m.put(keys.ForTask(m.key[:0], keys.Task, uint64(q.id), t.number), t)
 	m.markIdle(q)
 }
 
@@ -210,8 +211,8 @@ func (m *Machine) removeTasks(q *queue) {
 }
 
 func (m *Machine) removeTask(q *queue, t *task) {
-	m.store.Delete(taskKey(m.key[:0], classTask, q.id, t.number))
-	m.store.Delete(taskKey(m.key[:0], classProgress, q.id, t.number))
+	m.store.Delete(keys.ForTask(m.key[:0], keys.Task, uint64(q.id), t.number))
+	m.store.Delete(keys.ForTask(m.key[:0], keys.Progress, uint64(q.id), t.number))
 }
 
 // NextUrgent returns the next time at which a move task, a split or a queue that is behind needs the clock to advance. Other timers can

@@ -57,7 +57,7 @@ func (m *Machine) runTask(q *queue) (n int) {
 	}
 
 	if q.ready > 0 || t.pending > 0 {
-		m.eachOfTask(q, t, max(t.from, q.oldest.first), visit)
+		m.eachOfTask(q, t, max(t.from, q.oldest.ordinal), visit)
 	}
 	if m.format >= codec.FormatTaskCursor {
 		t.from = from
@@ -139,7 +139,7 @@ func (m *Machine) eachOfTask(q *queue, t *task, from uint64, f func(stored) (mor
 func (m *Machine) canBeMoved(q *queue, s *stored) bool {
 	if q.isFIFO {
 		g := m.group(q, s.group)
-		return g.isOpen() && g.visible.first().first == s.ordinal
+		return g.isOpen() && g.visible.First().First == s.ordinal
 	}
 	return q.inFlight.find(s.ordinal) == nil && s.due <= m.now
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
+	"sqsd/node/queue/internal/set"
 	"sqsd/wire"
 )
 
@@ -16,7 +18,7 @@ type group struct {
 	// id is the message group ID, or an internal one for redeliveries (order_turn.go). It is empty only for queue.ungrouped.
 	id string
 	// visible has the group's visible messages by ordinal, excluding fresh ones.
-	visible set[state, *state]
+	visible set.Set[state, *state]
 	// blockers holds the sorted ordinals of the FIFO messages that are in flight or in transfer, except those that inTransfer counts. Each
 	// blocks all later messages of the group. It is empty in a standard queue. Invariant: len(blockers) <= maxBlockers.
 	blockers []uint64
@@ -29,7 +31,7 @@ type group struct {
 	// neither set, so that placed stays zero.
 	placed turn
 
-	// counted and ready are the group's contributions to queue.visible and queue.ready. Invariant: they equal visible.count and
+	// counted and ready are the group's contributions to queue.visible and queue.ready. Invariant: they equal visible.Len() and
 	// receivable(). For queue.ungrouped, both also include the fresh messages.
 	counted, ready uint64
 
@@ -60,8 +62,8 @@ const (
 
 // Code implements codec.Record. It omits derived fields.
 func (g *group) Code(c *codec.Coder) {
-	count := g.visible.count
-	first := g.visible.first().first
+	count := g.visible.Len()
+	first := g.visible.First().First
 	hasTransfers := c.Extension(codec.FormatTaskGroupTransfers, g.inTransfer > 0)
 
 	c.Uint(&count)
@@ -79,7 +81,7 @@ func (g *group) Code(c *codec.Coder) {
 	}
 
 	if c.Reading() {
-		g.visible.load(count, state{ordinal: first, group: g.id})
+		g.visible.Load(count, state{ordinal: first, group: g.id})
 	}
 }
 
@@ -99,16 +101,16 @@ func (m *Machine) group(q *queue, name string) *group {
 
 func (m *Machine) newGroup(q *queue, name string) *group {
 	g := &group{id: name, queue: q, keyspace: q.keyspace}
-	g.visible.page = min(groupPage, m.config.PageKeys)
+	g.visible.SetPageSize(min(groupPage, m.config.PageKeys))
 	return g
 }
 
 // cacheGroup sets the derived fields of a group that was just loaded, and adds it to the cache.
 func (m *Machine) cacheGroup(g *group) {
-	g.counted = g.visible.count
+	g.counted = g.visible.Len()
 	g.ready = g.receivable()
 	if g.ready > 0 {
-		g.turn = turn{g.turn.number, g.visible.first().first, g.id}
+		g.turn = turn{g.turn.number, g.visible.First().First, g.id}
 		m.singletons.remove(g.keyspace, g.turn.ordinal)
 	} else {
 		g.turn = turn{}
@@ -128,14 +130,14 @@ func (g *group) receivable() uint64 {
 	case g.inTransfer > 0 || !g.isOpen():
 		return 0
 	case len(g.blockers) == 0:
-		return g.visible.count
+		return g.visible.Len()
 	}
 	return 1
 }
 
 // isOpen reports whether the group has a visible message ahead of all blockers.
 func (g *group) isOpen() bool {
-	return g.visible.count > 0 && (len(g.blockers) == 0 || g.visible.first().first < g.blockers[0])
+	return g.visible.Len() > 0 && (len(g.blockers) == 0 || g.visible.First().First < g.blockers[0])
 }
 
 // block makes a message block the later messages of its group until unblock is called.
@@ -157,7 +159,7 @@ func (m *Machine) makeVisible(q *queue, s *state) {
 	s.group = m.waitingGroup(q, s)
 	g := m.group(q, s.group)
 	g.unblock(s.ordinal)
-	g.visible.add(m, q.keyspace, s)
+	g.visible.Add(m.sets(), q.keyspace, s)
 	q.rewindTask(s.ordinal)
 	m.updateGroup(q, g)
 }
@@ -173,7 +175,7 @@ func (m *Machine) updateGroup(q *queue, g *group) {
 func (m *Machine) countGroup(q *queue, g *group) {
 	q.countVisible(g)
 	open := g.receivable()
-	first := g.visible.first().first
+	first := g.visible.First().First
 	if g == &q.ungrouped && q.freshCount > 0 {
 		open += q.freshCount
 		first = min(first, q.nextFresh())
@@ -198,7 +200,7 @@ func (m *Machine) countGroup(q *queue, g *group) {
 
 // countVisible updates a group's contribution to q.visible, and leaves its turn alone.
 func (q *queue) countVisible(g *group) {
-	counted := g.visible.count
+	counted := g.visible.Len()
 	if g == &q.ungrouped {
 		counted += q.freshCount
 	}
@@ -214,10 +216,10 @@ func (m *Machine) placeGroup(q *queue, g *group) {
 
 	if g.turn != g.placed {
 		if g.placed != (turn{}) {
-			q.lineOf(&g.placed).remove(m, q.keyspace, &g.placed)
+			q.lineOf(&g.placed).Remove(m.sets(), q.keyspace, &g.placed)
 		}
 		if g.turn != (turn{}) {
-			q.lineOf(&g.turn).add(m, q.keyspace, &g.turn)
+			q.lineOf(&g.turn).Add(m.sets(), q.keyspace, &g.turn)
 		}
 		g.placed = g.turn
 	}
@@ -232,7 +234,7 @@ func (m *Machine) placeGroup(q *queue, g *group) {
 }
 
 // key appends the key of the group's record to dst.
-func (g *group) key(dst []byte) []byte { return groupRecordKey(dst, g.keyspace, g.id) }
+func (g *group) key(dst []byte) []byte { return keys.ForGroup(dst, g.keyspace, g.id) }
 
 // saveGroup writes a group that has changed, or deletes its record if the group is empty.
 func (m *Machine) saveGroup(g *group) {
@@ -242,7 +244,7 @@ func (m *Machine) saveGroup(g *group) {
 	}
 
 	key := g.key(m.key[:0])
-	if g.visible.count > 0 || len(g.blockers) > 0 || g.inTransfer > 0 {
+	if g.visible.Len() > 0 || len(g.blockers) > 0 || g.inTransfer > 0 {
 		m.put(key, g)
 		g.saved = true
 	} else if g.saved {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -48,7 +49,7 @@ func TestGroupWritesAreDeferred(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, key := range keysOf(store) {
-		if key[8] == classGroup {
+		if key[8] == keys.Group {
 			t.Errorf("key %q was written", key)
 		}
 	}
@@ -90,11 +91,11 @@ func TestGroupMemoryIsBounded(t *testing.T) {
 		}
 		applyRound(m, 1000, &wire.ReceiveMessageRequest{QueueRef: ref, MaxNumberOfMessages: wire.Int(inFlight)})
 		q, _ := m.names.Get(ref.Name)
-		if m.groups.Len() > idlePages*defaultPageKeys || q.inFlight.len() != inFlight || q.turns.cached() > defaultPageKeys {
-			t.Errorf("%s: %d groups are in memory, %d messages in flight, %d turns", ref.Name, m.groups.Len(), q.inFlight.len(), q.turns.cached())
+		if m.groups.Len() > idlePages*defaultPageKeys || q.inFlight.len() != inFlight || q.turns.Cached() > defaultPageKeys {
+			t.Errorf("%s: %d groups are in memory, %d messages in flight, %d turns", ref.Name, m.groups.Len(), q.inFlight.len(), q.turns.Cached())
 		}
-		if q.visible != groups-inFlight || q.ready != groups-inFlight || q.turns.count != groups-inFlight {
-			t.Errorf("%s: %+v, %d turns", ref.Name, q.counts, q.turns.count)
+		if q.visible != groups-inFlight || q.ready != groups-inFlight || q.turns.Len() != groups-inFlight {
+			t.Errorf("%s: %+v, %d turns", ref.Name, q.counts, q.turns.Len())
 		}
 	}
 }

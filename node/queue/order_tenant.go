@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/set"
 )
 
 // The tenants of a standard queue are its group IDs, and the empty ID. Equal turns would let a tenant with slow jobs occupy every
@@ -66,7 +67,7 @@ func (q *queue) countHeld(s *state, n int) {
 
 func (f *inFlightSet) heldBy(tenant string) int {
 	if tenant == "" {
-		return f.held.len() - f.grouped.total
+		return f.held.Len() - f.grouped.total
 	}
 	return f.grouped.byTenant[tenant]
 }
@@ -102,7 +103,7 @@ func (m *Machine) shortenWaits(q *queue, s *state) {
 		m.moveUp(q, &q.ungrouped)
 	case q.heldAgainst(tenant) >= exemptHeld: // otherwise it had no wait
 		m.moveUp(q, m.group(q, tenant))
-		if q.retries.count > 0 {
+		if q.retries.Len() > 0 {
 			m.moveUp(q, m.group(q, retryGroup(tenant)))
 		}
 	}
@@ -119,7 +120,7 @@ func (m *Machine) moveUp(q *queue, g *group) {
 // served from now on. Moving the groups up instead would cost a write for each.
 func (m *Machine) endWaits(q *queue) {
 	if m.hasTenantWaits(q) {
-		q.turnCount += waitFor(q.inFlight.held.len())
+		q.turnCount += waitFor(q.inFlight.held.Len())
 	}
 }
 
@@ -129,7 +130,7 @@ const noticeableWait = turnsPerHeld / 2
 
 // waitingTenantHolds returns the value of [Status.WaitingTenantHolds]. It examines only the turns that are in memory.
 func (q *queue) waitingTenantHolds() (most int) {
-	if q.inFlight.held.len() <= exemptHeld {
+	if q.inFlight.held.Len() <= exemptHeld {
 		return 0
 	}
 
@@ -141,9 +142,9 @@ func (q *queue) waitingTenantHolds() (most int) {
 		}
 	}
 	examine(&q.ungrouped.turn)
-	for _, line := range [...]*set[turn, *turn]{&q.turns, &q.retries} {
-		for i := range line.cached() {
-			examine(line.at(i))
+	for _, line := range [...]*set.Set[turn, *turn]{&q.turns, &q.retries} {
+		for i := range line.Cached() {
+			examine(line.At(i))
 		}
 	}
 	return most

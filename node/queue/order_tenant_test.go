@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -85,7 +86,7 @@ func TestRepairCountsOnlySurvivingHolds(t *testing.T) {
 	s.holdFive("slow")
 	s.Flush()
 	q, _ := s.names.Get("a")
-	store.Delete(numberKey(nil, q.keyspace, classMessage, 1))
+	store.Delete(keys.Numbered(nil, q.keyspace, keys.Message, 1))
 
 	s.Machine, _ = repaired(t, store, Config{})
 	s.pass(second)

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
+	"sqsd/node/queue/internal/set"
 )
 
 // Ready groups wait for their turns in two lines, which alternate: one for new messages, and one for the redeliveries of a standard queue.
@@ -62,18 +64,18 @@ const retryLine = 1 << 62
 
 func (t *turn) isRetry() bool { return t.number >= retryLine }
 
-func (t *turn) position() position { return position{t.number, t.ordinal} }
+func (t *turn) Position() keys.Position { return keys.At(t.number, t.ordinal) }
 
-func (t *turn) prefix(dst []byte, keyspace uint64) []byte {
+func (t *turn) Prefix(dst []byte, keyspace uint64) []byte {
 	if t.isRetry() {
-		return classKey(dst, keyspace, classRetryTurn)
+		return keys.Prefix(dst, keyspace, keys.RetryTurn)
 	}
-	return classKey(dst, keyspace, classTurn)
+	return keys.Prefix(dst, keyspace, keys.Turn)
 }
 
-func (t *turn) parseKey(key []byte) {
-	p := lastPosition(key)
-	t.number, t.ordinal = p.first, p.second
+func (t *turn) ParseKey(key []byte) {
+	p := keys.LastPosition(key)
+	t.number, t.ordinal = p.First, p.Second
 }
 
 // Code implements codec.Record.
@@ -95,7 +97,7 @@ func (m *Machine) endOfLine(q *queue, g *group) uint64 {
 }
 
 // lineOf returns the line that a turn belongs to.
-func (q *queue) lineOf(t *turn) *set[turn, *turn] {
+func (q *queue) lineOf(t *turn) *set.Set[turn, *turn] {
 	if t.isRetry() {
 		return &q.retries
 	}
@@ -103,13 +105,13 @@ func (q *queue) lineOf(t *turn) *set[turn, *turn] {
 }
 
 // readyGroups returns the number of ready groups, excluding queue.ungrouped.
-func (q *queue) readyGroups() uint64 { return q.turns.count + q.retries.count }
+func (q *queue) readyGroups() uint64 { return q.turns.Len() + q.retries.Len() }
 
 // nextGroup returns the group whose turn it is. The caller must call updateGroup, which gives the group its next turn.
 func (m *Machine) nextGroup(q *queue) *group {
 	g := &q.ungrouped
-	hasNew := g.ready > 0 || q.turns.count > 0
-	isRetry := q.retries.count > 0 && !(hasNew && q.newGoesFirst())
+	hasNew := g.ready > 0 || q.turns.Len() > 0
+	isRetry := q.retries.Len() > 0 && !(hasNew && q.newGoesFirst())
 	q.newIsNext = isRetry && hasNew
 
 	if q.readyGroups() > 0 {
@@ -118,7 +120,7 @@ func (m *Machine) nextGroup(q *queue) *group {
 
 	if isRetry {
 		g = m.leaveLine(q, &q.retries)
-	} else if q.turns.count > 0 && (g.ready == 0 || q.turns.first().before(g.turn.position())) {
+	} else if q.turns.Len() > 0 && (g.ready == 0 || q.turns.First().Before(g.turn.Position())) {
 		g = m.leaveLine(q, &q.turns)
 	}
 	g.turn = turn{}
@@ -128,8 +130,8 @@ func (m *Machine) nextGroup(q *queue) *group {
 // newGoesFirst chooses between the lines when both have a group: the shorter wait wins, and otherwise they alternate. They also alternate
 // for an ungrouped redelivery, which has no wait and would always win.
 func (q *queue) newGoesFirst() bool {
-	retry := q.retries.at(0)
-	number := q.turns.first().first
+	retry := q.retries.At(0)
+	number := q.turns.First().First
 	if q.ungrouped.ready > 0 {
 		number = min(number, q.ungrouped.turn.number)
 	}
@@ -141,10 +143,10 @@ func (q *queue) newGoesFirst() bool {
 }
 
 // leaveLine removes and returns the first group of a line.
-func (m *Machine) leaveLine(q *queue, line *set[turn, *turn]) *group {
-	first := *line.at(0)
+func (m *Machine) leaveLine(q *queue, line *set.Set[turn, *turn]) *group {
+	first := *line.At(0)
 	g := m.groupAt(q, first)
-	line.remove(m, q.keyspace, &first)
+	line.Remove(m.sets(), q.keyspace, &first)
 	g.placed = turn{}
 	return g
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"sqsd/node/disk"
+	"sqsd/node/queue/internal/keys"
+	"sqsd/node/queue/internal/set"
 	"sqsd/wire"
 )
 
@@ -55,7 +57,7 @@ func (q *queue) peekRead(req *wire.PeekRequest, from uint64) Read {
 	return q.attributed(func(r disk.Reader) (stateErr error) {
 		err := messages.scan(r, from, func(ordinal uint64, record []byte) bool {
 			if group := peekHeader(record).group; group != "" {
-				_, stateErr = getIfExists(r, elementKey(nil, messages.keyspace, &state{ordinal: ordinal, group: group}))
+				_, stateErr = getIfExists(r, set.Key(nil, messages.keyspace, &state{ordinal: ordinal, group: group}))
 			}
 			return stateErr == nil && limit.spend(record)
 		})
@@ -79,7 +81,7 @@ func (m *Machine) coldFrom(queueName string, ordinal uint64, now wire.Time) (_ *
 	if !ok || q.entered() == 0 || wire.IsScheduled(ordinal) {
 		return nil, 0
 	}
-	from = max(ordinal, q.oldest.first)
+	from = max(ordinal, q.oldest.ordinal)
 	if q.recency.has(from, now) {
 		return nil, 0
 	}
@@ -96,7 +98,7 @@ func (m *Machine) prefetchOutbox(to uint32, limit readLimit, now wire.Time) []Re
 	if box.len() == 0 || m.outboxRecency[to].has(box.first, now) {
 		return nil
 	}
-	return []Read{cacheRange(outboxEntryKey(nil, to, box.first), outboxEntryKey(nil, to, box.next), limit)}
+	return []Read{cacheRange(keys.ForOutboxEntry(nil, to, box.first), keys.ForOutboxEntry(nil, to, box.next), limit)}
 }
 
 // prefetchMoves precedes hasTransfers, which only a shard that is splitting calls.
@@ -121,12 +123,12 @@ func (m *Machine) PrefetchChunk(after string, maxBytes int, now wire.Time) []Rea
 		return reads
 	}
 
-	prefix := classKey(nil, q.keyspace, 0)[:8]
-	end := classKey(nil, q.keyspace+1, 0)
+	prefix := keys.Prefix(nil, q.keyspace, 0)[:8]
+	end := keys.Prefix(nil, q.keyspace+1, 0)
 	return append(reads, q.attributed(func(r disk.Reader) (changeErr error) {
 		limit := readLimit{maxChunkKeys + 1, maxBytes}
 		err := r.Scan(slices.Concat(prefix, []byte(after), []byte{0}), end, func(key, value []byte) bool {
-			if key[prefixLen-1] == classChange {
+			if keys.ClassOf(key) == keys.Change {
 				value, changeErr = getIfExists(r, slices.Concat(prefix, value))
 			}
 			return changeErr == nil && limit.spend(value)

@@ -3,10 +3,11 @@ package queue
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"sqsd/node/codec"
 	"sqsd/node/disk"
+	"sqsd/node/queue/internal/gaps"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -63,27 +64,25 @@ func cacheRange(lo, hi []byte, limit readLimit) Read {
 type messageRange struct {
 	keyspace, end uint64
 	class         byte
-	gaps          gaps
+	gaps          gaps.List
 }
 
 // messagesFrom returns a range for a bounded scan that starts at or after an ordinal. It has either scheduled messages or others.
 func (q *queue) messagesFrom(ordinal uint64) messageRange {
-	known := *q.gapsAt(ordinal)
 	end := q.next
 	if wire.IsScheduled(ordinal) {
 		end = q.scheduled.next()
 	}
-	i, _ := known.search(ordinal)
-	return messageRange{q.keyspace, end, classMessage, slices.Clone(known[i:min(len(known), i+4*maxStep)])}
+	return messageRange{q.keyspace, end, keys.Message, q.gapsAt(ordinal).CloneFrom(ordinal, 4*maxStep)}
 }
 
 // scan calls f with the records at or after an ordinal, until it returns false.
 func (s messageRange) scan(r disk.Reader, from uint64, f func(ordinal uint64, record []byte) (more bool)) error {
 	more := true
-	for part := s.gaps.firstBetween(from, s.end); more && part.first < part.end; part = s.gaps.firstBetween(part.end, s.end) {
-		lo, hi := numberKey(nil, s.keyspace, s.class, part.first), numberKey(nil, s.keyspace, s.class, part.end)
+	for first, end := s.gaps.FirstBetween(from, s.end); more && first < end; first, end = s.gaps.FirstBetween(end, s.end) {
+		lo, hi := keys.Numbered(nil, s.keyspace, s.class, first), keys.Numbered(nil, s.keyspace, s.class, end)
 		err := r.Scan(lo, hi, func(key, value []byte) bool {
-			more = f(lastNumber(key), value)
+			more = f(keys.LastNumber(key), value)
 			return more
 		})
 		if err != nil {

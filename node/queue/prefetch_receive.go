@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"sqsd/node/queue/internal/heap"
+	"sqsd/node/queue/internal/set"
 	"sqsd/wire"
 )
 
@@ -53,8 +55,8 @@ func (p *Prefetch) receive(q *queue, d demand) {
 }
 
 // perGroup estimates how many messages the receives take from each group that they reach in a line.
-func (d demand) perGroup(q *queue, line *set[turn, *turn]) int {
-	groups := max(1, int(line.count))
+func (d demand) perGroup(q *queue, line *set.Set[turn, *turn]) int {
+	groups := max(1, int(line.Len()))
 	if q.isFIFO {
 		return max(1, min(d.messages/d.receives, int(q.ready)/groups))
 	}
@@ -71,12 +73,12 @@ func (q *queue) inFirstTurn(n int) int {
 
 // nextGroups prefetches the groups at the front of a line that the receives may reach. Tenant waits (order_tenant.go) favor the tenants
 // that hold fewer messages than the average, so their groups are read further by that difference.
-func (p *Prefetch) nextGroups(q *queue, line *set[turn, *turn], d demand) {
+func (p *Prefetch) nextGroups(q *queue, line *set.Set[turn, *turn], d demand) {
 	left := d.messages
 	each := d.perGroup(q, line)
 	var reached []turn
 	held := 0
-	line.ascend(p.m, q.keyspace, func(t *turn) bool {
+	line.Ascend(p.m.sets(), q.keyspace, func(t *turn) bool {
 		reached = append(reached, *t)
 		held += q.heldAgainst(t.group)
 		left -= q.inFirstTurn(each)
@@ -94,8 +96,8 @@ func (p *Prefetch) nextGroups(q *queue, line *set[turn, *turn], d demand) {
 // dueDeadLetters prefetches the in-flight messages that have reached the maximum receive count and become visible in this entry.
 func (p *Prefetch) dueDeadLetters(q *queue, d demand) {
 	isDue := func(s *state) bool { return s.until <= p.now || q.inFlight.isRetriedNow(s) }
-	for _, hidden := range [...]*heap[*state]{&q.inFlight.held, &q.inFlight.inBackoff} {
-		for _, s := range hidden.prefix(d.receives*maxMovesPerReceive, isDue) {
+	for _, hidden := range [...]*heap.Heap[*state]{&q.inFlight.held, &q.inFlight.inBackoff} {
+		for _, s := range hidden.Prefix(d.receives*maxMovesPerReceive, isDue) {
 			if q.isExhausted(s) {
 				p.message(q, s.ordinal)
 			}
@@ -120,7 +122,7 @@ func (p *Prefetch) waitingDeadLetters(q *queue, d demand) {
 	left := moves.messages
 	var longer []turn // the groups that filled their share
 	hasWaits := false
-	line.ascend(p.m, q.keyspace, func(t *turn) bool {
+	line.Ascend(p.m.sets(), q.keyspace, func(t *turn) bool {
 		hasWaits = hasWaits || q.remainingWait(t.number) > 0
 		moved := p.exhausted(q, t, 0, movesEach)
 		left -= moved
@@ -195,8 +197,8 @@ func (p *Prefetch) exhausted(q *queue, t *turn, skip, limit int) (n int) {
 	}
 
 	g := p.m.group(q, t.group)
-	g.visible.fill(p.m, q.keyspace, 1)
-	g.visible.ascend(p.m, q.keyspace, func(s *state) bool {
+	g.visible.Fill(p.m.sets(), q.keyspace, 1)
+	g.visible.Ascend(p.m.sets(), q.keyspace, func(s *state) bool {
 		switch {
 		case !q.isExhausted(s):
 			return false

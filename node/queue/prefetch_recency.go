@@ -48,7 +48,7 @@ func (r recency) has(number uint64, now wire.Time) bool { return number >= r.fir
 // isCurrent reports whether a queue's consumers keep up, so that its next receives are likely to take only recent messages.
 func (q *queue) isCurrent(now wire.Time) bool {
 	first := min(q.recency.first(now), q.next)
-	next := min(q.turns.first().second, q.retries.first().second)
+	next := min(q.turns.First().Second, q.retries.First().Second)
 	if q.ungrouped.ready > 0 {
 		next = min(next, q.ungrouped.turn.ordinal)
 	}

@@ -18,7 +18,7 @@ func (p *Prefetch) taskSteps(q *queue) {
 	steps := int((p.now-t.due())/interval) + 1
 	moves := min(steps*min(count, maxStepBytes/max(1, mean)+1), p.budget+count) + 1 // a step ends at the message after its last
 
-	from := max(t.from, q.oldest.first)
+	from := max(t.from, q.oldest.ordinal)
 	if len(t.positions) == 0 {
 		p.taskPage(q, t, from, moves, 0, min(steps, p.budget/maxStepScan+1)*maxStepScan)
 		return

@@ -5,6 +5,8 @@ import (
 	"math"
 
 	"sqsd/node/disk"
+	"sqsd/node/queue/internal/keys"
+	"sqsd/node/queue/internal/set"
 	"sqsd/wire"
 )
 
@@ -12,7 +14,7 @@ import (
 // It mirrors the budgets of machine_step.go.
 func (p *Prefetch) timers() {
 	m := p.m
-	due := m.timers.prefix(m.timers.len(), func(q *queue) bool { return q.due <= p.now })
+	due := m.timers.Prefix(m.timers.Len(), func(q *queue) bool { return q.due <= p.now })
 	left := p.budget
 	step := p.stepSize()
 	forDelays := left + step // with the step of a queue that falls behind
@@ -49,7 +51,7 @@ func (p *Prefetch) longDelays(q *queue, limit, budget int) (cost int) {
 	n := 0
 	var costs []*int // of the scheduled messages
 	estimate := enterCost(q.scheduled.bytes / q.scheduled.messages)
-	q.delayed.ascend(p.m, q.keyspace, func(w *delayed) bool {
+	q.delayed.Ascend(p.m.sets(), q.keyspace, func(w *delayed) bool {
 		switch {
 		case n < covered:
 		case n-covered >= limit || cost >= budget || w.from > p.now:
@@ -83,7 +85,7 @@ func (p *Prefetch) longDelays(q *queue, limit, budget int) (cost int) {
 
 // scheduled prefetches the record of a scheduled message. The result points to its enterCost, which is set when the read round completes.
 func (p *Prefetch) scheduled(q *queue, ordinal uint64) *int {
-	key := numberKey(nil, q.keyspace, classMessage, ordinal)
+	key := keys.Numbered(nil, q.keyspace, keys.Message, ordinal)
 	cost := new(int)
 	p.reads = append(p.reads, q.attributed(func(r disk.Reader) error {
 		record, err := getIfExists(r, key)
@@ -106,7 +108,7 @@ func (p *Prefetch) dueExpiry(q *queue, limit int) int {
 func (p *Prefetch) expiry(q *queue, sentBy wire.Time, limit int) {
 	_, mean, _ := p.m.MessageSizes(q.id)
 	left := min(limit, 2*maxStep, maxStepBytes/max(1, mean)+1)
-	q.ages.ascend(p.m, q.keyspace, func(a *age) bool {
+	q.ages.Ascend(p.m.sets(), q.keyspace, func(a *age) bool {
 		if left == 0 || a.sent > sentBy {
 			return false
 		}
@@ -119,7 +121,7 @@ func (p *Prefetch) expiry(q *queue, sentBy wire.Time, limit int) {
 	grouped := 0
 	steps := max(1, limit/p.stepSize())
 	var latest instant
-	p.walk(q, q.oldest.first, (steps+1)*maxStepBytes, func(s *stored, size int) bool {
+	p.walk(q, q.oldest.ordinal, (steps+1)*maxStepBytes, func(s *stored, size int) bool {
 		hasBudget := removed < limit && grouped < steps*maxStepGrouped
 		if !hasBudget || s.sent > sentBy || !latest.add(&s.header, size) {
 			return false
@@ -169,7 +171,7 @@ func (p *Prefetch) walk(q *queue, from uint64, maxBytes int, reaches func(s *sto
 
 // reappliedDelay prefetches what the next step of reapplyDelay reads, if its cursor is at the ordinal to.
 func (p *Prefetch) reappliedDelay(q *queue, to uint64, delay wire.Time) {
-	first := q.oldest.first
+	first := q.oldest.ordinal
 	since := p.now - delay
 	if !q.isFIFO || delay == 0 || first >= to || q.recency.has(first, p.now) {
 		return
@@ -194,7 +196,7 @@ func (p *Prefetch) reappliedDelay(q *queue, to uint64, delay wire.Time) {
 		p.walk(q, max(within, to-min(to, maxStep)), math.MaxInt, isInStep, func(reached []stored) {
 			for _, s := range reached {
 				p.group(q, s.group, 0, 1) // the walk has assumed that the message is the first of its group
-				p.reads = append(p.reads, q.attributed(cacheKey(elementKey(nil, q.keyspace, &state{ordinal: s.ordinal, group: s.group}))))
+				p.reads = append(p.reads, q.attributed(cacheKey(set.Key(nil, q.keyspace, &state{ordinal: s.ordinal, group: s.group}))))
 			}
 		})
 	})

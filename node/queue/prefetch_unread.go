@@ -7,6 +7,7 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/node/disk"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -24,7 +25,7 @@ type Unread struct {
 // leavesUnread reports whether the host reads a received message.
 func (m *Machine) leavesUnread(q *queue, ordinal uint64) bool {
 	return m.config.IsBuffered != nil && !q.recency.has(ordinal, m.now) &&
-		!m.config.IsBuffered(numberKey(m.key[:0], q.keyspace, classMessage, ordinal))
+		!m.config.IsBuffered(keys.Numbered(m.key[:0], q.keyspace, keys.Message, ordinal))
 }
 
 // maxRun bounds the consecutive messages of one read, because they may be far apart on the disk.
@@ -74,13 +75,13 @@ func (run unreadRun) read(r disk.Reader) error {
 func (run unreadRun) records(r disk.Reader) (records [][]byte, err error) {
 	keyspace := run[0].keyspace
 	first := run[0].state.ordinal
-	lo := numberKey(nil, keyspace, classMessage, first)
+	lo := keys.Numbered(nil, keyspace, keys.Message, first)
 	if len(run) == 1 { // unlike a scan, a lookup skips most files
 		record, err := r.Get(lo)
 		return [][]byte{record}, err
 	}
 
-	err = r.Scan(lo, numberKey(nil, keyspace, classMessage, first+uint64(len(run))), func(_, value []byte) bool {
+	err = r.Scan(lo, keys.Numbered(nil, keyspace, keys.Message, first+uint64(len(run))), func(_, value []byte) bool {
 		records = append(records, slices.Clone(value))
 		return true
 	})

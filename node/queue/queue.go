@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/gaps"
+	"sqsd/node/queue/internal/set"
 	"sqsd/wire"
 )
 
@@ -24,21 +26,21 @@ type queue struct {
 	// The fields from fresh to sizes are replicated, and a purge empties them.
 
 	// fresh has the runs of fresh messages between firstRun and lastRun. None of them is empty.
-	fresh set[run, *run]
+	fresh set.Set[run, *run]
 	// ungrouped is the group of the new messages without a message group ID, including the fresh ones. It is empty in a FIFO queue.
 	ungrouped group
 	// turns and retries are the two lines in which ready groups wait (order_turn.go). retries is for the redeliveries of a standard queue.
 	// Invariant: each ready group other than ungrouped has one turn in one of them, and they have no other turns.
-	turns   set[turn, *turn]
-	retries set[turn, *turn]
+	turns   set.Set[turn, *turn]
+	retries set.Set[turn, *turn]
 	// delayed has the delayed messages, including scheduled ones, in the order in which their delays end. Invariant: no delay has ended,
 	// unless the queue is behind or frozen.
-	delayed set[delayed, *delayed]
+	delayed set.Set[delayed, *delayed]
 	// ages indexes, by send time, the moved or imported messages that may expire before a message with a lower ordinal (message_expiry.go).
 	// They are in one of the four states as well.
-	ages set[age, *age]
+	ages set.Set[age, *age]
 	// dedupRecords has one element for each stored acceptedSend and attempt, oldest first. Expired ones stay until they are swept.
-	dedupRecords set[dedupRecord, *dedupRecord]
+	dedupRecords set.Set[dedupRecord, *dedupRecord]
 	// inFlight has every message in flight, all in memory. Invariant: no timeout has ended, unless the queue is behind or frozen.
 	inFlight inFlightSet
 	// sizes has the bytes of the messages that are not scheduled. It may omit messages from older formats; see message_size.go.
@@ -63,7 +65,7 @@ type queue struct {
 
 	// gaps and scheduledGaps list ordinals that are known to have no message. The two ranges of ordinals are tracked separately, because
 	// scheduled messages leave in any order.
-	gaps, scheduledGaps gaps
+	gaps, scheduledGaps gaps.List
 	// lastRead is the latest range of consecutive messages that this replica has read; see readAhead.
 	lastRead run
 	// recency tells which messages were written so recently that the store still has them in memory.
@@ -113,7 +115,7 @@ func (q *queue) reset(id ID, c catalog, s settings) {
 type catalog struct {
 	name       string     // the queue's name, or the wire.Resource.Key of a topic; never changes
 	nonce      uint64     // identifies this incarnation in receipt handles, and never changes; see Machine.newNonce
-	keyspace   uint64     // the key range of the queue's messages, which a purge replaces; see store_keys.go
+	keyspace   uint64     // the key range of the queue's messages, which a purge replaces; see package keys
 	attributes wire.Pairs // sorted by name; copy-on-write, because queues share the defaults
 	tags       wire.Pairs // sorted by name
 	created    wire.Time  // the CreatedTimestamp
@@ -154,7 +156,7 @@ func (r *catalog) layout() codec.Format {
 }
 
 // stored returns the number of messages in the queue, excluding those in transfer to other shards.
-func (q *queue) stored() int { return int(q.visible+q.delayed.count) + q.inFlight.len() }
+func (q *queue) stored() int { return int(q.visible+q.delayed.Len()) + q.inFlight.len() }
 
 // receivable returns the number of ready messages that receives may take now.
 func (q *queue) receivable(maxInFlight int) int { return min(int(q.ready), q.capacity(maxInFlight)) }
@@ -195,6 +197,9 @@ func dueBefore(a, b *queue) bool {
 	return a.id < b.id
 }
 
+// oldestBound is a lower bound on the ordinal and the time of a queue's oldest message.
+type oldestBound struct{ ordinal, time uint64 }
+
 // counts are the counters of a queue. They are saved at the end of each apply round that has changed the queue.
 type counts struct {
 	// next is the ordinal of the next message. It starts at 1 and survives a purge, so no two messages share one. Invariant: every message
@@ -202,7 +207,7 @@ type counts struct {
 	next uint64
 	// oldest has lower bounds on the ordinal (first) and the orderTime (second) of all messages that are not scheduled. A delete does not
 	// advance it, so its own message may be gone.
-	oldest position
+	oldest oldestBound
 	// sorted describes the imported messages that expire in ordinal order, by their original send times.
 	sorted sortedImport
 	freshCounts
@@ -250,7 +255,7 @@ func (q countsRecord) layout() codec.Format {
 		return codec.FormatKeptMessages
 	case q.scheduled != scheduledCounts{}:
 		return codec.FormatLongDelays
-	case q.retries.count > 0 || q.newIsNext:
+	case q.retries.Len() > 0 || q.newIsNext:
 		return codec.FormatRetryLine
 	case q.bucket != bucket{} || q.inFlight.endedBackoffRound != 0:
 		return codec.FormatDeliveryLimits
@@ -275,7 +280,7 @@ func (q countsRecord) Code(c *codec.Coder) {
 	}
 
 	for _, n := range [...]*uint64{
-		&q.next, &q.oldest.first, &q.oldest.second, &q.visible, &q.ready, &q.turnCount, &q.purgedTransfers,
+		&q.next, &q.oldest.ordinal, &q.oldest.time, &q.visible, &q.ready, &q.turnCount, &q.purgedTransfers,
 		&q.freshCount, &q.firstRun.first, &q.firstRun.end, &q.lastRun.first, &q.lastRun.end,
 		&q.recorded, &q.sendsByScope[0], &q.sendsByScope[1],
 		&q.ungrouped.turn.number, &q.ungrouped.turn.ordinal,
@@ -285,12 +290,12 @@ func (q countsRecord) Code(c *codec.Coder) {
 	c.Time(&q.swept)
 	q.inFlight.codeCount(c)
 	q.Statistics.code(c)
-	codeSet(c, &q.fresh)
-	codeSet(c, &q.ungrouped.visible)
-	codeSet(c, &q.turns)
-	codeSet(c, &q.delayed)
-	codeSet(c, &q.ages)
-	codeSet(c, &q.dedupRecords)
+	q.fresh.Code(c)
+	q.ungrouped.visible.Code(c)
+	q.turns.Code(c)
+	q.delayed.Code(c)
+	q.ages.Code(c)
+	q.dedupRecords.Code(c)
 
 	if q.isTopic() {
 		c.Uint(&q.subscribed)
@@ -326,7 +331,7 @@ func (q countsRecord) codeExtensions(c *codec.Coder, format codec.Format) {
 		c.Time(&q.sorted.lastSent)
 	}
 	if format >= codec.FormatRetryLine {
-		codeSet(c, &q.retries)
+		q.retries.Code(c)
 		c.Bool(&q.newIsNext)
 	}
 	if format >= codec.FormatDeliveryLimits {
@@ -343,27 +348,4 @@ func (q countsRecord) codeExtensions(c *codec.Coder, format codec.Format) {
 
 func (q countsRecord) hasFormat5Fields() bool {
 	return q.sizes.hasBounds() || q.catchUp != catchUp{} || len(q.copies) > 0
-}
-
-// codeSet codes the size of a set and the position of its first element.
-func codeSet[E any, P element[E]](c *codec.Coder, s *set[E, P]) {
-	count := s.count
-	first := s.first()
-	c.Uint(&count)
-	if count > 0 {
-		c.Uint(&first.first)
-		c.Uint(&first.second)
-	}
-
-	switch {
-	case c.Reading() && count == 0:
-		s.load(0, *new(E))
-	case c.Reading():
-		var e E
-		P(&e).parseKey(first.append(nil))
-		if P(&e).position() != first {
-			c.Fail(codec.ErrNumber)
-		}
-		s.load(count, e)
-	}
 }

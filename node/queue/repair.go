@@ -2,12 +2,12 @@ package queue
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"strings"
 
 	"github.com/dustin/go-humanize/english"
 
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -105,7 +105,7 @@ func Repair(store Store, config Config, commit func()) ([]Corruption, error) {
 
 // CatalogBounds returns the range of the keys that hold the queues' names and attributes.
 func CatalogBounds() (lo, hi []byte) {
-	return classKey(nil, shardKeyspace, classQueue), classKey(nil, shardKeyspace, classQueue+1)
+	return keys.InShard(nil, keys.Queue), keys.InShard(nil, keys.Queue+1)
 }
 
 // Examine returns the queues that Repair would rebuild. It writes to the store's batch, which the caller must discard.
@@ -113,7 +113,7 @@ func Examine(store Store, config Config) ([]Corruption, error) {
 	r, corrupt := beginRepair(store, config)
 	for _, q := range corrupt {
 		old, expected := r.counted(q)
-		messages := r.count(classKey(nil, old.keyspace, classMessage), classKey(nil, old.keyspace, classMessage+1))
+		messages := r.count(keys.Prefix(nil, old.keyspace, keys.Message), keys.Prefix(nil, old.keyspace, keys.Message+1))
 		r.note(q, old, expected, messages)
 	}
 	return r.losses, r.err
@@ -141,10 +141,10 @@ func beginRepair(store Store, config Config) (r *repair, corrupt []*queue) {
 // the counters are lost.
 func (r *repair) counted(q *queue) (old *queue, messages int) {
 	old = newQueue(q.id, q.catalog, q.settings)
-	if !r.get(numberKey(nil, shardKeyspace, classCounts, uint64(q.id)), countsRecord{old}) {
+	if !r.get(keys.Numbered(nil, keys.ShardKeyspace, keys.Counts, uint64(q.id)), countsRecord{old}) {
 		return old, Unknown
 	}
-	return old, int(old.visible+old.delayed.count) + int(old.inFlight.expected)
+	return old, int(old.visible+old.delayed.Len()) + int(old.inFlight.expected)
 }
 
 // note adds a corrupt queue to the result.
@@ -165,11 +165,11 @@ func (r *repair) note(q, old *queue, expected, found int) {
 // split, a holding outbox keeps new transfers from overtaking those on the old route (transfer_reroute.go). If the record is lost, the
 // held entries therefore give a lower bound for settled.
 func (r *repair) repairOutboxes() {
-	isLost := !r.get(classKey(nil, shardKeyspace, classOutboxes), &r.outboxes)
-	r.eachShardKey(classOutboxEntry, func(key, value []byte) error {
+	isLost := !r.get(keys.InShard(nil, keys.Outboxes), &r.outboxes)
+	r.eachShardKey(keys.OutboxEntry, func(key, value []byte) error {
 		var o outboxEntry
-		b := r.outbox(binary.BigEndian.Uint32(key[prefixLen:]))
-		n := lastNumber(key)
+		b := r.outbox(keys.RouteOf(key))
+		n := keys.LastNumber(key)
 		if b.first == b.next {
 			b.first, b.next = n, n
 		}
@@ -188,7 +188,7 @@ func (r *repair) repairOutboxes() {
 	missing := 0
 	for _, b := range r.outboxes.boxes {
 		for n := b.first; n < b.next; n++ {
-			key := outboxEntryKey(nil, b.to, n)
+			key := keys.ForOutboxEntry(nil, b.to, n)
 			o := outboxEntry{}
 			if exists := r.get(key, &o); !exists || !r.loadRecord(&o, b.to, n) {
 				if exists {
@@ -207,7 +207,7 @@ func (r *repair) repairOutboxes() {
 		r.repairDetours()
 	}
 	if len(r.outboxes.boxes) > 0 {
-		r.put(classKey(nil, shardKeyspace, classOutboxes), &r.outboxes)
+		r.put(keys.InShard(nil, keys.Outboxes), &r.outboxes)
 	}
 }
 
@@ -215,20 +215,20 @@ func (r *repair) repairOutboxes() {
 // have lost one of their two records.
 func (r *repair) dropStale() {
 	var stale [][]byte
-	for _, class := range classesIn(queueMetadata) {
+	for _, class := range keys.QueueMetadata() {
 		r.eachShardKey(class, func(key, _ []byte) error {
-			id := lastNumber(key[:prefixLen+8])
-			task := lastNumber(key)
+			id := keys.QueueOf(key)
+			task := keys.LastNumber(key)
 			isComplete := true
-			if class == classTask || class == classProgress {
-				isComplete = r.has(taskKey(nil, classTask, ID(id), task)) && r.has(taskKey(nil, classProgress, ID(id), task))
+			if class == keys.Task || class == keys.Progress {
+				isComplete = r.has(keys.ForTask(nil, keys.Task, id, task)) && r.has(keys.ForTask(nil, keys.Progress, id, task))
 			}
-			if isComplete && r.has(numberKey(nil, shardKeyspace, classQueue, id)) {
+			if isComplete && r.has(keys.Numbered(nil, keys.ShardKeyspace, keys.Queue, id)) {
 				return nil
 			}
 
 			stale = append(stale, bytes.Clone(key))
-			if class == classCounts {
+			if class == keys.Counts {
 				r.losses = append(r.losses, Corruption{Queue: fmt.Sprintf("#%d", id), Lost: Unknown})
 			}
 			return nil
@@ -310,17 +310,17 @@ func (r *repair) verifyQueue(q *queue) error {
 // RecoverLatest restores frequently written keys that a scan of a corrupt store has missed. Their newest value is in a recent part of
 // the store, where latest may find it even if an older value is unreadable.
 func RecoverLatest(store Store, latest func(key []byte) ([]byte, error)) {
-	var keys [][]byte
-	for _, class := range classesIn(shardRecord) {
-		if class != classNodes {
-			keys = append(keys, classKey(nil, shardKeyspace, class))
+	var records [][]byte
+	for _, class := range keys.ShardRecords() {
+		if class != keys.Nodes {
+			records = append(records, keys.InShard(nil, class))
 		}
 	}
-	newMachine(store, Config{}).eachShardKey(classQueue, func(key, _ []byte) error {
-		keys = append(keys, numberKey(nil, shardKeyspace, classCounts, lastNumber(key)))
+	newMachine(store, Config{}).eachShardKey(keys.Queue, func(key, _ []byte) error {
+		records = append(records, keys.Numbered(nil, keys.ShardKeyspace, keys.Counts, keys.LastNumber(key)))
 		return nil
 	})
-	for _, key := range keys {
+	for _, key := range records {
 		if value, err := latest(key); err == nil {
 			store.Set(key, value)
 		}

@@ -9,13 +9,14 @@ import (
 	"slices"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
 // Orphan is a readable message that a repair or an export has found outside the queues that it keeps.
 type Orphan struct {
 	queue  string
-	at     position // when it entered the queue, and its ordinal or noOrdinal
+	at     keys.Position // when it entered the queue, and its ordinal or noOrdinal
 	record message
 }
 
@@ -25,13 +26,13 @@ const noOrdinal = math.MaxUint64
 func (s *Orphan) Message() *BackupMessage { return s.record.toBackup(s.queue, 0, 0, s.record.enqueued) }
 
 func newOrphan(queueName string, ordinal uint64, r *message) Orphan {
-	return Orphan{queueName, position{uint64(r.enqueued), ordinal}, *r}
+	return Orphan{queueName, keys.At(uint64(r.enqueued), ordinal), *r}
 }
 
 // orphanedTransfer assigns an outbox entry to the queue that it left, or to its target if it left none. ok is false for a filler.
 func (m *Machine) orphanedTransfer(to uint32, number uint64) (s Orphan, ok bool) {
 	var o outboxEntry
-	if !m.get(outboxEntryKey(nil, to, number), &o) || !m.loadRecord(&o, to, number) || o.Target == "" {
+	if !m.get(keys.ForOutboxEntry(nil, to, number), &o) || !m.loadRecord(&o, to, number) || o.Target == "" {
 		return s, false
 	}
 	if o.Reason == DeadLetter || o.Reason == Redrive {
@@ -140,9 +141,9 @@ func (x *extractor) extract(m *Machine, number int, cmd wire.Request) []Orphan {
 		}
 	case *IngestCommand:
 		for _, k := range c.Keys {
-			if r := new(message); k.Key != "" && k.Key[0] == classMessage && codec.Read([]byte(k.Value), r) == nil {
+			if r := new(message); k.Key != "" && k.Key[0] == keys.Message && codec.Read([]byte(k.Value), r) == nil {
 				name := cmp.Or(c.QueueName(), arrivalName(m.config.Shard, c.Number, r.dedup != ""))
-				x.add(newOrphan(name, lastNumber([]byte(k.Key)), r))
+				x.add(newOrphan(name, keys.LastNumber([]byte(k.Key)), r))
 			}
 		}
 	}

@@ -2,10 +2,10 @@ package queue
 
 import (
 	"crypto/sha256"
-	"encoding/binary"
 	"slices"
 	"strings"
 
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -29,7 +29,7 @@ func (r *Replay) NoteOutboxes(checkpoint Store, gaps func() int) {
 	before := gaps()
 	r.numbering.saved = map[uint32]uint64{}
 
-	if m.get(classKey(nil, shardKeyspace, classOutboxes), &m.outboxes) {
+	if m.get(keys.InShard(nil, keys.Outboxes), &m.outboxes) {
 		for _, b := range m.outboxes.boxes {
 			r.numbering.saved[b.to] = b.next
 		}
@@ -37,8 +37,8 @@ func (r *Replay) NoteOutboxes(checkpoint Store, gaps func() int) {
 	}
 
 	r.numbering.isLost = gaps() > before
-	m.eachShardKey(classOutboxEntry, func(key, _ []byte) error {
-		r.numbering.saved[binary.BigEndian.Uint32(key[prefixLen:])] = lastNumber(key) + 1
+	m.eachShardKey(keys.OutboxEntry, func(key, _ []byte) error {
+		r.numbering.saved[keys.RouteOf(key)] = keys.LastNumber(key) + 1
 		return nil
 	})
 }
@@ -162,9 +162,9 @@ func (r *Replay) AlignPending(m *Machine, shards []*Machine) {
 		r.alignOutbox(m, b.to, first, first+uint64(len(in.outcomes)))
 		for i, outcome := range in.outcomes {
 			var o outboxEntry
-			if outcome == Forwarded && m.get(outboxEntryKey(nil, b.to, first+uint64(i)), &o) && o.Target == "" {
+			if outcome == Forwarded && m.get(keys.ForOutboxEntry(nil, b.to, first+uint64(i)), &o) && o.Target == "" {
 				target.inbox(in.from).outcomes[i] = Rejected // a filler has no next shard
-				target.put(shardKey(nil, classInbox, in.from), target.inbox(in.from))
+				target.put(keys.ForRoute(nil, keys.Inbox, in.from), target.inbox(in.from))
 				target.changes.shard = true
 			}
 		}
@@ -228,7 +228,7 @@ func (r *Replay) alignOutbox(m *Machine, to uint32, first, end uint64) {
 				o.record = previous.record // saves memory
 			}
 			previous = o
-			m.unwatched().Delete(outboxEntryKey(nil, to, unread)) // SingleDelete requires that a key is set only once
+			m.unwatched().Delete(keys.ForOutboxEntry(nil, to, unread)) // SingleDelete requires that a key is set only once
 			surplus = append(surplus, o)
 			if fits(o) {
 				i = len(surplus) - 1
@@ -247,7 +247,7 @@ func (r *Replay) alignOutbox(m *Machine, to uint32, first, end uint64) {
 	all := slices.Concat(aligned, surplus)
 	shareRecords(all)
 	for i, o := range all { // a filler implies that all entries were read, so none is overwritten
-		m.put(outboxEntryKey(nil, to, first+uint64(i)), o)
+		m.put(keys.ForOutboxEntry(nil, to, first+uint64(i)), o)
 		b.next = max(b.next, first+uint64(i)+1)
 		m.changes.outboxes = true
 	}

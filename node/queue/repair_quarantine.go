@@ -2,10 +2,10 @@ package queue
 
 import (
 	"bytes"
-	"encoding/binary"
 	"math"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -79,7 +79,7 @@ func (s *watchedStore) Set(key, value []byte) {
 	case written == nil:
 	case IsMessage(key) && codec.Read(value, &o.record) == nil:
 		written[o.record.body]++
-	case key[prefixLen-1] == classOutboxEntry && codec.Read(value, &o) == nil:
+	case keys.ClassOf(key) == keys.OutboxEntry && codec.Read(value, &o) == nil:
 		written[o.record.body] = math.MaxInt32 // all copies share the record
 	}
 	s.Store.Set(key, value)
@@ -100,11 +100,11 @@ func (s *watchedStore) DeleteRange(lo, hi []byte) {
 // quarantineKey returns a copy of the key, because reading may overwrite the machine's key buffer.
 func (s *watchedStore) quarantineKey(key []byte) []byte {
 	key = bytes.Clone(key)
-	switch key[prefixLen-1] {
-	case classMessage:
+	switch keys.ClassOf(key) {
+	case keys.Message:
 		s.quarantineRange(key, append(key, 0))
-	case classOutboxEntry:
-		if orphan, ok := s.machine.orphanedTransfer(binary.BigEndian.Uint32(key[prefixLen:]), lastNumber(key)); ok {
+	case keys.OutboxEntry:
+		if orphan, ok := s.machine.orphanedTransfer(keys.RouteOf(key), keys.LastNumber(key)); ok {
 			s.replay.Quarantine(orphan)
 		}
 	}
@@ -112,7 +112,7 @@ func (s *watchedStore) quarantineKey(key []byte) []byte {
 }
 
 func (s *watchedStore) quarantineRange(lo, hi []byte) {
-	q := s.owner(lastNumber(lo[:8]))
+	q := s.owner(keys.KeyspaceOf(lo))
 	if q == nil { // the keys are a copy: of a queue that was rebuilt, or that another shard still serves
 		return
 	}
@@ -120,7 +120,7 @@ func (s *watchedStore) quarantineRange(lo, hi []byte) {
 	s.machine.each(lo, hi, func(key, value []byte) (more bool, err error) {
 		if r := new(message); IsMessage(key) {
 			if err = codec.Read(value, r); err == nil {
-				s.replay.Quarantine(newOrphan(q.name, lastNumber(key), r))
+				s.replay.Quarantine(newOrphan(q.name, keys.LastNumber(key), r))
 			}
 		}
 		return true, err

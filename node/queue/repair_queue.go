@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
+	"sqsd/node/queue/internal/set"
 	"sqsd/wire"
 )
 
@@ -31,10 +33,10 @@ func (r *repair) rebuild(q *queue) {
 
 	r.loadInFlight(old)
 	known := r.findStates(old)
-	r.eachPaged(numberKey(nil, old.keyspace, classMessage, 0), classKey(nil, old.keyspace, classMessage+1), func(key, value string) {
+	r.eachPaged(keys.Numbered(nil, old.keyspace, keys.Message, 0), keys.Prefix(nil, old.keyspace, keys.Message+1), func(key, value string) {
 		var m message
 		r.check(r.coder.Read(value, &m))
-		ordinal := lastNumber([]byte(key))
+		ordinal := keys.LastNumber([]byte(key))
 
 		if wire.IsScheduled(ordinal) {
 			r.storeScheduled(q, ordinal, &m)
@@ -95,10 +97,10 @@ func (r *repair) copyKept(old, q *queue) (lost int) {
 		taken[o.ordinal] = taken[o.ordinal] || o.origin == q.id
 	}
 
-	r.eachPaged(old.keptKey(nil, 0), classKey(nil, old.keyspace, classKept+1), func(key, value string) {
+	r.eachPaged(old.keptKey(nil, 0), keys.Prefix(nil, old.keyspace, keys.Kept+1), func(key, value string) {
 		var k keptMessage
 		r.check(r.coder.Read(value, &k))
-		position := lastNumber([]byte(key))
+		position := keys.LastNumber([]byte(key))
 		s := q.kept.find(position)
 		switch {
 		case taken[k.ordinal], r.exists(q, k.ordinal), s == nil && position <= q.kept.last:
@@ -139,8 +141,8 @@ func (r *repair) transfersBefore(q *queue) (n uint64) {
 
 // findStates returns a function that looks up a message's state in all indexes of old. That function returns nil if no state has survived.
 func (r *repair) findStates(old *queue) func(at *stored) *state {
-	visible := r.hasKeys(classKey(nil, old.keyspace, classVisible), classKey(nil, old.keyspace, classVisible+1))
-	delayed := r.hasKeys(classKey(nil, old.keyspace, classDelayed), classKey(nil, old.keyspace, classDelayed+1))
+	visible := r.hasKeys(keys.Prefix(nil, old.keyspace, keys.Visible), keys.Prefix(nil, old.keyspace, keys.Visible+1))
+	delayed := r.hasKeys(keys.Prefix(nil, old.keyspace, keys.Delayed), keys.Prefix(nil, old.keyspace, keys.Delayed+1))
 
 	return func(at *stored) *state {
 		if s := old.inFlight.find(at.ordinal); s != nil {
@@ -148,11 +150,11 @@ func (r *repair) findStates(old *queue) func(at *stored) *state {
 		}
 		for _, group := range []string{at.group, ownGroup(at.ordinal), retryGroup(at.group)} {
 			s := &state{ordinal: at.ordinal, group: group}
-			if visible && r.get(elementKey(nil, old.keyspace, s), s) {
+			if visible && r.get(set.Key(nil, old.keyspace, s), s) {
 				return s
 			}
 		}
-		if w := old.asDelayed(&at.header, &state{ordinal: at.ordinal}); delayed && r.get(elementKey(nil, old.keyspace, w), w) {
+		if w := old.asDelayed(&at.header, &state{ordinal: at.ordinal}); delayed && r.get(set.Key(nil, old.keyspace, w), w) {
 			return &w.state
 		}
 		return nil
@@ -181,8 +183,8 @@ func (r *repair) eachPaged(lo, hi []byte, f func(key, value string)) {
 
 // restoreDedupRecords copies the deduplication state of a FIFO queue into its new keyspace.
 func (r *repair) restoreDedupRecords(old, q *queue) {
-	r.eachPaged(classKey(nil, old.keyspace, classSend), classKey(nil, old.keyspace, classAttempt+1), func(key, value string) {
-		r.restoreDedupRecord(q, key[prefixLen-1:], value)
+	r.eachPaged(keys.Prefix(nil, old.keyspace, keys.Send), keys.Prefix(nil, old.keyspace, keys.Attempt+1), func(key, value string) {
+		r.restoreDedupRecord(q, key[keys.PrefixLen-1:], value)
 		r.maybeCommit(q)
 	})
 }
@@ -191,7 +193,7 @@ func (r *repair) restoreDedupRecords(old, q *queue) {
 func (r *repair) restoreDedupRecord(q *queue, key, value string) {
 	e := dedupRecord{class: key[0], id: key[1:]}
 	var what codec.Record
-	if e.class == classSend {
+	if e.class == keys.Send {
 		var s acceptedSend
 		r.check(r.coder.Read(value, &s))
 		end := 2 + int(key[1])
@@ -211,7 +213,7 @@ func (r *repair) restoreDedupRecord(q *queue, key, value string) {
 	}
 
 	q.recorded = max(q.recorded, e.number)
-	q.dedupRecords.add(r.Machine, q.keyspace, &e)
+	q.dedupRecords.Add(r.sets(), q.keyspace, &e)
 	r.put(e.valueKey(nil, q.keyspace), what)
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -268,7 +269,7 @@ func (r *Replay) ApplyMissedDeletes(store Store) (found bool, err error) {
 	for _, h := range r.effective() {
 		q := corrupt[h.nonce]
 		if q != nil && !r.mayBeRenumbered(q, h.ordinal) && m.exists(q, h.ordinal) && m.readMessage(q, h.ordinal).source == "" {
-			m.store.Delete(numberKey(nil, q.keyspace, classMessage, h.ordinal))
+			m.store.Delete(keys.Numbered(nil, q.keyspace, keys.Message, h.ordinal))
 			found = true
 		}
 	}

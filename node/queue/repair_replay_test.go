@@ -3,6 +3,7 @@ package queue
 import (
 	"testing"
 
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -90,7 +91,7 @@ func TestReplayRepairsIngestedQueue(t *testing.T) {
 		chunk, _ := parent.NextChunk(after, 1)
 		if after, isComplete = chunk.Until, chunk.Last; isComplete {
 			for _, key := range keysOf(store) {
-				if key[8] == classMessage || key[8] == classTurn {
+				if key[8] == keys.Message || key[8] == keys.Turn {
 					store.Delete([]byte(key))
 					break
 				}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -46,11 +47,11 @@ func (s *splitRepair) repair(shard uint32, lostKeys ...[]byte) {
 	s.replay[shard].Watch(s.shards[shard])
 }
 
-func splitKey() []byte { return classKey(nil, shardKeyspace, classSplit) }
+func splitKey() []byte { return keys.InShard(nil, keys.Split) }
 
 func (s *splitRepair) catalogKey(name string) []byte {
 	q, _ := s.shards[0].names.Get(name)
-	return numberKey(nil, shardKeyspace, classQueue, uint64(q.id))
+	return keys.Numbered(nil, keys.ShardKeyspace, keys.Queue, uint64(q.id))
 }
 
 // redo replays commands on a repaired shard.
@@ -171,7 +172,7 @@ func TestReconcileRestartsCopyOfRepairedQueue(t *testing.T) {
 	chunks := s.chunks("a")
 	applyRound(s.shards[1], 1000, chunks[0])
 	q, _ := s.shards[0].names.Get("a")
-	s.repair(0, numberKey(nil, q.keyspace, classMessage, 1))
+	s.repair(0, keys.Numbered(nil, q.keyspace, keys.Message, 1))
 	s.reconcile()
 	for after, done := chunks[0].Until, false; !done; {
 		chunk, _ := s.shards[0].NextChunk(after, 1)

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -29,7 +30,7 @@ func TestRepairKeepsSurvivingMessages(t *testing.T) {
 		gone := loseKeys(t, store)
 		left := records(store)
 		m, losses := repaired(t, store, p.config)
-		isCounted := !slices.ContainsFunc(gone, func(key string) bool { return key[8] == classQueue || key[8] == classCounts })
+		isCounted := !slices.ContainsFunc(gone, func(key string) bool { return key[8] == keys.Queue || key[8] == keys.Counts })
 		reported := 0
 		for _, d := range losses {
 			reported += d.Lost
@@ -69,7 +70,7 @@ func TestRepairToleratesAnyLostKey(t *testing.T) {
 func TestRepairChoosesRoutableNames(t *testing.T) {
 	m, store := filled(t)
 	for _, q := range m.queues {
-		store.Delete(numberKey(nil, shardKeyspace, classQueue, uint64(q.id)))
+		store.Delete(keys.Numbered(nil, keys.ShardKeyspace, keys.Queue, uint64(q.id)))
 	}
 	next := func(name string, shard uint32) uint32 { return shard + 1 + uint32(strings.Count(name, "1")%2) }
 	m, losses := repaired(t, store, Config{Shard: 2, ShardOf: func(string) uint32 { return 1 }, NextShard: next})
@@ -92,7 +93,7 @@ func TestRepairDoesNotReuseTaskNumbers(t *testing.T) {
 	applyRound(m, 3000, &wire.CreateQueueRequest{QueueName: failed.Name}, send, start)
 	applyRound(m, 4000, &TickCommand{})
 	q, _ := m.names.Get(failed.Name)
-	store.Delete(taskKey(nil, classTask, q.id, q.tasks[0].number))
+	store.Delete(keys.ForTask(nil, keys.Task, uint64(q.id), q.tasks[0].number))
 
 	m, _ = repaired(t, store, Config{ShardOf: elsewhere})
 	box := m.outboxTo(1)
@@ -110,7 +111,7 @@ func TestRepairEndsTasksThatAwaitLostTransfers(t *testing.T) {
 	start := &wire.StartMessageMoveTaskRequest{Source: testRef.Name, DestinationARN: wire.QueueARN("r", "0", "elsewhere")}
 	applyRound(m, 1000, &wire.CreateQueueRequest{QueueName: testRef.Name}, send, send, start)
 	applyRound(m, 2000, &SettleCommand{To: 1, Outcomes: []Outcome{Rejected}})
-	store.Delete(outboxEntryKey(nil, 1, 1))
+	store.Delete(keys.ForOutboxEntry(nil, 1, 1))
 
 	m, _ = repaired(t, store, config)
 	if got := m.MoveTasks()[0].Status; got != wire.MoveTaskFailed {
@@ -126,7 +127,7 @@ func TestRepairKeepsLaterTransfersOfPurgedQueue(t *testing.T) {
 	reject := &SettleCommand{To: 1, Outcomes: []Outcome{Rejected}}
 	applyRound(m, 1000, &wire.CreateQueueRequest{QueueName: testRef.Name}, send, start)
 	applyRound(m, 2000, reject, &wire.PurgeQueueRequest{QueueRef: testRef})
-	store.Delete(classKey(nil, shardKeyspace, classOutboxes))
+	store.Delete(keys.InShard(nil, keys.Outboxes))
 
 	m, _ = repaired(t, store, config)
 	applyRound(m, 3000, send, start)
@@ -148,7 +149,7 @@ func TestRepairOfLostCountersIgnoresTransfersOfOtherQueues(t *testing.T) {
 	applyRound(m, 4000, start("older"))
 	applyRound(m, 5000)
 	q, _ := m.names.Get(testRef.Name)
-	store.Delete(numberKey(nil, shardKeyspace, classCounts, uint64(q.id)))
+	store.Delete(keys.Numbered(nil, keys.ShardKeyspace, keys.Counts, uint64(q.id)))
 
 	m, losses := repaired(t, store, config)
 	applyRound(m, 6000, &SettleCommand{To: 1, Outcomes: []Outcome{Rejected, Rejected}})
@@ -161,7 +162,7 @@ func TestRepairDoesNotReuseOriginOfTransfer(t *testing.T) {
 	store := newMemoryStore()
 	orphan := fillerTransfer()
 	orphan.origin = 7
-	newMachine(store, Config{}).put(outboxEntryKey(nil, 1, 0), orphan)
+	newMachine(store, Config{}).put(keys.ForOutboxEntry(nil, 1, 0), orphan)
 
 	if m, _ := repaired(t, store, Config{ShardOf: elsewhere}); ID(m.newNumber()) <= orphan.origin {
 		t.Error("a new queue can get the ID of a lost one, and with it its rejected transfers")
@@ -200,17 +201,17 @@ func repaired(t interface{ Fatal(...any) }, store Store, config Config) (*Machin
 
 // loseKeys deletes random key ranges and scattered keys, and returns the deleted keys.
 func loseKeys(t *rapid.T, s *memoryStore) (lost []string) {
-	keys := keysOf(s)
-	if len(keys) == 0 {
+	all := keysOf(s)
+	if len(all) == 0 {
 		return nil
 	}
 	for range rapid.IntRange(0, 3).Draw(t, "holes") {
-		first := rapid.IntRange(0, len(keys)-1).Draw(t, "first")
-		last := rapid.IntRange(first, min(first+30, len(keys)-1)).Draw(t, "last")
-		lost = append(lost, keys[first:last+1]...)
+		first := rapid.IntRange(0, len(all)-1).Draw(t, "first")
+		last := rapid.IntRange(first, min(first+30, len(all)-1)).Draw(t, "last")
+		lost = append(lost, all[first:last+1]...)
 	}
 	if rapid.Bool().Draw(t, "many") {
-		for _, key := range keys {
+		for _, key := range all {
 			if rapid.IntRange(0, 9).Draw(t, "lost") == 0 {
 				lost = append(lost, key)
 			}
@@ -227,7 +228,7 @@ func records(s *memoryStore) map[string]int {
 	ids := map[string]int{}
 	s.values.Scan(func(key, value string) bool {
 		var r message
-		if key[8] == classMessage && codec.Read([]byte(value), &r) == nil {
+		if key[8] == keys.Message && codec.Read([]byte(value), &r) == nil {
 			ids[r.id.String()]++
 		}
 		return true

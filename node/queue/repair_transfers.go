@@ -1,6 +1,9 @@
 package queue
 
-import "sqsd/wire"
+import (
+	"sqsd/node/queue/internal/keys"
+	"sqsd/wire"
+)
 
 // AlignTransfers must be called before each log command is applied to a repaired machine. It aligns the numbers of transfers and
 // migrations with the command, because the machine may have lost them or may not have repeated all of them.
@@ -53,9 +56,9 @@ func (m *Machine) renumber(b *outbox, first uint64) {
 
 	for n := b.next; n > b.first; n-- {
 		var o outboxEntry
-		m.get(outboxEntryKey(nil, b.to, n-1), &o)
-		m.unwatched().Delete(outboxEntryKey(nil, b.to, n-1))
-		m.put(outboxEntryKey(nil, b.to, n-1+first-b.first), &o)
+		m.get(keys.ForOutboxEntry(nil, b.to, n-1), &o)
+		m.unwatched().Delete(keys.ForOutboxEntry(nil, b.to, n-1))
+		m.put(keys.ForOutboxEntry(nil, b.to, n-1+first-b.first), &o)
 	}
 
 	b.first, b.next = first, b.next+first-b.first
@@ -67,7 +70,7 @@ func (m *Machine) renumber(b *outbox, first uint64) {
 func ReconcileTransfers(shards []Store) error {
 	for _, store := range shards {
 		m := newMachine(store, Config{})
-		m.get(classKey(nil, shardKeyspace, classSplit), &m.split)
+		m.get(keys.InShard(nil, keys.Split), &m.split)
 		if m.split.arriving.number != 0 {
 			m.dropArrival()
 			m.saveSplit()
@@ -79,14 +82,14 @@ func ReconcileTransfers(shards []Store) error {
 
 	for from, store := range shards {
 		sender := newMachine(store, Config{})
-		sender.get(classKey(nil, shardKeyspace, classOutboxes), &sender.outboxes)
-		sender.get(classKey(nil, shardKeyspace, classRecovery), &sender.recovery)
+		sender.get(keys.InShard(nil, keys.Outboxes), &sender.outboxes)
+		sender.get(keys.InShard(nil, keys.Recovery), &sender.recovery)
 
 		for to, store := range shards {
 			receiver := newMachine(store, Config{})
 			for _, lane := range lanes {
 				in := &inbox{from: uint32(from) | lane}
-				receiver.get(shardKey(nil, classInbox, in.from), in)
+				receiver.get(keys.ForRoute(nil, keys.Inbox, in.from), in)
 				next, current := sender.outboxNumber(in.next())
 				if !current { // the receiver accepts any gap to a later epoch
 					continue
@@ -96,7 +99,7 @@ func ReconcileTransfers(shards []Store) error {
 				if next < out.first {
 					in.first = sender.recovery.base() + out.first
 					in.outcomes = nil
-					receiver.put(shardKey(nil, classInbox, in.from), in)
+					receiver.put(keys.ForRoute(nil, keys.Inbox, in.from), in)
 				}
 				if next > out.next {
 					sender.skipTo(sender.outbox(out.to), next)
@@ -122,9 +125,9 @@ func (m *Machine) skipTo(b *outbox, next uint64) {
 		b.first, b.next = next, next
 	}
 	for ; b.next < next; b.next++ {
-		m.put(outboxEntryKey(nil, b.to, b.next), fillerTransfer())
+		m.put(keys.ForOutboxEntry(nil, b.to, b.next), fillerTransfer())
 	}
-	m.put(classKey(nil, shardKeyspace, classOutboxes), &m.outboxes)
+	m.put(keys.InShard(nil, keys.Outboxes), &m.outboxes)
 }
 
 // fillerTransfer returns a placeholder transfer that every shard rejects.

@@ -99,13 +99,13 @@ func (m *Machine) changeAttributes(q *queue, req *wire.SetQueueAttributesRequest
 func (m *Machine) queueAttributes(q *queue) wire.Pairs {
 	all := slices.Concat(q.attributes, wire.Pairs{
 		{Name: wire.AttrMessages, Value: strconv.FormatUint(q.visible, 10)},
-		{Name: wire.AttrMessagesDelayed, Value: strconv.FormatUint(q.delayed.count, 10)},
+		{Name: wire.AttrMessagesDelayed, Value: strconv.FormatUint(q.delayed.Len(), 10)},
 		{Name: wire.AttrMessagesNotVisible, Value: strconv.Itoa(q.inFlight.len())},
 		{Name: wire.AttrCreatedTimestamp, Value: strconv.FormatInt(int64(q.created/second), 10)},
 		{Name: wire.AttrLastModifiedTimestamp, Value: strconv.FormatInt(int64(q.modified/second), 10)},
 		{Name: wire.AttrQueueARN, Value: m.arn(q.name)},
 	})
-	if n := q.inFlight.inBackoff.len(); n > 0 {
+	if n := q.inFlight.inBackoff.Len(); n > 0 {
 		all = append(all, wire.Pair{Name: wire.AttrMessagesInBackoff, Value: strconv.Itoa(n)})
 	}
 

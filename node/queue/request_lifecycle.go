@@ -2,6 +2,8 @@ package queue
 
 import (
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
+	"sqsd/node/queue/internal/set"
 	"sqsd/wire"
 )
 
@@ -66,13 +68,13 @@ func (m *Machine) newNumber() uint64 {
 func (m *Machine) register(q *queue) {
 	m.queues[q.id] = q
 	m.directory(q.resource().Kind).Set(q.resource().Name, q)
-	m.timers.push(q)
-	m.sweeps.push(q)
+	m.timers.Push(q)
+	m.sweeps.Push(q)
 	m.index(q)
 }
 
 func (m *Machine) saveCatalog(q *queue) {
-	m.put(numberKey(m.key[:0], shardKeyspace, classQueue, uint64(q.id)), &q.catalog)
+	m.put(keys.Numbered(m.key[:0], keys.ShardKeyspace, keys.Queue, uint64(q.id)), &q.catalog)
 }
 
 // deleteQueue deletes a queue and its messages. A tombstone blocks the name for Limits.DeletedQueueWindow.
@@ -87,7 +89,7 @@ func (m *Machine) deleteQueue(q *queue, _ *wire.DeleteQueueRequest) Result {
 	if m.limits.DeletedQueueWindow > 0 {
 		t := tombstone{m.deletions, q.name, m.now}
 		m.deletions++
-		m.put(numberKey(m.key[:0], shardKeyspace, classTombstone, t.number), &t)
+		m.put(keys.Numbered(m.key[:0], keys.ShardKeyspace, keys.Tombstone, t.number), &t)
 		m.tombstones = append(m.tombstones, t)
 		m.deletedNames[t.name] = t
 	}
@@ -103,8 +105,8 @@ func (m *Machine) removeQueue(q *queue) {
 	m.removeMessages(q)
 	m.removeTasks(q)
 
-	m.store.Delete(numberKey(m.key[:0], shardKeyspace, classQueue, uint64(q.id)))
-	m.store.Delete(numberKey(m.key[:0], shardKeyspace, classCounts, uint64(q.id)))
+	m.store.Delete(keys.Numbered(m.key[:0], keys.ShardKeyspace, keys.Queue, uint64(q.id)))
+	m.store.Delete(keys.Numbered(m.key[:0], keys.ShardKeyspace, keys.Counts, uint64(q.id)))
 
 	delete(m.queues, q.id)
 	m.directory(q.resource().Kind).Delete(q.resource().Name)
@@ -120,7 +122,7 @@ func (m *Machine) removeMessages(q *queue) {
 	m.singletons.dropKeyspace(q.keyspace)
 	m.groups.DeleteFunc(func(key groupKey) bool { return key.keyspace == q.keyspace }) // they would pin a deleted queue
 	m.emit(q, 0, Event{Kind: Cleared})
-	m.store.DeleteRange(classKey(nil, q.keyspace, 0), classKey(nil, q.keyspace+1, 0))
+	m.store.DeleteRange(keys.Prefix(nil, q.keyspace, 0), keys.Prefix(nil, q.keyspace+1, 0))
 }
 
 // purgeQueue deletes all messages at once, without reading them.
@@ -147,12 +149,12 @@ func (m *Machine) newKeyspace(q *queue) {
 	m.saveCatalog(q)
 
 	q.counts = counts{next: q.next, turnCount: q.turnCount, bucket: q.bucket, scheduled: q.scheduled.emptied(), Statistics: q.Statistics}
-	q.fresh = set[run, *run]{}
-	q.turns = set[turn, *turn]{}
-	q.delayed = set[delayed, *delayed]{}
-	q.retries = set[turn, *turn]{}
-	q.ages = set[age, *age]{}
-	q.dedupRecords = set[dedupRecord, *dedupRecord]{}
+	q.fresh = set.Set[run, *run]{}
+	q.turns = set.Set[turn, *turn]{}
+	q.delayed = set.Set[delayed, *delayed]{}
+	q.retries = set.Set[turn, *turn]{}
+	q.ages = set.Set[age, *age]{}
+	q.dedupRecords = set.Set[dedupRecord, *dedupRecord]{}
 	q.ungrouped = group{}
 	q.inFlight = newInFlightSet()
 	q.sizes = nil
@@ -202,7 +204,7 @@ func (m *Machine) pruneTombstones() {
 
 		t := m.tombstones[0]
 		m.tombstones = m.tombstones[1:]
-		m.store.Delete(numberKey(m.key[:0], shardKeyspace, classTombstone, t.number))
+		m.store.Delete(keys.Numbered(m.key[:0], keys.ShardKeyspace, keys.Tombstone, t.number))
 		if m.deletedNames[t.name] == t {
 			delete(m.deletedNames, t.name)
 		}

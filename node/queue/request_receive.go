@@ -110,14 +110,14 @@ func (m *Machine) mayJoin(q *queue, g *group, taken []*state) bool {
 	if !q.redeliversAlone || len(taken) == 0 {
 		return true
 	}
-	g.visible.fill(m, q.keyspace, 1)
-	return m.err == nil && taken[0].receives == 1 && g.visible.at(0).receives == 0
+	g.visible.Fill(m.sets(), q.keyspace, 1)
+	return m.err == nil && taken[0].receives == 1 && g.visible.At(0).receives == 0
 }
 
 // takeFirst detaches and returns the first visible message of a group, or nil on a storage error. The caller must call updateGroup.
 func (m *Machine) takeFirst(q *queue, g *group) *state {
 	isFresh := g == &q.ungrouped && q.freshCount > 0
-	if isFresh && q.nextFresh() < g.visible.first().first {
+	if isFresh && q.nextFresh() < g.visible.First().First {
 		s := &state{ordinal: q.nextFresh()}
 		m.takeFresh(q, 1)
 		return s
@@ -126,13 +126,13 @@ func (m *Machine) takeFirst(q *queue, g *group) *state {
 	if isFresh {
 		m.probe(ProbeOvertakes)
 	}
-	g.visible.fill(m, q.keyspace, 1)
+	g.visible.Fill(m.sets(), q.keyspace, 1)
 	if m.err != nil {
 		return nil
 	}
 
-	s := *g.visible.at(0)
-	g.visible.remove(m, q.keyspace, &s)
+	s := *g.visible.At(0)
+	g.visible.Remove(m.sets(), q.keyspace, &s)
 	return &s
 }
 

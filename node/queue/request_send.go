@@ -194,9 +194,9 @@ func (m *Machine) storeMessage(q *queue, ordinal uint64, r *message, s *state) {
 	s.group = r.group
 	m.indexAge(q, r, s)
 
-	mustQueue := q.isFIFO && q.behind && q.delayed.count > 0 // do not overtake delayed messages that await a step
+	mustQueue := q.isFIFO && q.behind && q.delayed.Len() > 0 // do not overtake delayed messages that await a step
 	if w := q.asDelayed(&r.header, s); s.token == 0 && (q.endOfDelay(w) > m.now || mustQueue) {
-		q.delayed.add(m, q.keyspace, w)
+		q.delayed.Add(m.sets(), q.keyspace, w)
 	} else {
 		m.hide(q, s)
 	}
@@ -206,7 +206,7 @@ func (m *Machine) storeMessage(q *queue, ordinal uint64, r *message, s *state) {
 func (m *Machine) indexAge(q *queue, r *message, s *state) {
 	if q.isOutOfOrder(s.ordinal, &r.header) {
 		s.sent = r.sent
-		q.ages.add(m, q.keyspace, &age{r.sent, s.ordinal})
+		q.ages.Add(m.sets(), q.keyspace, &age{r.sent, s.ordinal})
 	}
 }
 

@@ -437,7 +437,7 @@ func (s *script) counts(name string) string {
 		return "no such queue\n"
 	}
 	q := s.machine.queues[id]
-	out := fmt.Sprintf("visible %d, in flight %d, delayed %d", q.visible, q.inFlight.len(), q.delayed.count)
+	out := fmt.Sprintf("visible %d, in flight %d, delayed %d", q.visible, q.inFlight.len(), q.delayed.Len())
 	if q.receivable(s.machine.limits.MaxInFlight) != int(q.visible) {
 		out += fmt.Sprintf("; %d can be received", s.machine.Visible(id))
 	}

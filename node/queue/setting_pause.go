@@ -25,7 +25,7 @@ func (q *queue) allowance() int {
 	}
 	n := q.bucket.tokens(q.rate)
 	if q.maxHeld > 0 {
-		n = min(n, q.maxHeld-q.inFlight.held.len())
+		n = min(n, q.maxHeld-q.inFlight.held.Len())
 	}
 	return max(0, n)
 }

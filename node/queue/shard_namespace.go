@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -57,7 +58,7 @@ func (m *Machine) arn(queueName string) string { return m.currentNamespace().ARN
 
 func (m *Machine) setNamespace(n Namespace) {
 	m.namespace = n
-	m.put(classKey(m.key[:0], shardKeyspace, classNamespace), &m.namespace)
+	m.put(keys.InShard(m.key[:0], keys.Namespace), &m.namespace)
 }
 
 // GetNamespaceCommand reads the shard's [Namespace].

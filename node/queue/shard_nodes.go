@@ -2,6 +2,7 @@ package queue
 
 import (
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -48,7 +49,7 @@ func (m *Machine) putNodes(c *PutNodesCommand) Result {
 	has := m.nodes()
 	if c.Version > has.Version {
 		has = &c.Nodes
-		m.put(classKey(m.key[:0], shardKeyspace, classNodes), has)
+		m.put(keys.InShard(m.key[:0], keys.Nodes), has)
 	}
 	return Result{Response: has}
 }
@@ -57,6 +58,6 @@ func (m *Machine) getNodes(*GetNodesCommand) Result { return Result{Response: m.
 
 func (m *Machine) nodes() *Nodes {
 	n := &Nodes{}
-	m.get(classKey(m.key[:0], shardKeyspace, classNodes), n)
+	m.get(keys.InShard(m.key[:0], keys.Nodes), n)
 	return n
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -29,7 +30,7 @@ func (r *recovery) Code(c *codec.Coder) {
 }
 
 func (m *Machine) saveRecovery() {
-	m.put(classKey(m.key[:0], shardKeyspace, classRecovery), &m.recovery)
+	m.put(keys.InShard(m.key[:0], keys.Recovery), &m.recovery)
 }
 
 // epochShift is the position of the epoch in the numbers of transfers and migrations.
@@ -117,7 +118,7 @@ func (m *Machine) resetImport(*ResetImportCommand) Result {
 
 	first, _ := slices.BinarySearchFunc(m.inboxes, uint32(ImportRoute(0)), compareInbox)
 	for _, box := range m.inboxes[first:] {
-		m.store.Delete(shardKey(m.key[:0], classInbox, box.from))
+		m.store.Delete(keys.ForRoute(m.key[:0], keys.Inbox, box.from))
 	}
 	m.inboxes = append([]inbox(nil), m.inboxes[:first]...) // an empty list must be nil, to equal its loaded form
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -102,7 +103,7 @@ func TestRepairAfterRecovery(t *testing.T) {
 		source.do(sendOne, receive, receive)
 		settle := transfer()
 		if c.losesEpoch {
-			source.disk.Delete(classKey(nil, shardKeyspace, classRecovery))
+			source.disk.Delete(keys.InShard(nil, keys.Recovery))
 			source.reopen()
 		}
 		if c.replaysSettle {

@@ -2,6 +2,7 @@ package queue
 
 import (
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -95,7 +96,7 @@ func (m *Machine) putUsers(c *PutUsersCommand) Result {
 	}
 
 	if next := c.AppliedTo(stored); next.Version > m.users && m.err == nil {
-		m.put(classKey(m.key[:0], shardKeyspace, classUsers), &next)
+		m.put(keys.InShard(m.key[:0], keys.Users), &next)
 		m.setUsers(next)
 	}
 	return m.getUsers(&GetUsersCommand{})
@@ -103,7 +104,7 @@ func (m *Machine) putUsers(c *PutUsersCommand) Result {
 
 // Users returns the stored user database.
 func (m *Machine) Users() (u Users) {
-	m.get(classKey(m.key[:0], shardKeyspace, classUsers), &u)
+	m.get(keys.InShard(m.key[:0], keys.Users), &u)
 	return u
 }
 

@@ -2,6 +2,7 @@ package queue
 
 import (
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -44,7 +45,7 @@ func (s *split) Code(c *codec.Coder) {
 	s.arriving.code(c)
 }
 
-func (m *Machine) saveSplit() { m.put(classKey(m.key[:0], shardKeyspace, classSplit), &m.split) }
+func (m *Machine) saveSplit() { m.put(keys.InShard(m.key[:0], keys.Split), &m.split) }
 
 // AnnouncedShards returns the highest shard count that a split has announced to this shard, or 0.
 func (m *Machine) AnnouncedShards() int { return int(m.split.shards) }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -86,7 +87,7 @@ func (m *Machine) hasTransfers(q *queue) (found bool) {
 		if b.hasCopies() {
 			continue
 		}
-		m.each(outboxEntryKey(nil, b.to, b.first), outboxEntryKey(nil, b.to, b.next), func(_, value []byte) (bool, error) {
+		m.each(keys.ForOutboxEntry(nil, b.to, b.first), keys.ForOutboxEntry(nil, b.to, b.next), func(_, value []byte) (bool, error) {
 			var o outboxEntry
 			err := m.coder.Read(string(value), &o)
 			found = found || o.origin == q.id
@@ -125,8 +126,8 @@ func (m *Machine) isFrozen(q *queue) bool {
 // noteChange appends a written or deleted key to the change log if its queue is being copied. The change log is replicated state, so all
 // replicas must log the same keys in the same order.
 func (m *Machine) noteChange(key []byte) {
-	if s := &m.split; s.keyspace != 0 && lastNumber(key[:8]) == s.keyspace && s.since == never {
-		m.store.Store.Set(numberKey(nil, s.keyspace, classChange, m.newNumber()), key[8:])
+	if s := &m.split; s.keyspace != 0 && keys.KeyspaceOf(key) == s.keyspace && s.since == never {
+		m.store.Store.Set(keys.Numbered(nil, s.keyspace, keys.Change, m.newNumber()), key[8:])
 	}
 }
 
@@ -162,8 +163,8 @@ func (m *Machine) freezeMigrating(*FreezeCommand) Result {
 
 // freeze stops the timers, the move task and the steps of a queue.
 func (m *Machine) freeze(q *queue) {
-	m.timers.remove(q)
-	m.sweeps.remove(q)
+	m.timers.Remove(q)
+	m.sweeps.Remove(q)
 	m.markIdle(q)
 	m.setBehind(q, false)
 	q.due, q.sweepDue = never, never
@@ -172,10 +173,10 @@ func (m *Machine) freeze(q *queue) {
 // CopyLag estimates how many changes remain to be copied once the new shard has all keys up to after. It returns math.MaxUint64 if the
 // copy has not reached the change log yet.
 func (m *Machine) CopyLag(after string) uint64 {
-	if after == "" || after[0] != classChange {
+	if after == "" || after[0] != keys.Change {
 		return math.MaxUint64
 	}
-	return m.numbers - lastNumber([]byte(after))
+	return m.numbers - keys.LastNumber([]byte(after))
 }
 
 // ChunkShare estimates the fraction of a chunk of maxBytes needed to copy a request's messages. bytes is the request's encoded size.
@@ -217,8 +218,8 @@ func (m *Machine) NextChunk(after string, maxBytes int) (cmd *IngestCommand, to 
 	cmd.Since = s.since
 	m.addKeys(cmd, q, maxBytes)
 	if cmd.Last && !cmd.IsPrecopy() {
-		cmd.Catalog = m.raw(classQueue, q.id)
-		cmd.Counts = m.raw(classCounts, q.id)
+		cmd.Catalog = m.raw(keys.Queue, q.id)
+		cmd.Counts = m.raw(keys.Counts, q.id)
 		for _, t := range q.tasks {
 			cmd.Tasks = append(cmd.Tasks, StoredTask{string(m.coder.Append(nil, t)), string(m.coder.Append(nil, &t.taskProgress))})
 		}
@@ -241,7 +242,7 @@ func (m *Machine) addKeys(cmd *IngestCommand, q *queue, maxBytes int) {
 		m.bound = copyBound{m.split.migration, q.next}
 	}
 
-	lo, hi := classKey(nil, q.keyspace, 0), classKey(nil, q.keyspace+1, 0)
+	lo, hi := keys.Prefix(nil, q.keyspace, 0), keys.Prefix(nil, q.keyspace+1, 0)
 	prefix := lo[:8:8]
 	if cmd.After != "" {
 		lo = append(append(prefix, cmd.After...), 0)
@@ -254,7 +255,7 @@ func (m *Machine) addKeys(cmd *IngestCommand, q *queue, maxBytes int) {
 		at := string(key[8:])
 		exists := true
 		k := StoredKey{at, string(value)}
-		isChange := at[0] == classChange
+		isChange := at[0] == keys.Change
 		if isChange {
 			k.Key = string(value)
 			value, exists = m.valueOf(append(prefix, k.Key...))
@@ -282,8 +283,8 @@ func (m *Machine) addKeys(cmd *IngestCommand, q *queue, maxBytes int) {
 		return true, nil
 	}
 
-	skipFrom := numberKey(nil, q.keyspace, classMessage, m.bound.ordinal)
-	skipTo := numberKey(nil, q.keyspace, classMessage, wire.FirstScheduledPosition)
+	skipFrom := keys.Numbered(nil, q.keyspace, keys.Message, m.bound.ordinal)
+	skipTo := keys.Numbered(nil, q.keyspace, keys.Message, wire.FirstScheduledPosition)
 	if bytes.Compare(lo, skipFrom) < 0 {
 		m.each(lo, skipFrom, add)
 	}
@@ -297,7 +298,7 @@ func (m *Machine) addKeys(cmd *IngestCommand, q *queue, maxBytes int) {
 
 // raw returns the encoded catalog or counters record of a queue.
 func (m *Machine) raw(class byte, id ID) string {
-	value, err := m.store.Get(numberKey(nil, shardKeyspace, class, uint64(id)))
+	value, err := m.store.Get(keys.Numbered(nil, keys.ShardKeyspace, class, uint64(id)))
 	m.check(err)
 	return string(value)
 }
@@ -357,7 +358,7 @@ func (m *Machine) forward(o *outboxEntry, from uint32, key idKey) Outcome {
 
 func (m *Machine) appendToOutbox(o *outboxEntry, to uint32) {
 	box := m.outbox(to)
-	m.put(outboxEntryKey(m.key[:0], box.to, box.next), o)
+	m.put(keys.ForOutboxEntry(m.key[:0], box.to, box.next), o)
 	recent := m.outboxRecency[to]
 	recent.add(box.next, len(m.value), m.now)
 	m.outboxRecency[to] = recent

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -54,7 +55,7 @@ func (c *IngestCommand) minFormat() codec.Format {
 	format := max(codec.FormatSplits, formatOf(c.Catalog), formatOf(c.Counts))
 	for _, k := range c.Keys {
 		record := k.Value
-		if k.Key != "" && keyClasses[k.Key[0]].header == groupFirst {
+		if k.Key != "" && keys.HasGroupFirst(k.Key[0]) {
 			record = skipGroup(record)
 		}
 		format = max(format, formatOf(record))
@@ -139,7 +140,7 @@ func (m *Machine) ingest(cmd *IngestCommand) Result {
 // dropArrival discards a partially ingested queue.
 func (m *Machine) dropArrival() {
 	if a := &m.split.arriving; a.number != 0 {
-		m.store.DeleteRange(classKey(nil, a.keyspace, 0), classKey(nil, a.keyspace+1, 0))
+		m.store.DeleteRange(keys.Prefix(nil, a.keyspace, 0), keys.Prefix(nil, a.keyspace+1, 0))
 		*a = arrival{}
 	}
 }
@@ -193,13 +194,13 @@ func (m *Machine) installQueue(cmd *IngestCommand, keyspace uint64) {
 	q := newQueue(ID(m.newNumber()), c, settings)
 	m.register(q)
 	m.saveCatalog(q)
-	m.store.Set(numberKey(m.key[:0], shardKeyspace, classCounts, uint64(q.id)), []byte(cmd.Counts))
+	m.store.Set(keys.Numbered(m.key[:0], keys.ShardKeyspace, keys.Counts, uint64(q.id)), []byte(cmd.Counts))
 
 	for _, records := range cmd.Tasks {
 		t := &task{number: m.newNumber(), changed: true}
 		m.check(m.coder.Read(records.Task, t))
 		m.check(m.coder.Read(records.Progress, &t.taskProgress))
-		m.put(taskKey(m.key[:0], classTask, q.id, t.number), t)
+		m.put(keys.ForTask(m.key[:0], keys.Task, uint64(q.id), t.number), t)
 		m.appendTask(q, t)
 	}
 

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -127,7 +128,7 @@ func (p *splitPair) split(t *rapid.T) {
 	later := wire.Time(rapid.SampledFrom([]int{0, 0, 1, 3000}).Draw(t, "later"))
 	p.both[0].names.Scan(func(_ string, q *queue) bool {
 		needsSteps := p.format >= byte(codec.FormatDueSteps) && p.limits.DueBatch < maxStep && q.nextTimeout() <= p.both[0].Now()+later
-		if needsSteps || q.activeTask() != nil || (q.delayed.count > 0 && q.isFIFO) || q.firstExpiry(&ExpiryDeferral{}) <= p.both[0].Now()+later {
+		if needsSteps || q.activeTask() != nil || (q.delayed.Len() > 0 && q.isFIFO) || q.firstExpiry(&ExpiryDeferral{}) <= p.both[0].Now()+later {
 			later = 0 // a clock jump would leave stepwise work behind the specification
 		}
 		return true
@@ -268,7 +269,7 @@ func (w *twoShards) migrate(t *rapid.T) bool {
 }
 
 func TestChunkFormatIgnoresGroupIDs(t *testing.T) {
-	for _, class := range []byte{classInFlight, classDelayed} {
+	for _, class := range []byte{keys.InFlight, keys.Delayed} {
 		for length := range wire.MaxGroupIDLength + 1 {
 			record := codec.Append(nil, withGroup{&state{group: strings.Repeat("g", length)}})
 			chunk := IngestCommand{Keys: []StoredKey{{string(class), string(record)}}}

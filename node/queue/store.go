@@ -6,6 +6,8 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/node/disk"
+	"sqsd/node/queue/internal/keys"
+	"sqsd/node/queue/internal/set"
 )
 
 // Store is the machine's own key space in the shard's state store. Writes go into the batch of the entry being applied
@@ -17,6 +19,32 @@ type Store interface {
 	// SingleDelete removes a key that was set exactly once since it was last removed.
 	SingleDelete(key []byte)
 	DeleteRange(lo, hi []byte)
+}
+
+// IsMessage reports whether a key holds a message record.
+func IsMessage(key []byte) bool {
+	return len(key) >= keys.PrefixLen && keys.ClassOf(key) == keys.Message
+}
+
+// setStore is a machine as its ordered sets see it.
+type setStore Machine
+
+// sets returns the storage of the machine's ordered sets.
+func (m *Machine) sets() set.Store { return (*setStore)(m) }
+
+func (s *setStore) KeyBuffer() []byte                         { return s.key[:0] }
+func (s *setStore) Put(key []byte, r codec.Record)            { (*Machine)(s).put(key, r) }
+func (s *setStore) Delete(key []byte)                         { s.store.Delete(key) }
+func (s *setStore) Get(key []byte, r codec.Record) bool       { return (*Machine)(s).get(key, r) }
+func (s *setStore) Decode(value []byte, r codec.Record) error { return s.coder.Read(string(value), r) }
+func (s *setStore) PageKeys() int                             { return s.config.PageKeys }
+func (s *setStore) FailInvariant(format string, args ...any) {
+	(*Machine)(s).failInvariant(format, args...)
+}
+func (s *setStore) IsStopped() bool { return s.err != nil }
+
+func (s *setStore) Each(lo, hi []byte, f func(key, value []byte) (more bool, err error)) {
+	(*Machine)(s).each(lo, hi, f)
 }
 
 // keyStore wraps the machine's Store with the behavior that depends on a key's class.
@@ -37,7 +65,7 @@ func (s keyStore) Set(key, value []byte) {
 // note adds a write to the checksum and to a migration's change log. It skips group records, which replicas flush at different times;
 // placeGroup logs those changes instead.
 func (s keyStore) note(key, value []byte) {
-	if key[prefixLen-1] != classGroup {
+	if keys.ClassOf(key) != keys.Group {
 		s.machine.mixWrite(key, value)
 		s.machine.noteChange(key)
 	}
@@ -47,7 +75,7 @@ func (s keyStore) note(key, value []byte) {
 // tombstone as soon as they meet.
 func (s keyStore) Delete(key []byte) {
 	s.note(key, nil)
-	if keyClasses[key[prefixLen-1]].writes == overwritten {
+	if keys.IsOverwritten(keys.ClassOf(key)) {
 		s.Store.Delete(key)
 	} else {
 		s.Store.SingleDelete(key)
@@ -83,10 +111,10 @@ func (s keyStore) Scan(lo, hi []byte, f func(key, value []byte) bool) error {
 // withQueueName wraps err with the name of the queue that owns key, if the catalog is readable.
 func (s keyStore) withQueueName(key []byte, err error) error {
 	name := ""
-	s.Store.Scan(classKey(nil, shardKeyspace, classQueue), classKey(nil, shardKeyspace, classQueue+1), func(k, value []byte) bool {
+	s.Store.Scan(keys.InShard(nil, keys.Queue), keys.InShard(nil, keys.Queue+1), func(k, value []byte) bool {
 		var c catalog
 		bad := codec.Read(value, &c)
-		if id := lastNumber(k); bad == nil && (owner(key) == id || owner(key) == c.keyspace) {
+		if id := keys.LastNumber(k); bad == nil && (keys.OwnerOf(key) == id || keys.OwnerOf(key) == c.keyspace) {
 			name = c.name
 		}
 		return name == ""
@@ -96,17 +124,4 @@ func (s keyStore) withQueueName(key []byte, err error) error {
 		return err
 	}
 	return fmt.Errorf("queue %s: %w", name, err)
-}
-
-// owner returns the queue ID or keyspace to which a key belongs, or 0 for a shard-wide key.
-func owner(key []byte) uint64 {
-	switch {
-	case len(key) < prefixLen:
-		return 0
-	case lastNumber(key[:8]) != shardKeyspace:
-		return lastNumber(key[:8])
-	case len(key) >= prefixLen+8 && keyClasses[key[prefixLen-1]].scope == queueMetadata:
-		return lastNumber(key[:prefixLen+8])
-	}
-	return 0
 }

@@ -3,6 +3,9 @@ package queue
 import (
 	"hash/crc32"
 	"slices"
+
+	"sqsd/node/queue/internal/keys"
+	"sqsd/node/queue/internal/set"
 )
 
 // A send looks up its deduplication ID and its group. The ID is nearly always new, and so is the group if each order or job has its own.
@@ -22,7 +25,7 @@ const (
 )
 
 // filteredClasses are the classes of keys that have filters.
-var filteredClasses = [...]byte{classGroup, classSend}
+var filteredClasses = [...]byte{keys.Group, keys.Send}
 
 // keyFilters are the filters of a shard.
 type keyFilters struct {
@@ -37,10 +40,10 @@ type filterID struct {
 
 // of returns the filter that covers a key, or nil.
 func (all *keyFilters) of(key []byte) *keyFilter {
-	if all.bytes == 0 || !slices.Contains(filteredClasses[:], key[prefixLen-1]) {
+	if all.bytes == 0 || !slices.Contains(filteredClasses[:], keys.ClassOf(key)) {
 		return nil
 	}
-	return all.byClass[filterID{lastNumber(key[:8]), key[prefixLen-1]}]
+	return all.byClass[filterID{keys.KeyspaceOf(key), keys.ClassOf(key)}]
 }
 
 func (all *keyFilters) drop(id filterID) {
@@ -57,12 +60,12 @@ func (all *keyFilters) dropKeyspace(keyspace uint64) {
 }
 
 // keyFilter is a Bloom filter of one class of a queue's keys. Invariant: it contains every key that was set since its creation and, once
-// next is maxPosition, every key in the store.
+// next is [keys.MaxPosition], every key in the store.
 type keyFilter struct {
 	words  []uint64
-	keys   int      // approximate number of distinct keys added
-	next   position // where the scan for older keys continues
-	misses int      // lookups of absent keys that the scan has yet to spend
+	keys   int           // approximate number of distinct keys added
+	next   keys.Position // where the scan for older keys continues
+	misses int           // lookups of absent keys that the scan has yet to spend
 }
 
 // capacity returns the filter's size in both bytes and keys. A full filter has about 3% false positives.
@@ -86,7 +89,7 @@ func (f *keyFilter) add(key []byte) {
 // excludes reports whether a key is certainly not in the store.
 func (f *keyFilter) excludes(key []byte) bool {
 	word, mask := f.locate(key)
-	return f.next == maxPosition && *word&mask != mask
+	return f.next == keys.MaxPosition && *word&mask != mask
 }
 
 // maintainFilters creates, builds and drops the filters of a queue. The apply round's groups must have been saved.
@@ -95,41 +98,41 @@ func (m *Machine) maintainFilters(q *queue) {
 		return // the sets may not list all keys
 	}
 	// A stored group has a turn, unless it is a FIFO group with a message in flight or in transfer.
-	id := filterID{q.keyspace, classGroup}
-	keys := int(q.readyGroups())
+	id := filterID{q.keyspace, keys.Group}
+	count := int(q.readyGroups())
 	if q.isFIFO {
-		keys += q.inFlight.len()
+		count += q.inFlight.len()
 	}
 
-	if m.needsFilter(id, keys) && (!q.isFIFO || !m.outboxes.hasMoves()) {
-		if f := m.newFilter(id, keys); q.isFIFO {
+	if m.needsFilter(id, count) && (!q.isFIFO || !m.outboxes.hasMoves()) {
+		if f := m.newFilter(id, count); q.isFIFO {
 			for s := range q.inFlight.all {
-				f.add(groupRecordKey(m.key[:0], q.keyspace, s.group))
+				f.add(keys.ForGroup(m.key[:0], q.keyspace, s.group))
 			}
 		}
 	}
-	buildFilter(m, id, func(t *turn) []byte { return groupRecordKey(m.key[:0], q.keyspace, t.group) }, &q.turns, &q.retries)
+	buildFilter(m, id, func(t *turn) []byte { return keys.ForGroup(m.key[:0], q.keyspace, t.group) }, &q.turns, &q.retries)
 
-	id = filterID{q.keyspace, classSend}
-	keys = int(q.dedupRecords.count)
-	if m.needsFilter(id, keys) {
-		m.newFilter(id, keys)
+	id = filterID{q.keyspace, keys.Send}
+	count = int(q.dedupRecords.Len())
+	if m.needsFilter(id, count) {
+		m.newFilter(id, count)
 	}
 	buildFilter(m, id, func(e *dedupRecord) []byte { return e.valueKey(m.key[:0], q.keyspace) }, &q.dedupRecords)
 }
 
 // needsFilter drops a filter that is full or far too large for the given number of keys, and reports whether to create one.
-func (m *Machine) needsFilter(id filterID, keys int) bool {
-	if f := m.filters.byClass[id]; f != nil && f.keys < f.capacity() && f.capacity() <= maxHeadroom*maxHeadroom*keys {
+func (m *Machine) needsFilter(id filterID, count int) bool {
+	if f := m.filters.byClass[id]; f != nil && f.keys < f.capacity() && f.capacity() <= maxHeadroom*maxHeadroom*count {
 		return false
 	}
 	m.filters.drop(id)
-	return keys >= m.config.PageKeys && minHeadroom*keys <= maxFilterBytes-m.filters.bytes
+	return count >= m.config.PageKeys && minHeadroom*count <= maxFilterBytes-m.filters.bytes
 }
 
-func (m *Machine) newFilter(id filterID, keys int) *keyFilter {
+func (m *Machine) newFilter(id filterID, count int) *keyFilter {
 	share := (maxFilterBytes - m.filters.bytes) / 2 // leave memory for other filters
-	f := &keyFilter{words: make([]uint64, (min(max(share, minHeadroom*keys), maxHeadroom*keys)+7)/8)}
+	f := &keyFilter{words: make([]uint64, (min(max(share, minHeadroom*count), maxHeadroom*count)+7)/8)}
 	m.filters.byClass[id] = f
 	m.filters.bytes += f.capacity()
 	return f
@@ -137,31 +140,31 @@ func (m *Machine) newFilter(id filterID, keys int) *keyFilter {
 
 // buildFilter adds the keys that the next elements of some sets refer to. Each set's positions must precede those of the next. It scans
 // sets rather than the keys themselves, because those may lie among any number of tombstones.
-func buildFilter[E any, P element[E]](m *Machine, id filterID, keyOf func(*E) []byte, sets ...*set[E, P]) {
+func buildFilter[E any, P set.Element[E]](m *Machine, id filterID, keyOf func(*E) []byte, sets ...*set.Set[E, P]) {
 	f := m.filters.byClass[id]
-	if f == nil || f.next == maxPosition || f.misses < missesPerPage {
+	if f == nil || f.next == keys.MaxPosition || f.misses < missesPerPage {
 		return
 	}
 
 	var e E
 	from := f.next
 	left := min(f.misses/missesPerPage, maxFilterPages) * m.config.PageKeys
-	f.next = maxPosition
+	f.next = keys.MaxPosition
 	f.misses = 0
 
 	for _, s := range sets {
-		if s.count == 0 || left < 0 {
+		if s.Len() == 0 || left < 0 {
 			continue
 		}
-		if from.before(s.first()) {
-			from = s.first()
+		if from.Before(s.First()) {
+			from = s.First()
 		}
 
-		unseen := s.count // at most; the earlier turns of a waiting tenant leave tombstones after the last element
-		m.each(from.append(s.prefix(id.keyspace)), maxPosition.append(s.prefix(id.keyspace)), func(key, value []byte) (bool, error) {
+		unseen := s.Len() // at most; the earlier turns of a waiting tenant leave tombstones after the last element
+		m.each(from.Append(s.Prefix(id.keyspace)), keys.MaxPosition.Append(s.Prefix(id.keyspace)), func(key, value []byte) (bool, error) {
 			left--
 			if left < 0 {
-				f.next = lastPosition(key)
+				f.next = keys.LastPosition(key)
 				return false, nil
 			}
 			err := m.coder.Borrow(value, P(&e)) // e is used only during this call

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"sqsd/node/disk"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -39,8 +40,8 @@ func (s *corruptStore) Scan(lo, hi []byte, f func(key, value []byte) bool) error
 
 func TestCorruptionErrorNamesQueue(t *testing.T) {
 	for _, c := range []struct{ name, classes, want string }{
-		{"a message", string(classMessage), "queue second: corrupt data on disk: block 7"},
-		{"a message and the queue's name", string([]byte{classMessage, classQueue}), "queue state machine: corrupt data on disk: block 7"},
+		{"a message", string(keys.Message), "queue second: corrupt data on disk: block 7"},
+		{"a message and the queue's name", string([]byte{keys.Message, keys.Queue}), "queue state machine: corrupt data on disk: block 7"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			store := &corruptStore{memoryStore: newMemoryStore()}

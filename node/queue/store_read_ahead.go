@@ -1,6 +1,9 @@
 package queue
 
-import "sqsd/wire"
+import (
+	"sqsd/node/queue/internal/keys"
+	"sqsd/wire"
+)
 
 const (
 	// aheadSlots is the maximum number of queues with prefetched records.
@@ -74,7 +77,7 @@ func (a *readAhead) read(m *Machine, q *queue, ordinal uint64) (record []byte, e
 		return record, nil
 	}
 
-	key := numberKey(nil, q.keyspace, classMessage, ordinal)
+	key := keys.Numbered(nil, q.keyspace, keys.Message, ordinal)
 	ahead := min(q.expectedReads(ordinal), aheadMessages, uint64(m.config.PageKeys))
 	if ahead == 0 {
 		return m.store.Get(key)
@@ -84,8 +87,8 @@ func (a *readAhead) read(m *Machine, q *queue, ordinal uint64) (record []byte, e
 	*s = aheadBuffer{keyspace: q.keyspace, first: ordinal + 1}
 	next := ordinal
 	size := 0
-	err = m.store.Scan(key, numberKey(nil, q.keyspace, classMessage, ordinal+1+ahead), func(k, value []byte) bool {
-		if lastNumber(k) != next {
+	err = m.store.Scan(key, keys.Numbered(nil, q.keyspace, keys.Message, ordinal+1+ahead), func(k, value []byte) bool {
+		if keys.LastNumber(k) != next {
 			return false // stop at a gap left by a deleted message
 		}
 		next++

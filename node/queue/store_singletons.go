@@ -50,15 +50,15 @@ func (s *singletons) dropKeyspace(keyspace uint64) {
 
 // isSingleton reports whether g is a singleton, given the state of its first visible message.
 func (g *group) isSingleton(first *state) bool {
-	return g.visible.count == 1 && len(g.blockers) == 0 && g.inTransfer == 0 && *first == state{ordinal: first.ordinal, group: g.id}
+	return g.visible.Len() == 1 && len(g.blockers) == 0 && g.inTransfer == 0 && *first == state{ordinal: first.ordinal, group: g.id}
 }
 
 // evictGroups trims the group cache. All groups must have been saved.
 func (m *Machine) evictGroups() {
 	m.groups.Trim(idlePages*m.config.PageKeys, func(g *group) {
 		m.probe(ProbeGroupCacheCleared)
-		if m.singletons.words < maxSingletonWords && !g.isStale() && g.visible.cached() > 0 && g.isSingleton(g.visible.at(0)) {
-			m.singletons.add(g.keyspace, g.visible.at(0).ordinal)
+		if m.singletons.words < maxSingletonWords && !g.isStale() && g.visible.Cached() > 0 && g.isSingleton(g.visible.At(0)) {
+			m.singletons.add(g.keyspace, g.visible.At(0).ordinal)
 		}
 	})
 }
@@ -70,8 +70,7 @@ func (m *Machine) groupAt(q *queue, t turn) *group {
 	}
 
 	g := m.newGroup(q, t.group)
-	g.visible.count = 1
-	g.visible.head = []state{{ordinal: t.ordinal, group: t.group}}
+	g.visible.LoadOnly(state{ordinal: t.ordinal, group: t.group})
 	g.turn = t
 	g.saved = true
 	m.cacheGroup(g)

@@ -55,14 +55,14 @@ func (s *memoryStore) SingleDelete(key []byte) {
 }
 
 func (s *memoryStore) DeleteRange(lo, hi []byte) {
-	var keys []string
+	var all []string
 	s.values.Ascend(string(lo), func(k, _ string) bool {
 		if k < string(hi) {
-			keys = append(keys, k)
+			all = append(all, k)
 		}
 		return k < string(hi)
 	})
-	for _, k := range keys {
+	for _, k := range all {
 		s.Delete([]byte(k))
 	}
 }

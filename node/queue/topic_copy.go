@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -79,7 +80,7 @@ func (m *Machine) loadRecord(o *outboxEntry, to uint32, number uint64) bool {
 	}
 
 	var holder outboxEntry
-	if !m.get(outboxEntryKey(m.key[:0], to, number+uint64(o.recordAhead)), &holder) || holder.record.id != o.record.id {
+	if !m.get(keys.ForOutboxEntry(m.key[:0], to, number+uint64(o.recordAhead)), &holder) || holder.record.id != o.record.id {
 		*o = *fillerTransfer()
 		return false
 	}

@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -261,7 +262,7 @@ func TestRepairReportsLostSubscriptionsAndCopies(t *testing.T) {
 	c.apply(0, publishOf("lost with the entry that holds it"))
 	topic, _ := c.shards[0].topics.Get(fanOutTopic.Name)
 	c.stores[0].Delete(subscriptionKey(nil, topic.keyspace, lost))
-	c.stores[0].SingleDelete(outboxEntryKey(nil, copyLane, 1))
+	c.stores[0].SingleDelete(keys.ForOutboxEntry(nil, copyLane, 1))
 
 	got, err := Repair(c.stores[0], c.config(0), func() {})
 	if want := []Corruption{{Lost: 2}, {Queue: "~news", Subscriptions: 1}}; err != nil || !slices.Equal(got, want) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 	"sqsd/wire/filter"
 )
@@ -59,7 +60,7 @@ func (s *subscription) Code(c *codec.Coder) {
 }
 
 func subscriptionKey(dst []byte, keyspace uint64, id string) []byte {
-	return append(classKey(dst, keyspace, classSubscription), id...)
+	return append(keys.Prefix(dst, keyspace, keys.Subscription), id...)
 }
 
 // derive fills in the fields that are not stored.
@@ -101,7 +102,8 @@ func (m *Machine) filterRules() codec.Format {
 
 // storedSubscriptions reads the subscriptions in a keyspace, by ID.
 func (m *Machine) storedSubscriptions(keyspace uint64) (all []*subscription) {
-	m.each(classKey(nil, keyspace, classSubscription), classKey(nil, keyspace, classSubscription+1), func(_, value []byte) (bool, error) {
+	lo, hi := keys.Prefix(nil, keyspace, keys.Subscription), keys.Prefix(nil, keyspace, keys.Subscription+1)
+	m.each(lo, hi, func(_, value []byte) (bool, error) {
 		s := &subscription{}
 		err := m.coder.Read(string(value), s)
 		m.derive(s)

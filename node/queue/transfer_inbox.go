@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 )
 
 // inbox has the outcomes of the latest transfers from one shard, numbered from first. Earlier transfers are settled.
@@ -74,7 +75,7 @@ func (m *Machine) accept(cmd *AcceptCommand) Result {
 		box.outcomes = append(box.outcomes, outcome)
 	}
 
-	m.put(shardKey(m.key[:0], classInbox, box.from), box)
+	m.put(keys.ForRoute(m.key[:0], keys.Inbox, box.from), box)
 	return Result{Response: &AcceptResponse{Barrier: m.barrier, First: box.first, Outcomes: slices.Clone(box.outcomes)}}
 }
 

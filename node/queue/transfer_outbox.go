@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -200,7 +201,7 @@ func (m *Machine) NextTransfers(to uint32, maxBytes int) *AcceptCommand {
 // addMoves fills a command with the oldest entries of an outbox between queues.
 func (m *Machine) addMoves(cmd *AcceptCommand, box outbox, maxBytes int) {
 	size := 0
-	m.each(outboxEntryKey(nil, box.to, box.first), outboxEntryKey(nil, box.to, box.next), func(_, value []byte) (bool, error) {
+	m.each(keys.ForOutboxEntry(nil, box.to, box.first), keys.ForOutboxEntry(nil, box.to, box.next), func(_, value []byte) (bool, error) {
 		size += len(value)
 		if isFull := len(cmd.Transfers) > 0 && size > maxBytes; isFull || len(cmd.Transfers) == maxTransfers {
 			return false, nil
@@ -289,7 +290,7 @@ func (m *Machine) settle(cmd *SettleCommand) Result {
 // oldestEntry reads the first entry of an outbox, without a shared message record. A missing entry stops the machine.
 func (m *Machine) oldestEntry(to uint32) (o outboxEntry, ok bool) {
 	first := m.outboxTo(to).first
-	if ok = m.get(outboxEntryKey(m.key[:0], to, first), &o); !ok {
+	if ok = m.get(keys.ForOutboxEntry(m.key[:0], to, first), &o); !ok {
 		m.failInvariant("transfer %d to shard %d is missing from the outbox", first, to)
 	}
 	return o, ok
@@ -297,7 +298,7 @@ func (m *Machine) oldestEntry(to uint32) (o outboxEntry, ok bool) {
 
 func (m *Machine) removeOldest(to uint32) {
 	box := m.outbox(to)
-	m.store.Delete(outboxEntryKey(m.key[:0], to, box.first))
+	m.store.Delete(keys.ForOutboxEntry(m.key[:0], to, box.first))
 	box.first++
 	box.detour.entries -= min(box.detour.entries, 1)
 	m.changes.outboxes = true
@@ -345,7 +346,7 @@ func (m *Machine) returnsTo(o *outboxEntry) *queue {
 // returnTransfer puts a rejected message back under its ordinal. Its old receipt handles stay invalid.
 func (m *Machine) returnTransfer(q *queue, o *outboxEntry) {
 	r := &o.record
-	if q.entered() == 0 || o.ordinal < q.oldest.first {
+	if q.entered() == 0 || o.ordinal < q.oldest.ordinal {
 		q.setOldest(o.ordinal, &r.header)
 	}
 

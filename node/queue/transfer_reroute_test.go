@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -54,7 +55,7 @@ func (c *chainCluster) deadLetterFrom(source string) {
 
 // loseOutboxes repairs the source after the loss of the record that has its settled count and its detours.
 func (c *chainCluster) loseOutboxes() {
-	c.stores[0].Delete(classKey(nil, shardKeyspace, classOutboxes))
+	c.stores[0].Delete(keys.InShard(nil, keys.Outboxes))
 	if _, err := Repair(c.stores[0], c.config(0), func() {}); err != nil {
 		c.t.Fatal(err)
 	}

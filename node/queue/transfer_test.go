@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -162,7 +163,7 @@ func (w *twoShards) rejectionCheck(m *Machine, cmd wire.Request) func(*rapid.T) 
 		var passed []outboxEntry
 		for i, outcome := range cmd.Outcomes {
 			var o outboxEntry
-			if m.get(outboxEntryKey(nil, cmd.To, cmd.First+uint64(i)), &o) && outcome == Forwarded && o.Source != o.Target && exists(o.Target) {
+			if m.get(keys.ForOutboxEntry(nil, cmd.To, cmd.First+uint64(i)), &o) && outcome == Forwarded && o.Source != o.Target && exists(o.Target) {
 				passed = append(passed, o)
 			}
 		}
@@ -285,7 +286,7 @@ func (w *twoShards) loseTransferNumbers(t *rapid.T) {
 	w.finish(t)
 	w.accepts, w.settles, w.settler = nil, nil, nil
 	for shard, store := range w.stores {
-		for _, key := range [][]byte{classKey(nil, shardKeyspace, classOutboxes), shardKey(nil, classInbox, uint32(1-shard))} {
+		for _, key := range [][]byte{keys.InShard(nil, keys.Outboxes), keys.ForRoute(nil, keys.Inbox, uint32(1-shard))} {
 			if rapid.Bool().Draw(t, "lost") {
 				store.Delete(key)
 			}
@@ -346,7 +347,7 @@ func (w *twoShards) settle(t *rapid.T) {
 // forgetLost stops expecting the rejected messages whose source queue was deleted, since settling drops them.
 func (w *twoShards) forgetLost(shard uint32, cmd *SettleCommand) {
 	for i, outcome := range cmd.Outcomes {
-		value, err := w.stores[shard].Get(outboxEntryKey(nil, cmd.To, cmd.First+uint64(i)))
+		value, err := w.stores[shard].Get(keys.ForOutboxEntry(nil, cmd.To, cmd.First+uint64(i)))
 		if err != nil || outcome == Accepted {
 			continue // already settled, or accepted
 		}

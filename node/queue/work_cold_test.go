@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"testing"
 
+	"sqsd/node/queue/internal/keys"
 	"sqsd/wire"
 )
 
@@ -18,7 +19,7 @@ type cacheModel struct {
 type misses struct{ messages, indexes int }
 
 func (c *cacheModel) visit(key []byte) (missesIndex bool) {
-	isCold, isMessage := !c.cached[string(key)], IsMessage(key) || key[prefixLen-1] == classOutboxEntry
+	isCold, isMessage := !c.cached[string(key)], IsMessage(key) || keys.ClassOf(key) == keys.OutboxEntry
 	c.cached[string(key)] = true
 	if isCold && isMessage {
 		c.messages++

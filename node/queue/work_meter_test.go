@@ -9,6 +9,7 @@ import (
 	"github.com/tidwall/btree"
 
 	"sqsd/node/disk"
+	"sqsd/node/queue/internal/gaps"
 	"sqsd/wire"
 )
 
@@ -21,7 +22,7 @@ func (w work) String() string {
 
 // outgrows reports whether w exceeds the work in a smaller state by more than a page boundary, a deeper tree or a resized map explains.
 func (w work) outgrows(small work) bool {
-	return w.keys > 2*small.keys+4*gapBlock || w.allocations > 2*small.allocations+200 || w.bytes > 2*small.bytes+128<<10
+	return w.keys > 2*small.keys+4*gaps.BlockSize || w.allocations > 2*small.allocations+200 || w.bytes > 2*small.bytes+128<<10
 }
 
 // uncompactedStore counts the keys that Pebble visits at worst, which is before any compaction. A deleted key remains as a tombstone, and

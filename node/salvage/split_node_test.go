@@ -232,7 +232,7 @@ func (n *splitNode) drain() {
 	}
 }
 
-// outboxesRecord selects the record that has the numbers of shard 0's outboxes; see node/queue/store_keys.go.
+// outboxesRecord selects the record that has the numbers of shard 0's outboxes; see node/queue/internal/keys/keys.go.
 const outboxesRecord = "\x00\x00\x00\x00\x00\x00\x00\x00p"
 
 // corrupt returns the synced state without the records of shard 0 that have one of the bodies, or are the outboxesRecord.

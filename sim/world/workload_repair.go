@@ -202,7 +202,7 @@ func (h *holed) lostRecords() []memdisk.Record {
 
 // checkpoints reads the intact store to find where the replay of each shard starts, and which copies from topics are in the holes.
 func (h *holed) checkpoints(log disk.Reader, shards int) map[uint32]model.Checkpoint {
-	const outboxes, end = "\x00\x00\x00\x00\x00\x00\x00\x00o", "\x00\x00\x00\x00\x00\x00\x00\x00p" // see node/queue/store_keys.go
+	const outboxes, end = "\x00\x00\x00\x00\x00\x00\x00\x00o", "\x00\x00\x00\x00\x00\x00\x00\x00p" // see node/queue/internal/keys/keys.go
 	all := map[uint32]model.Checkpoint{}
 	for shard := range topology.ShardID(shards) {
 		meta, err := store.ReadLogMeta(log, shard, codec.NextFormat)

@@ -71,7 +71,7 @@ const scheduledMessages = "@"
 const changeLog = "z"
 
 // lostClasses returns the class of each unreadable record, by queue or topic, and by shard for keyspaces that are in no catalog.
-// node/queue/store_keys.go has the layout.
+// node/queue/internal/keys/keys.go has the layout.
 func (h *holed) lostClasses(log disk.Reader, shards int) (lost map[string]string, unnamed []string) {
 	lost = map[string]string{}
 	for shard := range topology.ShardID(shards) {

@@ -22,6 +22,7 @@ var mayImport = map[string][]string{
 	"node/topology":         {"wire", "node/codec"},
 	"node/replica/fitness":  {"node/codec", "node/task", "node/topology"},
 	"node/admission/flow":   {"wire", "node/task", "node/topology"},
+	"node/queue/internal":   {"wire", "node/codec", "node/queue/internal/keys"},
 	"node/store":            {"wire", "node/codec", "node/disk", "node/queue", "node/topology"},
 	"node/identity":         {"node/codec", "node/disk", "node/store", "node/topology"},
 	"node/disk":             {},

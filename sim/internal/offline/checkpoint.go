@@ -27,8 +27,8 @@ import (
 // The replay of the log makes the result of a repair uncertain, so the specification checks only which messages it keeps. The step before
 // the replay has an exact result: the checkpoint without what the lost records held. This file checks that step.
 
-// These are classes of keys; see node/queue/store_keys.go. A key's class follows its keyspace. An expiry deferral postpones the expiry of a
-// shard's messages while its time is in doubt, and may restart their retention periods.
+// These are classes of keys; see node/queue/internal/keys/keys.go. A key's class follows its keyspace. An expiry deferral postpones the
+// expiry of a shard's messages while its time is in doubt, and may restart their retention periods.
 const (
 	classOffset = 8
 

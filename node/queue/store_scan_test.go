@@ -4,10 +4,12 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"sqsd/node/queue/internal/gaps"
 )
 
 func TestScansAroundGapsFindExactlyTheStoredMessages(t *testing.T) {
-	const ordinals = 12 * gapBlock
+	const ordinals = 12 * gaps.BlockSize
 	m, _ := withQueues(t, 0, Config{})
 	q, random := newQueue(1, catalog{keyspace: 1}, settings{}), rand.New(rand.NewPCG(1, 2))
 	var isStored [ordinals]bool
@@ -38,28 +40,6 @@ func TestScansAroundGapsFindExactlyTheStoredMessages(t *testing.T) {
 		if !slices.Equal(got, want) {
 			t.Fatalf("step %d: [%d, %d) has %v, want %v; the gaps are %v", step, from, to, got, want, q.gaps)
 		}
-	}
-}
-
-func TestDeletionsInAnyOrderMergeIntoOneGap(t *testing.T) {
-	var all gaps
-	for _, ordinal := range rand.New(rand.NewPCG(1, 2)).Perm(100 * gapBlock) {
-		all.add(uint64(ordinal), 0)
-	}
-	if want := (gaps{{run{0, 100 * gapBlock}, allAbsent}}); !slices.Equal(all, want) {
-		t.Errorf("the gaps are %v, want %v", all, want)
-	}
-}
-
-func TestFullGapsRegainCapacityWhenTheOldestMessageAdvances(t *testing.T) {
-	const end = 2 * maxGaps * gapBlock
-	var all gaps
-	for ordinal := uint64(0); ordinal < end; ordinal += gapBlock {
-		all.add(ordinal, 0)
-	}
-	before := len(all)
-	if all.add(end, end); before != maxGaps || len(all) != 1 {
-		t.Errorf("%d and then %d gaps, want %d and 1", before, len(all), maxGaps)
 	}
 }
 
