@@ -3,16 +3,15 @@ package queue
 import (
 	"encoding/binary"
 	"errors"
-	"time"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/recent"
 	"sqsd/wire"
 )
 
 // An SDK retries a send that got no response, although the first attempt may have stored its messages. Each replica therefore remembers
-// the recent sends to standard queues, and the leader acknowledges a retry without storing it. Distinct sends can share a
-// wire.Attempt.Call, and dropping one would lose an acknowledged message, so a request that is not certainly a retry is stored. This
-// memory is not replicated state: no command's result depends on it. FIFO queues use deduplication IDs instead.
+// the recent sends to standard queues, and the leader acknowledges a retry without storing it. Package recent
+// is that memory. It is not replicated state: no command's result depends on it. FIFO queues use deduplication IDs instead.
 
 // attemptCode prefixes a command that carries an SDK's attempt. The fields of wire.Attempt follow, then the command itself. The prefix
 // needs format 2.
@@ -38,60 +37,7 @@ func decodeAttempt(data []byte) (a wire.Attempt, command []byte, err error) {
 }
 
 // RetryWindow is how long after a send its shard recognizes a retry.
-const RetryWindow = time.Duration(generationSpan) * time.Millisecond
-
-const (
-	// generationSpan is how long a generation accepts new sends, in replicated time. A send is remembered for one to two spans, which is
-	// longer than a node takes to respond to it. The client's backoff and the retry's own wait for admission also count.
-	generationSpan = 20 * second
-	// maxGenerationIDs ends a generation early once it holds this many messages. Each takes about 60 bytes.
-	maxGenerationIDs = 1 << 17
-)
-
-// maxSharing is how many sends with the same Call a generation keeps for replays. Via has 32 bits, so comparing it with an unbounded
-// number of them would eventually match by chance.
-const maxSharing = 16
-
-// recentSends holds two generations of sends. The older one is discarded as a whole.
-type recentSends struct {
-	newer, older sendGeneration
-	pending      []messageID // those of the send that is being applied
-}
-
-type sendGeneration struct {
-	began     wire.Time
-	calls     map[uint64]recentSend   // the latest send of each Call
-	displaced map[uint64][]recentSend // earlier sends with the same Call
-	ids       []messageID
-}
-
-func (g *sendGeneration) expiry() wire.Time { return g.began + 2*generationSpan }
-
-// recentSend is an applied send.
-type recentSend struct {
-	stored     sendRequest // the request that stored the messages
-	latest     sendRequest // the highest attempt that was acknowledged with them
-	first      uint32      // index of its first message ID
-	sendLimits             // those of the queue at the time, which tell the batch entries that it rejected
-	count      uint8       // of its message IDs
-	isBatch    bool
-	isPublish  bool
-	shared     bool // another send with the same Call was stored, so a retry could belong to either
-}
-
-// sendRequest is a wire.Attempt without its Call.
-type sendRequest struct {
-	via    uint32
-	number uint8
-}
-
-func (r sendRequest) attempt(call uint64) wire.Attempt {
-	return wire.Attempt{Call: call, Number: r.number, Via: r.via}
-}
-
-func (s *recentSend) isReplayedBy(a wire.Attempt) bool {
-	return a.Replays(s.stored.attempt(a.Call)) || a.Replays(s.latest.attempt(a.Call))
-}
+const RetryWindow = recent.Window
 
 // remember records a send, with the message IDs that rememberID has collected.
 func (m *Machine) remember(q *queue, req wire.Request) {
@@ -99,37 +45,14 @@ func (m *Machine) remember(q *queue, req wire.Request) {
 	if a.Number == 0 || q.isFIFO {
 		return
 	}
-	ids := m.recent.pending
-	m.recent.pending = ids[:0]
-
-	s := &m.recent
-	if s.newer.calls == nil || m.now-s.newer.began >= generationSpan || len(s.newer.ids) >= maxGenerationIDs {
-		s.older = s.newer
-		s.newer = sendGeneration{ // it will probably grow as large as the previous one
-			began: m.now, calls: make(map[uint64]recentSend, len(s.older.calls)), ids: make([]messageID, 0, len(s.older.ids)),
-			displaced: map[uint64][]recentSend{},
-		}
-	}
-
-	previous, shared := s.newer.calls[a.Call]
-	if shared {
-		earlier := s.newer.displaced[a.Call]
-		s.newer.displaced[a.Call] = append(earlier[max(0, len(earlier)+2-maxSharing):], previous)
-	} else if m.now <= s.older.expiry() {
-		_, shared = s.older.calls[a.Call]
-	}
-
 	_, isBatch := req.(*wire.SendMessageBatchRequest)
-	request := sendRequest{a.Via, a.Number}
-	first := uint32(len(s.newer.ids))
-	s.newer.calls[a.Call] = recentSend{request, request, first, q.sendLimits(), uint8(len(ids)), isBatch, q.isTopic(), shared}
-	s.newer.ids = append(s.newer.ids, ids...)
+	m.recent.Add(m.now, a, recent.Shape{Limits: recent.Limits(q.sendLimits()), IsBatch: isBatch, IsPublish: q.isTopic()})
 }
 
 // rememberID adds a message ID to the send that is being applied.
 func (m *Machine) rememberID(a wire.Attempt, id messageID) {
 	if a.Number != 0 {
-		m.recent.pending = append(m.recent.pending, id)
+		m.recent.AddID(recent.ID(id))
 	}
 }
 
@@ -140,46 +63,22 @@ func (m *Machine) OriginalResponse(req wire.Request) (resp wire.Response, until 
 	if a.Number == 0 {
 		return nil, 0
 	}
-
-	shared := false
-	for _, g := range [...]*sendGeneration{&m.recent.newer, &m.recent.older} {
-		sent, ok := g.calls[a.Call]
-		if !ok {
-			continue
-		}
-
-		isRetry := !shared && !sent.shared && a.Follows(sent.latest.attempt(a.Call))
-		if sent.isReplayedBy(a) || isRetry {
-			return sent.response(req, g.ids[sent.first:][:sent.count]), g.expiry()
-		}
-
-		for _, sent := range g.displaced[a.Call] {
-			if sent.isReplayedBy(a) {
-				return sent.response(req, g.ids[sent.first:][:sent.count]), g.expiry()
-			}
-		}
-		shared = true
+	original, ok := m.recent.Find(a)
+	if !ok {
+		return nil, 0
 	}
-	return nil, 0
+	return rebuildResponse(req, original.Shape, original.IDs), original.Until
 }
 
-// AcknowledgeRetry records that the leader has responded to an attempt with [Machine.OriginalResponse]. An SDK uses each attempt number
-// once, so another request with this number belongs to a different send.
-func (m *Machine) AcknowledgeRetry(a wire.Attempt) {
-	for _, g := range [...]*sendGeneration{&m.recent.newer, &m.recent.older} {
-		if sent, ok := g.calls[a.Call]; ok && !sent.shared && a.Follows(sent.latest.attempt(a.Call)) {
-			sent.latest = sendRequest{a.Via, a.Number}
-			g.calls[a.Call] = sent
-		}
-	}
-}
+// AcknowledgeRetry records that the leader has responded to an attempt with [Machine.OriginalResponse].
+func (m *Machine) AcknowledgeRetry(a wire.Attempt) { m.recent.Acknowledge(a) }
 
-// response rebuilds the original response. It returns nil if req is a different action with the same body, or has another number of
+// rebuildResponse returns the original response. It returns nil if req is a different action with the same body, or has another number of
 // messages: a client can make different requests share a Call.
-func (s *recentSend) response(req wire.Request, ids []messageID) wire.Response {
+func rebuildResponse(req wire.Request, s recent.Shape, ids []recent.ID) wire.Response {
 	batch, ok := req.(*wire.SendMessageBatchRequest)
 	publish, isPublish := req.(*wire.PublishRequest)
-	if ok != s.isBatch || isPublish != s.isPublish {
+	if ok != s.IsBatch || isPublish != s.IsPublish {
 		return nil
 	}
 	if isPublish && len(publish.Entries) != len(ids) {
@@ -189,12 +88,12 @@ func (s *recentSend) response(req wire.Request, ids []messageID) wire.Response {
 	if isPublish {
 		resp := &wire.PublishResponse{}
 		for _, id := range ids {
-			resp.Messages = append(resp.Messages, wire.SendMessageResponse{MessageID: id.String()})
+			resp.Messages = append(resp.Messages, wire.SendMessageResponse{MessageID: messageID(id).String()})
 		}
 		return resp
 	}
 	if !ok {
-		return &wire.SendMessageResponse{MessageID: ids[0].String()}
+		return &wire.SendMessageResponse{MessageID: messageID(ids[0]).String()}
 	}
 
 	resp := &wire.SendMessageBatchResponse{}
@@ -202,7 +101,7 @@ func (s *recentSend) response(req wire.Request, ids []messageID) wire.Response {
 		e := &batch.Entries[i]
 		err := e.Err
 		if err == nil {
-			err = s.check(&e.NewMessage)
+			err = sendLimits(s.Limits).check(&e.NewMessage)
 		}
 
 		if err != nil {
@@ -213,7 +112,7 @@ func (s *recentSend) response(req wire.Request, ids []messageID) wire.Response {
 			return nil
 		}
 		resp.Successful = append(resp.Successful, wire.SendMessageBatchResult{
-			ID: e.ID, SendMessageResponse: wire.SendMessageResponse{MessageID: ids[0].String()},
+			ID: e.ID, SendMessageResponse: wire.SendMessageResponse{MessageID: messageID(ids[0]).String()},
 		})
 		ids = ids[1:]
 	}
@@ -221,4 +120,30 @@ func (s *recentSend) response(req wire.Request, ids []messageID) wire.Response {
 		return nil
 	}
 	return resp
+}
+
+// SavedSends carries a replica's recent sends across a graceful restart. After a crash, replaying the log restores those that the state
+// store had lost.
+type SavedSends struct {
+	Applied uint64 // the index of the state to which they belong
+	recent  recent.Sends
+}
+
+// SaveSends returns the recent sends, or nil if there are none. The result is valid until the machine is used again.
+func (m *Machine) SaveSends(applied uint64) *SavedSends {
+	if m.recent.IsEmpty(m.now) {
+		return nil
+	}
+	return &SavedSends{applied, m.recent}
+}
+
+// RestoreSends replaces the recent sends of a machine that was just opened.
+func (m *Machine) RestoreSends(s *SavedSends) { m.recent = s.recent }
+
+// Code implements codec.Record.
+func (s *SavedSends) Code(c *codec.Coder) {
+	layout := s.recent.Layout()
+	c.FormatUpTo((*byte)(&layout), byte(codec.FormatLongDelays))
+	c.Uint(&s.Applied)
+	s.recent.CodeIn(c, layout)
 }

@@ -144,4 +144,5 @@
 //	set     an ordered set in the store, with its first page in memory
 //	gaps    the ordinals without a message, which scans skip
 //	heap    the order of timers and of messages in flight
+//	recent  the sends whose retries the leader recognizes
 package queue

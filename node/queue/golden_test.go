@@ -3,6 +3,7 @@ package queue
 import (
 	"bytes"
 	"cmp"
+	"encoding/hex"
 	"fmt"
 	"net/netip"
 	"reflect"
@@ -157,7 +158,7 @@ func goldenRecords() []codec.Record {
 		&shard{now: goldenSent, limits: goldenLimits, checksum: 0xfeed}, countsRecord{sized}, &recovery{300, true},
 	}, goldenTopicRecords(), []codec.Record{countsRecord{bounded}, &outboxes{fanOut: FanOut{Dropped: 1}, droppedAt: goldenSent}},
 		goldenRefusalRecords(),
-		[]codec.Record{&ExpiryDeferral{goldenSent, goldenSent + 1, 300, false}, goldenSavedSends(0), countsRecord{imported}},
+		[]codec.Record{&ExpiryDeferral{goldenSent, goldenSent + 1, 300, false}, goldenSavedSends(savedSendsHex), countsRecord{imported}},
 		[]codec.Record{countsRecord{retrying}}, goldenLimitRecords(), []codec.Record{&outboxEntry{isNew: true, Transfer: goldenMove()}},
 		goldenLongDelayRecords(), []codec.Record{&state{until: goldenSent, token: 1, hasSizedHandle: true}}, goldenKeptRecords())
 }
@@ -182,15 +183,22 @@ func goldenLimitRecords() []codec.Record {
 func goldenLongDelayRecords() []codec.Record {
 	q := newQueue(1, catalog{}, settings{})
 	q.scheduled = scheduledCounts{300, 2, 30, 20}
-	return []codec.Record{countsRecord{q}, goldenSavedSends(3600)}
+	return []codec.Record{countsRecord{q}, goldenSavedSends(savedLongDelaysHex)}
 }
 
-func goldenSavedSends(maxDelay int32) *SavedSends {
-	sent := recentSend{stored: sendRequest{300, 1}, latest: sendRequest{301, 2}, first: 1, count: 1, isBatch: true, shared: true}
-	sent.sendLimits = sendLimits{1024, maxDelay}
-	return &SavedSends{41, recentSends{newer: sendGeneration{
-		goldenSent, map[uint64]recentSend{7: sent}, map[uint64][]recentSend{7: {{count: 1, isPublish: true}}}, []messageID{goldenID, {9}},
-	}}}
+// The fields of recent sends are private, so these samples are decoded. A test of package recent pins what their bytes mean.
+const (
+	savedSendsHex = "0629f6a1abfef96202010200000000400080000000000000ff0900000000000000000000000000000002000000" +
+		"00000000070000000000000001000000000000000007ac0201ad0202018008010001000000"
+	savedLongDelaysHex = "0829f6a1abfef96202010200000000400080000000000000ff0900000000000000000000000000000002000000" +
+		"0000000007000000000000000001000000000000000007ac0201ad0202018008901c010001000000"
+)
+
+func goldenSavedSends(text string) *SavedSends {
+	var s SavedSends
+	data, _ := hex.DecodeString(text)
+	_ = codec.Read(data, &s) // after an error, the sample differs from the golden file
+	return &s
 }
 
 // blank returns an empty record of r's type to decode into.

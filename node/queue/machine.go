@@ -11,6 +11,7 @@ import (
 	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/queue/internal/heap"
+	"sqsd/node/queue/internal/recent"
 	"sqsd/wire"
 	"sqsd/wire/cache"
 )
@@ -132,10 +133,10 @@ type Machine struct {
 	outboxRecency map[uint32]recency // by route
 
 	// These are local records of what this replica has seen.
-	emptyReceives uint64      // the empty receives that it has served since Open
-	expired       uint64      // the messages that have expired since the last TakeExpired
-	expiredIn     string      // the queue of the latest expired message
-	recent        recentSends // the sends whose retries it can recognize; see dedup_sdk_retry.go
+	emptyReceives uint64       // the empty receives that it has served since Open
+	expired       uint64       // the messages that have expired since the last TakeExpired
+	expiredIn     string       // the queue of the latest expired message
+	recent        recent.Sends // the sends whose retries it can recognize; see dedup_sdk_retry.go
 
 	// replay is nil unless a repair or an export replays the log on this machine.
 	replay *Replay

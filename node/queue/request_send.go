@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"sqsd/node/codec"
+	"sqsd/node/queue/internal/recent"
 	"sqsd/wire"
 )
 
@@ -78,16 +79,16 @@ func (q *queue) validate(o *wire.NewMessage) *wire.Error {
 	return q.sendLimits().check(o)
 }
 
-// sendLimits are the settings by which a standard queue rejects messages.
-type sendLimits struct{ maximumSize, maxDelay int32 }
+// sendLimits are the settings by which a standard queue rejects messages. Each recent send records them.
+type sendLimits recent.Limits
 
 func (q *queue) sendLimits() sendLimits { return sendLimits{int32(q.maximumSize), q.maxDelay} }
 
 func (l sendLimits) check(o *wire.NewMessage) *wire.Error {
-	if err := wire.CheckDelay(o, l.maxDelay); err != nil {
+	if err := wire.CheckDelay(o, l.MaxDelay); err != nil {
 		return err
 	}
-	return wire.CheckMessageSize(o, int(l.maximumSize))
+	return wire.CheckMessageSize(o, int(l.MaximumSize))
 }
 
 // checkDedupID rejects a FIFO message without a deduplication ID, unless content-based deduplication is enabled.
