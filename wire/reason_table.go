@@ -9,7 +9,7 @@ const (
 	ReasonLogBacklog     // Writes outpace the leader's disk, CPU or link.
 	ReasonSendWindow     // Sends through this node outpace the shard's leader, or there is none.
 	ReasonPublishWindow  // Publishes through this node outpace the shard's leader, or there is none.
-	ReasonCopyWindow     // Publishes outpace the subscribers' shards.
+	ReasonDeliveryWindow // Publishes outpace the subscribers' shards.
 	ReasonResponseWindow // Consumers read slowly, or the leader's link or disk is saturated.
 	ReasonRequestMemory  // Large requests have used up their part of the node's memory budget.
 	ReasonFilterMemory   // The node's CPU cannot keep up with filtering large messages.
@@ -23,7 +23,7 @@ const (
 	ReasonByteQuota         // The queues with the name's prefix hold as many bytes as their quota allows.
 	ReasonQueueQuota        // The name's prefix has as many queues and topics as its quota allows.
 	ReasonLowDiskSpace      // Too few of the shard's nodes have free disk space.
-	ReasonPendingCopies     // A subscriber's shard is down, low on disk space or far behind.
+	ReasonPendingDeliveries // A subscriber's shard is down, low on disk space or far behind.
 	ReasonSplitThrottle     // A split throttles the queue so that its copy can finish.
 	ReasonClientShare       // One access key or address holds too many of the node's connections.
 	ReasonConnectionLimit   // The node has evicted the connection to stay within --max-connections.
@@ -65,7 +65,7 @@ var reasons = [...]reasonInfo{
 	ReasonSendWindow: {shed, overloaded("sends arrive faster than the leader of %s stores them, or the shard has no leader")},
 	ReasonPublishWindow: {shed,
 		overloaded("messages are published faster than the leader of %s delivers their copies, or the shard has no leader")},
-	ReasonCopyWindow:     {shed, overloaded("messages are published faster than their copies can be delivered")},
+	ReasonDeliveryWindow: {shed, overloaded("messages are published faster than their copies can be delivered")},
 	ReasonResponseWindow: {shed, overloaded("consumers ask for messages faster than the responses can be delivered")},
 	ReasonRequestMemory:  {shed, overloaded("too many large requests are in progress")},
 	ReasonFilterMemory:   {shed, overloaded("messages are published faster than their filters can be evaluated")},
@@ -90,7 +90,7 @@ var reasons = [...]reasonInfo{
 			"an administrator can raise it with sqsd quota set")},
 	ReasonLowDiskSpace: {rejected,
 		notAvailable("node %d is low on disk space, so sends are rejected until messages are deleted; receives and deletes still work")},
-	ReasonPendingCopies: {rejected,
+	ReasonPendingDeliveries: {rejected,
 		notAvailable("%d deliveries are waiting for shard %d, so topic %s rejects messages until it catches up; run sqsd status")},
 	ReasonSplitThrottle: {rejected,
 		notAvailable("the queue is moving to a new shard, and sends outpace its copy: slow down, or raise --move-rate")},

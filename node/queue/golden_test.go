@@ -216,7 +216,7 @@ func blank(r codec.Record) codec.Record {
 var goldenNames = map[string]string{
 	"*queue.group": "*queue.lane", "queue.withGroup": "queue.withLane", "*queue.delayed": "*queue.waiting",
 	"*queue.dedupRecord": "*queue.memory", "*queue.outboxEntry": "*queue.outgoing",
-	"*queue.Redirect": "*queue.Elsewhere", "*queue.IngestResponse": "*queue.ArriveResponse",
+	"*queue.Redirect": "*queue.Elsewhere", "*queue.IngestResponse": "*queue.ArriveResponse", "*queue.ExpiryDeferral": "*queue.Reprieve",
 }
 
 func recordSamples(t *testing.T) (samples []sample) {

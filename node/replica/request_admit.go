@@ -83,7 +83,7 @@ func (s *service) admitSend(queueName string) *wire.Error {
 func (s *service) admitPublish(req *wire.PublishRequest) *wire.Error {
 	topic := req.Name
 	if shard, full := s.r.machine.FullOutbox(topic, s.r.cfg.MaxPendingCopies); full {
-		return wire.ReasonPendingCopies.Err(s.r.cfg.MaxPendingCopies, shard, topic)
+		return wire.ReasonPendingDeliveries.Err(s.r.cfg.MaxPendingCopies, shard, topic)
 	}
 
 	_, exists := s.r.machine.SizeOf(wire.Topic(topic))

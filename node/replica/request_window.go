@@ -35,7 +35,7 @@ type line struct {
 // service.extend.
 func noCapacity(req wire.Request) wire.Reason {
 	if wire.IsSend(req) {
-		return wire.ReasonCopyWindow
+		return wire.ReasonDeliveryWindow
 	}
 	return wire.ReasonResponseWindow
 }

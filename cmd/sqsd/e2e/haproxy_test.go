@@ -237,12 +237,12 @@ type isKnown struct{}
 
 func TestHAProxyRetriesA503UnlessEveryNodeWouldRejectIt(t *testing.T) {
 	for text, want := range map[string]int32{
-		"timed out waiting for the leader":            2,
-		wire.ReasonLogBacklog.Err().Text:              1,
-		wire.ReasonQueueSizeLimit.Err("q", 2, 1).Text: 1,
-		wire.ReasonLowDiskSpace.Err(1).Text:           1,
-		wire.ReasonPendingCopies.Err(9, 1, "t").Text:  1,
-		wire.ReasonSplitThrottle.Err().Text:           1,
+		"timed out waiting for the leader":               2,
+		wire.ReasonLogBacklog.Err().Text:                 1,
+		wire.ReasonQueueSizeLimit.Err("q", 2, 1).Text:    1,
+		wire.ReasonLowDiskSpace.Err(1).Text:              1,
+		wire.ReasonPendingDeliveries.Err(9, 1, "t").Text: 1,
+		wire.ReasonSplitThrottle.Err().Text:              1,
 
 		wire.ReasonDeadLetterLimit.Err("d", 2, 1, "q").Text: 1,
 		wire.ReasonSubscriberLimit.Err("q", 1, "t").Text:    1,
