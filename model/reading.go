@@ -1,6 +1,9 @@
 package model
 
-import "sqsd/wire"
+import (
+	"sqsd/wire"
+	"sqsd/wire/units"
+)
 
 // Reading is the statistics of a shard as one replica reports them. The replica may lag.
 type Reading struct {
@@ -44,11 +47,11 @@ type QueueReading struct {
 	Oldest          wire.Time // when the oldest message was sent; 0 if there is none
 	Retention       wire.Time
 	DeadLetterQueue string
-	Bytes           uint64    // an estimate
-	MaxReceives     int       `json:",omitzero"`
-	Rate            wire.Rate `json:",omitzero"`
-	MaxInFlight     int       `json:",omitzero"`
-	Throttled       bool      `json:",omitzero"` // the queue is not paused, but its rate allows no delivery
+	Bytes           uint64     // an estimate
+	MaxReceives     int        `json:",omitzero"`
+	Rate            units.Rate `json:",omitzero"`
+	MaxInFlight     int        `json:",omitzero"`
+	Throttled       bool       `json:",omitzero"` // the queue is not paused, but its rate allows no delivery
 }
 
 // Status is the current size and the cumulative counters of a queue.

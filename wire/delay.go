@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"sqsd/wire/units"
 )
 
 // MaxDelayTag lets the messages of a standard queue have a long delay: one of more than [MaxDelaySeconds].
@@ -28,11 +30,11 @@ func ParseMaxDelay(text string) (int32, error) {
 	if text == "" || strings.EqualFold(text, "off") {
 		return 0, nil
 	}
-	switch d, err := storedDuration(text); {
+	switch d, err := units.ParseStoredDuration(text); {
 	case err != nil:
 		return 0, err
 	case d < MaxDelaySeconds*time.Second || d > MaxLongDelaySeconds*time.Second:
-		return 0, fmt.Errorf("the longest delay must be from 15 minutes to 365 days, not %s", FormatDuration(d))
+		return 0, fmt.Errorf("the longest delay must be from 15 minutes to 365 days, not %s", units.FormatDuration(d))
 	case d%time.Second != 0:
 		return 0, errors.New("the longest delay must be a whole number of seconds")
 	default:
@@ -45,11 +47,11 @@ func canonicalMaxDelay(text string) (string, error) {
 	if seconds == 0 {
 		return "", err
 	}
-	return FormatDuration(time.Duration(seconds) * time.Second), nil
+	return units.FormatDuration(time.Duration(seconds) * time.Second), nil
 }
 
 func checkDuration(text string) error {
-	_, err := ParseDuration(text)
+	_, err := units.ParseDuration(text)
 	return err
 }
 

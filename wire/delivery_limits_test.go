@@ -3,6 +3,11 @@ package wire
 import (
 	"strings"
 	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"sqsd/wire/units"
 )
 
 func TestDeliveryLimitsAsPeopleTypeThem(t *testing.T) {
@@ -51,14 +56,20 @@ func TestInvalidDeliveryLimitNamesItsCause(t *testing.T) {
 	}
 }
 
-func FuzzRate(f *testing.F) {
-	f.Add("2.5 per 10 minutes burst=3")
-	f.Add("1000000000/2678399999ms")
-	f.Add("0.01/20000001ms")
-	f.Fuzz(func(t *testing.T, text string) {
-		r, _ := ParseRate(text)
-		if again, err := ParseRate(r.String()); again != r || err != nil {
-			t.Fatalf("%q becomes %q, and then %q, %v", text, r, again, err)
+func TestCanonicalBackoffIsATagValue(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		delay := time.Duration(rapid.Int64Range(1, units.MaxBackoff.Milliseconds()).Draw(t, "delay")) * time.Millisecond
+		b := units.Backoff{
+			Initial: delay, Max: delay, Factor: rapid.IntRange(100, 10000).Draw(t, "factor"), Jitter: rapid.IntRange(0, 100).Draw(t, "jitter"),
+		}
+		if !isTagValue(b.String()) {
+			t.Fatalf("a tag cannot have the value %q", b)
 		}
 	})
+}
+
+func TestLongestBackoffIsTheLongestVisibilityTimeout(t *testing.T) {
+	if want := MaxVisibilityTimeout * time.Second; units.MaxBackoff != want {
+		t.Errorf("the longest backoff is %v, want %v", units.MaxBackoff, want)
+	}
 }

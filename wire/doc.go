@@ -1,5 +1,6 @@
 // Package wire defines the Amazon SQS and SNS APIs: request and response types, errors, limits, and every validation rule that depends
-// only on the request. Package httpapi serves them over HTTP, and package sigv4 verifies signatures.
+// only on the request. Package httpapi serves them over HTTP, package sigv4 verifies signatures, and package units parses the durations,
+// sizes and rates in settings.
 //
 // A [Request] addresses a [Resource]: a queue or a topic. [DecodeJSON] and [Form] decode it from either AWS protocol, and [Validate]
 // checks it, so a request that reaches a [Backend] is well formed and within every limit that does not depend on the resource. The backend

@@ -5,6 +5,8 @@ import (
 	"math"
 	"strings"
 	"time"
+
+	"sqsd/wire/units"
 )
 
 // Forever is the end of a pause that lasts until the queue is resumed.
@@ -26,7 +28,7 @@ func PauseEnd(text string, now Time) (Time, error) {
 		return Forever, nil
 	}
 
-	if d, ok := originalDuration(text); ok && d <= MaxPause {
+	if d, ok := units.ParseOriginalDuration(text); ok && d <= MaxPause {
 		return now + Time(d.Milliseconds()), nil
 	}
 
@@ -53,13 +55,13 @@ func FormatPause(end Time) string {
 
 // validPause leaves a duration a duration, because it starts when the shard applies it. It respells one that [PauseEnd] does not read.
 func validPause(name, value string) (string, *Error) {
-	d, err := ParseDuration(value)
-	switch stored, isStored := originalDuration(strings.ToLower(strings.TrimSpace(value))); {
+	d, err := units.ParseDuration(value)
+	switch stored, isStored := units.ParseOriginalDuration(strings.ToLower(strings.TrimSpace(value))); {
 	case err != nil && isStored:
 		return "", Errorf(InvalidAttributeValue, "Invalid value for the parameter %s: %v.", name, err)
 	case strings.TrimSpace(value) == "1": // more likely true than a second, so PauseEnd rejects it
 	case err == nil && d != stored:
-		value = FormatDuration(d)
+		value = units.FormatDuration(d)
 	}
 
 	if _, err := PauseEnd(value, 0); err != nil {

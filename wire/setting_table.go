@@ -1,10 +1,12 @@
 package wire
 
+import "sqsd/wire/units"
+
 // queueSettings declares every [QueueSetting], sorted by name. The format gates, the catalog record, the CLI's flags, doctor, the console
 // and docs/reference/queue-settings.md follow from it. docs/internals/how-to-add.md says what else a new row needs.
 var queueSettings = []QueueSetting{
 	{
-		Name: DeliveryRateTag, Since: 7, canonical: printed(ParseRate),
+		Name: DeliveryRateTag, Since: 7, canonical: printed(units.ParseRate),
 		Label: "Delivery rate", Example: "14/s", Page: "use/delivery-limits.md",
 		Help: "highest `rate` of deliveries to all consumers, such as 14/s, '600 per minute' or '100/10s burst=5'; or off",
 	},
@@ -19,7 +21,7 @@ var queueSettings = []QueueSetting{
 		Help: "`duration` for which deleted messages can be found and restored, from 1m to 14d; or off",
 	},
 	{
-		Name: SizeLimitTag, Since: 8, Lenient: true, canonical: canonicalSizeLimit, original: originalSizeLimit, check: checkDecimalPoint,
+		Name: SizeLimitTag, Since: 8, Lenient: true, canonical: canonicalSizeLimit, original: originalSizeLimit, check: units.CheckDecimalPoint,
 		Label: "Size limit", Example: "500MB", Page: "troubleshoot/overload.md#limiting-the-size-of-queues",
 		Help: "total `size` of the messages at which the queue rejects sends, such as 500MB or 1GiB; off also lifts the server's default",
 	},
@@ -39,7 +41,7 @@ var queueSettings = []QueueSetting{
 		Help: "`manner` of a redelivery: together with the group's next messages (the default), or alone, so that they do not fail with it",
 	},
 	{
-		Name: RetryBackoffTag, Since: 6, canonical: canonicalBackoff, original: printed(ParseBackoff), check: checkBackoff,
+		Name: RetryBackoffTag, Since: 6, canonical: units.CanonicalBackoff, original: printed(units.ParseBackoff), check: units.CheckBackoff,
 		Label: "Retry backoff", Example: "initial=10s factor=2 max=15m", Page: "use/failing-consumers.md",
 		Help: "`schedule` of the waits before retries, such as 10s or 'initial=10s factor=2 max=15m jitter=0.2'; or off",
 	},

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"sqsd/wire/units"
 )
 
 // KeepDeletedTag is the [QueueSetting] that makes a queue keep the messages that its consumers delete, so that an operator can find and
@@ -21,11 +23,11 @@ func ParseKeepDeleted(text string) (time.Duration, error) {
 		return 0, nil
 	}
 
-	switch d, err := storedDuration(text); {
+	switch d, err := units.ParseStoredDuration(text); {
 	case err != nil:
 		return 0, err
 	case d < MinKeepDeleted || d > MaxKeepDeleted:
-		return 0, fmt.Errorf("deleted messages can be kept for 1 minute to 14 days, not %s", FormatDuration(d))
+		return 0, fmt.Errorf("deleted messages can be kept for 1 minute to 14 days, not %s", units.FormatDuration(d))
 	case d%time.Second != 0:
 		return 0, errors.New("the period must be a whole number of seconds")
 	default:
@@ -38,7 +40,7 @@ func canonicalKeepDeleted(text string) (string, error) {
 	if d == 0 {
 		return "", err
 	}
-	return FormatDuration(d), nil
+	return units.FormatDuration(d), nil
 }
 
 // Only a peek reports these system attributes. Times are in epoch milliseconds.

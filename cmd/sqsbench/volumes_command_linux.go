@@ -12,7 +12,7 @@ import (
 
 	"sqsd/cmd/sqsbench/internal/suite"
 	"sqsd/cmd/sqsbench/internal/volume"
-	"sqsd/wire"
+	"sqsd/wire/units"
 )
 
 func init() {
@@ -58,7 +58,7 @@ func volumesCommand(ctx context.Context, args []string) error {
 
 func sizeFlag(bytes *int64) func(string) error {
 	return func(text string) (err error) {
-		*bytes, err = wire.ParseSize(text)
+		*bytes, err = units.ParseSize(text)
 		return err
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/wire"
+	"sqsd/wire/units"
 )
 
 // checkDeliveryLimits checks the delivery rate and the in-flight limit, for as long as a TagQueue request had certainly set them.
@@ -38,7 +39,7 @@ func (r *receipt) mayBeRetried() bool {
 
 // exceedsRate looks for an interval with too many deliveries. It has at least those returned by its end, less those called before it.
 func (s *index) exceedsRate(q *queueIndex, p settingPeriod) *model.Violation {
-	rate, _ := wire.ParseRate(p.value)
+	rate, _ := units.ParseRate(p.value)
 
 	var calls, returns []int64
 	for _, r := range s.receiptsUnder(q, p) {
@@ -64,7 +65,7 @@ func (s *index) exceedsRate(q *queueIndex, p settingPeriod) *model.Violation {
 
 // exceedsInFlight looks for an instant at which consumers held too many messages.
 func (s *index) exceedsInFlight(q *queueIndex, p settingPeriod) *model.Violation {
-	limit, _ := wire.ParseMaxInFlight(p.value)
+	limit, _ := units.ParseMaxInFlight(p.value)
 
 	var starts, ends []int64
 	for _, r := range s.receiptsUnder(q, p) {

@@ -6,6 +6,7 @@ import (
 	"sqsd/model"
 	"sqsd/model/lists"
 	"sqsd/wire"
+	"sqsd/wire/units"
 )
 
 // This file decides whether a consumer still holds a message after a visibility change, by "In-flight limit" and
@@ -86,7 +87,7 @@ func (s *index) heldWithoutGapUntil(r *receipt) int64 {
 // mayBeAtLimit reports whether consumers may have held as many messages as a queue's in-flight limit at some time in an interval.
 func (s *index) mayBeAtLimit(q *queueIndex, from, to int64) bool {
 	return slices.ContainsFunc(q.inFlightLimits, func(p settingPeriod) bool {
-		limit, _ := wire.ParseMaxInFlight(p.value)
+		limit, _ := units.ParseMaxInFlight(p.value)
 		return p.mayOverlap(from, to) && s.mostHeld(q, from, to) >= limit
 	})
 }

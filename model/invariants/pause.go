@@ -6,6 +6,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/wire"
+	"sqsd/wire/units"
 )
 
 // addBackoff raises the bound on a queue's retry backoff, if an operation may have set one.
@@ -14,7 +15,7 @@ func (q *queueIndex) addBackoff(o *model.Operation) {
 	tag, _ = wire.CanonicalSetting(wire.RetryBackoffTag, tag)
 	restored, _ := attributeIn(o.Request, wire.AttrRetryBackoff)
 	for _, text := range []string{tag, restored} {
-		b, _ := wire.ParseBackoff(text)
+		b, _ := units.ParseBackoff(text)
 		q.longestBackoff = max(q.longestBackoff, int64(b.Max))
 	}
 }

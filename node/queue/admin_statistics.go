@@ -5,6 +5,7 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/wire"
+	"sqsd/wire/units"
 )
 
 // Statistics holds the cumulative counters of a queue since its creation.
@@ -65,7 +66,7 @@ type Status struct {
 	// PauseEnd is when the queue's pause ends: 0 if it is not paused, and [wire.Forever] if it waits to be resumed. Backoff is the retry
 	// backoff in effect.
 	PauseEnd wire.Time
-	Backoff  wire.Backoff
+	Backoff  units.Backoff
 	Statistics
 	// Kept and KeptBytes measure the deleted messages that can be restored. Bytes does not include them.
 	Kept, KeptBytes uint64 `json:",omitzero"`
@@ -75,8 +76,8 @@ type Status struct {
 	// InBackoff is the part of InFlight that waits for a retry.
 	InBackoff int `json:",omitzero"`
 	// Rate and MaxInFlight are the delivery limits in effect, or zero.
-	Rate        wire.Rate `json:",omitzero"`
-	MaxInFlight int       `json:",omitzero"`
+	Rate        units.Rate `json:",omitzero"`
+	MaxInFlight int        `json:",omitzero"`
 	// Throttled is set while the rate allows no delivery.
 	Throttled bool `json:",omitzero"`
 	// ThrottledPoll is set if the latest receive was a short poll that the rate left empty. Only the leader sees every receive.

@@ -5,6 +5,7 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/wire"
+	"sqsd/wire/units"
 )
 
 // bucket is the token bucket of a queue's delivery rate. The zero value is full.
@@ -26,7 +27,7 @@ func (b *bucket) code(c *codec.Coder) {
 }
 
 // tokens returns how many messages the rate allows.
-func (b *bucket) tokens(r wire.Rate) int {
+func (b *bucket) tokens(r units.Rate) int {
 	if r.Count == 0 {
 		return math.MaxInt
 	}
@@ -34,14 +35,14 @@ func (b *bucket) tokens(r wire.Rate) int {
 }
 
 // nextToken returns when an empty bucket has a token again, or never if it is not empty.
-func (b *bucket) nextToken(r wire.Rate) wire.Time {
+func (b *bucket) nextToken(r units.Rate) wire.Time {
 	if b.tokens(r) > 0 {
 		return never
 	}
 	return b.at + wire.Time(divideUp(b.debt-int64(r.Burst-1)*r.Period.Milliseconds(), int64(r.Count)))
 }
 
-func (b *bucket) refill(r wire.Rate, now wire.Time) {
+func (b *bucket) refill(r units.Rate, now wire.Time) {
 	if r.Count == 0 || now <= b.at { // a split can move the queue to a shard whose time is earlier
 		return
 	}
@@ -50,13 +51,13 @@ func (b *bucket) refill(r wire.Rate, now wire.Time) {
 	b.at = now
 }
 
-func (b *bucket) spend(r wire.Rate, messages int) {
+func (b *bucket) spend(r units.Rate, messages int) {
 	b.debt += int64(messages) * r.Period.Milliseconds()
 }
 
 // changeRate converts a queue's bucket to a new rate. Spent tokens stay spent, up to the new burst. Fractions of a token are converted too,
 // because rounding them up at every change would keep a slow rate from ever refilling.
-func (m *Machine) changeRate(q *queue, to wire.Rate) {
+func (m *Machine) changeRate(q *queue, to units.Rate) {
 	switch b := &q.bucket; {
 	case to == q.rate:
 	case to.Count == 0, q.rate.Count == 0, m.format < codec.FormatSpentTokens:

@@ -6,6 +6,7 @@ import (
 
 	"sqsd/node/queue"
 	"sqsd/wire"
+	"sqsd/wire/units"
 )
 
 func TestRepairLeavesAnImportedBackoffTagInactive(t *testing.T) {
@@ -18,7 +19,7 @@ func TestRepairLeavesAnImportedBackoffTagInactive(t *testing.T) {
 	}
 	w := repairAfter(t, before, func(_, value string) bool { return strings.Contains(value, name) }, run)
 	for _, q := range w.r.Queues("", 100) {
-		if q.Name == name && q.Setting(wire.RetryBackoffTag).Tag == "10s" && q.Backoff == (wire.Backoff{}) {
+		if q.Name == name && q.Setting(wire.RetryBackoffTag).Tag == "10s" && q.Backoff == (units.Backoff{}) {
 			return
 		}
 	}

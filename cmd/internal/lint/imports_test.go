@@ -8,11 +8,12 @@ import (
 
 // mayImport lists the directories that a package may import. The longest prefix of the package's path selects the entry.
 var mayImport = map[string][]string{
-	"wire":                  {"wire/filter", "wire/internal"},
+	"wire":                  {"wire/filter", "wire/internal", "wire/units"},
 	"wire/cache":            {},
 	"wire/diff":             {},
 	"wire/filter":           {"wire/cache"},
 	"wire/httpapi":          {"wire"},
+	"wire/units":            {},
 	"wire/sigv4":            {"wire"},
 	"node/access/iam":       {"wire", "node/codec"},
 	"model":                 {"wire", "model"},

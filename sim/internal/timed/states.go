@@ -10,6 +10,7 @@ import (
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
+	"sqsd/wire/units"
 )
 
 // state is a kind of timed state.
@@ -166,7 +167,7 @@ func (v view) backoffStarts() (all []end) {
 
 // rateIntervals returns, for each of the latest deliveries, when one interval of the rate limit has passed since.
 func (v view) rateIntervals() (all []end) {
-	rate, _ := wire.ParseRate(inspect.Attribute(v.attributes, wire.AttrDeliveryRate))
+	rate, _ := units.ParseRate(inspect.Attribute(v.attributes, wire.AttrDeliveryRate))
 	for _, d := range last(v.deliveries, rate.Burst) {
 		interval := wire.Time(rate.Period.Milliseconds()-1)/wire.Time(rate.Count) + 1
 		all = append(all, end{d.by.At.Time + interval, v.receive})

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"sqsd/cmd/sqsd/internal/config/value"
-	"sqsd/wire"
+	"sqsd/wire/units"
 )
 
 // setting is the flag value of a setting. Only Set parses its text, whether that comes from the command line, the environment or the
@@ -147,7 +147,7 @@ func window(target *time.Duration) func(string) error {
 			return err
 		}
 		if d > maxWindow {
-			return fmt.Errorf("must be a duration from 0s to %s, such as 60s", wire.FormatDuration(maxWindow))
+			return fmt.Errorf("must be a duration from 0s to %s, such as 60s", units.FormatDuration(maxWindow))
 		}
 		*target = d
 		return nil

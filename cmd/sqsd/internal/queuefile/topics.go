@@ -6,6 +6,7 @@ import (
 
 	"sqsd/cmd/sqsd/internal/queuefile/tree"
 	"sqsd/wire"
+	"sqsd/wire/units"
 )
 
 // settings are the attributes or tags of a topic or subscription, as an interpreter collects them.
@@ -32,7 +33,7 @@ func (s settings) setText(name string, v *tree.Value) (err error) {
 // setWithUnits sets an attribute of a topic in a list, where a size may have a unit.
 func (s settings) setWithUnits(name string, v *tree.Value) error {
 	if name == wire.AttrMaximumMessageSize && v.Text() != "" {
-		bytes, err := wire.ParseSize(v.Text())
+		bytes, err := units.ParseSize(v.Text())
 		if err != nil {
 			return v.Errorf("%s: %q: %v", name, v.Text(), err)
 		}

@@ -15,6 +15,7 @@ import (
 	"sqsd/node/queue"
 	"sqsd/node/replica"
 	"sqsd/wire"
+	"sqsd/wire/units"
 )
 
 // messageCounts is what the attributes of a queue say about its messages.
@@ -44,8 +45,8 @@ func countsIn(name string, attributes map[string]string) messageCounts {
 	q.Name = name
 	q.AtQuota = q.InFlight >= queue.DefaultLimits().MaxInFlight
 	q.Settings = &[]queue.SettingStatus{{Name: wire.VisibilityChangeTag, InEffect: attributes[wire.VisibilityChangeTag]}}
-	q.Backoff, _ = wire.ParseBackoff(attributes[wire.AttrRetryBackoff])
-	q.Rate, _ = wire.ParseRate(attributes[wire.AttrDeliveryRate])
+	q.Backoff, _ = units.ParseBackoff(attributes[wire.AttrRetryBackoff])
+	q.Rate, _ = units.ParseRate(attributes[wire.AttrDeliveryRate])
 
 	return messageCounts{name, q.Visible, q.InFlight, number(wire.AttrMessagesDelayed), pause, admin.DeliveryOf(q, pause.Paused)}
 }

@@ -5,16 +5,16 @@ import (
 	"strconv"
 	"time"
 
-	"sqsd/wire"
+	"sqsd/wire/units"
 )
 
-// Duration cleans and parses a duration; see [wire.ParseDuration].
+// Duration cleans and parses a duration; see [units.ParseDuration].
 func Duration(text string) (time.Duration, error) {
 	text, err := Clean(text)
 	if err != nil {
 		return 0, err
 	}
-	return wire.ParseDuration(text)
+	return units.ParseDuration(text)
 }
 
 // RequireUnit rejects a bare number other than 0. It is for a duration that people think of in minutes, hours or days, and at whose end
@@ -27,11 +27,11 @@ func RequireUnit(text string) error {
 	return nil
 }
 
-// Size cleans and parses a number of bytes; see [wire.ParseSize].
+// Size cleans and parses a number of bytes; see [units.ParseSize].
 func Size(text string) (int64, error) {
 	text, err := Clean(text)
 	if err != nil {
 		return 0, err
 	}
-	return wire.ParseSize(text)
+	return units.ParseSize(text)
 }

@@ -9,10 +9,11 @@ import (
 	"sqsd/node/queue"
 	"sqsd/node/replica"
 	"sqsd/wire"
+	"sqsd/wire/units"
 )
 
 func TestBlockerAndDemandFollowFromTheStatus(t *testing.T) {
-	rate, _ := wire.ParseRate("10/s")
+	rate, _ := units.ParseRate("10/s")
 	for name, c := range map[string]struct {
 		status  queue.Status
 		blocker Blocker
@@ -54,7 +55,7 @@ func TestScalerAddsWorkersUntilTheyReachALowRate(t *testing.T) {
 		t.Fatal(err)
 	}
 	threshold, _ := strconv.Atoi(regexp.MustCompile(`threshold: "(\d+)"`).FindStringSubmatch(string(scaler))[1])
-	rate, _ := wire.ParseRate("2/s")
+	rate, _ := units.ParseRate("2/s")
 	const needed = 10 // for jobs of 5 s, one at a time
 	workers := 0
 	for range 10 {

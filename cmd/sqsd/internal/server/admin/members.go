@@ -14,6 +14,7 @@ import (
 	"sqsd/node/topology"
 	"sqsd/node/topology/cluster"
 	"sqsd/wire"
+	"sqsd/wire/units"
 )
 
 // wantShards starts a shard split, as in POST /shards?number=16.
@@ -59,7 +60,7 @@ func (n *Node) changeMembers(w http.ResponseWriter, r *http.Request) {
 // one with the outcome.
 func streamProgress(w http.ResponseWriter, r *http.Request, change func(r *http.Request, report func(text string)) error) {
 	text := r.FormValue("timeout")
-	timeout, err := wire.ParseDuration(text)
+	timeout, err := units.ParseDuration(text)
 	if err != nil || timeout <= 0 {
 		http.Error(w, fmt.Sprintf("invalid timeout %q: must be a positive duration, such as 10m", text), http.StatusBadRequest)
 		return

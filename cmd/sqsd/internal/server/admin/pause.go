@@ -9,6 +9,7 @@ import (
 	"sqsd/node/control/gather"
 	"sqsd/node/replica"
 	"sqsd/wire"
+	"sqsd/wire/units"
 )
 
 // Pause is the pause of a queue. The zero value is a queue that is not paused.
@@ -67,7 +68,7 @@ func (n *Node) summarize(r *http.Request, catalog Catalog) (s QueueSummary, _ er
 	var names []string
 	for i := range all {
 		q := &all[i]
-		if q.Backoff != (wire.Backoff{}) {
+		if q.Backoff != (units.Backoff{}) {
 			s.WithBackoff++
 		}
 		if q.Rate.Count > 0 || q.MaxInFlight > 0 {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"sqsd/node/host"
-	"sqsd/wire"
+	"sqsd/wire/units"
 )
 
 // maxTraced limits the requests that one trace records.
@@ -36,7 +36,7 @@ type Span struct {
 // trace samples requests for a while and responds with their latency by action and stage.
 func (o *Server) trace(w http.ResponseWriter, r *http.Request) {
 	every, err := strconv.ParseUint(r.FormValue("sample"), 10, 32)
-	long, late := wire.ParseDuration(r.FormValue("for"))
+	long, late := units.ParseDuration(r.FormValue("for"))
 	if err != nil || late != nil || every == 0 || long <= 0 || long > writeTimeout/2 {
 		http.Error(w, "sample must be a positive integer and for must be a duration of up to 30s, as in ?sample=10&for=5s", http.StatusBadRequest)
 		return

@@ -14,6 +14,7 @@ import (
 	"sqsd/cmd/sqsd/internal/server/admin/triage"
 	"sqsd/node/queue"
 	"sqsd/wire"
+	"sqsd/wire/units"
 )
 
 // sendPage is the form for a message to a queue.
@@ -218,7 +219,7 @@ func (s *messageForm) delay() (wire.OptInt, *wire.Error) {
 	if seconds, err := number(name, s.Delay); err == nil {
 		return seconds, nil
 	}
-	switch d, err := wire.ParseDuration(s.Delay); {
+	switch d, err := units.ParseDuration(s.Delay); {
 	case err != nil:
 		return wire.OptInt{}, wire.BadValue(name, s.Delay, fmt.Sprintf("It must be a whole number of seconds or a duration; %v.", err))
 	case d%time.Second != 0 || d > wire.MaxLongDelaySeconds*time.Second:

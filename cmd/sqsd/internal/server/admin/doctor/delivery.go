@@ -8,6 +8,7 @@ import (
 	"sqsd/cmd/sqsd/internal/config/value"
 	"sqsd/cmd/sqsd/internal/server/admin"
 	"sqsd/wire"
+	"sqsd/wire/units"
 )
 
 // inactiveTags returns a check for each of the [wire.QueueSettings].
@@ -30,7 +31,7 @@ func unknownTag(_ *Facts, q *admin.Queue) string {
 // longBackoff finds a schedule under which a failing message expires before its last receive. Without a dead-letter queue that is how
 // retries end, so it must only get one.
 func longBackoff(_ *Facts, q *admin.Queue) string {
-	b, _ := wire.ParseBackoff(q.RetryBackoff)
+	b, _ := units.ParseBackoff(q.RetryBackoff)
 	retries := 1
 	if q.MaxReceives > 0 {
 		retries = q.MaxReceives - 1
@@ -47,7 +48,7 @@ func longBackoff(_ *Facts, q *admin.Queue) string {
 
 // slowRate finds a backlog that the delivery rate cannot let out in time, even if all of it was sent just now.
 func slowRate(_ *Facts, q *admin.Queue) string {
-	r, _ := wire.ParseRate(q.Rate)
+	r, _ := units.ParseRate(q.Rate)
 	// Delayed messages do not count, because the retention period of a long delay has not begun.
 	backlog := q.Visible + q.InBackoff
 	most := int64(r.Burst) + int64(r.PerSecond()*q.Retention)

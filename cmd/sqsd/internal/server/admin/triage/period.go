@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"sqsd/wire"
+	"sqsd/wire/units"
 )
 
 // Period is a range of the times at which messages were deleted. It includes both ends, so the times that a listing shows for two messages
@@ -143,6 +144,6 @@ func parseAge(text string) (_ time.Duration, ok bool) {
 	}
 
 	text = strings.TrimSuffix(text, " ago")
-	age, err := wire.ParseDuration(text)
+	age, err := units.ParseDuration(text)
 	return age, err == nil && strings.ContainsFunc(text, unicode.IsLetter)
 }

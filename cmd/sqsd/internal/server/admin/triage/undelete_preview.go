@@ -11,6 +11,7 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"sqsd/wire"
+	"sqsd/wire/units"
 )
 
 // KeptQuery selects the kept messages that were deleted in the period, match the text and have one of the IDs.
@@ -197,7 +198,7 @@ func (p *Preview) addCautions(queue Keeper) {
 
 	if p.TooOld > 0 {
 		p.Cautions = append(p.Cautions, fmt.Sprintf("The queue's retention period of %s has ended for %s. Raise MessageRetentionPeriod first.",
-			wire.FormatDuration(queue.retention()), english.Plural(p.TooOld, "message", "")))
+			units.FormatDuration(queue.retention()), english.Plural(p.TooOld, "message", "")))
 	}
 	if p.undecryptable > 0 {
 		p.Cautions = append(p.Cautions, fmt.Sprintf("This node lacks the encryption key of %s. Consumers get none of those until it is back.",

@@ -1,4 +1,4 @@
-package wire
+package units
 
 import (
 	"strings"
@@ -27,17 +27,6 @@ func TestInvalidDurationNamesItsCause(t *testing.T) {
 	} {
 		if d, err := ParseDuration(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q is %v, %v; want an error with %q", text, d, err, want)
-		}
-	}
-}
-
-func TestPauseTakesTheCommonDurations(t *testing.T) {
-	for text, want := range map[string]string{
-		"90": "1m30s", "5min": "5m", "15m0s": "15m0s", "1w": "7d", "true": "true", "120.000s": "", "1s5s": "", "1M": "", "0": "", "2y": "",
-		"1": "", "1s": "1s",
-	} {
-		if got, err := validPause(AttrPaused, text); got != want || (err == nil) != (want != "") {
-			t.Errorf("%q is proposed as %q, %v; want %q", text, got, err, want)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package wire
+package units
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/big"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -18,6 +19,7 @@ var (
 )
 
 const (
+	day  = 24 * time.Hour
 	week = 7 * day
 	year = 365 * day
 )
@@ -25,14 +27,14 @@ const (
 // ParseDuration parses a duration as people type it, such as "90s", "5min", "1h30m", "2 hours", "1.5 days" or "1w". A number without a unit
 // is in seconds, as everywhere in SQS, and a year has 365 days. The result is a whole number of milliseconds, and may be 0.
 func ParseDuration(text string) (time.Duration, error) {
-	d, err := storedDuration(text)
+	d, err := ParseStoredDuration(text)
 	if err != nil {
 		return 0, err
 	}
 	if strings.TrimSpace(text) == FormatDuration(d) { // sqsd itself prints 1.234s
 		return d, nil
 	}
-	if err := checkDecimalPoint(text); err != nil {
+	if err := CheckDecimalPoint(text); err != nil {
 		return 0, err
 	}
 	return d, nil
@@ -40,17 +42,17 @@ func ParseDuration(text string) (time.Duration, error) {
 
 var likeThousands = regexp.MustCompile(`^\s*(\+?0*[1-9][0-9]*\.[0-9]{3})(?:[^0-9]|$)`)
 
-// checkDecimalPoint rejects a quantity that begins with a number such as 1.500, which is 1500 in many countries.
-func checkDecimalPoint(text string) error {
+// CheckDecimalPoint rejects a quantity that begins with a number such as 1.500, which is 1500 in many countries.
+func CheckDecimalPoint(text string) error {
 	if m := likeThousands.FindStringSubmatch(text); m != nil {
 		return fmt.Errorf("%s is ambiguous: omit the thousands separator, or give at most two decimals", m[1])
 	}
 	return nil
 }
 
-// storedDuration is [ParseDuration] without its check for ambiguity. Replicas parse settings with it when they apply the log, so its syntax
-// is part of the data format.
-func storedDuration(text string) (time.Duration, error) {
+// ParseStoredDuration is [ParseDuration] without its check for ambiguity. Replicas parse settings with it when they apply the log, so its
+// syntax is part of the data format.
+func ParseStoredDuration(text string) (time.Duration, error) {
 	rest := strings.Join(strings.Fields(text), " ")
 	if bareNumber.MatchString(rest) {
 		rest += "s"
@@ -111,4 +113,28 @@ func FormatDuration(d time.Duration) string {
 		return fmt.Sprintf("%dd", d/day)
 	}
 	return fmt.Sprintf("%dd%s", d/day, formatDuration(d%day))
+}
+
+var leadingDays = regexp.MustCompile(`^([0-9]{1,4})d(.*)$`)
+
+// ParseOriginalDuration parses a positive duration in a stored backoff or pause: Go's syntax, preceded by an optional number of days.
+func ParseOriginalDuration(text string) (time.Duration, bool) {
+	days := 0
+	if m := leadingDays.FindStringSubmatch(text); m != nil {
+		days, _ = strconv.Atoi(m[1])
+		text = cmp.Or(m[2], "0")
+	}
+
+	rest, err := time.ParseDuration(text)
+	d := (time.Duration(days)*24*time.Hour + rest).Round(time.Millisecond)
+	return d, err == nil && rest >= 0 && d > 0
+}
+
+// formatDuration omits the trailing zero units of [time.Duration.String].
+func formatDuration(d time.Duration) string {
+	text := strings.Replace(d.String(), "m0s", "m", 1)
+	if hours, ok := strings.CutSuffix(text, "h0m"); ok {
+		return hours + "h"
+	}
+	return text
 }

@@ -1,7 +1,6 @@
-package wire
+package units
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -11,11 +10,8 @@ import (
 	"time"
 )
 
-// RetryBackoffTag is the one of the [SettingTags] that sets a [Backoff].
-const RetryBackoffTag = "sqsd:retry-backoff"
-
-// MaxBackoff is the longest delay of a [Backoff].
-const MaxBackoff = MaxVisibilityTimeout * time.Second
+// MaxBackoff is the longest delay of a [Backoff], which is the longest visibility timeout.
+const MaxBackoff = 12 * time.Hour
 
 // Backoff is a queue's retry schedule. After its nth failed delivery, a message waits for Initial × Factor^(n−1), at most Max, less a share
 // of up to Jitter. The zero value is a queue without backoff.
@@ -31,7 +27,7 @@ var defaultBackoff = Backoff{Max: 15 * time.Minute, Factor: 200, Jitter: 20}
 
 var spacedEquals = regexp.MustCompile(`\s*=\s*`)
 
-// ParseBackoff parses the value of a [RetryBackoffTag], such as "10s" or "initial=10s factor=3 max=1h jitter=0.2". Tags cannot contain
+// ParseBackoff parses a schedule, such as "10s" or "initial=10s factor=3 max=1h jitter=0.2". Tags cannot contain
 // commas or percent signs. "", "0" and "off" mean no backoff.
 func ParseBackoff(text string) (Backoff, error) {
 	words := strings.Fields(spacedEquals.ReplaceAllString(strings.ToLower(text), "="))
@@ -79,15 +75,15 @@ func ParseBackoff(text string) (Backoff, error) {
 // backoffDuration matches a duration of a schedule, with what precedes it. A word that is followed by = is not a unit, but the next name.
 var backoffDuration = regexp.MustCompile(`(?i)(^|initial=|max=)((?:[^= ]+(?: |$))+)`)
 
-// canonicalBackoff extends [ParseBackoff] to the durations of [storedDuration], as in "5min max=2 hours".
-func canonicalBackoff(text string) (string, error) {
+// CanonicalBackoff extends [ParseBackoff] to the durations of [ParseStoredDuration], as in "5min max=2 hours".
+func CanonicalBackoff(text string) (string, error) {
 	if b, err := ParseBackoff(text); err == nil {
 		return b.String(), nil
 	}
 
 	b, err := ParseBackoff(backoffDuration.ReplaceAllStringFunc(withPlainSpacing(text), func(match string) string {
 		start := strings.Index(match, "=") + 1
-		d, err := storedDuration(match[start:])
+		d, err := ParseStoredDuration(match[start:])
 		if err != nil {
 			return match
 		}
@@ -96,8 +92,8 @@ func canonicalBackoff(text string) (string, error) {
 	return b.String(), err
 }
 
-// checkBackoff requires the durations of a schedule to follow [ParseDuration]. [ParseBackoff] alone reads 1h30 as 1h0m30s.
-func checkBackoff(text string) error {
+// CheckBackoff requires the durations of a schedule to follow [ParseDuration]. [ParseBackoff] alone reads 1h30 as 1h0m30s.
+func CheckBackoff(text string) error {
 	for _, m := range backoffDuration.FindAllStringSubmatch(withPlainSpacing(text), -1) {
 		if _, err := ParseDuration(m[2]); err != nil {
 			return err
@@ -132,9 +128,9 @@ func (b *Backoff) set(name, value string) (err error) {
 
 // backoffDelay parses a duration. A number without a unit is in seconds, as everywhere in SQS.
 func backoffDelay(text string) (time.Duration, error) {
-	d, ok := originalDuration(text)
+	d, ok := ParseOriginalDuration(text)
 	if !ok {
-		d, ok = originalDuration(text + "s")
+		d, ok = ParseOriginalDuration(text + "s")
 	}
 	if !ok || d > MaxBackoff {
 		return 0, errors.New("must be a duration from 1ms to 12h, such as 30s or 5m")
@@ -159,28 +155,4 @@ func (b Backoff) String() string {
 	}
 	return fmt.Sprintf("initial=%s factor=%v max=%s jitter=%v",
 		formatDuration(b.Initial), float64(b.Factor)/100, formatDuration(b.Max), float64(b.Jitter)/100)
-}
-
-var leadingDays = regexp.MustCompile(`^([0-9]{1,4})d(.*)$`)
-
-// originalDuration parses a positive duration in a stored backoff or pause: Go's syntax, preceded by an optional number of days.
-func originalDuration(text string) (time.Duration, bool) {
-	days := 0
-	if m := leadingDays.FindStringSubmatch(text); m != nil {
-		days, _ = strconv.Atoi(m[1])
-		text = cmp.Or(m[2], "0")
-	}
-
-	rest, err := time.ParseDuration(text)
-	d := (time.Duration(days)*24*time.Hour + rest).Round(time.Millisecond)
-	return d, err == nil && rest >= 0 && d > 0
-}
-
-// formatDuration omits the trailing zero units of [time.Duration.String].
-func formatDuration(d time.Duration) string {
-	text := strings.Replace(d.String(), "m0s", "m", 1)
-	if hours, ok := strings.CutSuffix(text, "h0m"); ok {
-		return hours + "h"
-	}
-	return text
 }

@@ -1,4 +1,4 @@
-package wire
+package units
 
 import (
 	"strings"
@@ -47,7 +47,7 @@ func TestBackoffStringRoundTrip(t *testing.T) {
 			Max:     time.Duration(rapid.Int64Range(initial, MaxBackoff.Milliseconds()).Draw(t, "max")) * time.Millisecond,
 			Factor:  rapid.IntRange(100, 10000).Draw(t, "factor"), Jitter: rapid.IntRange(0, 100).Draw(t, "jitter"),
 		}
-		if got, err := ParseBackoff(want.String()); got != want || !isTagValue(want.String()) {
+		if got, err := ParseBackoff(want.String()); got != want {
 			t.Fatalf("%q: got %v, %v", want, got, err)
 		}
 	})
