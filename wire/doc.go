@@ -13,4 +13,19 @@
 // each [Reason] for ServiceUnavailable, with its text and whether the request may have been executed.
 //
 // docs/reference/sqs-semantics.md specifies the SQS behavior that the package follows.
+//
+// # Files
+//
+//	operations                     action.go, request.go, response.go, backend.go, send.go, batch.go, attempt.go
+//	further operations             visibility.go, move_task.go, sts.go
+//	operations that only sqsd has  peek.go, discard.go, undelete.go
+//	validation                     validate.go, validate_stored.go, limits.go
+//	errors                         errors.go, reason.go, reason_table.go
+//	names and basic types          resource.go, name.go, arn.go, value.go
+//	messages                       message.go, number.go, digest.go, encrypted.go
+//	queue attributes and tags      attribute.go, attribute_access.go, extension.go, redrive.go, tag.go
+//	settings that only sqsd has    setting_*.go
+//	access policies                policy.go, policy_*.go, permission.go
+//	topics                         topic.go, topic_*.go, subscription.go, publish.go, notification.go, filter_input.go
+//	the two protocols              codec_json.go, codec_json_*.go, codec_query.go, codec_query_request.go
 package wire
