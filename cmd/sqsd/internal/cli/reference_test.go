@@ -33,9 +33,7 @@ func TestCommandReferenceIsCurrent(t *testing.T) {
 }
 
 // repeated matches the parts of a help text that the reference omits: the flags of the command's group, and the hints at --help.
-var repeated = regexp.MustCompile(`\nGlobal Flags:\n( .*\n)+|\nUse ".*\n|\nFlags:\n  -h, --help .*\n(\nGlobal Flags:\n( .*\n)+)`)
-
-var helpFlag = regexp.MustCompile(`  -h, --help +help for .*\n`)
+var repeated = regexp.MustCompile(`\nGlobal Flags:\n( .*\n)+|\nUse ".*\n|  -h, --help +help for .*\n`)
 
 // reference returns a section with a command's help, and one for each command below it.
 func reference(t *testing.T, c *cobra.Command) string {
@@ -45,7 +43,9 @@ func reference(t *testing.T, c *cobra.Command) string {
 		t.Fatalf("%s --help: exit code %d: %s", c.CommandPath(), code, &help)
 	}
 
-	text := helpFlag.ReplaceAllString(repeated.ReplaceAllString(help.String(), ""), "")
+	text := repeated.ReplaceAllString(help.String(), "")
+	text = strings.TrimSuffix(text, "\nFlags:\n")
+
 	level := "##"
 	if len(arguments) > 1 {
 		level = "###"

@@ -337,6 +337,9 @@ stale or corrupt, the command writes the rest and exits with 1.
 			for _, d := range got.Corruption {
 				fmt.Fprintln(w, d)
 			}
+			if len(got.Corruption) > 0 && len(got.Salvaged) > 0 {
+				fmt.Fprintln(w, "these losses are counted before the salvage, which may have recovered some of the messages")
+			}
 
 			if got.IsPartial() {
 				return fmt.Errorf("%s is a partial export", out)
