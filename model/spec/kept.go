@@ -9,7 +9,7 @@ import (
 	"sqsd/wire"
 )
 
-// A queue can keep the messages that its consumers delete (docs/reference/kept-messages.md). The server chooses their positions, when
+// A queue can keep the messages that its consumers delete (docs/reference/delivery.md). The server chooses their positions, when
 // within a sixteenth of their period they expire, and how many an eviction erases. The specification learns these from responses: while
 // a message may or may not be listed, the first response that omits it decides.
 

@@ -41,7 +41,7 @@ func TestErrorPageListsEveryCode(t *testing.T) {
 		}
 		want = append(want, fmt.Sprint(name, " ", code.Status()))
 	}
-	for _, row := range table(t, "reference/errors.md", "| code | status | meaning | when |") {
+	for _, row := range table(t, "reference/errors.md", "| code | status | meaning |") {
 		got = append(got, row[0]+" "+row[1])
 	}
 	slices.Sort(want)
