@@ -108,6 +108,7 @@ func largeRows(base load.Config) (rows []row) {
 }
 
 // sustainedRow builds a backlog for long enough to include the compactions and stalls that short rounds miss.
+// Each side needs about 10 GB of disk space.
 func sustainedRow(base load.Config, smaller int) row {
 	base.Duration = 2 * time.Minute / time.Duration(smaller)
 	r := versus(3, "two minutes of batches of ten, 16 clients", side{load: workload(base, "send", 16, 10)}, natsServer)
