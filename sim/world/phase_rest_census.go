@@ -28,8 +28,7 @@ var emptyAtRest = []string{
 // keptAtRest are the fields that the census skips.
 var keptAtRest = []string{
 	// Sizes and settings.
-	"flow.Controller.minTicket", "flow.Pool.limit", "link.Outbox.limits", "host.rateLimiter.rate", "fitness.probation.tolerated",
-	"flow.Pool.slack",
+	"flow.Controller.minTicket", "flow.Pool.limit", "link.Outbox.limits", "fitness.probation.tolerated", "flow.Pool.slack",
 	// Numbers of shards.
 	"host.Host.shards", "membership.Reconciler.opened", "membership.openProgress.shards",
 	// Buffers.
@@ -37,7 +36,7 @@ var keptAtRest = []string{
 	// A cache of users' documents, which has its own limit.
 	"iam.Cache.policies",
 	// Historical records.
-	"replica.checkpointer.logBytes", "replica.checkpointer.entries", "divergence.Detector.sends", "replica.leadership.transfers",
+	"replica.checkpointer.logBytes", "replica.checkpointer.entries", "divergence.Detector.sends",
 	"daemon.Daemon.dropped", "daemon.balancer.checks", "daemon.balancer.failures",
 	"fitness.probation.incidents", "fitness.Monitor.samples", "identity.Identity.incarnations",
 	"replica.service.sessions", // only later calls remove its tombstones
