@@ -41,5 +41,5 @@ func (s *service) submitRelease(cmd *queue.ReleaseCommand, attempts int) {
 
 // Release is for the host, when a receive's response has provably not reached its client. It makes the messages visible again.
 func (r *Replica) Release(req wire.Request, resp wire.Response) {
-	r.completions = append(r.completions, func() { r.service.release(req, Result{Response: resp}) })
+	r.schedule(func() { r.service.release(req, Result{Response: resp}) })
 }

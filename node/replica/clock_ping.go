@@ -38,7 +38,7 @@ func (r *Replica) keepClocksFresh() {
 // pingOverdue pings the members whose last response is old. While a voter is low on space, the leader accepts sends only if a quorum of the
 // others responds, so it retries a lost ping at once, and asks learners before their promotion enlarges the quorum.
 func (r *Replica) pingOverdue() {
-	for _, p := range slices.Concat(r.members.Voters, r.members.Learners) {
+	for _, p := range r.allMembers() {
 		if p != r.cfg.Node && r.isActive(p) && r.elapsed()-r.env.Clocks.Clock(p).At > clocks.PingTicks*r.cfg.Tick {
 			r.ping(p)
 		}

@@ -107,7 +107,6 @@ func (r *Replica) awaitsSuccessor() bool {
 
 func (r *Replica) startLeadership() {
 	r.formats = formatTable{announced: map[topology.NodeID]announcement{}}
-
 	r.upgrade = upgradeState{}
 	r.changes.confirmBy(r.lead.asLeader.first)
 	r.succession = leadership.Transfers{Since: r.lead.since, EligibleAt: r.succession.EligibleAt, KeptUntil: r.succession.KeptUntil}

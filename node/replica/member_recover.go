@@ -192,6 +192,6 @@ func (r *Replica) applyRecovery(change *raftpb.ConfChangeV2) error {
 		}
 	}
 
-	r.completions = append(r.completions, func() { _ = r.raft.Campaign() }) // a sole voter need not wait for an election timeout
+	r.schedule(func() { _ = r.raft.Campaign() }) // a sole voter need not wait for an election timeout
 	return nil
 }

@@ -9,10 +9,10 @@ import (
 	"sqsd/node/topology"
 )
 
-// A replica whose disk is replaced by an older copy has lost votes and entries that it acknowledged. Package identity
-// detects a copy from an earlier incarnation; the peers' replicas detect a copy from the latest one. Each replica remembers, in memory, the
-// most that each peer has acknowledged to it. After a start, a replica's pings carry its startState: what its disk held when it was opened.
-// A peer compares the two, and ignores the replica's raft messages until it has.
+// A replica whose disk is replaced by an older copy has lost votes and entries that it acknowledged. Package identity detects a copy from
+// an earlier incarnation; the peers' replicas detect a copy from the latest one. Each replica remembers, in memory, the most that each peer
+// has acknowledged to it. After a start, a replica's pings carry its startState: what its disk held when it was opened. A peer compares the
+// two, and ignores the replica's raft messages until it has.
 //
 // A rollback stays undetected if:
 //   - all replicas that knew of the acknowledgement have restarted since;

@@ -114,7 +114,7 @@ type Replica struct {
 
 	// lead is what the replica knows of the current term and its leader.
 	lead leaderView
-	// succession records the leadership transfers that this replica has started or accepted. Only leader.go changes it.
+	// succession records the leadership transfers that this replica has started or accepted. leader.go updates it.
 	succession leadership.Transfers
 	// lostLeader is the leader that exited or fell silent, until the next one is known. Otherwise it is 0.
 	lostLeader topology.NodeID

@@ -143,6 +143,14 @@ func (r *Replica) takeEvents() {
 	r.canceled = r.canceled[:0]
 }
 
+// schedule makes an Advance run the callbacks, in order; see Replica.completions.
+func (r *Replica) schedule(callbacks ...func()) { r.completions = append(r.completions, callbacks...) }
+
+// later returns a function that any goroutine may call to have f run in an Advance.
+func (r *Replica) later(f func()) func() {
+	return func() { r.cfg.Post(r.cfg.Shard, func(*Replica) { r.schedule(f) }) }
+}
+
 // takeCompletions runs the callbacks of finished disk operations and waits, and reports whether it ran any.
 func (r *Replica) takeCompletions() bool {
 	if len(r.completions) == 0 || r.lagsBehindDisk() {
@@ -259,7 +267,7 @@ func (r *Replica) writeLog(b *disk.Batch, then func()) {
 		w.onDisk--
 		w.since = r.elapsed()
 
-		r.completions = append(r.completions, func() {
+		r.schedule(func() {
 			waited := w.writes[0]
 			w.writes = slices.Delete(w.writes, 0, 1)
 			r.runAll(waited)

@@ -101,7 +101,7 @@ func (r *Replica) needsPrefetch(reads []queue.Read) bool {
 // afterPrefetch is like prefetch, but resumes in an Advance. Any state may have changed by then.
 func (r *Replica) afterPrefetch(reads []queue.Read, then func()) {
 	if r.needsPrefetch(reads) {
-		r.prefetch(reads, func() { r.completions = append(r.completions, then) })
+		r.prefetch(reads, func() { r.schedule(then) })
 	} else {
 		then()
 	}

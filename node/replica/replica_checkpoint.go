@@ -90,7 +90,7 @@ func (r *Replica) syncState(b *disk.Batch, then func()) {
 			r.fail(fmt.Errorf("sync the state: %w", err))
 			return
 		}
-		r.completions = append(r.completions, then)
+		r.schedule(then)
 	})
 }
 

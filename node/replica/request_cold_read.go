@@ -83,8 +83,8 @@ func (s *service) readUnread() {
 	s.unread = unreadBatch{}
 	s.reading++
 	s.r.awaitReads(b.snapshot, disk.Ordinary, queue.ReadMessages(b.messages), func(bool) {
-		s.r.completions = append(s.r.completions, b.respond...)
-		s.r.completions = append(s.r.completions, func() { s.reading-- })
+		s.r.schedule(b.respond...)
+		s.r.schedule(func() { s.reading-- })
 	})
 }
 

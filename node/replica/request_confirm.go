@@ -77,7 +77,7 @@ func (t *confirmationTable) restart() {
 	t.context = nil
 }
 
-// readConfirmed records the read index of the ReadIndex round in flight. It ignores the results of abandoned rounds.
+// readConfirmed records the result of the ReadIndex round in flight. It ignores abandoned rounds.
 func (s *service) readConfirmed(c raft.ReadState) {
 	if t := &s.confirmations; t.context != nil && bytes.Equal(c.RequestCtx, t.context) {
 		// A follower may have acknowledged writes that this leader does not yet know to be committed.

@@ -113,11 +113,6 @@ func (s *service) tryPool(full hook.Point, pool *flow.Pool, name string, bytes i
 	return pool.Try(name, bytes)
 }
 
-// later returns a function that any goroutine may call to have f run in an Advance.
-func (r *Replica) later(f func()) func() {
-	return func() { r.cfg.Post(r.cfg.Shard, func(*Replica) { r.completions = append(r.completions, f) }) }
-}
-
 // endWindowWaits ends the waits that have expired or were canceled, and all of them on a non-leader.
 func (s *service) endWindowWaits() {
 	waits := s.windowWaits

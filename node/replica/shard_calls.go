@@ -146,8 +146,7 @@ func (s *service) receiveCrossReply(f replyFrame) {
 // sendToShard sends a frame to another shard's replica on this node. A node that has just started may have yet to open that one.
 func (r *Replica) sendToShard(shard topology.ShardID, frame []byte) {
 	send := func() { r.env.Network.Send(r.cfg.Node, shard, frame) }
-	sendLater := func() { r.cfg.Post(r.cfg.Shard, func(*Replica) { r.completions = append(r.completions, send) }) }
-	if r.cfg.AwaitShard == nil || !r.cfg.AwaitShard(shard, sendLater) {
+	if r.cfg.AwaitShard == nil || !r.cfg.AwaitShard(shard, r.later(send)) {
 		send()
 	}
 }

@@ -67,8 +67,8 @@ func (s *service) mustRestart(to uint32, h *transfer) bool {
 	return s.r.elapsed() >= h.since+2*s.r.cfg.CallTimeout || s.r.env.Hooks.Fires(hook.RestartTransfer)
 }
 
-// reserveTransfer reports whether the transfer window has capacity for a batch. If not, the transfer holds no messages, and starts again
-// once the window has.
+// reserveTransfer reports whether the transfer window has capacity for a batch. If not, the transfer waits for capacity without holding any
+// messages, and then starts again.
 func (s *service) reserveTransfer(to uint32, h *transfer, bytes int) bool {
 	if s.r.cfg.Flow == nil || h.ticket != nil {
 		return true

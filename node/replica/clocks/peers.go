@@ -30,7 +30,7 @@ type Table map[topology.NodeID]Peer
 // Clock returns zero for an unknown node.
 func (t Table) Clock(id topology.NodeID) Peer { return t[id] }
 
-// SetClock returns zero for an unknown node.
+// SetClock replaces a measurement. It does not affect when the next ping is due.
 func (t Table) SetClock(id topology.NodeID, c Peer) {
 	c.asked = t[id].asked
 	t[id] = c
