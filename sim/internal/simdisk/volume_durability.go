@@ -8,7 +8,6 @@ import (
 	"sqsd/node/disk"
 	"sqsd/node/disk/memdisk"
 	"sqsd/node/disk/pebbledisk"
-	"sqsd/sim/internal/engine"
 )
 
 // Volume holds the data of one store across crashes.
@@ -173,38 +172,4 @@ func (v *Volume) Durable() *memdisk.Content {
 	}
 	v.synced = v.synced[:0]
 	return v.base
-}
-
-// crash discards a random suffix of the pending writes.
-func (v *Volume) crash() {
-	r := v.disk.env.Jitter("crash of the " + v.name)
-	keep := 0
-	switch r.IntN(3) { // all, some or none, equally often
-	case 0:
-		keep = len(v.pending)
-	case 1:
-		keep = r.Between(0, len(v.pending))
-	}
-	if v.segments != nil {
-		keep = v.segments.crash(v.pending[:keep])
-	}
-
-	lost := v.lastVisible > 0 && keep < len(v.pending) && v.lastVisible >= v.pending[keep].number
-	v.keep(keep)
-
-	v.disk.env.Trace.Hash(engine.KindCrash, 0, uint64(keep)<<32|uint64(len(v.pending)))
-	if n := len(v.pending); n > 0 {
-		v.disk.env.Trace.Printf(0, "%s loses %d unsynced writes", v.name, n)
-	}
-
-	v.Visible = v.Durable().Clone()
-	v.pending = v.pending[:0]
-	v.lastVisible = v.lastWrite
-	v.syncedAt = v.disk.env.Now()
-	if v.mirror != nil {
-		v.mirror.restart(v.Visible, lost)
-	}
-	if v.bodies != nil {
-		v.bodies.crash()
-	}
 }

@@ -8,8 +8,6 @@ import (
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-
-	"sqsd/sim/internal/engine"
 )
 
 // files is one directory in memory, with the methods of vfs.FS that the segment log uses. Unlike vfs.MemFS, it crashes deterministically
@@ -51,49 +49,6 @@ func (n *inode) set(data []byte) {
 	n.data = slices.Clone(data)
 	n.synced = slices.Clone(data)
 	n.dirty = nil
-}
-
-// loseDirectoryPercent is the chance that a power cut discards the unsynced changes of the directory.
-const loseDirectoryPercent = 50
-
-// What a power cut does to an unsynced write, each equally likely, and the number of these cases.
-const (
-	writeLost = iota
-	writeLosesEnd
-	writeLosesStart
-	writeGarbled
-	writeKept
-	writeFates
-)
-
-// cutPower keeps or discards the unsynced changes of the directory. Each unsynced write is kept, discarded, torn or garbled.
-func (fs *files) cutPower(r engine.Random) {
-	fs.loseNames(r)
-	for _, name := range fs.sortedNames() {
-		n := fs.names[name]
-		for _, e := range n.dirty {
-			switch at := r.Between(e.from, e.to-1); r.IntN(writeFates) {
-			case writeLost:
-				continue
-			case writeLosesEnd:
-				e.to = at
-			case writeLosesStart:
-				e.from = at
-			case writeGarbled:
-				n.data[at] ^= 1
-			}
-			n.synced = writeAt(n.synced, n.data[e.from:e.to], e.from)
-		}
-		n.data = append(n.data[:0], n.synced...)
-		n.dirty = nil
-	}
-}
-
-func (fs *files) loseNames(r engine.Random) {
-	if r.Chance(loseDirectoryPercent) {
-		fs.names = fs.syncedNames
-	}
-	fs.syncNames()
 }
 
 func (fs *files) syncNames() { fs.syncedNames = maps.Clone(fs.names) }

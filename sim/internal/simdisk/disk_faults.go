@@ -1,20 +1,3 @@
-// Package simdisk simulates the disk of a machine. A [Disk] has a [Volume] for each of the node's two stores. Volumes survive crashes,
-// and a node uses them through a [Store] that is valid for one boot.
-//
-// # Fault model
-//
-// A sync takes the disk's latency, or up to a hundred times as long during a stall. A crash keeps all batches up to the last completed
-// sync, and any prefix of the later ones. Once a disk fails, every write and sync returns an error until the node restarts. A full disk
-// may stay full across restarts. A key range may become unreadable, but a read never returns wrong bytes: the tests of
-// node/disk/pebbledisk show that Pebble detects those. Reads and writes take time: see [Work] and [Device]. Background reads run
-// after their call, and complete in any order.
-//
-// The log is stored by the production segment log, on simulated files. A crash interrupts it at any file operation, and a power cut tears
-// its unsynced writes. At each crash a copy of the files also suffers some [Damage], which recovery must report unless nothing is lost.
-// On some disks, the production layer for large bodies links those files into the state's directory, which crashes and is damaged too.
-//
-// The stores also detect misuse: a SingleDelete of a key that was set twice (see memdisk.Content), use after a crash, and reads of
-// a closed snapshot.
 package simdisk
 
 import (
@@ -107,28 +90,6 @@ func (d *Disk) SyncedAt() time.Duration { return max(d.Log.syncedAt, d.State.syn
 func (d *Disk) Fail(err error, repair time.Duration) {
 	d.Failing = fmt.Errorf("injected: %w", err)
 	d.RepairTime = repair
-}
-
-// Crash discards a random suffix of the unsynced writes of each volume.
-func (d *Disk) Crash() {
-	clear(d.snapshots)
-	d.cache = cache{}
-	d.readers = readers{}
-	for _, v := range d.volumes() {
-		v.crash()
-	}
-}
-
-// Restart ends the faults that do not outlast a restart.
-func (d *Disk) Restart() {
-	for _, v := range d.volumes() {
-		if v.Corruption != nil && !v.Corruption.Lasting {
-			v.Corruption = nil
-		}
-	}
-	if d.FullUntil <= d.env.Now() {
-		d.Failing = nil
-	}
 }
 
 // Close releases the real stores of a run on Pebble.
