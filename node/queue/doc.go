@@ -125,8 +125,8 @@
 //	requests of clients             request_*.go
 //	extension settings              setting.go, setting_*.go
 //	deduplication and retries       dedup.go, dedup_*.go
-//	dead letters and move tasks     move_*.go
-//	messages for other shards       transfer.go, transfer_*.go
+//	why messages change queues      move_*.go (dead letters and move tasks, also within a shard)
+//	how they reach another shard    transfer.go, transfer_*.go (the outbox and inbox, for moves and for topics' copies)
 //	topics and their copies         topic.go, topic_*.go
 //	moving a queue to a new shard   split.go, split_*.go
 //	state besides queues            shard_*.go

@@ -22,7 +22,8 @@ var (
 func TestLinkTargetsExist(t *testing.T) {
 	checked := 0
 	pages := manual(t)
-	for _, name := range []string{"README", "CONTRIBUTING", "SECURITY", "CHANGELOG", "node/README", "sim/README", "cmd/README"} {
+	others := []string{"README", "CONTRIBUTING", "SECURITY", "CHANGELOG", "wire/README", "node/README", "sim/README", "cmd/README"}
+	for _, name := range others {
 		pages = append(pages, root+"/"+name+".md")
 	}
 
