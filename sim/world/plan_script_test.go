@@ -59,7 +59,7 @@ func TestRegressionPlansPass(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs a simulation for each plan")
 	}
-	files, err := filepath.Glob("mutants/plans/*.plan")
+	files, err := filepath.Glob("../mutants/plans/*.plan")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no plans: %v", err)
 	}
