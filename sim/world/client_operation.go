@@ -338,3 +338,10 @@ func copyMessages(resp wire.Response, edit func(*wire.Message)) wire.Response {
 	}
 	return resp
 }
+
+// sendTo sends a request that is not in the script to a machine, or through the load balancer if that is 0.
+func (c *client) sendTo(machine topology.NodeID, req wire.Request, then func()) *operation {
+	s := Step{Number: c.world.clients.numbers, Client: c.id, Node: machine, Request: req}
+	c.world.clients.numbers++
+	return c.perform(s, then)
+}

@@ -61,9 +61,7 @@ func (s *testCluster) ask(req wire.Request) *operation {
 
 // askAt sends a request to the process with the given index.
 func (s *testCluster) askAt(process int, req wire.Request) *operation {
-	step := Step{Number: s.clients.numbers, Client: s.client.id, Node: s.processes[process].id, Request: req}
-	s.clients.numbers++
-	return s.client.perform(step, func() {})
+	return s.client.sendTo(s.processes[process].id, req, func() {})
 }
 
 // call sends a request and runs the simulation until the response arrives.

@@ -13,7 +13,7 @@ import (
 )
 
 // The requests of a run's clients carry a principal and an address, which must reach the leader through every retry, redirect and fault.
-// Those clients are administrators, so that no policy starves a workload. In the scenario of access, policies decide the requests.
+// Those clients are administrators, so that no policy starves a workload. Only in a scenario do policies decide the requests.
 //
 // Blind spots: requests carry neither in runs that measure their size, which are those with load or limited bandwidth.
 

@@ -252,9 +252,7 @@ func (c *client) probe(queue string, nodes []*process, until time.Duration) {
 			&wire.SendMessageRequest{QueueRef: ref, NewMessage: m})
 	}
 
-	s := Step{Number: w.clients.numbers, Client: c.id, Node: oneOf(c.random, 0, oneOf(c.random, nodes...).id), Request: req}
-	w.clients.numbers++
-	c.perform(s, nil)
+	c.sendTo(oneOf(c.random, 0, oneOf(c.random, nodes...).id), req, nil)
 	if w.Now() < until {
 		w.After(c.random.Spread(400*time.Millisecond), func() { c.probe(queue, nodes, until) })
 	}

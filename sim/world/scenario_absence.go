@@ -125,7 +125,7 @@ func (a *absenceScenario) deleteQueue() {
 
 func (a *absenceScenario) call(req wire.Request) *operation {
 	w := a.world
-	op := a.request(a.leader, req, func() {})
+	op := a.client.sendTo(a.leader.id, req, func() {})
 	w.clients.awaitResponses()
 	return op
 }

@@ -150,9 +150,7 @@ func (t *timeline) returnFromHoliday() {
 	t.restartAll()
 
 	t.now += hold - time.Minute
-	if t.count() == 0 {
-		engine.Violate(model.Durable, "", "a message expired during the hold: %s", t.story)
-	}
+	t.checkHeld()
 
 	t.now += time.Minute
 	t.count() // this read may precede the entry that ends the hold

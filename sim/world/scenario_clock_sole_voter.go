@@ -16,6 +16,9 @@ import (
 //
 // Blind spots: the scenario has one queue and no other faults.
 
+// ntpDelay is the longest time for which the manual lets the only clock be ahead.
+const ntpDelay = 9 * time.Minute
+
 func runSoleVoterScenario(w *World) {
 	const (
 		upgradePercent             = 50

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"sqsd/model"
 	"sqsd/node/codec"
 	"sqsd/sim/internal/engine"
 	"sqsd/wire"
@@ -39,9 +38,7 @@ func holdOlderData(r engine.Random) {
 	late.start()
 	t.awaitLeader()
 	t.now += hold - 2*time.Minute
-	if t.count() == 0 {
-		engine.Violate(model.Durable, "", "a message expired during the hold: %s", t.story)
-	}
+	t.checkHeld()
 }
 
 var upgradeOrders = [][]int{{0, 1, 2}, {2, 1, 0}, {1, 0, 2}}
@@ -66,9 +63,7 @@ func upgradeWithHold(r engine.Random, order []int) {
 		t.checkKept()
 	}
 	t.now += hold - 5*time.Minute
-	if t.count() == 0 {
-		engine.Violate(model.Durable, "", "a message expired during the hold: %s", t.story)
-	}
+	t.checkHeld()
 }
 
 // bootSecondsOff restarts the preferred leader with a clock that is off by less than the ten seconds within which two clocks agree. Its

@@ -94,7 +94,7 @@ func (t *failoverScenario) send(p *process) {
 		return &wire.SendMessageRequest{QueueRef: refTo(t.queue), NewMessage: t.client.plainMessage()}
 	}
 	for _, req := range []wire.Request{single(), otherForm(single())} {
-		t.request(p, req, nil)
+		t.client.sendTo(p.id, req, nil)
 	}
 }
 

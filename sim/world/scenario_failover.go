@@ -157,12 +157,5 @@ func (t *failoverScenario) keepAsking() {
 
 func (t *failoverScenario) write(p *process, then func()) *operation {
 	req := &wire.TagQueueRequest{QueueRef: refTo(t.queue), Tags: wire.Pairs{{Name: "key-0", Value: "up"}}}
-	return t.request(p, req, then)
-}
-
-func (t *failoverScenario) request(p *process, req wire.Request, then func()) *operation {
-	w := t.world
-	s := Step{Number: w.clients.numbers, Client: t.client.id, Node: p.id, Request: req}
-	w.clients.numbers++
-	return t.client.perform(s, then)
+	return t.client.sendTo(p.id, req, then)
 }

@@ -68,7 +68,7 @@ func (t *failoverScenario) keepSending(r engine.Random, nodes []*process) (stop 
 	send = func() {
 		if !stopped {
 			ref := refTo(t.queue)
-			t.request(oneOf(r, nodes...), &wire.SendMessageRequest{QueueRef: ref, NewMessage: wire.NewMessage{MessageBody: "m"}}, func() {})
+			t.client.sendTo(oneOf(r, nodes...).id, &wire.SendMessageRequest{QueueRef: ref, NewMessage: wire.NewMessage{MessageBody: "m"}}, func() {})
 			w.After(r.Spread(400*time.Millisecond), send)
 		}
 	}

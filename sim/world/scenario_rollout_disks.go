@@ -39,7 +39,7 @@ func (o *rolloutScenario) replaceDisks() {
 	o.keepWriting(func(p *process) {
 		n := w.clients.numbers
 		message := wire.NewMessage{MessageBody: fmt.Sprint("rollout ", n)}
-		o.request(p, &wire.SendMessageRequest{QueueRef: queues[n%len(queues)].ref(), NewMessage: message}, func() {})
+		o.client.sendTo(p.id, &wire.SendMessageRequest{QueueRef: queues[n%len(queues)].ref(), NewMessage: message}, func() {})
 	})
 
 	for _, p := range w.cluster() {

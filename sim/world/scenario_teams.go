@@ -361,7 +361,7 @@ func (s *teamsScenario) publish(topic string) wire.Request {
 }
 
 func (s *teamsScenario) do(req wire.Request) *operation {
-	op := s.request(oneOf(s.random, s.world.cluster()...), req, func() {})
+	op := s.client.sendTo(oneOf(s.random, s.world.cluster()...).id, req, func() {})
 	s.world.clients.awaitResponses()
 	s.isInDoubt = s.isInDoubt || (!op.Succeeded() && !namesSharedLimit(op.unavailable))
 	return op

@@ -24,10 +24,9 @@ const (
 	day = 24 * time.Hour
 	// defaultRetention is the retention period of the scenario's queue.
 	defaultRetention = 4 * day
-	// ntpDelay is the longest time for which the manual lets the only clock be ahead.
-	ntpDelay = 9 * time.Minute
 )
 
+// timeline is a set of replicas with their own true time. Their frames and writes take no time.
 type timeline struct {
 	random   engine.Random
 	now      time.Duration   // true time
@@ -176,6 +175,13 @@ func (n *timelineNode) count(queue string) int {
 func (t *timeline) checkKept() {
 	if lost := len(t.sentAt) - t.count(); lost > 0 && t.now-t.sentAt[lost-1] < defaultRetention-time.Minute {
 		engine.Violate(model.Durable, "", "a message expired within %v of its send: %s", t.now-t.sentAt[lost-1], t.story)
+	}
+}
+
+// checkHeld checks that --hold-expiry has kept a message.
+func (t *timeline) checkHeld() {
+	if t.count() == 0 {
+		engine.Violate(model.Durable, "", "a message expired during the hold: %s", t.story)
 	}
 }
 

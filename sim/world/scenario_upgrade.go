@@ -73,9 +73,7 @@ func holdAfterLateUpgrade(r engine.Random) {
 	t.call(&wire.CreateQueueRequest{QueueName: "q", Attributes: wire.Pairs{{Name: wire.AttrMessageRetentionPeriod, Value: "60"}}})
 	t.send()
 	t.now += hold / 2
-	if t.count() == 0 {
-		engine.Violate(model.Durable, "", "a message expired during the hold: %s", t.story)
-	}
+	t.checkHeld()
 }
 
 // expectFormat leaves time for an election and an upgrade, and then checks the format at the first voter.
