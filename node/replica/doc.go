@@ -113,7 +113,7 @@
 //	request_admit.go            rejecting sends for size limits, quotas and lack of disk space
 //	request_propose.go          batching commands into log entries
 //	request_pipeline.go         when an entry may follow those in flight
-//	request_dedup.go            deduplication of sends that an SDK retries
+//	request_sdk_retry.go        deduplication of sends that an SDK retries
 //	request_receive.go          ReceiveMessage
 //	request_window.go           waiting for capacity in a flow-control window
 //	request_cold_read.go        reading cold messages after their receive is applied

@@ -57,6 +57,6 @@
 //   - sizes.go: the file sizes in a version (internal/manifest), which Pebble exports only for debugging.
 //   - scheduler.go: a constructor that Pebble exports only for tests.
 //   - reclaimer.go: closing the oldest snapshot schedules compactions. garbage.go: RawValueSize includes values in blob files.
-//   - bodies.go: a flush syncs the store's directory before it commits (objstorage).
+//   - linked_bodies.go: a flush syncs the store's directory before it commits (objstorage).
 //   - compact.go: the number of levels, and the overlap limit for compaction output.
 package pebbledisk
