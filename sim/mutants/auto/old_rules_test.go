@@ -7,6 +7,8 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
+	"io/fs"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -27,7 +29,8 @@ func TestEveryOldRuleIsPinned(t *testing.T) {
 	}
 
 	root := must(mutants.SourceRoot())
-	sites := must(find(root, []string{"node/queue", "node/store", "wire"}, (*finder).formatGate))
+	parts := must(fs.Glob(os.DirFS(root), "node/queue/internal/*"))
+	sites := must(find(root, append(parts, "node/queue", "node/store", "wire"), (*finder).formatGate))
 	if len(sites) < 80 {
 		t.Fatalf("found only %d gates", len(sites))
 	}
