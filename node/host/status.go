@@ -93,8 +93,8 @@ type Total struct {
 	Cut                      uint64 // number of the latest backup barrier
 	Queues                   int
 	ToMove                   int    // queues that a split has yet to move
-	BytesToMove, BytesCopied uint64 // see node.Replica.BytesToMove
-	Split                    int    // see node.Replica.SplitDone
+	BytesToMove, BytesCopied uint64 // see replica.Replica.BytesToMove
+	Split                    int    // see replica.Replica.SplitDone
 	Bytes                    uint64 // recent size on the reporting node's disk
 	Sum                      replica.QueueStatus
 	Lineage                  []byte `json:"-"` // an encoded store.Lineage; set only by gather.Gatherer.Lineages

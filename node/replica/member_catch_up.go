@@ -55,7 +55,6 @@ func (r *Replica) noteSnapshotEnded(o *outgoingSnapshot, status raft.SnapshotSta
 
 // trackMembers updates the members' positions and catch-ups. A leader calls it at every tick.
 func (r *Replica) trackMembers() {
-
 	maps.DeleteFunc(r.catchUps, func(id topology.NodeID, _ *catchUp) bool { return !r.members.IsMember(id) })
 	r.raft.WithProgress(func(member uint64, _ raft.ProgressType, pr tracker.Progress) {
 		id := topology.MemberID(member).Node()

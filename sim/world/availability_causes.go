@@ -96,7 +96,7 @@ func (c *cause) changedIn(from, to time.Duration) bool {
 type lostFrame struct {
 	from, to  topology.NodeID // machines
 	at, until time.Duration
-	request   bool // see node.IsRequestFrame
+	request   bool // see replica.IsRequestFrame
 }
 
 // voters is a shard's voter set from a point in time on.

@@ -108,7 +108,7 @@ func checkSends(w *World) {
 			most += deadLetters
 		}
 
-		// A topic is small if its subscribers are, which only the scenario of teams checks.
+		// A topic is small if its subscribers are, which only the team scenario checks.
 		isTopic := resource.Kind == wire.TopicKind
 		small := w.plan.cluster.smallQueue
 		switch err := e.Result.Err; {

@@ -54,8 +54,8 @@ type Plan struct {
 	editsProfiles bool // see workload_credentials.go
 	importWindow  int  // the smallest daemon.Config.ImportWindow
 	longDelay     int  // in seconds, or 0; see workload_long_delays.go
-	timedEnds     int  // the length of the scenario of timed states; 0 for none
-	accessRounds  int  // the number of policies in the scenario of access; 0 for none
+	timedEnds     int  // the length of the timed scenario; 0 for none
+	accessRounds  int  // the number of policies in the access scenario; 0 for none
 	timesFailover bool // the run ends with the failover phase
 
 	coinciding activitySet  // activities that start one another, if the script is drawn
@@ -67,8 +67,8 @@ type Plan struct {
 type clusterPlan struct {
 	nodes, shards        int
 	later                int               // how many of the shards are added during the run
-	maxQueue, smallQueue int               // node.Config.MaxQueueBytes and SmallQueueBytes
-	maxPendingCopies     int               // node.Config.MaxPendingCopies; 0 for the default
+	maxQueue, smallQueue int               // replica.Config.MaxQueueBytes and SmallQueueBytes
+	maxPendingCopies     int               // replica.Config.MaxPendingCopies; 0 for the default
 	enforces             bool              // queue policies decide deliveries, as with --access enforce
 	slowSplit            time.Duration     // how long each chunk of a moving queue takes to reach the new shard
 	slowTransfer         time.Duration     // the delay of messages that a parent shard transfers during a split; 0 if no split waits for one

@@ -20,7 +20,7 @@ func (w *World) runScenario(scenario stage) {
 	scenario(w)
 }
 
-// timeOutScenario ends the scenario of runScenario with a tolerable violation. Unlike [engine.Violate], it lets the remaining checks run.
+// timeOutScenario ends the running scenario with a tolerable violation. Unlike [engine.Violate], it lets the remaining checks run.
 func (w *World) timeOutScenario(format string, args ...any) {
 	w.findings.Tolerable(model.Live, "", format, args...)
 	w.timedOut = true

@@ -5,7 +5,7 @@ import (
 	"sqsd/sim/internal/timed"
 )
 
-// In the scenario of access, queue policies decide the requests of various callers: see package timed.
+// In the access scenario, queue policies decide the requests of various callers: see package timed.
 
 var accessWorkload = workload{
 	stream: "access",

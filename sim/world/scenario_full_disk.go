@@ -106,7 +106,7 @@ func (a *absenceScenario) fillDiskDuringSnapshot() {
 	w.probe(probeBrieflyFullInSnapshot)
 }
 
-// fillDiskDuringFork leaves a node briefly without the space to save a forked replica, in some runs. The fork's scenario has the deadline.
+// fillDiskDuringFork leaves a node briefly without the space to save a forked replica, in some runs. The fork scenario has the deadline.
 func fillDiskDuringFork(w *World) {
 	const skipPercent = 50
 	if w.stream("briefly full disk in a fork").Chance(skipPercent) {

@@ -5,7 +5,7 @@ import (
 	"sqsd/sim/internal/timed"
 )
 
-// The clients of a run use fair queues amid faults, splits and upgrades. The scenario of tenants adds one with slow jobs: see package
+// The clients of a run use fair queues amid faults, splits and upgrades. The tenant scenario adds one with slow jobs: see package
 // timed.
 
 var tenantWorkload = workload{end: runTenantScenario, probes: rarities{timed.ProbeSlowTenant: {Default: 10}}}

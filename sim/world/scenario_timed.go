@@ -5,7 +5,7 @@ import (
 	"sqsd/sim/internal/timed"
 )
 
-// The scenario of timed states has its own replicas and timeline: see package timed. It comes last, because a bug that the run itself
+// The timed scenario has its own replicas and timeline: see package timed. It comes last, because a bug that the run itself
 // exposes has a better failure page.
 
 var timedWorkload = workload{stream: "timed states", draw: (*Plan).drawTimedEnds, end: runTimedScenario, probes: timedProbes()}

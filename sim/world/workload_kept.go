@@ -16,9 +16,9 @@ import (
 
 // Clients make queues keep their deleted messages, list those and restore them, amid the run's faults, splits, backups and repairs. They
 // also have FIFO queues redeliver messages alone. Before the drain, an operator lists what is kept, in some runs until it has expired.
-// Low disks cause evictions, and so does a quota in the scenario of teams.
+// Low disks cause evictions, and so does a quota in the team scenario.
 //
-// Blind spots: no kept message meets a burst of load or a held expiry, and only the one in the scenario of teams is encrypted.
+// Blind spots: no kept message meets a burst of load or a held expiry, and only the one in the team scenario is encrypted.
 
 var keptWorkload = workload{
 	stream: "kept messages", setUp: checkEvictions, check: watchKept,

@@ -9,7 +9,7 @@ import (
 )
 
 // Clients change a queue's longest delay, and send messages with long delays, which then wait through the run's faults, splits, backups and
-// repairs. The delays end in three places: under faults after an import (copyMessage), at exact instants in the scenario of timed states,
+// repairs. The delays end in three places: under faults after an import (copyMessage), at exact instants in the timed scenario,
 // and before the drain in the few runs that can afford 15 idle minutes. In the others, the drain deletes the messages.
 //
 // Blind spot: no delay that a client has set ends during a fault, unless a clock jumps.

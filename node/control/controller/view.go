@@ -25,7 +25,7 @@ type ShardView struct {
 	TakingOver bool `json:"takingOver,omitzero"`
 
 	Format       codec.Format `json:"format,omitzero"`
-	SplitDone    int          `json:"splitDone,omitzero"` // see node.Replica.SplitDone
+	SplitDone    int          `json:"splitDone,omitzero"` // see replica.Replica.SplitDone
 	Barrier      uint64       `json:"barrier,omitzero"`   // the latest backup barrier
 	AwaitsImport bool         `json:"awaitsImport,omitzero"`
 

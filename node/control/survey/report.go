@@ -38,7 +38,7 @@ type Report struct {
 // Replica is a node's replica of a shard.
 type Replica struct {
 	controller.ShardView `json:",inline"`
-	DroppedAt            wire.Time                           `json:"droppedAt,omitzero"` // see node.Status
+	DroppedAt            wire.Time                           `json:"droppedAt,omitzero"` // see replica.Status
 	CatchUps             map[topology.NodeID]replica.CatchUp `json:"catchUps,omitempty"` // only the leader knows them
 }
 
@@ -68,7 +68,7 @@ type Condition struct {
 	Drained bool     `json:"drained"` // it transfers all its leadership
 
 	Stopping  bool              `json:"stopping,omitzero"`
-	Crowded   bool              `json:"noSpaceForSnapshot,omitzero"` // see node.Status
+	Crowded   bool              `json:"noSpaceForSnapshot,omitzero"` // see replica.Status
 	Rejoining bool              `json:"rejoining,omitzero"`          // it is about to give up its data, or has yet to delete or keep it
 	Fenced    []topology.NodeID `json:"fenced,omitempty"`            // the nodes that it knows to be declared lost
 	// MissingSpace has the groups that make it Crowded, each with the bytes of free disk space that its snapshot waits for.

@@ -52,7 +52,7 @@ type Log struct {
 	BreakAt uint64
 
 	engine     *engine.Engine
-	operations map[any]int      // by the keys of node.Tracer
+	operations map[any]int      // by the keys of replica.Tracer
 	latest     map[any]string   // each call's latest wait
 	frames     map[*byte]*Frame // by their first byte, because heartbeats have equal contents
 }

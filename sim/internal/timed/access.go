@@ -15,12 +15,12 @@ import (
 	"sqsd/wire"
 )
 
-// The scenario of access sets queue policies, and sends the requests of various callers through every node. Its oracle parses nothing: each
+// The access scenario sets queue policies, and sends the requests of various callers through every node. Its oracle parses nothing: each
 // element of a policy is listed with its meaning according to docs/reference/access.md.
 //
 // Blind spots: topics have no policies, only sends race with a change of the policy, and a user's own policies are only their verdict.
 
-// The coverage probes of the scenario of access.
+// The coverage probes of the access scenario.
 const (
 	ProbeAllowed replica.Probe = "access: only the queue policy allows a request"
 	ProbeDenied  replica.Probe = "access: the queue policy overrules a user's policies"
@@ -73,7 +73,7 @@ func sentFrom(addresses ...string) func(wire.Request) bool {
 	return func(r wire.Request) bool { return slices.Contains(addresses, r.By().Access.Address.String()) }
 }
 
-// CheckAccess runs the scenario of access with some policies. It requires [engine.SeedRaft], and ends the run at a violation.
+// CheckAccess runs the access scenario with some policies. It requires [engine.SeedRaft], and ends the run at a violation.
 func (t Scenario) CheckAccess(policies int) {
 	const (
 		nodes             = 3

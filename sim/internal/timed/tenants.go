@@ -12,11 +12,11 @@ import (
 	"sqsd/wire"
 )
 
-// In the scenario of tenants, consumers share a fair queue in which one tenant has slow jobs. The clients of a run rarely hold many
+// In the tenant scenario, consumers share a fair queue in which one tenant has slow jobs. The clients of a run rarely hold many
 // messages of one tenant while another has a backlog. Requests do not overlap here, so the invariants can check most turns against the
 // manual. In half of the scenarios, an operator keeps changing what the tenants share.
 
-// ProbeSlowTenant is the coverage probe of the scenario of tenants.
+// ProbeSlowTenant is the coverage probe of the tenant scenario.
 const ProbeSlowTenant replica.Probe = "scenario: a slow tenant beside quiet ones"
 
 type tenantScenario struct {
@@ -34,7 +34,7 @@ type job struct {
 	ends   wire.Time
 }
 
-// CheckTenants runs the scenario of tenants and returns its first violation, or nil. It requires [engine.SeedRaft].
+// CheckTenants runs the tenant scenario and returns its first violation, or nil. It requires [engine.SeedRaft].
 func (t Scenario) CheckTenants() *model.Violation {
 	engine.SwitchRaft(engine.NewByteStream(t.Seed, "tenant elections"))
 	r := engine.NewRandom(t.Seed, "tenant trial")

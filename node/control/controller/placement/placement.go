@@ -52,7 +52,7 @@ type Change struct {
 	Kind  replica.MemberChangeKind
 	Shard topology.ShardID
 	Node  topology.NodeID
-	Keep  int // see node.MemberChange
+	Keep  int // see replica.MemberChange
 }
 
 // Next returns the next change, if there is one. In order of priority it:

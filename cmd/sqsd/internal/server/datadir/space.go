@@ -49,7 +49,7 @@ type Space struct {
 	logger  *slog.Logger
 	total   uint64
 	reserve uint64
-	left    atomic.Uint32 // a node.Space
+	left    atomic.Uint32 // a replica.Space
 	free    atomic.Uint64
 	kept    uint64 // size of the ballast that exists or could not be created; only Watch uses it
 }
