@@ -50,7 +50,7 @@ func TestBadCommandLinesAreRejected(t *testing.T) {
 		{loadCommand, []string{"-against", "b:1"}, "-against:"},
 		{loadCommand, []string{"-against", "http://b:1", "-rounds", "0"}, "-rounds is 0"},
 		{pageCommand, []string{"-out", "internal"}, "-out must name a directory written by sqsbench suite"},
-		{suiteCommand, []string{"-out", "../../docs", "-against", "old/sqsd"}, "-against cannot update"},
+		{suiteCommand, []string{"-out", "../../docs/reference", "-against", "old/sqsd"}, "-against cannot update"},
 		{suiteCommand, []string{"-out", "", "-only", "no such row"}, `-only "no such row" matches no row`},
 		{suiteCommand, []string{"-out", "", "-against", "a", "-also-against", "b"}, "-against conflicts with -also-against"},
 		{relayCommand, nil, "-routes is empty"},
@@ -68,7 +68,7 @@ func TestBadCommandLinesAreRejected(t *testing.T) {
 	}
 }
 
-// The test data is a docs/benchmarks.json, reduced to four rows.
+// The test data is a benchmarks.json, reduced to four rows.
 func TestPageRendersStoredResults(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS("testdata/results")); err != nil {
