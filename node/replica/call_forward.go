@@ -7,6 +7,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"sqsd/node/queue"
+	"sqsd/node/replica/internal/leadership"
 	"sqsd/node/replica/internal/sessions"
 	"sqsd/node/topology"
 	"sqsd/wire"
@@ -66,10 +67,16 @@ func (t *forwardTable) take(id uint64) *sentCall {
 // seekLeader discovers the leader, and is called at every tick. A node outside the shard gets no heartbeats, so it pings the nodes that it
 // knows while it has open calls or still holds a former member's data. A member without a leader occasionally does the same: while it was
 // down, all members that it knows may have left the shard.
+//
+// A member may also have missed its own removal, as when its disk is full. A campaign would reveal that. A member that may not campaign
+// therefore pings for its open calls too.
 func (s *service) seekLeader() {
-	seeks := s.r.lead.leader == 0 && s.r.clock.ticks%ownPingTicks == 1
-	if s.r.isOutside() {
+	seeks := false
+	switch {
+	case s.r.isOutside():
 		seeks = !s.calls.isEmpty() || s.r.isRemoved()
+	case s.r.lead.leader == 0:
+		seeks = s.r.clock.ticks%ownPingTicks == 1 || (!s.calls.isEmpty() && s.r.conditions().Any(leadership.NoCampaign))
 	}
 	if !seeks {
 		return
