@@ -2,17 +2,28 @@ package model
 
 import "sqsd/wire"
 
+// internal is embedded in each command that no client sends. Most of them name no queue or topic.
+type internal struct{ wire.Caller }
+
+func (*internal) Resource() wire.Resource { return wire.Resource{} }
+
+func (*internal) isInternal() {}
+
+// IsInternal reports whether a command came from the server itself rather than from a client.
+func IsInternal(req wire.Request) bool {
+	_, ok := req.(interface{ isInternal() })
+	return ok
+}
+
 // Tick is the internal command that only advances replicated time.
-type Tick struct{ wire.Caller }
+type Tick struct{ internal }
 
 func (*Tick) Action() string { return "Tick" }
-
-func (*Tick) Resource() wire.Resource { return wire.Resource{} }
 
 // Release is the internal command that makes messages visible again if their delivery never reached the client.
 // It ignores stale receipt handles.
 type Release struct {
-	wire.Caller
+	internal
 	QueueName string
 	Handles   []string
 }
@@ -27,7 +38,7 @@ func (r *Release) Resource() wire.Resource { return wire.Queue(r.QueueName) }
 
 // Accept is the internal command that delivers transfers to their target shard, which ignores any that it has already seen.
 type Accept struct {
-	wire.Caller
+	internal
 	From      uint32     // source shard
 	First     uint64     // number of the first transfer; transfers are counted from 0 for each pair of shards
 	Transfers []Transfer `json:"Moves"`
@@ -38,8 +49,6 @@ type Accept struct {
 }
 
 func (*Accept) Action() string { return "Accept" }
-
-func (*Accept) Resource() wire.Resource { return wire.Resource{} }
 
 // IsImport reports whether a request comes from an import, which may restore the queues that it names later.
 func IsImport(req wire.Request) bool { return req.By().Identity == "/import" }
@@ -80,7 +89,7 @@ const (
 // Settle is the internal command that completes transfers on their source shard. A rejected message returns to its queue. Settle is
 // idempotent.
 type Settle struct {
-	wire.Caller
+	internal
 	To       uint32
 	First    uint64
 	Accepted []bool
@@ -90,14 +99,12 @@ type Settle struct {
 
 func (*Settle) Action() string { return "Settle" }
 
-func (*Settle) Resource() wire.Resource { return wire.Resource{} }
-
 // A shard split migrates queues to a new shard with all their state. A queue stays available after a [Copy]. A [Freeze] stops it, and it
 // resumes on the new shard with the final [Ingest]. Requests wait until the [Cutover], and are then redirected to the new shard.
 
 // Split is the internal command that announces the number of shards.
 type Split struct {
-	wire.Caller
+	internal
 	Shards  uint32
 	Migrate bool `json:"Leave"` // start migrating the queues that belong to later shards
 	// Settled means instead that the splits up to Shards are complete, so that new transfers skip the shards that their queues have left.
@@ -106,59 +113,47 @@ type Split struct {
 
 func (*Split) Action() string { return "Split" }
 
-func (*Split) Resource() wire.Resource { return wire.Resource{} }
-
 // Copy is the internal command that starts to copy a queue, if it belongs to a new shard and no other queue is migrating.
 type Copy struct {
-	wire.Caller
+	internal
 	Name string
 }
 
 func (*Copy) Action() string { return "Copy" }
 
-func (*Copy) Resource() wire.Resource { return wire.Resource{} }
-
 // Freeze is the internal command that freezes the queue being copied. The server may reject it.
-type Freeze struct{ wire.Caller }
+type Freeze struct{ internal }
 
 func (*Freeze) Action() string { return "Leave" }
 
-func (*Freeze) Resource() wire.Resource { return wire.Resource{} }
-
 // Ingest is the internal command that delivers the final chunk of a queue to its new shard. The parent shard numbers its migrations.
 type Ingest struct {
-	wire.Caller
+	internal
 	Number uint64
 	Name   string // queue name
 }
 
 func (*Ingest) Action() string { return "Arrive" }
 
-func (*Ingest) Resource() wire.Resource { return wire.Resource{} }
-
 // Ingested is the response to an [Ingest]: the number of the latest complete migration.
 type Ingested struct{ Number uint64 }
 
 // Cutover is the internal command that completes a migration on the parent shard.
 type Cutover struct {
-	wire.Caller
+	internal
 	Number uint64
 }
 
 func (*Cutover) Action() string { return "Left" }
-
-func (*Cutover) Resource() wire.Resource { return wire.Resource{} }
 
 // Redirect is the response to a request whose queue has migrated or is frozen. The request had no effect.
 type Redirect struct{}
 
 // Evict is the internal command that erases a queue's oldest kept messages, up to a position.
 type Evict struct {
-	wire.Caller
+	internal
 	QueueName string
 	Through   uint64
 }
 
 func (*Evict) Action() string { return "Evict" }
-
-func (*Evict) Resource() wire.Resource { return wire.Resource{} }

@@ -7,7 +7,7 @@ import "sqsd/wire"
 
 // Rollback records that a recovery has discarded the shard's entries after Kept. The observer adds it to the log; no server executes it.
 type Rollback struct {
-	wire.Caller
+	internal
 	Kept Position
 	At   int64 // true time in ns
 	// Forgotten means that no survivor knew the shard, so the recovery undoes its creation.
@@ -16,12 +16,10 @@ type Rollback struct {
 
 func (*Rollback) Action() string { return "Rollback" }
 
-func (*Rollback) Resource() wire.Resource { return wire.Resource{} }
-
 // Recover is the internal command that reconciles a shard with the others after a [Rollback]. The shard numbers its transfers and
 // migrations in a new epoch, and sends the unsettled ones again.
 type Recover struct {
-	wire.Caller
+	internal
 	Epoch uint32
 	Empty bool     // no replica has survived, so the shard waits for an import
 	Moved []string // the queues that have migrated to later shards
@@ -29,11 +27,9 @@ type Recover struct {
 
 func (*Recover) Action() string { return "Recover" }
 
-func (*Recover) Resource() wire.Resource { return wire.Resource{} }
-
 // Remember is the internal command with which an import restores deduplication IDs.
 type Remember struct {
-	wire.Caller
+	internal
 	QueueName string
 	Sends     []BackupSend
 }
@@ -43,11 +39,9 @@ func (*Remember) Action() string { return "Remember" }
 func (r *Remember) Resource() wire.Resource { return wire.Queue(r.QueueName) }
 
 // ResetImport is the internal command with which sqsd import --replace empties a waiting shard.
-type ResetImport struct{ wire.Caller }
+type ResetImport struct{ internal }
 
 func (*ResetImport) Action() string { return "ResetImport" }
-
-func (*ResetImport) Resource() wire.Resource { return wire.Resource{} }
 
 // NumbersPerEpoch is the distance between the first transfer or migration numbers of two consecutive epochs.
 const NumbersPerEpoch = 1 << 44

@@ -23,9 +23,7 @@ type Admission struct {
 	// CommitsBefore returns how many of [History.Commits] any replica had applied before a true time in ns.
 	CommitsBefore func(at int64) int
 	// LeaderEntry returns the lowest [Position.Entry] that a serving leader of a shard had applied during a span, or the largest uint64 if
-	// there was no leader. A non-zero node restricts the result to that node.
-	LeaderEntry func(shard uint32, node uint64, during Span) uint64
-	// LeaderEntryFor replaces LeaderEntry if it is set. If a queue is named, the commands for it that a follower has acknowledged count as
-	// applied.
-	LeaderEntryFor func(shard uint32, node uint64, queue string, during Span) uint64
+	// there was no leader. A non-zero node restricts the result to that node. If a queue is named, the commands for it that a follower has
+	// acknowledged count as applied.
+	LeaderEntry func(shard uint32, node uint64, queue string, during Span) uint64
 }

@@ -102,16 +102,19 @@ func NewViolation(by Checker, p Guarantee, queue, message, words string, values 
 	return v
 }
 
-// By adds the operations that exhibit the violation, and returns v.
+// By adds the operations that exhibit the violation, and returns v, which may be nil.
 func (v *Violation) By(operations ...int) *Violation {
-	v.Operations = lists.AppendNew(v.Operations, operations...)
+	if v != nil {
+		v.Operations = lists.AppendNew(v.Operations, operations...)
+	}
 	return v
 }
 
-// At sets the log position of the violation, and returns v.
+// At sets the log position of the violation, and returns v, which may be nil.
 func (v *Violation) At(w *Position) *Violation {
-	place := w.Location()
-	v.Location = &place
+	if v != nil {
+		v.Location = new(w.Location())
+	}
 	return v
 }
 

@@ -48,14 +48,7 @@ func (p Phrase) Show(as func(value any) (text string, ok bool)) string {
 }
 
 // Fixed returns the text with an ellipsis in place of each value.
-func (p Phrase) Fixed() string {
-	return p.write(func(value any, _ string) string {
-		if inner, ok := value.(Phrase); ok {
-			return inner.Fixed()
-		}
-		return "…"
-	})
-}
+func (p Phrase) Fixed() string { return p.Show(func(any) (string, bool) { return "…", true }) }
 
 // write formats the phrase, calling each with every value and its verb, including flags.
 func (p Phrase) write(each func(value any, verb string) string) string {

@@ -118,28 +118,22 @@ func linksIn(log []model.Commit) (all []link) {
 		var l link
 		switch r := c.Request.(type) {
 		case *wire.CreateQueueRequest:
-			l = link{r.QueueName, deadLetterQueue(r.Attributes)}
+			l = link{r.QueueName, spec.DeadLetterQueue(r.Attributes)}
 		case *wire.SetQueueAttributesRequest:
-			l = link{r.Name, deadLetterQueue(r.Attributes)}
+			l = link{r.Name, spec.DeadLetterQueue(r.Attributes)}
 		case *wire.StartMessageMoveTaskRequest:
 			l = link{r.Source, r.Destination}
 		case *wire.SubscribeRequest:
 			if got, ok := c.Response.(*wire.SubscribeResponse); ok {
-				l = link{spec.QueueOf(r.Endpoint), spec.QueueOf(wire.DeadLetterARN(r.Attributes))}
+				l = link{spec.QueueOf(r.Endpoint), spec.DeadLetterQueue(r.Attributes)}
 				subscribers[got.ID] = l.from
 			}
 		case *wire.SetSubscriptionAttributesRequest:
-			l = link{subscribers[r.ID], spec.QueueOf(wire.DeadLetterARN(r.Attributes))}
+			l = link{subscribers[r.ID], spec.DeadLetterQueue(r.Attributes)}
 		}
 		if l.from != "" && l.to != "" && c.Err == nil {
 			all = append(all, l)
 		}
 	}
 	return all
-}
-
-func deadLetterQueue(attributes wire.Pairs) string {
-	text, _ := attributes.Get(wire.AttrRedrivePolicy)
-	policy, _ := wire.ParseRedrivePolicy(text)
-	return spec.QueueOf(policy.TargetARN)
 }

@@ -8,47 +8,56 @@ import (
 	"sqsd/wire"
 )
 
-// counterBounds holds sorted instants, so that two binary searches bound a counter at any time.
+// spans are the starts and the ends of some intervals. Once each is sorted, two binary searches count the intervals at any time.
+type spans struct{ starts, ends []int64 }
+
+func (p *spans) add(start, end int64) {
+	p.starts = append(p.starts, start)
+	p.ends = append(p.ends, end)
+}
+
+func sortSpans(all ...*spans) {
+	for _, p := range all {
+		slices.Sort(p.starts)
+		slices.Sort(p.ends)
+	}
+}
+
+// overlapping returns the number of intervals that have an instant from one time to another.
+func (p *spans) overlapping(from, to int64) int { return before(p.starts, to+1) - before(p.ends, from) }
+
+// covering returns a lower bound on the number of intervals that start before one time and end after another.
+func (p *spans) covering(from, to int64) int { return before(p.starts, from) - before(p.ends, to+1) }
+
+// counterBounds has the periods in which the messages of a queue certainly counted, and those in which they may have.
 type counterBounds struct {
-	sent, sentAcked             []int64 // call times of sends that may have taken effect; return times of acknowledged sends
-	removable, removed          []int64 // earliest removal times of acknowledged messages; latest removal times
-	expired                     []int64 // the expiries in removed; a queue applies them in steps, which need a leader
-	heldFrom, heldBefore        []int64 // bounds of the periods in which a message was certainly in flight
-	inFlightFrom, inFlightUntil []int64 // bounds of the periods in which a message may have been in flight
-	delayedFrom, delayedUntil   []int64 // bounds of the periods in which a message may have been delayed
+	stored, inFlight                         spans
+	mayBeStored, mayBeInFlight, mayBeDelayed spans
+	expired                                  []int64 // the expiries that end mayBeStored; a queue applies them in steps, which need a leader
 }
 
 // checkCounters checks that the counters in every read are within their bounds.
 // Their sum is the number of stored messages, so they need no cross-check.
-func checkCounters(s *index) (vs []*model.Violation) {
-	counts := map[string]*counterBounds{}
-	for _, q := range s.queues {
-		counts[q.name] = &counterBounds{}
-	}
-	for _, m := range s.messages {
-		counts[m.queue].addPossible(s, m)
+func checkCounters(s *index, q *queueIndex) {
+	var c counterBounds
+	for _, m := range q.messages {
+		c.addPossible(s, m)
 		if m.send != nil {
-			counts[m.queue].add(s, m)
+			c.add(s, m)
 		}
 	}
+	c.addUnseenCopies(s, q)
+	sortSpans(&c.stored, &c.inFlight, &c.mayBeStored, &c.mayBeInFlight, &c.mayBeDelayed)
+	slices.Sort(c.expired)
 
-	for _, q := range s.queues {
-		c := counts[q.name]
-		c.addUnseenCopies(s, q)
-		c.sort()
-		for _, o := range q.reads {
-			vs = collect(vs, c.check(q, s.isTarget(q.name), o, c.lateExpiries(s, q, o)), o.ID)
-		}
+	for _, o := range q.reads {
+		s.report(c.check(q, s.isTarget(q.name), o, c.lateExpiries(s, q, o)), o.ID)
 	}
-
-	return vs
 }
 
 func (c *counterBounds) add(s *index, m *seenMessage) {
-	c.sent = append(c.sent, m.send.Call)
-
 	by := s.removedBy(m)
-	c.removed = append(c.removed, by)
+	c.mayBeStored.add(m.send.Call, by)
 	if by == s.endedBy(m, s.expiredBy(m)) {
 		c.expired = append(c.expired, by)
 	}
@@ -58,16 +67,14 @@ func (c *counterBounds) add(s *index, m *seenMessage) {
 	}
 
 	from := s.removableFrom(m)
-	c.sentAcked = append(c.sentAcked, m.send.Return)
-	c.removable = append(c.removable, from)
+	c.stored.add(m.send.Return, from)
 	for i, r := range m.receipts {
 		end := min(from, r.heldAtLeast()-s.h.Tolerance)
 		if i+1 < len(m.receipts) {
 			end = min(end, m.receipts[i+1].op.Call)
 		}
 		if end > r.op.Return {
-			c.heldFrom = append(c.heldFrom, r.op.Return)
-			c.heldBefore = append(c.heldBefore, end)
+			c.inFlight.add(r.op.Return, end)
 		}
 	}
 }
@@ -76,9 +83,9 @@ func (c *counterBounds) add(s *index, m *seenMessage) {
 func (c *counterBounds) addUnseenCopies(s *index, q *queueIndex) {
 	for _, p := range s.publishes {
 		for range s.ways(p, q.name)*p.times() - len(p.copiesIn(q.name)) {
-			c.sent = append(c.sent, p.publish.Call)
+			c.mayBeStored.add(p.publish.Call, model.Never)
 			if q.delay.most > 0 {
-				c.delayedFrom = append(c.delayedFrom, p.publish.Call)
+				c.mayBeDelayed.add(p.publish.Call, model.Never)
 			}
 		}
 	}
@@ -97,17 +104,10 @@ func (c *counterBounds) addPossible(s *index, m *seenMessage) {
 	}
 
 	if len(m.receipts) > 0 {
-		until = max(from, min(later(until, s.h.Tolerance), s.removedBy(m)))
-		c.inFlightFrom = append(c.inFlightFrom, from)
-		c.inFlightUntil = append(c.inFlightUntil, until)
+		c.mayBeInFlight.add(from, max(from, min(later(until, s.h.Tolerance), s.removedBy(m))))
 	}
-
-	if m.send == nil {
-		return
-	}
-	if s.byQueue[m.queue].delayOf(m.content).most > 0 {
-		c.delayedFrom = append(c.delayedFrom, m.send.Call)
-		c.delayedUntil = append(c.delayedUntil, max(m.send.Call, min(s.delayOverBy(m), s.removedBy(m))))
+	if m.send != nil && s.byQueue[m.queue].delayOf(m.content).most > 0 {
+		c.mayBeDelayed.add(m.send.Call, max(m.send.Call, min(s.delayOverBy(m), s.removedBy(m))))
 	}
 }
 
@@ -128,14 +128,6 @@ func (r *receipt) heldAtLeast() int64 {
 		}
 	}
 	return until
-}
-
-func (c *counterBounds) sort() {
-	for _, all := range [][]int64{c.sent, c.sentAcked, c.removable, c.removed, c.expired, c.heldFrom, c.heldBefore, c.inFlightFrom,
-		c.inFlightUntil,
-		c.delayedFrom, c.delayedUntil} {
-		slices.Sort(all)
-	}
 }
 
 // before returns the number of instants earlier than at. The slice must be sorted.
@@ -160,25 +152,24 @@ func (c *counterBounds) check(q *queueIndex, open bool, o *model.Operation, late
 	}
 
 	total := visible + held + delayed
-	least := before(c.sentAcked, o.Call) - before(c.removable, o.Return+1)
-	most := before(c.sent, o.Return+1) - before(c.removed, o.Call)
+	least := c.stored.covering(o.Call, o.Return)
+	most := c.mayBeStored.overlapping(o.Call, o.Return)
 	if total < least || (total > most+late && !open) {
 		return violated(model.Linearizable, q.name, "",
 			"the counters report %d visible, %d in flight and %d delayed, but the queue holds between %d and %d messages",
 			visible, held, delayed, max(0, least), most+late)
 	}
 
-	if certain := before(c.heldFrom, o.Call) - before(c.heldBefore, o.Return+1); held < certain {
+	if certain := c.inFlight.covering(o.Call, o.Return); held < certain {
 		return violated(model.Linearizable, q.name, "", "the counters report %d messages in flight, want at least %d", held, certain)
 	}
 
-	within := func(from, until []int64) int { return before(from, o.Return+1) - before(until, o.Call) + late }
-	if most := within(c.inFlightFrom, c.inFlightUntil); held > most && q.unknownReceivesBefore(o.Return) == 0 {
+	if most := c.mayBeInFlight.overlapping(o.Call, o.Return) + late; held > most && q.unknownReceivesBefore(o.Return) == 0 {
 		return violated(model.MonotonicTime, q.name, "", "the counters report %d messages in flight, want at most %d", held, most)
 	}
 
 	// The delay of a FIFO queue also applies to messages that move in.
-	if most := within(c.delayedFrom, c.delayedUntil); delayed > most && !(open && wire.IsFIFO(q.name)) {
+	if most := c.mayBeDelayed.overlapping(o.Call, o.Return) + late; delayed > most && !(open && wire.IsFIFO(q.name)) {
 		return violated(model.MonotonicTime, q.name, "", "the counters report %d delayed messages, want at most %d", delayed, most)
 	}
 	return nil

@@ -12,30 +12,23 @@ import (
 
 // checkDedup checks that a queue stores one message per deduplication ID and window, and that only a duplicate send is acknowledged with
 // the ID of an earlier message.
-func checkDedup(s *index) (vs []*model.Violation) {
-	for _, q := range s.queues {
-		if !wire.IsFIFO(q.name) {
+func checkDedup(s *index, q *queueIndex) {
+	byName := map[dedupName][]*seenMessage{}
+	for _, m := range q.messages {
+		if !wire.IsFIFO(q.name) || m.sends == nil || m.id == "" {
 			continue
 		}
 
-		byName := map[dedupName][]*seenMessage{}
-		for _, m := range s.messages {
-			if m.queue != q.name || m.sends == nil || m.id == "" {
-				continue
+		s.report(s.lateDuplicate(m))
+		name := m.dedupName()
+		for _, other := range byName[name] {
+			if v := s.storedTwice(q, other, m); v != nil {
+				s.report(v)
+				break
 			}
-			vs = collect(vs, s.lateDuplicate(m))
-
-			name := m.dedupName()
-			for _, other := range byName[name] {
-				if v := s.storedTwice(q, other, m); v != nil {
-					vs = append(vs, v)
-					break
-				}
-			}
-			byName[name] = append(byName[name], m)
 		}
+		byName[name] = append(byName[name], m)
 	}
-	return vs
 }
 
 // stored bounds the time at which a message was stored: after the first call that may have stored it, and before any client saw it.
@@ -89,7 +82,7 @@ func (s *index) lateDuplicate(m *seenMessage) *model.Violation {
 }
 
 // checkAttempts checks that a retried receive returns the same response while its messages are certainly in flight and unchanged.
-func checkAttempts(s *index) (vs []*model.Violation) {
+func checkAttempts(s *index) {
 	last := map[attemptName]*model.Operation{}
 	for i := range s.h.Operations {
 		o := &s.h.Operations[i]
@@ -108,9 +101,8 @@ func checkAttempts(s *index) (vs []*model.Violation) {
 			continue // concurrent receives may take effect in either order
 		}
 
-		vs = collect(vs, s.retryDiffers(req.Name, before, o))
+		s.report(s.retryDiffers(req.Name, before, o))
 	}
-	return vs
 }
 
 // hasSeenResponse reports whether the client got the response to an operation.

@@ -9,27 +9,23 @@ import (
 )
 
 // checkDeletes checks that no message is received after a delete with its current receipt handle.
-func checkDeletes(s *index) (vs []*model.Violation) {
-	anomalies := map[string][]anomaly{} // by queue
-	for _, m := range s.messages {
+func checkDeletes(s *index, q *queueIndex) {
+	var anomalies []anomaly
+	for _, m := range q.messages {
 		for i, r := range m.receipts {
 			v := s.deletedAndReceived(r, m.receipts[i+1:])
 			if v == nil {
 				continue
 			}
-			if u := r.deleted(); s.mayBeReplacedUnseen(r, u) {
-				anomalies[m.queue] = append(anomalies[m.queue], anomaly{model.Span{From: r.op.Call, To: u.op.Return}, v})
-			} else {
-				vs = append(vs, v)
+			u := r.deleted()
+			if !s.mayBeReplacedUnseen(r, u) {
+				s.report(v)
 				break
 			}
+			anomalies = append(anomalies, anomaly{model.Span{From: r.op.Call, To: u.op.Return}, v})
 		}
 	}
-
-	for _, q := range s.queues {
-		vs = collect(vs, q.unexplained(anomalies[q.name]))
-	}
-	return vs
+	s.report(q.unexplained(anomalies))
 }
 
 func (s *index) deletedAndReceived(r *receipt, rest []*receipt) *model.Violation {
@@ -70,21 +66,20 @@ func (s *index) wasCurrent(r *receipt, u *handleUse, later *receipt) bool {
 }
 
 // checkStale checks the responses to requests whose receipt handle was certainly stale.
-func checkStale(s *index) (vs []*model.Violation) {
+func checkStale(s *index) {
 	for _, m := range s.messages {
 		for _, r := range m.receipts {
 			for _, u := range r.uses {
-				vs = collect(vs, s.staleUse(r, u), r.op.ID, u.op.ID)
+				s.report(s.staleUse(r, u), r.op.ID, u.op.ID)
 			}
 			for _, u := range r.usesElsewhere {
 				if u.result == Succeeded {
-					vs = append(vs, violated(model.StaleHandles, u.op.Request.Resource().Key(), m.id, "a receipt handle from queue %s was accepted",
+					s.report(violated(model.StaleHandles, u.op.Request.Resource().Key(), m.id, "a receipt handle from queue %s was accepted",
 						r.op.Request.Resource().Key()).By(r.op.ID, u.op.ID))
 				}
 			}
 		}
 	}
-	return vs
 }
 
 func (s *index) staleUse(r *receipt, u *handleUse) *model.Violation {

@@ -9,23 +9,20 @@ import (
 )
 
 // checkDeliveryLimits checks the delivery rate and the in-flight limit, for as long as a TagQueue request had certainly set them.
-func checkDeliveryLimits(s *index) (vs []*model.Violation) {
-	for _, q := range s.queues {
-		for _, p := range q.periodsWith(wire.DeliveryRateTag) {
-			vs = collect(vs, s.exceedsRate(q, p), p.op.ID)
-		}
-		for _, p := range q.inFlightLimits {
-			vs = collect(vs, s.exceedsInFlight(q, p), p.op.ID)
-		}
+func checkDeliveryLimits(s *index, q *queueIndex) {
+	for _, p := range q.periodsWith(wire.DeliveryRateTag) {
+		s.report(s.exceedsRate(q, p), p.op.ID)
 	}
-	return vs
+	for _, p := range q.inFlightLimits {
+		s.report(s.exceedsInFlight(q, p), p.op.ID)
+	}
 }
 
 // receiptsUnder returns the deliveries that were certainly made under a setting. It omits those of retried receives, whose time is unclear.
-func (s *index) receiptsUnder(q *queueIndex, p settingPeriod) (all []*receipt) {
-	for _, m := range s.messages {
+func (q *queueIndex) receiptsUnder(p settingPeriod) (all []*receipt) {
+	for _, m := range q.messages {
 		for _, r := range m.receipts {
-			if m.queue == q.name && m.send != nil && p.covers(r.op.Call, r.op.Return) && !r.mayBeRetried() {
+			if m.send != nil && p.covers(r.op.Call, r.op.Return) && !r.mayBeRetried() {
 				all = append(all, r)
 			}
 		}
@@ -41,13 +38,12 @@ func (r *receipt) mayBeRetried() bool {
 func (s *index) exceedsRate(q *queueIndex, p settingPeriod) *model.Violation {
 	rate, _ := units.ParseRate(p.value)
 
-	var calls, returns []int64
-	for _, r := range s.receiptsUnder(q, p) {
-		calls = append(calls, r.op.Call)
-		returns = append(returns, r.op.Return)
+	var deliveries spans
+	for _, r := range q.receiptsUnder(p) {
+		deliveries.add(r.op.Call, r.op.Return)
 	}
-	slices.Sort(calls)
-	slices.Sort(returns)
+	sortSpans(&deliveries)
+	calls, returns := deliveries.starts, deliveries.ends
 
 	earned := func(length int64) float64 { return float64(length) * float64(rate.Count) / float64(rate.Period) }
 	first := 0 // starts the interval with the greatest excess
@@ -67,18 +63,16 @@ func (s *index) exceedsRate(q *queueIndex, p settingPeriod) *model.Violation {
 func (s *index) exceedsInFlight(q *queueIndex, p settingPeriod) *model.Violation {
 	limit, _ := units.ParseMaxInFlight(p.value)
 
-	var starts, ends []int64
-	for _, r := range s.receiptsUnder(q, p) {
+	var held spans
+	for _, r := range q.receiptsUnder(p) {
 		if end := s.heldWithoutGapUntil(r); r.op.Return <= end {
-			starts = append(starts, r.op.Return)
-			ends = append(ends, end)
+			held.add(r.op.Return, end)
 		}
 	}
-	slices.Sort(starts)
-	slices.Sort(ends)
+	sortSpans(&held)
 
-	for i, at := range starts {
-		if n := i + 1 - before(ends, at+1); n > limit {
+	for i, at := range held.starts {
+		if n := i + 1 - before(held.ends, at+1); n > limit {
 			return violated(model.Linearizable, q.name, "", "consumers held %d messages at %v, but the queue's in-flight limit is %d", n,
 				model.TrueTime(at), limit)
 		}

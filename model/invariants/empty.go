@@ -20,68 +20,71 @@ type visiblePeriod struct {
 // checkEmpty checks that no receive is empty while a message is certainly visible, and that a long poll returns soon after a message
 // arrives. During faults, a long poll may return empty at any time. The check skips a receive if the queue may be at its in-flight limit,
 // or if the receive may have reached its limit of dead-letter moves.
-func checkEmpty(s *index) (vs []*model.Violation) {
-	for _, q := range s.queues {
-		mayBeFull := s.mayBeFull(q)
-
-		all := slices.Clone(s.visible[q.name])
-		slices.SortStableFunc(all, func(a, b *visiblePeriod) int { return cmp.Compare(a.from, b.from) })
-		longest := longestPrefixes(all)
-		moves := s.possibleMoves(q.name)
-
-		for _, o := range q.emptyReceives {
-			if mayBeFull(o) {
-				continue
-			}
-			vs = collect(vs, s.shortPoll(q, o))
-			if moves.between(s.lookedAt(q, o), o.Return) >= spec.MaxDeadLetters {
-				continue // the moves may have ended the receive
-			}
-			vs = collect(vs, s.falselyEmpty(q, o, all, longest))
+func checkEmpty(s *index, q *queueIndex) {
+	mayBeFull := s.mayBeFull(q)
+	visible := indexPeriods(q.visible)
+	moves := s.possibleMoves(q.name)
+	for _, o := range q.emptyReceives {
+		if mayBeFull(o) {
+			continue
 		}
-
-		for _, o := range q.endedReceives {
-			if !q.mayWait(o.Request.(*wire.ReceiveMessageRequest)) {
-				vs = append(vs, violated(model.PromptDelivery, q.name, "", "a stopping node ended a short poll as if it were a long one").By(o.ID))
-			}
-		}
-
-		for _, p := range all {
-			if v := s.late(q, p); v != nil && !mayBeFull(p.next.op) {
-				vs = append(vs, v)
-			}
+		s.report(s.shortPoll(q, o))
+		if moves.overlapping(s.lookedAt(q, o), o.Return) < spec.MaxDeadLetters { // otherwise the moves may have ended the receive
+			s.report(s.falselyEmpty(q, o, visible))
 		}
 	}
-	return vs
+
+	for _, o := range q.endedReceives {
+		if !q.mayWait(o.Request.(*wire.ReceiveMessageRequest)) {
+			s.report(violated(model.PromptDelivery, q.name, "", "a stopping node ended a short poll as if it were a long one"), o.ID)
+		}
+	}
+
+	for _, p := range visible.byStart {
+		if v := s.late(q, p); v != nil && !mayBeFull(p.next.op) {
+			s.report(v)
+		}
+	}
 }
 
 // mayBeFull returns a function that reports whether a queue may have been at its in-flight limit during an operation.
 func (s *index) mayBeFull(q *queueIndex) func(*model.Operation) bool {
 	limit := s.h.Config.MaxInFlight
 	var c counterBounds
-	for _, m := range s.messages {
-		if limit > 0 && m.queue == q.name {
-			c.addPossible(s, m)
-		}
+	for _, m := range q.messages {
+		c.addPossible(s, m)
 	}
-	c.sort()
+	sortSpans(&c.mayBeInFlight)
 
 	return func(o *model.Operation) bool {
-		known := before(c.inFlightFrom, o.Return+1) - before(c.inFlightUntil, o.Call)
-		return limit > 0 && known+q.unknownReceivesBefore(o.Return)*wire.MaxReceiveMessages >= limit
+		return limit > 0 && c.mayBeInFlight.overlapping(o.Call, o.Return)+q.unknownReceivesBefore(o.Return)*wire.MaxReceiveMessages >= limit
 	}
 }
 
-// longestPrefixes returns, for each i, the index of the period in all[:i+1] that ends last.
-func longestPrefixes(all []*visiblePeriod) []int {
-	longest := make([]int, len(all))
-	for i := range all {
-		longest[i] = i
-		if i > 0 && all[longest[i-1]].until >= all[i].until {
+// periodIndex finds a visible period that covers an interval.
+type periodIndex struct {
+	byStart []*visiblePeriod
+	longest []*visiblePeriod // for each i, the period in byStart[:i+1] that ends last
+}
+
+func indexPeriods(all []*visiblePeriod) periodIndex {
+	byStart := slices.SortedStableFunc(slices.Values(all), func(a, b *visiblePeriod) int { return cmp.Compare(a.from, b.from) })
+	longest := slices.Clone(byStart)
+	for i := 1; i < len(longest); i++ {
+		if longest[i-1].until >= longest[i].until {
 			longest[i] = longest[i-1]
 		}
 	}
-	return longest
+	return periodIndex{byStart, longest}
+}
+
+// covering returns a period that starts before one time and ends after another, or nil.
+func (x periodIndex) covering(from, to int64) *visiblePeriod {
+	n, _ := slices.BinarySearchFunc(x.byStart, from, func(p *visiblePeriod, at int64) int { return cmp.Compare(p.from, at) })
+	if n == 0 || x.longest[n-1].until <= to {
+		return nil
+	}
+	return x.longest[n-1]
 }
 
 // shortPoll reports a long poll that returned empty before its wait time had elapsed.
@@ -102,22 +105,19 @@ func (s *index) lookedAt(q *queueIndex, o *model.Operation) int64 {
 	return o.Call
 }
 
-func (s *index) falselyEmpty(q *queueIndex, o *model.Operation, all []*visiblePeriod, longest []int) *model.Violation {
+func (s *index) falselyEmpty(q *queueIndex, o *model.Operation, visible periodIndex) *model.Violation {
 	since := s.lookedAt(q, o)
 	if q.resumedBy(o) > since || (q.mayWait(o.Request.(*wire.ReceiveMessageRequest)) && s.disturbedFrom(o, since)) {
 		return nil
 	}
 
-	n, _ := slices.BinarySearchFunc(all, since+1, func(p *visiblePeriod, at int64) int { return cmp.Compare(p.from, at) })
-	if n == 0 || all[longest[n-1]].until <= o.Return || s.mayBeAtLimit(q, since, o.Return) {
+	p := visible.covering(since+1, o.Return)
+	if p == nil || s.mayBeAtLimit(q, since, o.Return) {
 		return nil
 	}
-
-	p := all[longest[n-1]]
 	return violated(model.PromptDelivery, q.name, p.message.id,
 		"a receive from %v to %v returned empty, but this message was visible from %v until at least %v", model.TrueTime(o.Call),
-		model.TrueTime(o.Return), model.TrueTime(p.from), model.TrueTime(p.until)).
-		By(p.message.send.ID, o.ID)
+		model.TrueTime(o.Return), model.TrueTime(p.from), model.TrueTime(p.until)).By(p.message.send.ID, o.ID)
 }
 
 // late reports a long poll that kept waiting although a message was visible.
@@ -152,16 +152,11 @@ func (s *index) disturbed(o *model.Operation, from, to int64) bool {
 
 // findVisible computes the visible periods of all messages. A FIFO message counts as visible only while it certainly heads its group.
 func (s *index) findVisible() {
-	s.visible = map[string][]*visiblePeriod{}
-	for _, m := range s.messages {
-		if !wire.IsFIFO(m.queue) {
-			s.visible[m.queue] = append(s.visible[m.queue], s.visiblePeriods(m)...)
-		}
-	}
-
 	unclear := map[groupName]bool{} // groups whose order is unknown
 	for _, m := range s.messages {
-		if m.id != "" && wire.IsFIFO(m.queue) && !s.hasPosition(m) {
+		if q := s.byQueue[m.queue]; !wire.IsFIFO(q.name) {
+			q.visible = append(q.visible, s.visiblePeriods(m)...)
+		} else if m.id != "" && !s.hasPosition(m) {
 			for _, group := range m.groups() {
 				unclear[groupName{m.queue, group}] = true
 			}
@@ -169,7 +164,8 @@ func (s *index) findVisible() {
 	}
 
 	for _, group := range s.groups() {
-		if unclear[groupName{group[0].queue, group[0].group()}] {
+		q := s.byQueue[group[0].queue]
+		if unclear[groupName{q.name, group[0].group()}] {
 			continue
 		}
 
@@ -177,7 +173,7 @@ func (s *index) findVisible() {
 		for i, m := range group {
 			for _, p := range s.visiblePeriods(m) {
 				p.from = max(p.from, alone)
-				s.visible[m.queue] = append(s.visible[m.queue], s.whileFirst(p, group[:i])...)
+				q.visible = append(q.visible, s.whileFirst(p, group[:i])...)
 			}
 			if m.was == nil {
 				alone = max(alone, s.removedBy(m))

@@ -12,15 +12,14 @@ import (
 // checkFanOut checks G13: each queue that was subscribed throughout a Publish gets one copy, in publishing order, and no other queue gets
 // any. Copies are told apart by queue and body. Where redrive policies and move tasks make that ambiguous, it checks only that a copy is
 // in a queue that it can have reached.
-func checkFanOut(s *index) (vs []*model.Violation) {
+func checkFanOut(s *index) {
 	s.overflow = overflowOf(s.h)
 	for _, p := range s.publishes {
-		vs = collect(vs, cmp.Or(s.extraCopy(p), s.missingCopy(p)), p.publish.ID)
+		s.report(cmp.Or(s.extraCopy(p), s.missingCopy(p)), p.publish.ID)
 	}
 	for _, b := range s.subscribers {
-		vs = collect(vs, s.copiesOutOfOrder(b))
+		s.report(s.copiesOutOfOrder(b))
 	}
-	return vs
 }
 
 func (p *published) matches(f wire.Filter) bool {

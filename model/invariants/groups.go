@@ -15,19 +15,18 @@ type groupName struct{ queue, group string }
 
 // checkGroups checks that no message is received while an earlier message of its group is certainly in the queue: a receive starts at the
 // oldest message and stops at the first invisible one. Sequence numbers define the order.
-func checkGroups(s *index) (vs []*model.Violation) {
+func checkGroups(s *index) {
 	for _, group := range s.groups() {
 		g := newGroupWalk(s, group)
 		for i, m := range group {
 			for _, r := range m.receipts {
 				if v := g.overtakes(i, r); v != nil {
-					vs = append(vs, v)
+					s.report(v)
 					break
 				}
 			}
 		}
 	}
-	return vs
 }
 
 // hasPosition reports whether a message's position in its group is known.
@@ -134,7 +133,7 @@ func (g *groupOrder) overtaken(place, before int, r *receipt) *model.Violation {
 }
 
 // checkSequence checks that sequence numbers are well-formed, unique, and increasing in send order.
-func checkSequence(s *index) (vs []*model.Violation) {
+func checkSequence(s *index) {
 	type key struct {
 		queue       string
 		incarnation int
@@ -150,7 +149,7 @@ func checkSequence(s *index) (vs []*model.Violation) {
 			continue
 		}
 		if !s.mayReturn(m) {
-			vs = collect(vs, m.oneSequence())
+			s.report(m.oneSequence())
 		}
 		if _, known := s.incarnation(m); known && m.sequence != "" && m.was == nil {
 			numbered = append(numbered, m)
@@ -158,9 +157,8 @@ func checkSequence(s *index) (vs []*model.Violation) {
 	}
 
 	for _, messages := range lists.GroupBy(numbered, incarnationOf) {
-		vs = append(vs, sequenceOrder(messages)...)
+		s.sequenceOrder(messages)
 	}
-	return vs
 }
 
 // oneSequence checks that a message always has the same sequence number.
@@ -205,7 +203,7 @@ func sequencesOf(o *model.Operation, id string) (all []string) {
 }
 
 // sequenceOrder checks that a message's sequence number exceeds those of all earlier sends, including earlier entries of its batch.
-func sequenceOrder(messages []*seenMessage) (vs []*model.Violation) {
+func (s *index) sequenceOrder(messages []*seenMessage) {
 	messages = slices.DeleteFunc(messages, func(m *seenMessage) bool { return m.send == nil })
 	byCall, byReturn := slices.Clone(messages), slices.Clone(messages)
 	slices.SortStableFunc(byCall, func(a, b *seenMessage) int { return cmp.Compare(a.send.Call, b.send.Call) })
@@ -220,7 +218,7 @@ func sequenceOrder(messages []*seenMessage) (vs []*model.Violation) {
 			byReturn = byReturn[1:]
 		}
 		if greatest != nil && greatest.sequence >= m.sequence {
-			vs = append(vs, violated(model.AtMostOnce, m.queue, m.id,
+			s.report(violated(model.AtMostOnce, m.queue, m.id,
 				"sent after message %s was acknowledged, but its sequence number %s is not greater than %s", greatest.id, m.sequence,
 				greatest.sequence).By(greatest.send.ID, m.send.ID))
 		}
@@ -230,7 +228,7 @@ func sequenceOrder(messages []*seenMessage) (vs []*model.Violation) {
 	last := map[*model.Operation]*seenMessage{}
 	for _, m := range messages {
 		if other := bySequence[m.sequence]; other != nil {
-			vs = append(vs, violated(model.AtMostOnce, m.queue, m.id, "message %s has the same sequence number %s", other.id,
+			s.report(violated(model.AtMostOnce, m.queue, m.id, "message %s has the same sequence number %s", other.id,
 				m.sequence).By(other.send.ID, m.send.ID))
 		}
 		bySequence[m.sequence] = m
@@ -238,12 +236,11 @@ func sequenceOrder(messages []*seenMessage) (vs []*model.Violation) {
 		if m.onlySend {
 			batch := m.sends[0]
 			if l := last[batch]; l != nil && l.sequence > m.sequence {
-				vs = append(vs, violated(model.AtMostOnce, m.queue, m.id,
+				s.report(violated(model.AtMostOnce, m.queue, m.id,
 					"message %s, an earlier entry of the same batch, has sequence number %s, which is greater than %s", l.id, l.sequence, m.sequence).
 					By(batch.ID))
 			}
 			last[batch] = m
 		}
 	}
-	return vs
 }

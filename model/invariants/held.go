@@ -101,9 +101,7 @@ func (s *index) mostHeld(q *queueIndex, from, to int64) int {
 		return r.op.Call <= to && !isOver
 	}
 
-	return n + lists.Count(s.messages, func(m *seenMessage) bool {
-		return m.queue == q.name && s.removedBy(m) >= from && slices.ContainsFunc(m.receipts, mayHold)
-	})
+	return n + lists.Count(q.messages, func(m *seenMessage) bool { return s.removedBy(m) >= from && slices.ContainsFunc(m.receipts, mayHold) })
 }
 
 // wasGivenUp reports whether a delivery's backoff certainly began before an interval, and no heartbeat can have followed until its end.

@@ -8,16 +8,13 @@ import (
 )
 
 // checkHolders checks that no message is received while an earlier receipt certainly holds it.
-func checkHolders(s *index) (vs []*model.Violation) {
-	for _, m := range s.messages {
-		for i := 1; i < len(m.receipts); i++ {
-			if v := s.heldTwice(m.receipts[i-1], m.receipts[i]); v != nil {
-				vs = append(vs, v)
-				break
-			}
+func checkHolders(s *index, m *seenMessage) *model.Violation {
+	for i := 1; i < len(m.receipts); i++ {
+		if v := s.heldTwice(m.receipts[i-1], m.receipts[i]); v != nil {
+			return v
 		}
 	}
-	return vs
+	return nil
 }
 
 func (s *index) heldTwice(a, b *receipt) *model.Violation {

@@ -14,21 +14,21 @@ const second = int64(1e9)
 
 // index is a history organized by message and by queue.
 type index struct {
-	h        *model.History
-	lastCall int64          // when the last operation started
-	messages []*seenMessage // in send order; messages that were moved or never sent come last
-	byID     map[idKey]*seenMessage
-	byBody   map[bodyKey][]*seenMessage
-	withID   map[string][]*seenMessage // across all queues
-	withBody map[string][]*seenMessage // across all queues
-	sameBody map[string][]*seenMessage // by body: every occurrence of a message, in any queue and with any ID
-	routes   []route
-	byDedup  map[dedupName][]*seenMessage // FIFO queues only
-	receipts map[string]*receipt          // by receipt handle
-	attempts map[attemptName][]*receipt
-	queues   []*queueIndex // in order of appearance
-	byQueue  map[string]*queueIndex
-	visible  map[string][]*visiblePeriod // by queue
+	h          *model.History
+	lastCall   int64          // when the last operation started
+	messages   []*seenMessage // in send order; messages that were moved or never sent come last
+	byID       map[idKey]*seenMessage
+	byBody     map[bodyKey][]*seenMessage
+	withID     map[string][]*seenMessage // across all queues
+	withBody   map[string][]*seenMessage // across all queues
+	sameBody   map[string][]*seenMessage // by body: every occurrence of a message, in any queue and with any ID
+	routes     []route
+	byDedup    map[dedupName][]*seenMessage // FIFO queues only
+	receipts   map[string]*receipt          // by receipt handle
+	attempts   map[attemptName][]*receipt
+	queues     []*queueIndex // in order of appearance
+	byQueue    map[string]*queueIndex
+	violations []*model.Violation
 
 	publishes   []*published
 	published   map[string]*published // by body
@@ -166,6 +166,8 @@ func newIndex(h *model.History) *index {
 	s.closeContents()
 
 	for _, m := range s.messages {
+		q := s.byQueue[m.queue]
+		q.messages = append(q.messages, m)
 		slices.SortStableFunc(m.receipts, byCount)
 		for _, r := range m.receipts {
 			slices.SortStableFunc(r.uses, func(a, b *handleUse) int { return cmp.Compare(a.op.Call, b.op.Call) })

@@ -151,10 +151,8 @@ func (s *index) receivedBy(m *seenMessage, times int) int64 {
 	return at
 }
 
-// possibleMoves holds the earliest times at which a queue's messages may have moved, and the times by which they had certainly left.
-type possibleMoves struct{ from, by []int64 }
-
-func (s *index) possibleMoves(queue string) (t possibleMoves) {
+// possibleMoves returns, for each message of a queue, the time from which it may have moved until it had certainly left.
+func (s *index) possibleMoves(queue string) (t spans) {
 	if !slices.ContainsFunc(s.routes, func(r route) bool { return r.from == queue && r.receives > 0 }) {
 		return t
 	}
@@ -170,18 +168,12 @@ func (s *index) possibleMoves(queue string) (t possibleMoves) {
 		from := s.movableFrom(m)
 		by := min(s.removedBy(m), s.leftBy(m))
 		if from < model.Never && from <= by {
-			t.from = append(t.from, from)
-			t.by = append(t.by, by)
+			t.add(from, by)
 		}
 	}
-
-	slices.Sort(t.from)
-	slices.Sort(t.by)
+	sortSpans(&t)
 	return t
 }
-
-// between returns an upper bound on the number of moves in an interval.
-func (t possibleMoves) between(from, to int64) int { return before(t.from, to+1) - before(t.by, from) }
 
 // leftBy returns a time by which a message had certainly left its queue, because another queue had delivered it.
 func (s *index) leftBy(m *seenMessage) int64 {

@@ -13,6 +13,8 @@ import (
 // queueIndex holds the operations on all incarnations of one queue name. It omits rejected operations.
 type queueIndex struct {
 	name            string
+	messages        []*seenMessage // in the order of index.messages
+	visible         []*visiblePeriod
 	creates         []*model.Operation
 	removals        []*model.Operation // DeleteQueue operations
 	changes         []*model.Operation // operations that may change attributes

@@ -126,7 +126,7 @@ func (b *subscriber) values(attribute string, by int64) (all []string) {
 // addChange records a request that may have set attributes of the subscription.
 func (b *subscriber) addChange(o *model.Operation, attributes wire.Pairs) {
 	b.changes = append(b.changes, o)
-	if name := spec.QueueOf(wire.DeadLetterARN(attributes)); name != "" && !b.mayDeadLetter(name) {
+	if name := spec.DeadLetterQueue(attributes); name != "" && !b.mayDeadLetter(name) {
 		b.deadLetterQueues = append(b.deadLetterQueues, name)
 	}
 }

@@ -15,36 +15,54 @@ func Check(h *model.History) []*model.Violation {
 	}
 
 	s := newIndex(spec.Resolve(h))
-	for _, check := range []func(*index) []*model.Violation{
-		checkOrigin,         // every delivered message was sent
-		checkOneEffect,      // a send stores one message
-		checkReceipts,       // receive counts are consistent
-		checkHolders,        // a message in flight is not delivered again
-		checkDeletes,        // no delivery after a delete
-		checkStale,          // stale handles have no effect
-		checkTimes,          // delays and retention
-		checkLongDelays,     // only a tag allows them
-		checkClears,         // purges and deleted queues
-		checkMoves,          // dead-letter moves and tasks
-		checkFanOut,         // one copy for each subscription, in order
-		checkLost,           // no acknowledged send is lost
-		checkEmpty,          // no receive is falsely empty, long polls are prompt
-		checkDeliveryLimits, // the delivery rate and the in-flight limit
-		checkOrder,          // visible messages are delivered in send order
-		checkTenants,        // the tenants of a fair queue share its consumers
-		checkGroups,         // order within a message group
-		checkSequence,       // sequence numbers increase
-		checkDedup,          // one message per deduplication ID and window
-		checkAttempts,       // a retried receive returns the same response
-		checkCounters,       // counters are within bounds
-		checkDeletedName,    // requests to a deleted queue fail
-		checkListings,       // listings are complete
-		checkPolicies,       // dead-letter queues allow their sources
-		checkTaskSources,    // move tasks start from dead-letter queues
+	for _, check := range []func(*index){
+		eachMessage(checkOrigin),       // every delivered message was sent
+		eachMessage(checkOneEffect),    // a send stores one message
+		eachMessage(checkReceipts),     // receive counts are consistent
+		eachMessage(checkHolders),      // a message in flight is not delivered again
+		eachQueue(checkDeletes),        // no delivery after a delete
+		checkStale,                     // stale handles have no effect
+		eachMessage(checkTimes),        // delays and retention
+		eachMessage(checkLongDelays),   // only a tag allows them
+		eachMessage(checkClears),       // purges and deleted queues
+		eachMessage(checkMoves),        // dead-letter moves and tasks
+		checkFanOut,                    // one copy for each subscription, in order
+		eachMessage(checkLost),         // no acknowledged send is lost
+		eachQueue(checkEmpty),          // no receive is falsely empty, long polls are prompt
+		eachQueue(checkDeliveryLimits), // the delivery rate and the in-flight limit
+		eachQueue(checkOrder),          // visible messages are delivered in send order
+		eachQueue(checkTenants),        // the tenants of a fair queue share its consumers
+		checkGroups,                    // order within a message group
+		checkSequence,                  // sequence numbers increase
+		eachQueue(checkDedup),          // one message per deduplication ID and window
+		checkAttempts,                  // a retried receive returns the same response
+		eachQueue(checkCounters),       // counters are within bounds
+		checkDeletedName,               // requests to a deleted queue fail
+		checkListings,                  // listings are complete
+		eachQueue(checkPolicies),       // dead-letter queues allow their sources
+		checkTaskSources,               // move tasks start from dead-letter queues
 	} {
-		vs = append(vs, check(s)...)
+		check(s)
 	}
-	return vs
+	return s.violations
+}
+
+// eachMessage applies a check that returns a message's first violation to all messages.
+func eachMessage(check func(*index, *seenMessage) *model.Violation) func(*index) {
+	return func(s *index) {
+		for _, m := range s.messages {
+			s.report(check(s, m))
+		}
+	}
+}
+
+// eachQueue applies a check to all queues.
+func eachQueue(check func(*index, *queueIndex)) func(*index) {
+	return func(s *index) {
+		for _, q := range s.queues {
+			check(s, q)
+		}
+	}
 }
 
 // violated returns a violation of an invariant.
@@ -52,10 +70,9 @@ func violated(p model.Guarantee, queue, message, words string, values ...any) *m
 	return model.NewViolation(model.ByInvariants, p, queue, spec.RealID(message), words, values...)
 }
 
-// collect appends the violation, if there is one, with the operations that are its evidence.
-func collect(vs []*model.Violation, v *model.Violation, evidence ...int) []*model.Violation {
-	if v == nil {
-		return vs
+// report records the violation, if there is one, with the operations that are its evidence.
+func (s *index) report(v *model.Violation, evidence ...int) {
+	if v != nil {
+		s.violations = append(s.violations, v.By(evidence...))
 	}
-	return append(vs, v.By(evidence...))
 }

@@ -10,33 +10,27 @@ import (
 
 // checkListings checks listings against the queues that certainly existed, or certainly did not, throughout the request. A listing is
 // gathered from all shards, so it need not reflect a single instant.
-func checkListings(s *index) (vs []*model.Violation) {
+func checkListings(s *index) {
 	for i := range s.h.Operations {
 		o := &s.h.Operations[i]
-		var v *model.Violation
 		switch r := o.Response.(type) {
 		case *wire.ListQueuesResponse:
 			req := o.Request.(*wire.ListQueuesRequest)
 			l := listing{o, r.QueueURLs, r.NextToken, req.MaxResults, req.After}
-			v = l.check(s, func(q *queueIndex) (is, isNot bool) {
-				if !strings.HasPrefix(q.name, req.QueueNamePrefix) {
-					return false, true
-				}
-				return q.existsFor(o), q.removedFor(o) != nil
-			})
+			s.report(l.check(s, func(q *queueIndex) (is, isNot bool) {
+				matches := strings.HasPrefix(q.name, req.QueueNamePrefix)
+				return matches && q.existsFor(o), !matches || q.removedFor(o) != nil
+			}), o.ID)
 		case *wire.ListDeadLetterSourceQueuesResponse:
 			req := o.Request.(*wire.ListDeadLetterSourceQueuesRequest)
 			l := listing{o, r.QueueURLs, r.NextToken, req.MaxResults, req.After}
-			v = l.check(s, func(q *queueIndex) (is, isNot bool) {
+			s.report(l.check(s, func(q *queueIndex) (is, isNot bool) {
 				policy, known := q.certain(wire.AttrRedrivePolicy, o)
 				isSource := targetOf(policy) == req.Name
 				return known && isSource, (known && !isSource) || q.removedFor(o) != nil
-			})
+			}), o.ID)
 		}
-
-		vs = collect(vs, v, o.ID)
 	}
-	return vs
 }
 
 // listing is one page of queue names, with the paging parameters of its request.

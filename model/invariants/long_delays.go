@@ -44,22 +44,20 @@ func (s *index) enteredFrom(m *seenMessage) int64 {
 }
 
 // checkLongDelays checks that a queue accepts no longer delay than a client has allowed.
-func checkLongDelays(s *index) (vs []*model.Violation) {
-	for _, m := range s.messages {
-		q := s.byQueue[m.queue]
-		if !m.acked || m.longDelay() == 0 || len(q.creates) == 0 || s.h.RecoveredAt > 0 { // the history may lack the tag
-			continue
-		}
-
-		allows := func(o *model.Operation) bool {
-			tag, _ := wire.TagIn(o.Request, wire.MaxDelayTag)
-			seconds, _ := wire.ParseMaxDelay(tag)
-			return o.Call <= m.send.Return && int64(seconds)*second >= m.longDelay()
-		}
-		if !slices.ContainsFunc(q.creates, allows) && !slices.ContainsFunc(q.tagChanges, allows) {
-			vs = append(vs, violated(model.Linearizable, m.queue, m.id, "accepted with a delay of %d s, which no tag has allowed",
-				m.longDelay()/second).By(m.send.ID))
-		}
+func checkLongDelays(s *index, m *seenMessage) *model.Violation {
+	q := s.byQueue[m.queue]
+	if !m.acked || m.longDelay() == 0 || len(q.creates) == 0 || s.h.RecoveredAt > 0 { // the history may lack the tag
+		return nil
 	}
-	return vs
+
+	allows := func(o *model.Operation) bool {
+		tag, _ := wire.TagIn(o.Request, wire.MaxDelayTag)
+		seconds, _ := wire.ParseMaxDelay(tag)
+		return o.Call <= m.send.Return && int64(seconds)*second >= m.longDelay()
+	}
+	if slices.ContainsFunc(q.creates, allows) || slices.ContainsFunc(q.tagChanges, allows) {
+		return nil
+	}
+	return violated(model.Linearizable, m.queue, m.id, "accepted with a delay of %d s, which no tag has allowed", m.longDelay()/second).
+		By(m.send.ID)
 }

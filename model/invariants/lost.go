@@ -7,30 +7,21 @@ import (
 )
 
 // checkLost reports messages that are missing after all queues were drained, although they were not deleted, purged or expired.
-func checkLost(s *index) (vs []*model.Violation) {
-	if s.h.DrainedAt == 0 {
+func checkLost(s *index, m *seenMessage) *model.Violation {
+	if s.h.DrainedAt == 0 || !m.acked || m.send.Return >= s.h.DrainedAt || s.mayBeGone(m, s.h.DrainedAt) {
 		return nil
 	}
 
-	for _, m := range s.messages {
-		if !m.acked || m.send.Return >= s.h.DrainedAt || s.mayBeGone(m, s.h.DrainedAt) {
-			continue
-		}
-		if s.movableFrom(m) <= s.h.DrainedAt {
-			vs = append(vs, violated(model.AtomicMoves, m.queue, m.id,
-				"lost: %q was acknowledged at %v and never deleted, and may have been moving to another queue", m.content.MessageBody,
-				model.TrueTime(m.send.Return)).By(m.send.ID))
-			continue
-		}
-		if u := m.staleDelete(); u != nil {
-			vs = append(vs, violated(model.StaleHandles, m.queue, m.id, "lost: the only delete used a stale receipt handle").
-				By(m.send.ID, u.op.ID))
-			continue
-		}
-		vs = append(vs, violated(model.Durable, m.queue, m.id, "lost: %q was acknowledged at %v and never deleted",
-			m.content.MessageBody, model.TrueTime(m.send.Return)).By(m.send.ID))
+	if s.movableFrom(m) <= s.h.DrainedAt {
+		return violated(model.AtomicMoves, m.queue, m.id,
+			"lost: %q was acknowledged at %v and never deleted, and may have been moving to another queue",
+			m.content.MessageBody, model.TrueTime(m.send.Return)).By(m.send.ID)
 	}
-	return vs
+	if u := m.staleDelete(); u != nil {
+		return violated(model.StaleHandles, m.queue, m.id, "lost: the only delete used a stale receipt handle").By(m.send.ID, u.op.ID)
+	}
+	return violated(model.Durable, m.queue, m.id, "lost: %q was acknowledged at %v and never deleted", m.content.MessageBody,
+		model.TrueTime(m.send.Return)).By(m.send.ID)
 }
 
 // mayBeGone reports whether a message may have been removed by the given time, from any queue that it reached.

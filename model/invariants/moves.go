@@ -4,19 +4,15 @@ import "sqsd/model"
 
 // checkMoves checks that a redrive policy moves a message only after enough receives and while it is not in flight, and that a moved
 // message has left its source queue.
-func checkMoves(s *index) (vs []*model.Violation) {
-	for _, m := range s.messages {
-		if len(m.receipts) == 0 {
-			continue
-		}
-		switch {
-		case m.movedFrom != nil:
-			vs = collect(vs, s.wrongMove(m))
-		case m.redrivenFrom != nil:
-			vs = collect(vs, s.wrongReturn(m))
-		}
+func checkMoves(s *index, m *seenMessage) *model.Violation {
+	switch {
+	case len(m.receipts) == 0:
+	case m.movedFrom != nil:
+		return s.wrongMove(m)
+	case m.redrivenFrom != nil:
+		return s.wrongReturn(m)
 	}
-	return vs
+	return nil
 }
 
 func (s *index) wrongMove(m *seenMessage) *model.Violation {

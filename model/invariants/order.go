@@ -2,9 +2,9 @@ package invariants
 
 import (
 	"cmp"
-	"container/heap"
 	"maps"
 	"slices"
+	"sort"
 
 	"sqsd/model"
 	"sqsd/wire"
@@ -12,40 +12,44 @@ import (
 
 // checkOrder checks that no message of a standard queue is received while an earlier one of the same message group is certainly visible
 // (fair queues). Messages without a group form one group. Redeliveries wait in another line, which only the specification checks.
-func checkOrder(s *index) (vs []*model.Violation) {
-	for _, q := range s.queues {
-		if wire.IsFIFO(q.name) {
-			continue // see checkGroups
-		}
+func checkOrder(s *index, q *queueIndex) {
+	if wire.IsFIFO(q.name) {
+		return // see checkGroups
+	}
 
-		periods := map[string][]*visiblePeriod{}
-		for _, p := range s.visible[q.name] {
-			if p.message.content != nil && p.first {
-				periods[p.message.group()] = append(periods[p.message.group()], p)
-			}
-		}
+	periods := q.firstPeriods()
+	receipts := s.ownReceipts(q)
+	for _, tenant := range slices.Sorted(maps.Keys(receipts)) {
+		s.checkTenant(periods[tenant], receipts[tenant])
+	}
+}
 
-		receipts := s.ownReceipts(q.name)
-		for _, tenant := range slices.Sorted(maps.Keys(receipts)) {
-			vs = append(vs, s.checkTenant(periods[tenant], receipts[tenant])...)
+// firstPeriods returns the periods in which a queue's messages waited for their first delivery, by message group.
+func (q *queueIndex) firstPeriods() map[string][]*visiblePeriod {
+	periods := map[string][]*visiblePeriod{}
+	for _, p := range q.visible {
+		if p.message.content != nil && p.first {
+			periods[p.message.group()] = append(periods[p.message.group()], p)
 		}
 	}
-	return vs
+	return periods
 }
 
 // checkTenant checks the order within one message group.
-func (s *index) checkTenant(periods []*visiblePeriod, receipts []*receipt) (vs []*model.Violation) {
+func (s *index) checkTenant(periods []*visiblePeriod, receipts []*receipt) {
 	slices.SortStableFunc(periods, func(a, b *visiblePeriod) int { return cmp.Compare(a.from, b.from) })
 	slices.SortStableFunc(receipts, func(a, b *receipt) int { return cmp.Compare(a.op.Call, b.op.Call) })
 
-	var waiting bySendTime
+	var waiting []*visiblePeriod // by the end of their message's send or long delay
+	entered := func(p *visiblePeriod) int64 { return later(p.message.send.End(), p.message.longDelay()) }
 	for _, r := range receipts {
 		for len(periods) > 0 && periods[0].from <= r.op.Call {
-			heap.Push(&waiting, periods[0])
+			i := sort.Search(len(waiting), func(i int) bool { return entered(waiting[i]) > entered(periods[0]) })
+			waiting = slices.Insert(waiting, i, periods[0])
 			periods = periods[1:]
 		}
 		for len(waiting) > 0 && waiting[0].until <= r.op.Call {
-			heap.Pop(&waiting)
+			waiting = waiting[1:]
 		}
 
 		// Checking the oldest message is sufficient. It may have stopped being visible during the receive.
@@ -53,20 +57,18 @@ func (s *index) checkTenant(periods []*visiblePeriod, receipts []*receipt) (vs [
 			continue
 		}
 		if m := waiting[0].message; s.enteredBy(m) < s.enteredFrom(r.of) {
-			vs = append(vs, violated(model.Linearizable, m.queue, m.id,
+			s.report(violated(model.Linearizable, m.queue, m.id,
 				"skipped: visible from %v, but the later message %s was delivered to a receive that started at %v", model.TrueTime(waiting[0].from),
-				r.of.id, model.TrueTime(r.op.Call)).
-				By(m.send.ID, r.of.send.ID, r.op.ID))
+				r.of.id, model.TrueTime(r.op.Call)).By(m.send.ID, r.of.send.ID, r.op.ID))
 		}
 	}
-	return vs
 }
 
 // ownReceipts returns the first receipts of a queue's messages, by message group.
-func (s *index) ownReceipts(queue string) map[string][]*receipt {
+func (s *index) ownReceipts(q *queueIndex) map[string][]*receipt {
 	all := map[string][]*receipt{}
-	for _, m := range s.messages {
-		if m.queue == queue && m.send != nil && m.content != nil && m.was == nil { // an undeleted message keeps its old place
+	for _, m := range q.messages {
+		if m.send != nil && m.content != nil && m.was == nil { // an undeleted message keeps its old place
 			receipts := slices.DeleteFunc(slices.Clone(m.receipts[:min(1, len(m.receipts))]), s.mayFollowRejectedMove)
 			all[m.group()] = append(all[m.group()], receipts...)
 		}
@@ -91,25 +93,4 @@ func (s *index) mayRejectDeadLetter(queue string, during *model.Operation) bool 
 		policy, _ := attributeIn(o.Request, wire.AttrRedriveAllowPolicy)
 		return policy != "" && o.Call <= during.Return
 	})
-}
-
-// bySendTime is a min-heap of periods, ordered by the end of their message's send or long delay.
-type bySendTime []*visiblePeriod
-
-func (h bySendTime) Len() int { return len(h) }
-
-func (h bySendTime) Less(i, j int) bool {
-	a, b := h[i].message, h[j].message
-	return later(a.send.End(), a.longDelay()) < later(b.send.End(), b.longDelay())
-}
-
-func (h bySendTime) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
-
-func (h *bySendTime) Push(x any) { *h = append(*h, x.(*visiblePeriod)) }
-
-func (h *bySendTime) Pop() any {
-	last := len(*h) - 1
-	x := (*h)[last]
-	*h = (*h)[:last]
-	return x
 }

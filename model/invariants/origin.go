@@ -11,16 +11,13 @@ import (
 )
 
 // checkOrigin checks that every received message was sent earlier, to that queue and with that content.
-func checkOrigin(s *index) (vs []*model.Violation) {
-	for _, m := range s.messages {
-		for _, r := range m.receipts {
-			if v := s.origin(m, r); v != nil {
-				vs = append(vs, v.By(r.op.ID))
-				break
-			}
+func checkOrigin(s *index, m *seenMessage) *model.Violation {
+	for _, r := range m.receipts {
+		if v := s.origin(m, r); v != nil {
+			return v.By(r.op.ID)
 		}
 	}
-	return vs
+	return nil
 }
 
 func (s *index) origin(m *seenMessage, r *receipt) *model.Violation {
@@ -54,33 +51,22 @@ func (s *index) origin(m *seenMessage, r *receipt) *model.Violation {
 
 // checkOneEffect checks that sends and messages correspond one to one.
 // It identifies messages by body, so it skips bodies that were sent more than once.
-func checkOneEffect(s *index) (vs []*model.Violation) {
-	for _, m := range s.messages {
-		switch {
-		case m.acked && s.withID[m.id][0] != m:
-			vs = append(vs, violated(model.AtMostOnce, m.queue, m.id, "two sends were acknowledged with this message ID").
-				By(s.withID[m.id][0].send.ID, m.send.ID))
-		case m.send == nil:
-			sent := s.byBody[bodyKey{m.queue, m.receipts[0].message.Body}]
-			if len(sent) == 1 {
-				vs = append(vs, violated(model.AtMostOnce, m.queue, m.id,
-					"delivered with the body of message %q, which was sent only once", sent[0].id).
-					By(sent[0].send.ID, m.receipts[0].op.ID))
-			}
+func checkOneEffect(s *index, m *seenMessage) *model.Violation {
+	switch {
+	case m.acked && s.withID[m.id][0] != m:
+		return violated(model.AtMostOnce, m.queue, m.id, "two sends were acknowledged with this message ID").
+			By(s.withID[m.id][0].send.ID, m.send.ID)
+	case m.send == nil:
+		if sent := s.byBody[bodyKey{m.queue, m.receipts[0].message.Body}]; len(sent) == 1 {
+			return violated(model.AtMostOnce, m.queue, m.id, "delivered with the body of message %q, which was sent only once", sent[0].id).
+				By(sent[0].send.ID, m.receipts[0].op.ID)
 		}
 	}
-	return vs
+	return nil
 }
 
 // checkReceipts checks that receive counts increase, and count only receives that clients observed or may have missed.
-func checkReceipts(s *index) (vs []*model.Violation) {
-	for _, m := range s.messages {
-		vs = collect(vs, s.receiveCounts(m))
-	}
-	return vs
-}
-
-func (s *index) receiveCounts(m *seenMessage) *model.Violation {
+func checkReceipts(s *index, m *seenMessage) *model.Violation {
 	if m.movedFrom != nil {
 		return nil // its receipts are checked with those of its first queue
 	}
@@ -124,9 +110,8 @@ func (s *index) receiveCounts(m *seenMessage) *model.Violation {
 			latest = r
 		}
 
-		least, _ := slices.BinarySearch(returns, r.op.Call)
-		before, _ := slices.BinarySearch(calls, r.op.Return+1)
-		if most := before + unseen(r.op.Return); r.count < least+1 || r.count > most {
+		least := before(returns, r.op.Call)
+		if most := before(calls, r.op.Return+1) + unseen(r.op.Return); r.count < least+1 || r.count > most {
 			return violated(model.Linearizable, m.queue, m.id, "delivered with receive count %d, want %d to %d",
 				r.count, least+1, most).By(r.op.ID)
 		}

@@ -10,28 +10,26 @@ import (
 
 // checkPolicies checks that no redrive policy was accepted whose dead-letter queue certainly did not exist, was of another type,
 // or did not permit it.
-func checkPolicies(s *index) (vs []*model.Violation) {
-	for _, q := range s.queues {
-		for _, o := range q.changes {
-			text, written := attributeIn(o.Request, wire.AttrRedrivePolicy)
-			target := targetOf(text)
-			if !o.Succeeded() || !written || target == "" || target == q.name {
-				continue // it did not name another queue as the dead-letter queue
-			}
-			if o.Call < s.h.RecoveredAt || model.IsImport(o.Request) {
-				continue // a rollback may have discarded the target, and an import may restore it later
-			}
-			if why := s.invalidTarget(q, target, o); why != "" {
-				vs = append(vs, violated(model.Linearizable, q.name, "", "%s accepted the redrive policy %s, but queue %s %s", o.Request.Action(),
-					text, target, why).By(o.ID))
-			}
+func checkPolicies(s *index, q *queueIndex) {
+	for _, o := range q.changes {
+		text, written := attributeIn(o.Request, wire.AttrRedrivePolicy)
+		target := targetOf(text)
+		if !o.Succeeded() || !written || target == "" || target == q.name {
+			continue // it did not name another queue as the dead-letter queue
+		}
+		if o.Call < s.h.RecoveredAt || model.IsImport(o.Request) {
+			continue // a rollback may have discarded the target, and an import may restore it later
+		}
+
+		if why := s.invalidTarget(q, target, o); why != "" {
+			s.report(violated(model.Linearizable, q.name, "", "%s accepted the redrive policy %s, but queue %s %s", o.Request.Action(),
+				text, target, why), o.ID)
 		}
 	}
-	return vs
 }
 
 // checkTaskSources checks that move tasks start only from dead-letter queues.
-func checkTaskSources(s *index) (vs []*model.Violation) {
+func checkTaskSources(s *index) {
 	for i := range s.h.Operations {
 		o := &s.h.Operations[i]
 		r, ok := o.Request.(*wire.StartMessageMoveTaskRequest)
@@ -42,11 +40,9 @@ func checkTaskSources(s *index) (vs []*model.Violation) {
 		names := func(q *queueIndex) bool { return q.mayHaveTarget(r.Source, o) }
 		uses := func(b *subscriber) bool { return b.mayDeadLetter(r.Source) }
 		if !slices.ContainsFunc(s.queues, names) && !slices.ContainsFunc(s.subscribers, uses) {
-			vs = append(vs, violated(model.Linearizable, r.Source, "", "a move task was started, but the queue is not a dead-letter queue").
-				By(o.ID))
+			s.report(violated(model.Linearizable, r.Source, "", "a move task was started, but the queue is not a dead-letter queue"), o.ID)
 		}
 	}
-	return vs
 }
 
 // mayHaveTarget reports whether the queue's redrive policy may have named target during an operation.

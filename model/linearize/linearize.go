@@ -39,7 +39,7 @@ type Partition struct {
 	model      porcupine.Model
 	operations []porcupine.Operation
 	ids        []int // operation IDs, parallel to operations
-	notes      []Note
+	notes      []porcupine.Annotation
 }
 
 func (p *Partition) add(o *model.Operation, in any) {
@@ -98,7 +98,11 @@ type Note struct {
 }
 
 // Annotate adds notes to the visualization.
-func (p *Partition) Annotate(notes []Note) { p.notes = append(p.notes, notes...) }
+func (p *Partition) Annotate(notes []Note) {
+	for _, n := range notes {
+		p.notes = append(p.notes, porcupine.Annotation{Tag: n.Tag, Start: n.From, End: n.To, Description: n.Text})
+	}
+}
 
 // WriteHTML writes porcupine's visualization: the operations, the states, the longest partial linearization and the notes.
 func (p *Partition) WriteHTML(w io.Writer) error {
@@ -111,11 +115,7 @@ func (p *Partition) WriteHTML(w io.Writer) error {
 	taken := 0
 	_, info := porcupine.CheckOperationsVerbose(p.bounded(DefaultSteps().Partition, &taken), operations, 0)
 
-	var annotations []porcupine.Annotation
-	for _, n := range p.notes {
-		annotations = append(annotations, porcupine.Annotation{Tag: n.Tag, Start: n.From, End: n.To, Description: n.Text})
-	}
-	info.AddAnnotations(annotations)
+	info.AddAnnotations(p.notes)
 	return porcupine.Visualize(p.model, info, w)
 }
 

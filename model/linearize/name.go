@@ -121,9 +121,8 @@ func (s *nameState) step(in *nameInput) bool {
 		s.remove(in)
 		return existed
 	case *wire.SetQueueAttributesRequest:
-		existed := s.exists
 		s.set(r.Attributes)
-		return existed
+		return s.exists
 	case *wire.GetQueueAttributesRequest:
 		return s.exists && s.shows(in)
 	case *wire.ListQueuesRequest:

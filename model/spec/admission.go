@@ -88,7 +88,7 @@ func (a *admission) check() (vs []*model.Violation) {
 
 	first(len(a.h.Commits), a.checkAccepted)
 	first(len(a.h.Admission.Rejections), func(i int) *model.Violation { return a.checkRejected(&a.h.Admission.Rejections[i]) })
-	first(len(a.h.Operations), func(i int) *model.Violation { return a.checkGathered(&a.h.Operations[i]) })
+	first(len(a.h.Operations), func(i int) *model.Violation { return a.checkGathered(&a.h.Operations[i]).By(a.h.Operations[i].ID) })
 	return appendFound(vs, a.checkPollOrder())
 }
 
@@ -108,10 +108,7 @@ func (a *admission) checkAccepted(commit int) *model.Violation {
 
 	proposed := commit - int(c.At.Sub)
 	w := window{min(a.h.Admission.CommitsBefore(call), proposed), proposed}
-	if v := cmp.Or(a.checkLevel(c, w, model.Span{From: call, To: o.End()}), a.checkValid(c.Request, w)); v != nil {
-		return v.At(&c.At).By(o.ID)
-	}
-	return nil
+	return cmp.Or(a.checkLevel(c, w, model.Span{From: call, To: o.End()}), a.checkValid(c.Request, w)).At(&c.At).By(o.ID)
 }
 
 // windowOf returns the states that a linearizable read may observe during a completed operation.
@@ -122,19 +119,10 @@ func (a *admission) windowOf(o *model.Operation) window {
 // seenByLeader extends a window to the oldest state of a shard's leaders, which may lag or be deposed. For the size limit of a queue,
 // they must not lag behind its acknowledged commands.
 func (a *admission) seenByLeader(w window, shard uint32, node uint64, queue string, during model.Span) window {
-	var applied uint64
-	if leaders := a.h.Admission; leaders.LeaderEntryFor != nil {
-		applied = leaders.LeaderEntryFor(shard, node, queue, during)
-	} else {
-		applied = leaders.LeaderEntry(shard, node, during)
-	}
-
+	applied := a.h.Admission.LeaderEntry(shard, node, queue, during)
 	for _, log := range a.m.shards {
 		isLater := func(i int) bool { return a.h.Commits[log.commits[i]].At.Entry() > applied }
-		if log.id != shard {
-			continue
-		}
-		if i := sort.Search(len(log.commits), isLater); i < len(log.commits) {
+		if i := sort.Search(len(log.commits), isLater); log.id == shard && i < len(log.commits) {
 			w.from = min(w.from, log.commits[i])
 		}
 	}

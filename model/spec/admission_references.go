@@ -29,9 +29,8 @@ func (a *admission) recordDefinition(s *Spec, c *model.Commit, at int) {
 		return
 	case *wire.CreateQueueRequest, *wire.SetQueueAttributesRequest, *wire.DeleteQueueRequest, *wire.TagQueueRequest, *wire.UntagQueueRequest:
 		if q := s.queue(c.Request.Resource().Name); q != nil {
-			policy, _ := q.redrivePolicy()
 			d = definition{exists: true, allowPolicy: q.attribute(wire.AttrRedriveAllowPolicy)}
-			d.deadLetterQueues = []string{QueueOf(policy.TargetARN)}
+			d.deadLetterQueues = []string{DeadLetterQueue(q.attributes)}
 		}
 	case *wire.CreateTopicRequest, *wire.DeleteTopicRequest, *wire.SubscribeRequest, *wire.UnsubscribeRequest,
 		*wire.SetSubscriptionAttributesRequest:
@@ -130,9 +129,9 @@ func (a *admission) checkGathered(o *model.Operation) *model.Violation {
 		return nil
 	}
 
-	var v *model.Violation
 	switch w := a.windowOf(o); {
 	case w.to >= a.rolledBack:
+		return nil
 	case o.Err != nil:
 		for _, r := range a.requirements(o.Request, w) {
 			if !r.always && r.code == o.Err.Code {
@@ -141,18 +140,13 @@ func (a *admission) checkGathered(o *model.Operation) *model.Violation {
 				break
 			}
 		}
-		v = violated(model.Linearizable, o.Request.Resource().Key(), "", "%s failed with %q, which no state during the request justifies",
+		return violated(model.Linearizable, o.Request.Resource().Key(), "", "%s failed with %q, which no state during the request justifies",
 			o.Request.Action(), o.Err.Error())
 	case listsSources:
-		v = a.checkValid(o.Request, w)
+		return a.checkValid(o.Request, w)
 	default:
-		v = a.checkTopicListing(o, w)
+		return a.checkTopicListing(o, w)
 	}
-
-	if v != nil {
-		v.By(o.ID)
-	}
-	return v
 }
 
 // checkTopicListing checks that a page has the topics or subscriptions that existed throughout the request, and none that never did.

@@ -53,7 +53,7 @@ func (s *Spec) applyAttributes(q *queueState) {
 
 // getAttributes compares a queue's whole attribute set, exact counters included.
 func (s *Spec) getAttributes(q *queueState, a reply) *model.Violation {
-	result, v := accepted[*wire.GetQueueAttributesResponse](a, model.Linearizable, q.name, "GetQueueAttributes")
+	result, v := accepted[wire.GetQueueAttributesResponse](a, model.Linearizable, q.name, "GetQueueAttributes")
 	if v != nil {
 		return v
 	}

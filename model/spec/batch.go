@@ -15,18 +15,6 @@ type batch[R any] struct {
 	violation     *model.Violation // the first violation
 }
 
-// openBatch extracts the results from a response of type T.
-func openBatch[T wire.Response, R any](a reply, queue, action string, results func(T) ([]R, []wire.BatchResultError)) *batch[R] {
-	b := &batch[R]{queue: queue, action: action}
-	response, v := accepted[T](a, model.Live, queue, action)
-	if v != nil {
-		b.violation = v
-		return b
-	}
-	b.successful, b.failed = results(response)
-	return b
-}
-
 // accept consumes and returns the result of an entry that must have succeeded. It returns nil after a violation.
 func (b *batch[R]) accept(entry string, idOf func(*R) string) *R {
 	if b.violation != nil {
@@ -71,11 +59,10 @@ func (b *batch[R]) close() *model.Violation {
 	return b.violation
 }
 
-// plainBatch is openBatch for a batch whose successful entries carry no result.
+// plainBatch begins the check of a batch whose successful entries carry no result.
 func plainBatch(a reply, queue, action string) *batch[wire.BatchResultEntry] {
-	return openBatch(a, queue, action, func(r *wire.BatchResponse) ([]wire.BatchResultEntry, []wire.BatchResultError) {
-		return r.Successful, r.Failed
-	})
+	r, v := accepted[wire.BatchResponse](a, model.Live, queue, action)
+	return &batch[wire.BatchResultEntry]{queue, action, r.Successful, r.Failed, v}
 }
 
 func entryOf(r *wire.BatchResultEntry) string { return r.ID }

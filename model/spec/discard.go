@@ -9,7 +9,7 @@ import (
 
 // discard deletes the stored messages with the given positions and IDs, in any state. The response lists exactly those.
 func (s *Spec) discard(q *queueState, req *wire.DiscardRequest, a reply) *model.Violation {
-	result, v := accepted[*wire.BatchResponse](a, model.Linearizable, q.name, req.Action())
+	result, v := accepted[wire.BatchResponse](a, model.Linearizable, q.name, req.Action())
 	if v != nil {
 		return v
 	}

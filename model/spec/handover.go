@@ -84,7 +84,7 @@ func (s *Spec) decide(h *handover, o outcome) {
 
 // checkOutcomes checks the response to an Accept.
 func (s *Spec) checkOutcomes(h *handover, req *model.Accept, a reply, p model.Guarantee) *model.Violation {
-	got, v := accepted[*model.Outcomes](a, p, "", "Accept")
+	got, v := accepted[model.Outcomes](a, p, "", "Accept")
 	in := s.inboxes[h.route]
 	if v != nil || (got.First == in.first && slices.Equal(got.Accepted, in.accepted)) {
 		return v

@@ -28,7 +28,7 @@ func (s *Spec) publish(t *topicState, req *wire.PublishRequest, a reply) *model.
 		return t.checkFilters(req, stale)
 	}
 
-	got, v := accepted[*wire.PublishResponse](a, model.Live, t.key(), req.Action())
+	got, v := accepted[wire.PublishResponse](a, model.Live, t.key(), req.Action())
 	if v != nil {
 		return v
 	}
@@ -64,7 +64,7 @@ func (b *subscription) filter() wire.Filter {
 	return wire.Filter{Policy: b.attribute(wire.AttrFilterPolicy), OnBody: b.attribute(wire.AttrFilterPolicyScope) != ""}
 }
 
-func (b *subscription) deadLetterQueue() string { return QueueOf(wire.DeadLetterARN(b.Attributes)) }
+func (b *subscription) deadLetterQueue() string { return DeadLetterQueue(b.Attributes) }
 
 func (t *topicState) filters() []wire.Filter {
 	return lists.Filter(lists.Map(t.sorted(), (*subscription).filter), func(f wire.Filter) bool { return f.Policy != "" })

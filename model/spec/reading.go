@@ -66,16 +66,8 @@ func (s *Spec) checkReading(r *model.Reading) *model.Violation {
 		return wrong("", "the total of "+m.Path, m.Got, m.Want)
 	}
 
-	if len(r.Tasks) != len(tasks) {
-		return wrong("", "the number of move tasks", len(r.Tasks), len(tasks))
-	}
-	for i, got := range r.Tasks {
-		if tasks[i].TaskHandle == "" && tasks[i].Status == wire.MoveTaskRunning {
-			tasks[i].TaskHandle = got.TaskHandle // the start response was not observed
-		}
-		if got != tasks[i] {
-			return wrong("", "a move task", got, tasks[i])
-		}
+	if m := model.Compare("Tasks", r.Tasks, tasks); m != nil {
+		return wrong("", m.Path, m.Got, m.Want)
 	}
 	return nil
 }

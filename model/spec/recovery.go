@@ -125,7 +125,7 @@ func (s *Spec) heirOf(name string) *Spec {
 	return next.heirOf(name)
 }
 
-// drop removes the old copy of a queue that has migrated.
+// drop removes a deleted queue, or the old copy of one that has migrated. Its task withdraws nothing, because no message can return.
 func (s *Spec) drop(q *queueState) {
 	if t := q.active(); t != nil {
 		t.status = wire.MoveTaskFailed

@@ -115,16 +115,15 @@ func (s *Spec) hasLostRecipient(r *model.Repair, m *message) bool {
 // moveLinks returns the pairs of queues that a redrive policy or a move task in the log connects.
 func moveLinks(log []model.Commit) (links [][2]string) {
 	addPolicy := func(queue string, attributes wire.Pairs) {
-		text, _ := attributes.Get(wire.AttrRedrivePolicy)
-		if policy, err := wire.ParseRedrivePolicy(text); text != "" && err == nil {
-			links = append(links, [2]string{queue, QueueOf(policy.TargetARN)})
+		if target := DeadLetterQueue(attributes); target != "" {
+			links = append(links, [2]string{queue, target})
 		}
 	}
 
 	queueOf := map[string]string{}       // by subscription ID
 	subscribers := map[string][]string{} // by dead-letter queue
 	addSubscriber := func(id string, attributes wire.Pairs) {
-		target := QueueOf(wire.DeadLetterARN(attributes))
+		target := DeadLetterQueue(attributes)
 		subscribers[target] = append(subscribers[target], queueOf[id])
 	}
 

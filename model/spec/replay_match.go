@@ -108,7 +108,7 @@ func (m *matching) identify(h *model.History) map[identity]int {
 	commits := map[identity]int{}
 	for i := range h.Commits {
 		c := &h.Commits[i]
-		if !isFromClient(c.Request) {
+		if model.IsInternal(c.Request) {
 			continue
 		}
 
@@ -230,7 +230,7 @@ func mayHaveChanged(c *model.Commit) bool {
 	case *model.Redirect, *wire.FiltersResponse: // the node submits the request again
 		return false
 	}
-	if c.Err != nil || !isFromClient(c.Request) {
+	if c.Err != nil || model.IsInternal(c.Request) {
 		return false
 	}
 	if _, ok := c.Request.(*wire.ReceiveMessageRequest); ok {
@@ -252,32 +252,19 @@ func isReadOnly(req wire.Request) bool {
 	return false
 }
 
-// isFromClient reports whether a command came from a client rather than from the server itself.
-func isFromClient(req wire.Request) bool {
-	switch req.(type) {
-	case *model.Release, *model.Accept, *model.Settle, *model.Split, *model.Copy, *model.Freeze, *model.Ingest, *model.Cutover,
-		*model.Rollback, *model.Recover, *model.Remember, *model.ResetImport, *model.Evict:
-		return false
-	}
-	return req.Action() != "Tick"
-}
-
 // unexplained returns the violation for a commit that changed the state but matches no operation.
 func unexplained(h *model.History, c *model.Commit, key string) *model.Violation {
-	for i := range h.Operations {
-		o := &h.Operations[i]
-		if requestKey(o.Request) != key {
-			continue
-		}
-		if o.Err != nil {
-			return violated(model.Linearizable, c.Request.Resource().Key(), sentID(c.Response),
-				"%s was rejected with %s, but took effect at %v", key, o.Err.Code.Query(), c.At.Location()).By(o.ID)
-		}
-		return violated(model.AtMostOnce, c.Request.Resource().Key(), sentID(c.Response),
-			"%s took effect a second time, at %v", key, c.At.Location()).By(o.ID)
+	queue, id, at := c.Request.Resource().Key(), sentID(c.Response), c.At.Location()
+	i := slices.IndexFunc(h.Operations, func(o model.Operation) bool { return requestKey(o.Request) == key })
+	if i < 0 {
+		return violated(model.Linearizable, queue, id, "%s took effect at %v, but no client requested it", key, at)
 	}
-	return violated(model.Linearizable, c.Request.Resource().Key(), sentID(c.Response),
-		"%s took effect at %v, but no client requested it", key, c.At.Location())
+
+	o := &h.Operations[i]
+	if o.Err != nil {
+		return violated(model.Linearizable, queue, id, "%s was rejected with %s, but took effect at %v", key, o.Err.Code.Query(), at).By(o.ID)
+	}
+	return violated(model.AtMostOnce, queue, id, "%s took effect a second time, at %v", key, at).By(o.ID)
 }
 
 // sentID returns the message ID in a send response, the first one in a receive response, or "".

@@ -18,22 +18,18 @@ func (s *Spec) overdue(o *model.Operation, leaderTime func(int64) (earliest, lat
 
 	called, _ := leaderTime(o.Call)
 	_, responded := leaderTime(o.Return)
-	var v *model.Violation
 	switch o.Request.(type) {
 	case *wire.GetQueueAttributesRequest:
 		if called > s.now && !s.movesBy(called) {
-			v = s.overdueCounters(q, o, called)
+			return s.overdueCounters(q, o, called).By(o.ID)
 		}
 	case *wire.ReceiveMessageRequest:
 		if called > s.now && !s.movesBy(responded) {
-			v = s.overdueMessage(q, o, called, responded)
+			return s.overdueMessage(q, o, called, responded).By(o.ID)
 		}
 	}
 
-	if v != nil {
-		v.By(o.ID)
-	}
-	return v
+	return nil
 }
 
 // movesBy reports whether a move task may move messages by the given time. Which messages it moves is known only afterwards.

@@ -61,14 +61,12 @@ func Story(h *model.History, queue, message string) []Step {
 
 // StepOf describes a single operation as a step.
 func StepOf(h *model.History, operation int) Step {
-	t := &storyBuilder{h: h}
-	return t.step(-1, operation)
+	return newStep(h, -1, operation)
 }
 
 // StepOfCommit describes a single command as a step.
 func StepOfCommit(h *model.History, commit int) Step {
-	t := &storyBuilder{h: h}
-	return t.step(commit, -1)
+	return newStep(h, commit, -1)
 }
 
 // storyBuilder collects the steps of a story while shards are replayed.
@@ -85,7 +83,7 @@ func (t *storyBuilder) observe(r *shardReplay, commit, operation int, take func(
 		return take()
 	}
 
-	step := t.step(commit, operation)
+	step := newStep(t.h, commit, operation)
 	at := wire.Time(0)
 	if commit >= 0 {
 		r.last = commit
@@ -117,10 +115,10 @@ func (t *storyBuilder) add(s Step, after int) {
 	}
 }
 
-func (t *storyBuilder) step(commit, operation int) Step {
+func newStep(h *model.History, commit, operation int) Step {
 	s := Step{Commit: commit, Operation: operation}
 	if commit >= 0 {
-		c := &t.h.Commits[commit]
+		c := &h.Commits[commit]
 		s.RequestText = describe.Request(c.Request)
 		if c.Response != nil || c.Err != nil {
 			s.ResponseText = describe.Result(c.Response, c.Err)
@@ -128,7 +126,7 @@ func (t *storyBuilder) step(commit, operation int) Step {
 		return s
 	}
 
-	o := &t.h.Operations[operation]
+	o := &h.Operations[operation]
 	s.RequestText = describe.Request(o.Request)
 	if !o.Unknown {
 		s.ResponseText = describe.Result(o.Response, o.Err)
@@ -155,7 +153,7 @@ func (t *storyBuilder) addUnplaced(m *matching) {
 		} else {
 			placed[operation] = true
 		}
-		if s := t.step(i, operation); !t.included[i] && t.isAbout(&s) {
+		if s := newStep(t.h, i, operation); !t.included[i] && t.isAbout(&s) {
 			t.add(s, i)
 		}
 	}
@@ -165,7 +163,7 @@ func (t *storyBuilder) addUnplaced(m *matching) {
 	}
 
 	for i := range t.h.Operations {
-		if s := t.step(-1, i); !placed[i] && t.isAbout(&s) {
+		if s := newStep(t.h, -1, i); !placed[i] && t.isAbout(&s) {
 			t.add(s, len(t.h.Commits))
 		}
 	}

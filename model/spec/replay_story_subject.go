@@ -46,9 +46,7 @@ func (s *subject) isAbout(req wire.Request, resp wire.Response) bool {
 		return sentID(resp) == s.message
 	case *wire.SendMessageBatchRequest:
 		sent, ok := resp.(*wire.SendMessageBatchResponse)
-		return ok && slices.ContainsFunc(sent.Successful, func(e wire.SendMessageBatchResult) bool {
-			return e.MessageID == s.message
-		})
+		return ok && slices.ContainsFunc(sent.Successful, func(e wire.SendMessageBatchResult) bool { return e.MessageID == s.message })
 	case *wire.ReceiveMessageRequest:
 		got, ok := resp.(*wire.ReceiveMessageResponse)
 		return ok && slices.ContainsFunc(got.Messages, func(m wire.Message) bool { return m.MessageID == s.message })

@@ -28,6 +28,9 @@ func QueueOf(arn string) string {
 	return name
 }
 
+// DeadLetterQueue returns the target of the redrive policy in the attributes of a queue or subscription, or "".
+func DeadLetterQueue(attributes wire.Pairs) string { return QueueOf(wire.DeadLetterARN(attributes)) }
+
 // sorted returns the subscriptions by ID, which is the order of a message's copies.
 func (t *topicState) sorted() []*subscription {
 	return lists.Map(slices.Sorted(maps.Keys(t.subscriptions)), func(id string) *subscription { return t.subscriptions[id] })
@@ -58,7 +61,7 @@ func (t *topicState) subscribe(req *wire.SubscribeRequest, a reply) *model.Viola
 		return a.wantResult(req, err)
 	}
 
-	got, v := accepted[*wire.SubscribeResponse](a, model.Linearizable, t.key(), req.Action())
+	got, v := accepted[wire.SubscribeResponse](a, model.Linearizable, t.key(), req.Action())
 	switch {
 	case v != nil:
 		return v

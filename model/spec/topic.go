@@ -165,7 +165,7 @@ func (t *topicState) setPolicy(policy string, err *wire.Error) *wire.Error {
 // checkPairs checks a response with attributes or tags.
 func checkPairs(req wire.Request, want wire.Pairs, a reply) *model.Violation {
 	key := req.Resource().Key()
-	got, v := accepted[*wire.PairsResponse](a, model.Linearizable, key, req.Action())
+	got, v := accepted[wire.PairsResponse](a, model.Linearizable, key, req.Action())
 	if v == nil && !slices.Equal(got.Pairs, want) {
 		v = violated(model.Linearizable, key, "", "%s returned%s, want%s", req.Action(), describe.Pairs(got.Pairs), describe.Pairs(want))
 	}
@@ -174,12 +174,8 @@ func checkPairs(req wire.Request, want wire.Pairs, a reply) *model.Violation {
 
 // checkKeys checks a page of a listing, given all its keys.
 func checkKeys(req wire.Request, p *wire.PageRequest, keys []string, a reply) *model.Violation {
-	got, v := accepted[*wire.Page](a, model.Linearizable, "", req.Action())
-	if v != nil {
-		return v
-	}
-
+	got, v := accepted[wire.Page](a, model.Linearizable, "", req.Action())
 	slices.Sort(keys)
 	want, next := page(slices.DeleteFunc(keys, func(key string) bool { return key <= p.After }), p.Size)
-	return checkPage(req.Action(), got.Keys, got.Next, want, next)
+	return cmp.Or(v, checkPage(req.Action(), got.Keys, got.Next, want, next))
 }

@@ -143,7 +143,7 @@ func transferred() *model.History {
 		index[st.Shard]++
 		at := model.Position{Shard: st.Shard, Index: index[st.Shard], Time: now, Proposer: 1, Boot: 1, Seq: uint64(i + 1)}
 		h.Commits = append(h.Commits, model.Commit{At: at, Request: st.Req, Response: resp, Err: err})
-		if isFromClient(st.Req) {
+		if !model.IsInternal(st.Req) {
 			h.Operations = append(h.Operations, model.Operation{ID: i, Call: int64(2 * i), Return: int64(2*i + 1), Request: st.Req,
 				Response: resp, Err: err, At: &at})
 		}

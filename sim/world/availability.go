@@ -6,10 +6,10 @@ import (
 
 	"sqsd/model"
 	"sqsd/model/lists"
+	"sqsd/model/spec"
 	"sqsd/node/task/hook"
 	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
-	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
 )
 
@@ -274,9 +274,9 @@ func needsAllShards(req wire.Request) bool {
 func redriveTargetOf(req wire.Request) string {
 	switch r := req.(type) {
 	case *wire.CreateQueueRequest:
-		return inspect.RedriveTarget(r.Attributes)
+		return spec.DeadLetterQueue(r.Attributes)
 	case *wire.SetQueueAttributesRequest:
-		return inspect.RedriveTarget(r.Attributes)
+		return spec.DeadLetterQueue(r.Attributes)
 	}
 	return ""
 }

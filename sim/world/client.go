@@ -8,6 +8,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/model/lists"
+	"sqsd/model/spec"
 	"sqsd/node/replica"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/inspect"
@@ -422,7 +423,7 @@ func (c *client) remember(op *operation) {
 	case *wire.PeekRequest:
 		all.answers[op.ID] = op.Response
 	case *wire.SetQueueAttributesRequest:
-		if target := inspect.RedriveTarget(r.Attributes); target != "" && op.Err == nil {
+		if target := spec.DeadLetterQueue(r.Attributes); target != "" && op.Err == nil {
 			all.deadLetterQueues = appendBounded(all.deadLetterQueues, target, 5)
 		}
 	case *wire.StartMessageMoveTaskRequest:

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"sqsd/sim/internal/inspect"
+	"sqsd/model/spec"
 	"sqsd/wire"
 )
 
@@ -175,7 +175,7 @@ func (c *client) afterPeek(op *operation) wire.Request {
 // afterPolicy deletes a dead-letter queue before an idle period. Messages that move there afterwards are rejected and returned, possibly
 // after their retention period.
 func (c *client) afterPolicy(r *wire.SetQueueAttributesRequest) wire.Request {
-	name := inspect.RedriveTarget(r.Attributes)
+	name := spec.DeadLetterQueue(r.Attributes)
 	if name == "" || !c.world.deletesTargets(beforeIdle/4) || !c.random.Chance(50) {
 		return nil
 	}

@@ -19,7 +19,7 @@ var limitWorkload = workload{stream: "limits", draw: (*Plan).drawLimits, setUp: 
 
 // checkAdmission gives the specification the rejections, and what leaders can have seen, so that it checks each limit in both directions.
 func checkAdmission(w *World) {
-	a := &model.Admission{LeaderEntryFor: w.seen.Tenures.LeaderEntry, CommitsBefore: func(at int64) int {
+	a := &model.Admission{LeaderEntry: w.seen.Tenures.LeaderEntry, CommitsBefore: func(at int64) int {
 		n, _ := slices.BinarySearch(w.seen.Log.AppliedAt, time.Duration(at))
 		return n
 	}}

@@ -56,9 +56,7 @@ func (st Exchange) To(respond func(b *Ledger, at wire.Time) (wire.Response, *wir
 }
 
 // OK responds with success and no result.
-func (st Exchange) OK() Exchange {
-	return st.To(func(*Ledger, wire.Time) (wire.Response, *wire.Error) { return wire.Empty{}, nil })
-}
+func (st Exchange) OK() Exchange { return st.Result(wire.Empty{}) }
 
 // Rejected responds with an error.
 func (st Exchange) Rejected(code wire.Code) Exchange {

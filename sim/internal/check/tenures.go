@@ -110,7 +110,7 @@ func entryBefore(steps []tenureStep, at time.Duration) uint64 {
 	return steps[later-1].entry
 }
 
-// LeaderEntry implements [model.Admission.LeaderEntryFor].
+// LeaderEntry implements [model.Admission.LeaderEntry].
 func (t *Tenures) LeaderEntry(shard uint32, id uint64, queue string, during model.Span) uint64 {
 	least := uint64(math.MaxUint64)
 	from := time.Duration(during.From)

@@ -8,7 +8,6 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"sqsd/model/lists"
-	"sqsd/model/spec"
 	"sqsd/wire"
 )
 
@@ -100,13 +99,6 @@ func Attribute(pairs wire.Pairs, name string) string {
 		}
 	}
 	return ""
-}
-
-// RedriveTarget returns the dead-letter queue that some attributes name, or "".
-func RedriveTarget(settings wire.Pairs) string {
-	text, _ := settings.Get(wire.AttrRedrivePolicy)
-	policy, _ := wire.ParseRedrivePolicy(text) // an invalid one has no target
-	return spec.QueueOf(policy.TargetARN)
 }
 
 // DeletedHandles returns the receipt handles of a delete, or nil for other requests.
