@@ -80,11 +80,6 @@ func TestMutantsCommandRejectsIncompatibleFlags(t *testing.T) {
 	}
 }
 
-func TestRemovedNamesPointToTheirSuccessors(t *testing.T) {
-	wantOutput(t, "sweep --require-marks", `use "--require-probes"`)
-	wantOutput(t, "sweep --profiles default,places", `use "placement"`)
-}
-
 func TestSweepOfZeroSeedsIsRejected(t *testing.T) {
 	if _, err := sweep.Run([]string{"--count", "0"}); err == nil || !strings.Contains(err.Error(), "--count must be at least 1") {
 		t.Errorf("got %v", err)

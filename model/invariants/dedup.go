@@ -119,7 +119,7 @@ func (s *index) retryDiffers(queue string, before, o *model.Operation) *model.Vi
 	for i := range first.Messages {
 		handle := first.Messages[i].ReceiptHandle
 		r := s.receipts[handle]
-		if r == nil || r.op != before || (len(r.uses) > 0 && !onlyBy(r.uses, o)) {
+		if r == nil || r.op != before || slices.ContainsFunc(r.uses, func(u *handleUse) bool { return u.op != o }) {
 			return nil // the delivery was already retried or changed
 		}
 		if r.heldUntil(before) <= o.Return+s.h.Tolerance || s.removableFrom(r.of) <= o.Return {
@@ -134,8 +134,4 @@ func (s *index) retryDiffers(queue string, before, o *model.Operation) *model.Vi
 	return violated(model.Linearizable, queue, first.Messages[0].MessageID,
 		"a retried receive returned a different response, although all messages of the first "+
 			"attempt were still in flight and unchanged").By(before.ID, o.ID)
-}
-
-func onlyBy(uses []*handleUse, o *model.Operation) bool {
-	return !slices.ContainsFunc(uses, func(u *handleUse) bool { return u.op != o })
 }

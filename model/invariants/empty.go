@@ -150,22 +150,21 @@ func (s *index) disturbed(o *model.Operation, from, to int64) bool {
 	return s.h.Disturbed != nil && s.h.Disturbed(o, from, to)
 }
 
-// findVisible computes the visible periods of all messages. A FIFO message counts as visible only while it certainly heads its group.
-func (s *index) findVisible() {
-	unclear := map[groupName]bool{} // groups whose order is unknown
-	for _, m := range s.messages {
-		if q := s.byQueue[m.queue]; !wire.IsFIFO(q.name) {
+// findVisible computes the visible periods of a queue's messages. A FIFO message counts as visible only while it certainly heads its group.
+func findVisible(s *index, q *queueIndex) {
+	unclear := map[string]bool{} // groups whose order is unknown
+	for _, m := range q.messages {
+		if !wire.IsFIFO(q.name) {
 			q.visible = append(q.visible, s.visiblePeriods(m)...)
 		} else if m.id != "" && !s.hasPosition(m) {
 			for _, group := range m.groups() {
-				unclear[groupName{m.queue, group}] = true
+				unclear[group] = true
 			}
 		}
 	}
 
-	for _, group := range s.groups() {
-		q := s.byQueue[group[0].queue]
-		if unclear[groupName{q.name, group[0].group()}] {
+	for _, group := range s.groups(q) {
+		if unclear[group[0].group()] {
 			continue
 		}
 

@@ -10,13 +10,10 @@ import (
 	"sqsd/wire"
 )
 
-// groupName is a message group of a FIFO queue.
-type groupName struct{ queue, group string }
-
 // checkGroups checks that no message is received while an earlier message of its group is certainly in the queue: a receive starts at the
 // oldest message and stops at the first invisible one. Sequence numbers define the order.
-func checkGroups(s *index) {
-	for _, group := range s.groups() {
+func checkGroups(s *index, q *queueIndex) {
+	for _, group := range s.groups(q) {
 		g := newGroupWalk(s, group)
 		for i, m := range group {
 			for _, r := range m.receipts {
@@ -36,15 +33,15 @@ func (s *index) hasPosition(m *seenMessage) bool {
 }
 
 // groups returns the messages of each group in order, omitting those whose position is unknown.
-func (s *index) groups() [][]*seenMessage {
+func (s *index) groups(q *queueIndex) [][]*seenMessage {
 	type key struct {
-		groupName
+		group       string
 		incarnation int
 	}
-	placed := lists.Filter(s.messages, s.hasPosition)
+	placed := lists.Filter(q.messages, s.hasPosition)
 	all := lists.GroupBy(placed, func(m *seenMessage) key {
 		incarnation, _ := s.incarnation(m)
-		return key{groupName{m.queue, m.group()}, incarnation}
+		return key{m.group(), incarnation}
 	})
 
 	for _, group := range all {
@@ -133,30 +130,22 @@ func (g *groupOrder) overtaken(place, before int, r *receipt) *model.Violation {
 }
 
 // checkSequence checks that sequence numbers are well-formed, unique, and increasing in send order.
-func checkSequence(s *index) {
-	type key struct {
-		queue       string
-		incarnation int
-	}
-	incarnationOf := func(m *seenMessage) key {
-		incarnation, _ := s.incarnation(m)
-		return key{m.queue, incarnation}
+func checkSequence(s *index, q *queueIndex) {
+	if !wire.IsFIFO(q.name) {
+		return
 	}
 
-	var numbered []*seenMessage
-	for _, m := range s.messages {
-		if !wire.IsFIFO(m.queue) {
-			continue
-		}
+	numbered := make([][]*seenMessage, len(q.removals)+1) // by incarnation
+	for _, m := range q.messages {
 		if !s.mayReturn(m) {
 			s.report(m.oneSequence())
 		}
-		if _, known := s.incarnation(m); known && m.sequence != "" && m.was == nil {
-			numbered = append(numbered, m)
+		if n, known := s.incarnation(m); known && m.sequence != "" && m.was == nil {
+			numbered[n] = append(numbered[n], m)
 		}
 	}
 
-	for _, messages := range lists.GroupBy(numbered, incarnationOf) {
+	for _, messages := range numbered {
 		s.sequenceOrder(messages)
 	}
 }
@@ -204,7 +193,6 @@ func sequencesOf(o *model.Operation, id string) (all []string) {
 
 // sequenceOrder checks that a message's sequence number exceeds those of all earlier sends, including earlier entries of its batch.
 func (s *index) sequenceOrder(messages []*seenMessage) {
-	messages = slices.DeleteFunc(messages, func(m *seenMessage) bool { return m.send == nil })
 	byCall, byReturn := slices.Clone(messages), slices.Clone(messages)
 	slices.SortStableFunc(byCall, func(a, b *seenMessage) int { return cmp.Compare(a.send.Call, b.send.Call) })
 	slices.SortStableFunc(byReturn, func(a, b *seenMessage) int { return cmp.Compare(a.send.End(), b.send.End()) })

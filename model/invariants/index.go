@@ -176,7 +176,7 @@ func newIndex(h *model.History) *index {
 
 	s.closeArrivals()
 	s.findArrivals()
-	s.findVisible()
+	eachQueue(findVisible)(s)
 	return s
 }
 

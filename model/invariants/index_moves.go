@@ -134,21 +134,14 @@ func (s *index) movableFrom(m *seenMessage) int64 {
 // receivedBy returns the earliest time at which a message may have reached a receive count, or Never.
 func (s *index) receivedBy(m *seenMessage, times int) int64 {
 	calls := lists.Map(m.receipts, func(r *receipt) int64 { return r.op.Call })
-	slices.Sort(calls)
 	unseen := s.byQueue[m.queue].unknownReceives
-	at := int64(model.Never)
-
-	for range times {
-		switch {
-		case len(calls) > 0 && (len(unseen) == 0 || calls[0] <= unseen[0].Call):
-			at, calls = calls[0], calls[1:]
-		case len(unseen) > 0:
-			at, unseen = unseen[0].Call, unseen[1:]
-		default:
-			return model.Never
-		}
+	calls = append(calls, lists.Map(unseen[:min(times, len(unseen))], func(o *model.Operation) int64 { return o.Call })...)
+	if len(calls) < times {
+		return model.Never
 	}
-	return at
+
+	slices.Sort(calls)
+	return calls[times-1]
 }
 
 // possibleMoves returns, for each message of a queue, the time from which it may have moved until it had certainly left.

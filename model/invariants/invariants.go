@@ -32,8 +32,8 @@ func Check(h *model.History) []*model.Violation {
 		eachQueue(checkDeliveryLimits), // the delivery rate and the in-flight limit
 		eachQueue(checkOrder),          // visible messages are delivered in send order
 		eachQueue(checkTenants),        // the tenants of a fair queue share its consumers
-		checkGroups,                    // order within a message group
-		checkSequence,                  // sequence numbers increase
+		eachQueue(checkGroups),         // order within a message group
+		eachQueue(checkSequence),       // sequence numbers increase
 		eachQueue(checkDedup),          // one message per deduplication ID and window
 		checkAttempts,                  // a retried receive returns the same response
 		eachQueue(checkCounters),       // counters are within bounds

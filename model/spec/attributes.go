@@ -12,8 +12,11 @@ import (
 
 func (q *queueState) seconds(name string) wire.Time { return wire.Time(q.number(name)) * 1000 }
 
-func (q *queueState) attribute(name string) string {
-	value, _ := q.attributes.Get(name)
+func (q *queueState) attribute(name string) string { return valueOf(q.attributes, name) }
+
+// valueOf returns the value of an attribute or tag, or "".
+func valueOf(pairs wire.Pairs, name string) string {
+	value, _ := pairs.Get(name)
 	return value
 }
 

@@ -9,12 +9,9 @@ import (
 )
 
 // checkTopics checks that a backup has the topics and subscriptions of the shards that it includes.
-func (g *cluster) checkTopics(a *model.Backup) *model.Violation {
+func checkTopics(a *model.Backup, included []*Spec) *model.Violation {
 	var want []model.BackupTopic
-	for shard, s := range g.specs { // order: sorted below
-		if slices.Contains(a.Missing, shard) {
-			continue
-		}
+	for _, s := range included {
 		for _, t := range s.topics { // order: sorted below
 			topic := model.BackupTopic{Name: t.name, Attributes: t.attributes, Tags: t.tags}
 			for _, b := range t.sorted() {

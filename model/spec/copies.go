@@ -200,8 +200,7 @@ func (s *Spec) unsettledCopy() *model.Violation {
 func (s *Spec) pendingCopies(a *model.Backup) (all []topicCopy) {
 	takes := func(name, topic string) bool { // a partial backup keeps the copies for a queue that may be in a missing shard
 		if i := slices.IndexFunc(a.Queues, func(q model.BackupQueue) bool { return q.Name == name }); i >= 0 {
-			policy, _ := a.Queues[i].Attributes.Get(wire.AttrPolicy)
-			return !a.IsOnline || AllowsTopic(&s.config, policy, name, topic)
+			return !a.IsOnline || AllowsTopic(&s.config, valueOf(a.Queues[i].Attributes, wire.AttrPolicy), name, topic)
 		}
 		return slices.ContainsFunc(a.Missing, func(shard uint32) bool { return s.mayHold(shard, name) })
 	}

@@ -17,10 +17,7 @@ type subscription struct {
 	counts model.CopyCounts
 }
 
-func (b *subscription) attribute(name string) string {
-	value, _ := b.Attributes.Get(name)
-	return value
-}
+func (b *subscription) attribute(name string) string { return valueOf(b.Attributes, name) }
 
 // QueueOf returns the name in a queue's ARN, or "".
 func QueueOf(arn string) string {

@@ -23,10 +23,7 @@ type topicState struct {
 
 func (t *topicState) key() string { return wire.Topic(t.name).Key() }
 
-func (t *topicState) attribute(name string) string {
-	value, _ := t.attributes.Get(name)
-	return value
-}
+func (t *topicState) attribute(name string) string { return valueOf(t.attributes, name) }
 
 // doTopic checks an SNS request.
 func (s *Spec) doTopic(req wire.Request, a reply) *model.Violation {

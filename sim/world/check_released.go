@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/spec"
 	"sqsd/node/topology"
 	"sqsd/sim/internal/check"
 	"sqsd/sim/internal/inspect"
@@ -114,7 +115,7 @@ func hiddenByLoad(w *World) *model.Violation {
 	deadLetterQueue := ""
 	for i, c := range log {
 		if r, ok := c.Request.(*wire.CreateQueueRequest); ok && r.QueueName == heavy[0] {
-			deadLetterQueue = inspect.RedriveTarget(r.Attributes)
+			deadLetterQueue = spec.DeadLetterQueue(r.Attributes)
 		}
 
 		r, ok := c.Request.(*wire.ReceiveMessageRequest)

@@ -3,6 +3,7 @@ package world
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -136,9 +137,7 @@ func (c *clients) start() {
 		}
 		client.awaitCluster(func() {
 			if names := c.world.plan.work.queues; client.id < len(names) {
-				name := names[client.id]
-				var op *operation
-				op = client.call(&wire.CreateQueueRequest{QueueName: name, Attributes: client.firstSettings(name)}, func() { client.afterCall(op) })
+				client.call(client.createRequest(names[client.id]), client.afterCall)
 				return
 			}
 			client.nextCall()
@@ -183,8 +182,7 @@ func (c *client) nextCall() {
 	if c.unusually(20) {
 		c.vary(req)
 	}
-	var op *operation
-	op = c.call(req, func() { c.afterCall(op) })
+	c.call(req, c.afterCall)
 }
 
 func (c *client) pause() {
@@ -324,11 +322,12 @@ func (c *client) perform(s Step, then func()) *operation {
 	req.By().Proxied = s.Node == 0
 	req.By().Identity = cmp.Or(w.keys.signer(s.Number), c.identity())
 	req.By().Access = w.plan.accessOf(req.By().Identity)
-	if wire.IsSend(req) && req.Resource().Kind == wire.QueueKind && c.identity() != "" {
+	namesDeleter := w.plan.work.keeps && inspect.DeletedHandles(req) != nil // a kept message shows who deleted it
+	if c.identity() != "" && (namesDeleter || (wire.IsSend(req) && req.Resource().Kind == wire.QueueKind)) {
 		req.By().UserID = fmt.Sprint("user-", c.id)
 	}
-	if w.plan.work.keeps {
-		c.nameDeleter(req)
+	if namesDeleter {
+		req.By().Address = netip.AddrFrom4([4]byte{10, 0, 0, byte(c.id)})
 	}
 	if r, ok := req.(*wire.SubscribeRequest); ok {
 		r.Principal = fmt.Sprintf("arn:aws:iam::%s:user/client-%d", account, c.id)
@@ -449,10 +448,7 @@ func (c *client) remember(op *operation) {
 
 // appendBounded appends to a list of bounded length.
 func appendBounded[T any](list []T, d T, most int) []T {
-	if len(list) == most {
-		list = slices.Delete(list, 0, 1)
-	}
-	return append(list, d)
+	return append(slices.Delete(list, 0, max(0, len(list)+1-most)), d)
 }
 
 // operations returns the history for package model.

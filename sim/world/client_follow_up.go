@@ -62,8 +62,9 @@ func (c *client) drawAction() action {
 	return action(c.random.Pick(c.weights))
 }
 
-// afterCall continues after a call, sometimes with a follow-up call.
-func (c *client) afterCall(op *operation) {
+// afterCall continues after the latest call, sometimes with a follow-up call.
+func (c *client) afterCall() {
+	op := c.latest
 	if start, ok := op.Request.(*wire.StartMessageMoveTaskRequest); ok && !op.Unknown && op.Err == nil && start.Destination != "" {
 		const deleteDestinationPercent = 60
 		if !c.world.isSolo() && !c.world.clients.stopped && c.random.Chance(deleteDestinationPercent) {
@@ -81,8 +82,7 @@ func (c *client) afterCall(op *operation) {
 	}
 
 	if req := c.keptFollowUp(op); req != nil {
-		var next *operation
-		next = c.call(req, func() { c.afterCall(next) })
+		c.call(req, c.afterCall)
 		return
 	}
 	if then := c.followUp(op); then != nil && !c.world.disturbsSolo(then) {
@@ -189,9 +189,7 @@ func (c *client) afterReceive(r *wire.ReceiveMessageRequest) wire.Request {
 	moving := c.world.plan.work.redriven > 0 && c.world.plan.cluster.shards > 1
 	switch {
 	case c.world.isAfterIdle() && c.random.Chance(shortenPercent) && !(c.world.isExpiring() && c.random.Chance(letExpirePercent)):
-		return &wire.SetQueueAttributesRequest{
-			QueueRef: ref, Attributes: wire.Pairs{{Name: wire.AttrMessageRetentionPeriod, Value: "60"}},
-		}
+		return setAttribute(r.Name, wire.AttrMessageRetentionPeriod, "60")
 	case moving && c.random.PerMille(30):
 		return &wire.PurgeQueueRequest{QueueRef: ref}
 	case moving && c.random.PerMille(6):

@@ -62,10 +62,9 @@ func (w *World) waitBeforeSolo(seconds int32) int32 {
 
 // goOnSolo receives until no message is visible, and then at random intervals.
 func (c *client) goOnSolo() {
-	var op *operation
-	op = c.call(c.soloRequest(), func() {
+	c.call(c.soloRequest(), func() {
 		rest := c.random.Duration(10*time.Millisecond, 700*time.Millisecond)
-		if op.hasMessages() {
+		if c.latest.hasMessages() {
 			rest = 0
 		}
 		c.wait(rest, c.nextCall)
@@ -87,8 +86,7 @@ func (c *client) soloRequest() wire.Request {
 
 	switch {
 	case inLull && c.random.Chance(10):
-		short := wire.Pairs{{Name: wire.AttrMessageRetentionPeriod, Value: "60"}}
-		return &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: short}
+		return setAttribute(name, wire.AttrMessageRetentionPeriod, "60")
 	case c.random.Chance(15):
 		return &wire.GetQueueAttributesRequest{QueueRef: ref, AttributeNames: []string{"All"}}
 	case c.random.Chance(15):
@@ -162,10 +160,9 @@ func (c *client) createAgain(name string, then func()) {
 		if c.world.clients.stopped {
 			return
 		}
-		var op *operation
 		attempts--
-		op = c.call(c.createRequest(name), func() {
-			if attempts > 0 && !c.world.clients.stopped && op.Err != nil && op.Err.Code == wire.QueueDeletedRecently {
+		c.call(c.createRequest(name), func() {
+			if err := c.latest.Err; attempts > 0 && !c.world.clients.stopped && err != nil && err.Code == wire.QueueDeletedRecently {
 				try()
 				return
 			}

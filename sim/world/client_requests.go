@@ -383,27 +383,21 @@ func otherForm(req wire.Request) wire.Request {
 	const only = "only"
 	switch r := req.(type) {
 	case *wire.SendMessageRequest:
-		batch := &wire.SendMessageBatchRequest{QueueRef: r.QueueRef}
-		batch.Entries = append(batch.Entries, wire.SendMessageBatchEntry{ID: only, NewMessage: r.NewMessage})
-		return batch
+		return &wire.SendMessageBatchRequest{QueueRef: r.QueueRef, Entries: []wire.SendMessageBatchEntry{{ID: only, NewMessage: r.NewMessage}}}
 	case *wire.SendMessageBatchRequest:
 		if len(r.Entries) == 1 && r.Entries[0].Err == nil {
 			return &wire.SendMessageRequest{QueueRef: r.QueueRef, NewMessage: r.Entries[0].NewMessage}
 		}
 	case *wire.DeleteMessageRequest:
-		batch := &wire.DeleteMessageBatchRequest{QueueRef: r.QueueRef}
-		batch.Entries = append(batch.Entries, wire.DeleteMessageBatchEntry{ID: only, ReceiptHandle: r.ReceiptHandle})
-		return batch
+		entry := wire.DeleteMessageBatchEntry{ID: only, ReceiptHandle: r.ReceiptHandle}
+		return &wire.DeleteMessageBatchRequest{QueueRef: r.QueueRef, Entries: []wire.DeleteMessageBatchEntry{entry}}
 	case *wire.DeleteMessageBatchRequest:
 		if len(r.Entries) == 1 {
 			return &wire.DeleteMessageRequest{QueueRef: r.QueueRef, ReceiptHandle: r.Entries[0].ReceiptHandle}
 		}
 	case *wire.ChangeMessageVisibilityRequest:
-		batch := &wire.ChangeMessageVisibilityBatchRequest{QueueRef: r.QueueRef}
-		batch.Entries = append(batch.Entries, wire.ChangeMessageVisibilityBatchEntry{
-			ID: only, ReceiptHandle: r.ReceiptHandle, VisibilityTimeout: r.VisibilityTimeout,
-		})
-		return batch
+		entry := wire.ChangeMessageVisibilityBatchEntry{ID: only, ReceiptHandle: r.ReceiptHandle, VisibilityTimeout: r.VisibilityTimeout}
+		return &wire.ChangeMessageVisibilityBatchRequest{QueueRef: r.QueueRef, Entries: []wire.ChangeMessageVisibilityBatchEntry{entry}}
 	case *wire.ChangeMessageVisibilityBatchRequest:
 		if len(r.Entries) == 1 {
 			e := &r.Entries[0]

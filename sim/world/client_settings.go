@@ -132,6 +132,10 @@ func (c *client) allowPolicy() string {
 
 func arnOf(queue string) string { return wire.QueueARN(region, account, queue) }
 
+func setAttribute(queue, name, value string) wire.Request {
+	return &wire.SetQueueAttributesRequest{QueueRef: refTo(queue), Attributes: wire.Pairs{{Name: name, Value: value}}}
+}
+
 // chanceBeforeIdle returns true with the given probability before the run's idle period, and false otherwise.
 func (c *client) chanceBeforeIdle(percent int) bool {
 	return c.world.Now() < c.world.plan.idle.from && c.random.Chance(percent)

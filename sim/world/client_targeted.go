@@ -65,9 +65,7 @@ func (c *client) shortenDelay() bool {
 	}
 
 	ref := refTo(name)
-	delay := func(seconds string) wire.Request {
-		return &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: wire.Pairs{{Name: wire.AttrDelaySeconds, Value: seconds}}}
-	}
+	delay := func(seconds string) wire.Request { return setAttribute(name, wire.AttrDelaySeconds, seconds) }
 	send := func(messages int) wire.Request {
 		r := &wire.SendMessageBatchRequest{QueueRef: ref}
 		for i := range messages {

@@ -3,6 +3,7 @@ package world
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -58,10 +59,6 @@ type memberTask struct {
 	back        topology.NodeID // is emptied, and gets its replicas back
 	restart     topology.NodeID // is restarted gracefully, with the newest binary
 	fault       *FaultEvent     // an accompanying fault, or nil
-}
-
-func (t *memberTask) removed() []topology.NodeID {
-	return slices.DeleteFunc([]topology.NodeID{t.remove, t.lost}, func(id topology.NodeID) bool { return id == 0 })
 }
 
 func newOperator(w *World) *operator {
@@ -145,7 +142,7 @@ func (o *operator) isPossible(t memberTask) bool {
 	case t.lost != 0 && !o.isRedundant(), t.returns && !w.seen.Registry.HasStarted(w.machine(t.lost).metadata.Node):
 		return false
 	default:
-		return len(t.removed()) == 0 || (left >= fewest && w.allCanFind(staying))
+		return (t.remove == 0 && t.lost == 0) || (left >= fewest && w.allCanFind(staying))
 	}
 }
 
@@ -492,12 +489,15 @@ func (o *operator) finish() {
 func (o *operator) awaitPlacement() { o.awaitEnd(func() string { return misplacement(o.world) }) }
 
 func (o *operator) awaitIdle() {
-	o.awaitEnd(func() string {
-		if o.isIdle() {
-			return ""
-		}
-		return "an admin command has not finished" + o.retrying
-	})
+	o.awaitEnd(func() string { return unless(o.isIdle(), "an admin command has not finished%s", o.retrying) })
+}
+
+// unless returns "" if a condition holds, and otherwise the description of what is wrong.
+func unless(holds bool, format string, args ...any) string {
+	if holds {
+		return ""
+	}
+	return fmt.Sprintf(format, args...)
 }
 
 // awaitEnd waits until wrong returns "", and reports a liveness violation on timeout.

@@ -98,10 +98,8 @@ func (w *World) unlessRemoved(id topology.NodeID) string {
 }
 
 func (w *World) unlessActive(id topology.NodeID) string {
-	if w.seen.Registry.Latest.Is(id, controller.Leaving) && !isExcused(w, unaskedDeparture{w.leavers, id}) {
-		return fmt.Sprintf("the node registry lists node %d as leaving", id)
-	}
-	return ""
+	isLeaving := w.seen.Registry.Latest.Is(id, controller.Leaving)
+	return unless(!isLeaving || isExcused(w, unaskedDeparture{w.leavers, id}), "the node registry lists node %d as leaving", id)
 }
 
 // unlessDrained does not ask whether the node leads: a drained node may win an election at any time, and then yields again.
@@ -118,10 +116,8 @@ func (p *process) unlessDrained() string {
 func unlessJoined(p *process) string {
 	w := p.world
 	id := p.metadata.Node
-	if w.seen.Registry.Latest.Node(id) == nil && !slices.Contains(w.seen.Members.Of[0].Known(), id) && !w.disaster.running {
-		return fmt.Sprintf("neither the node registry nor shard 0 knows its ID %d", id)
-	}
-	return ""
+	isKnown := w.seen.Registry.Latest.Node(id) != nil || slices.Contains(w.seen.Members.Of[0].Known(), id)
+	return unless(isKnown || w.disaster.running, "neither the node registry nor shard 0 knows its ID %d", id)
 }
 
 func undrainAll(w *World) {
@@ -160,14 +156,24 @@ func rewriteUsers(ctx context.Context, at *process) error { return storeUsers(ct
 
 // storeUsers stores the next version of the user database.
 func storeUsers(ctx context.Context, at *process, document string) error {
-	behind, err := at.users.Change(ctx, func(now queue.Users) (queue.Users, *wire.Error) {
+	return changeUsers(ctx, at, func(now queue.Users) (queue.Users, *wire.Error) {
 		return queue.Users{Version: now.Version + 1, Document: document}, nil
 	})
-	switch {
-	case err != nil:
-		return err
-	case len(behind) > 0:
+}
+
+// changeUsers fails unless the change reaches all shards.
+func changeUsers(ctx context.Context, at *process, change func(now queue.Users) (queue.Users, *wire.Error)) error {
+	behind, err := at.users.Change(ctx, change)
+	if err == nil && len(behind) > 0 {
 		return fmt.Errorf("shards %v are behind", behind)
 	}
-	return nil
+	return asError(err)
+}
+
+// asError converts an error of the API. A nil *wire.Error is not a nil error.
+func asError(err *wire.Error) error {
+	if err == nil {
+		return nil
+	}
+	return err
 }

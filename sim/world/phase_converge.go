@@ -17,6 +17,13 @@ import (
 // catchingUp is the time limit for a restarted node to catch up. Snapshots are slow if queues are full and chunks are small.
 const catchingUp = 4 * recoveryTime
 
+// expectWithin runs the cluster until a condition holds, and reports a liveness violation if that takes longer than limit.
+func (w *World) expectWithin(limit time.Duration, holds func() bool, format string, args ...any) {
+	if !w.Until(w.Now()+limit, holds) {
+		engine.Violate(model.Live, "", format, args...)
+	}
+}
+
 // convergePhase waits until all replicas of a shard have applied the same entries and compares their states.
 func convergePhase(w *World) {
 	w.phase("converge")
@@ -47,9 +54,8 @@ func checkForgotten(w *World, shard int) {
 	has := func(p *process) bool {
 		return !w.seen.Members.Of[shard].IsMember(p.metadata.Node) && p.status(shard).Applied > 0
 	}
-	if !w.Until(w.Now()+recoveryTime, func() bool { return !slices.ContainsFunc(w.cluster(), has) }) {
-		engine.Violate(model.Live, "", "a node that was removed from %v still holds its data after %v", model.Shard(shard), recoveryTime)
-	}
+	w.expectWithin(recoveryTime, func() bool { return !slices.ContainsFunc(w.cluster(), has) },
+		"a node that was removed from %v still holds its data after %v", model.Shard(shard), recoveryTime)
 }
 
 // compareMembers checks that all members of a shard know its voters.
@@ -65,13 +71,9 @@ func compareMembers(w *World, nodes []*process, shard int) {
 
 // awaitUpgrade waits until a shard is upgraded.
 func awaitUpgrade(w *World, shard int) {
-	all := func() bool {
-		return !slices.ContainsFunc(w.having(shard), func(p *process) bool { return p.status(shard).Format < codec.NewestFormat })
-	}
-	if !w.Until(w.Now()+recoveryTime, all) {
-		engine.Violate(model.Live, "", "%v was not upgraded to format %d within %v, although all nodes support it",
-			model.Shard(shard), codec.NewestFormat, recoveryTime)
-	}
+	isOld := func(p *process) bool { return p.status(shard).Format < codec.NewestFormat }
+	w.expectWithin(recoveryTime, func() bool { return !slices.ContainsFunc(w.having(shard), isOld) },
+		"%v was not upgraded to format %d within %v, although all nodes support it", model.Shard(shard), codec.NewestFormat, recoveryTime)
 }
 
 const inspections = 6
@@ -133,9 +135,7 @@ func compareStates(w *World, nodes []*process, shard int) {
 		if err == nil && w.faults.divergence.hasSpread(shard) {
 			hash, err = replica.ContentHash()
 		}
-		if err != nil {
-			engine.Violate(model.NoSilentCorruption, "", "node %d, %v: %v", p.id, model.Shard(shard), err)
-		}
+		engine.NoError(err, model.NoSilentCorruption, "node %d, %v", p.id, model.Shard(shard))
 
 		index := replica.Status().Applied
 		first, known := states[index]

@@ -26,9 +26,7 @@ func (w *World) emptying() time.Duration {
 
 // drainPhase receives and deletes everything until all queues stay empty.
 func drainPhase(w *World) {
-	if !w.Until(w.Now()+recoveryTime, w.led) {
-		engine.Violate(model.Live, "", "a shard has no leader %v after all faults ended", recoveryTime)
-	}
+	w.expectWithin(recoveryTime, w.led, "a shard has no leader %v after all faults ended", recoveryTime)
 
 	convergePhase(w) // while the queues still hold messages
 	checkGathered(w)
@@ -123,8 +121,7 @@ func (d *drainer) mustCall(req wire.Request, then func(op *operation)) {
 
 // stopMoves removes the redrive policy, so that messages do not move in circles.
 func (d *drainer) stopMoves() {
-	none := wire.Pairs{{Name: wire.AttrRedrivePolicy}}
-	d.mustCall(&wire.SetQueueAttributesRequest{QueueRef: d.ref(), Attributes: none}, func(*operation) { d.readCounters() })
+	d.mustCall(setAttribute(d.queue, wire.AttrRedrivePolicy, ""), func(*operation) { d.readCounters() })
 }
 
 // readCounters finishes if the queue is empty, and receives otherwise.
@@ -141,7 +138,8 @@ func (d *drainer) readCounters() {
 		d.empty = true
 		d.counters = ""
 		onlyDelayed := true
-		for _, p := range op.Response.(*wire.GetQueueAttributesResponse).Attributes {
+		attributes := op.Response.(*wire.GetQueueAttributesResponse).Attributes
+		for _, p := range attributes {
 			if strings.HasPrefix(p.Name, "ApproximateNumberOf") {
 				d.counters += p.Name + "=" + p.Value + " "
 				d.empty = d.empty && p.Value == "0"
@@ -149,7 +147,7 @@ func (d *drainer) readCounters() {
 			}
 		}
 
-		if req := unblockRequest(d.ref(), op.Response.(*wire.GetQueueAttributesResponse).Attributes); req != nil {
+		if req := unblockRequest(d.ref(), attributes); req != nil {
 			d.empty = false
 			d.mustCall(req, func(*operation) { d.readCounters() })
 		} else if !d.empty && onlyDelayed && d.client.world.plan.longDelay > 0 {

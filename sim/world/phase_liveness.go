@@ -95,10 +95,8 @@ func demandEntries(w *World, shard int) {
 	applied := func(id topology.NodeID) uint64 { return w.machine(id).status(shard).Applied }
 	most := slices.Max(lists.Map(w.plan.core, applied))
 	behind := func(id topology.NodeID) bool { return applied(id) < most }
-	if !w.Until(w.Now()+catchingUp, func() bool { return !slices.ContainsFunc(w.plan.core, behind) }) {
-		engine.Violate(model.Live, "", "the replicas of %v in core %s did not reach entry %d within %v", model.Shard(shard),
-			listText(w.plan.core, nodeText), most, catchingUp)
-	}
+	w.expectWithin(catchingUp, func() bool { return !slices.ContainsFunc(w.plan.core, behind) },
+		"the replicas of %v in core %s did not reach entry %d within %v", model.Shard(shard), listText(w.plan.core, nodeText), most, catchingUp)
 }
 
 // keepOut disables every node outside the core that is not already down, paused or partitioned. A full disk counts as disabled: the core
@@ -372,12 +370,7 @@ func checkControlPlane(w *World, r engine.Random, healthy []*process) {
 
 	done := o.job(spare)
 	remove()
-	o.awaitEnd(func() string {
-		if err == nil {
-			return ""
-		}
-		return fmt.Sprintf("node %d cannot be removed during the outage: %v", p.id, err)
-	})
+	o.awaitEnd(func() string { return unless(err == nil, "node %d cannot be removed during the outage: %v", p.id, err) })
 
 	w.on.NodeRemoved.Publish(p.metadata.Node)
 	o.retire(p, done)

@@ -193,9 +193,6 @@ func ParseProfile(name string) (Profile, error) {
 	case Default, Lite, Deep, Moves, Corruption, Placement, Recovery, Upgrade:
 		return p, nil
 	}
-	if err := Renamed(name); err != nil {
-		return "", err
-	}
 	return "", fmt.Errorf("unknown profile %q: want %s, %s, %s, %s, %s, %s, %s or %s", name, Default, Lite, Deep, Moves, Corruption,
 		Placement, Recovery, Upgrade)
 }

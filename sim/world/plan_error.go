@@ -25,26 +25,7 @@ func (e *UnknownWordError) Error() string {
 }
 
 func unknownWord[E any](kind, word string, choices []E, name func(E) string) error {
-	if err := Renamed(word); err != nil {
-		return err
-	}
 	return &UnknownWordError{Kind: kind, Word: word, Choices: lists.AppendNew(nil, lists.Map(choices, name)...)}
-}
-
-// successors maps the removed flags, profiles, keywords and faults to their current names.
-var successors = map[string]string{
-	"--require-marks": "--require-probes", "ruin": "corruption", "places": "placement",
-	"answer": "response", "calm": "fault-free", "link-repeat": "link-duplicate", "old-format": "old", "patience": "timeout",
-	"slow-handover": "slow-transfer", "astray": "bad-clock", "device": "disk-error", "doze": "short-pause", "echo": "redeliver",
-	"flicker": "crash-loop", "lost": "disk-loss", "return": "rejoin", "short": "low-space", "split": "partition", "stranger": "bad-frame",
-}
-
-// Renamed returns an error that names the successor of a removed name, or nil for any other word.
-func Renamed(word string) error {
-	if successor, ok := successors[word]; ok {
-		return fmt.Errorf("%q was removed: use %q", word, successor)
-	}
-	return nil
 }
 
 // explainJSON replaces the decoder's error for an unknown name with one that has the choices.

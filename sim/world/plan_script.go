@@ -2,6 +2,7 @@ package world
 
 import (
 	"fmt"
+	"reflect"
 	"strconv"
 	"strings"
 	"time"
@@ -139,56 +140,40 @@ func (s *Step) KeepReferences(keep func(step int) bool) (kept Step, ok bool) {
 
 // mapHandles replaces the handles in a copy of a request. It omits batch entries whose handle does not resolve, and returns false if the
 // request is then empty.
-func mapHandles(req wire.Request, of func(text string) (handle string, ok bool)) (wire.Request, bool) {
-	ok := true
-	switch r := req.(type) {
+func mapHandles(req wire.Request, of func(text string) (handle string, ok bool)) (mapped wire.Request, ok bool) {
+	copied := reflect.New(reflect.TypeOf(req).Elem())
+	copied.Elem().Set(reflect.ValueOf(req).Elem())
+	mapped = copied.Interface().(wire.Request)
+
+	switch r := mapped.(type) {
 	case *wire.DeleteMessageRequest:
-		mapped := *r
-		mapped.ReceiptHandle, ok = of(r.ReceiptHandle)
-		return &mapped, ok
+		r.ReceiptHandle, ok = of(r.ReceiptHandle)
 	case *wire.ChangeMessageVisibilityRequest:
-		mapped := *r
-		mapped.ReceiptHandle, ok = of(r.ReceiptHandle)
-		return &mapped, ok
+		r.ReceiptHandle, ok = of(r.ReceiptHandle)
 	case *wire.DeleteMessageBatchRequest:
-		mapped := *r
-		mapped.Entries = entriesWith(r.Entries, of, func(e *wire.DeleteMessageBatchEntry) *string { return &e.ReceiptHandle })
-		return &mapped, len(mapped.Entries) > 0
+		r.Entries, ok = entriesWith(r.Entries, of, func(e *wire.DeleteMessageBatchEntry) *string { return &e.ReceiptHandle })
 	case *wire.ChangeMessageVisibilityBatchRequest:
-		mapped := *r
-		mapped.Entries = entriesWith(r.Entries, of, func(e *wire.ChangeMessageVisibilityBatchEntry) *string { return &e.ReceiptHandle })
-		return &mapped, len(mapped.Entries) > 0
+		r.Entries, ok = entriesWith(r.Entries, of, func(e *wire.ChangeMessageVisibilityBatchEntry) *string { return &e.ReceiptHandle })
 	case *wire.DiscardRequest:
-		mapped := *r
-		mapped.Messages = entriesWith(r.Messages, of, func(m *wire.MessageRef) *string { return &m.ID })
-		return &mapped, len(mapped.Messages) > 0
+		r.Messages, ok = entriesWith(r.Messages, of, func(m *wire.MessageRef) *string { return &m.ID })
 	case *wire.UndeleteRequest:
-		mapped := *r
-		mapped.Messages = entriesWith(r.Messages, of, func(m *wire.MessageRef) *string { return &m.ID })
-		return &mapped, len(mapped.Messages) > 0
+		r.Messages, ok = entriesWith(r.Messages, of, func(m *wire.MessageRef) *string { return &m.ID })
 	case *wire.CancelMessageMoveTaskRequest:
-		mapped := *r
-		if mapped.TaskHandle, ok = of(r.TaskHandle); ok {
-			completeTask(&mapped)
-		}
-		return &mapped, ok
+		r.TaskHandle, ok = of(r.TaskHandle)
+		completeTask(r)
 	case *wire.UnsubscribeRequest:
-		mapped := *r
-		mapped.ID, ok = of(r.ID)
-		return &mapped, ok
+		r.ID, ok = of(r.ID)
 	case *wire.GetSubscriptionAttributesRequest:
-		mapped := *r
-		mapped.ID, ok = of(r.ID)
-		return &mapped, ok
+		r.ID, ok = of(r.ID)
 	case *wire.SetSubscriptionAttributesRequest:
-		mapped := *r
-		mapped.ID, ok = of(r.ID)
-		return &mapped, ok
+		r.ID, ok = of(r.ID)
+	default:
+		return req, true
 	}
-	return req, true
+	return mapped, ok
 }
 
-func entriesWith[E any](entries []E, of func(string) (string, bool), handleOf func(*E) *string) (mapped []E) {
+func entriesWith[E any](entries []E, of func(string) (string, bool), handleOf func(*E) *string) (mapped []E, isAnyLeft bool) {
 	for _, e := range entries {
 		handle, ok := of(*handleOf(&e))
 		*handleOf(&e) = handle
@@ -196,7 +181,7 @@ func entriesWith[E any](entries []E, of func(string) (string, bool), handleOf fu
 			mapped = append(mapped, e)
 		}
 	}
-	return mapped
+	return mapped, len(mapped) > 0
 }
 
 // completeTask fills in what the front end reads from the handle of a task.

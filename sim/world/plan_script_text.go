@@ -30,11 +30,8 @@ import (
 // longest is the longest time in a script.
 const longest = 24 * time.Hour
 
-// losses maps each Loss to its keyword.
-var losses = []struct {
-	way  Loss
-	name string
-}{{LoseRequest, "request"}, {LoseResponse, "response"}, {LoseHangUp, "hang-up"}}
+// lossNames has the keyword of each bit of a Loss.
+var lossNames = []string{"request", "response", "hang-up"}
 
 // loadBalancer replaces the node name in a step that uses the load balancer.
 const loadBalancer = "lb"
@@ -80,13 +77,7 @@ func (s *Step) options() []setting {
 }
 
 func (s *Step) lost() []string {
-	var names []string
-	for _, l := range losses {
-		if s.Loses&l.way != 0 {
-			names = append(names, l.name)
-		}
-	}
-	return names
+	return lists.Filter(lossNames, func(name string) bool { return s.Loses&(1<<slices.Index(lossNames, name)) != 0 })
 }
 
 // parseStep is the inverse of text.
@@ -156,15 +147,12 @@ func parseStep(line string) (s Step, err error) {
 }
 
 func parseLosses(text string) (ways Loss, err error) {
-names:
 	for name := range strings.SplitSeq(text, ",") {
-		for _, l := range losses {
-			if l.name == name {
-				ways |= l.way
-				continue names
-			}
+		bit := slices.Index(lossNames, name)
+		if bit < 0 {
+			return 0, fmt.Errorf("unknown loss %q: want request, response or hang-up", name)
 		}
-		return 0, cmp.Or(Renamed(name), fmt.Errorf("unknown loss %q: want request, response or hang-up", name))
+		ways |= 1 << bit
 	}
 	return ways, nil
 }
@@ -265,13 +253,9 @@ func parseRequest(action, text string) (wire.Request, error) {
 			slices.Concat([]string{"loses", "timeout", "slow", "size", "replays", "attempt"}, wire.Actions(), wire.TopicActions()), strings.Clone)
 	}
 
-	if err := json.Unmarshal([]byte(text), inspect.WithPositions(req), json.RejectUnknownMembers(true)); err != nil {
-		return nil, fmt.Errorf("%s %s: %w", action, text, explainJSON(err))
-	}
-	if err := completeRequest(req); err != nil {
-		return nil, fmt.Errorf("%s %s: %w", action, text, err)
-	}
-	if _, err := parseValidated(action, text); err != nil {
+	malformed := explainJSON(json.Unmarshal([]byte(text), inspect.WithPositions(req), json.RejectUnknownMembers(true)))
+	_, invalid := parseValidated(action, text)
+	if err := cmp.Or(malformed, completeRequest(req), invalid); err != nil {
 		return nil, fmt.Errorf("%s %s: %w", action, text, err)
 	}
 	return req, nil
@@ -337,10 +321,7 @@ func validateRequest(req wire.Request) error {
 		}
 	}
 
-	if err := wire.Validate(req); err != nil {
-		return err
-	}
-	return nil
+	return asError(wire.Validate(req))
 }
 
 // takeSubject converts the attribute that represents a subject in a script into the Subject parameter.

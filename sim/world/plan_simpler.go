@@ -261,9 +261,9 @@ func (s *Step) Simpler() []Step {
 		list = append(list, less)
 	}
 
-	for _, l := range losses {
-		if s.Loses&l.way != 0 {
-			add(func(less *Step) { less.Loses &^= l.way })
+	for _, way := range []Loss{LoseRequest, LoseResponse, LoseHangUp} {
+		if s.Loses&way != 0 {
+			add(func(less *Step) { less.Loses &^= way })
 		}
 	}
 	if s.Timeout != 0 {

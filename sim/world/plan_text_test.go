@@ -158,11 +158,6 @@ func TestParsePlanExplainsErrors(t *testing.T) {
 		{"link-latency", "link-farther 2m\nlink-latency", `link-farther "2m": want 0s to 1m0s`},
 		{"link-latency", "core n1,n2\nlink-latency", "not allowed in a plan with a core"},
 		{"shards 2\n", "shards 2\nspares 5\n", `spares "5": want 0 to 4`},
-		{"profile default", "profile ruin", `"ruin" was removed: use "corruption"`},
-		{"fault-free false", "calm false", `"calm" was removed: use "fault-free"`},
-		{"timeout 1.2s", "patience 1.2s", `"patience" was removed: use "timeout"`},
-		{"loses request", "loses answer", `"answer" was removed: use "response"`},
-		{"fault crash", "fault doze", `"doze" was removed: use "short-pause"`},
 		{"10ms #0", "10 #0", `time "10"`},
 		{"10ms #0", "10ms 0", "want fault, admin, or a step number"},
 	} {

@@ -139,12 +139,13 @@ func parseList[E any](text string, parse func(string) (E, error)) ([]E, error) {
 
 // parseSettings parses name-value pairs, in any order, into the settings.
 func parseSettings(all []setting, words []string) error {
+	nameOf := func(s setting) string { return s.name }
 	given := map[string]bool{}
 	for i := 0; i < len(words); i += 2 {
 		var err error
 		switch at := slices.IndexFunc(all, func(s setting) bool { return s.name == words[i] }); {
 		case at < 0:
-			err = unknownWord("setting", words[i], all, func(s setting) string { return s.name })
+			err = unknownWord("setting", words[i], all, nameOf)
 		case given[words[i]]:
 			err = fmt.Errorf("%s is given twice", words[i])
 		case i+1 == len(words):
@@ -158,14 +159,8 @@ func parseSettings(all []setting, words []string) error {
 		}
 	}
 
-	var missing []string
-	for _, s := range all {
-		if !given[s.name] && !s.omitEmpty {
-			missing = append(missing, s.name)
-		}
-	}
-	if len(missing) > 0 {
-		return fmt.Errorf("missing settings: %s", strings.Join(missing, ", "))
+	if missing := lists.Filter(all, func(s setting) bool { return !given[s.name] && !s.omitEmpty }); len(missing) > 0 {
+		return fmt.Errorf("missing settings: %s", strings.Join(lists.Map(missing, nameOf), ", "))
 	}
 	return nil
 }

@@ -111,7 +111,7 @@ type World struct {
 	outgrown       *process // its own data fills its disk, until it rejoins
 	deletion       failedDeletion
 	throttle       catchUpThrottle
-	queueWithQuota string // whoever has set its byte quota checks the responses to its sends; "" if there is none
+	queueWithQuota string // the scenario that has set its byte quota checks the responses to its sends; "" if there is none
 	trueSizes      bool   // stores report the size of their state, even if shards do not count as large
 
 	// The observed state of the cluster.

@@ -3,6 +3,7 @@ package world
 import (
 	"sqsd/model"
 	"sqsd/sim/internal/engine"
+	"sqsd/wire"
 )
 
 // A scenario sets up a situation that random faults rarely reach, and checks its outcome. The scenarios are the top layer of this package:
@@ -32,4 +33,26 @@ func (w *World) injectUnscripted(e FaultEvent) {
 	e.At = w.Now()
 	e.Kind.inject(w.faults, e)
 	w.on.injected.Publish(e)
+}
+
+func sendRequest(queue, body string) wire.Request {
+	return &wire.SendMessageRequest{QueueRef: refTo(queue), NewMessage: wire.NewMessage{MessageBody: body}}
+}
+
+// redriveAtOnce returns a redrive policy that allows one receive.
+func redriveAtOnce(target string) string {
+	return wire.RedrivePolicy{TargetARN: arnOf(target), MaxReceiveCount: 1}.String()
+}
+
+// cutPower crashes some machines.
+func cutPower(machines []*process) {
+	for _, p := range machines {
+		p.crash("power loss")
+	}
+}
+
+func startAll(machines []*process) {
+	for _, p := range machines {
+		p.start()
+	}
 }

@@ -77,8 +77,7 @@ func (t *failoverScenario) missWrites(leader *process, shard int) bool {
 	w.trueSizes = true
 	forbid(w, &w.on.SnapshotInstalled, model.Live, a.unthrottledSnapshot)
 
-	ref := refTo(t.queue)
-	send := &wire.SendMessageRequest{QueueRef: ref, NewMessage: wire.NewMessage{MessageBody: strings.Repeat("b", backlogBody)}}
+	send := sendRequest(t.queue, strings.Repeat("b", backlogBody))
 	if a.do(&wire.CreateQueueRequest{QueueName: t.queue}, 1) == 1 && a.do(send, backlogMessages) == backlogMessages {
 		a.awaitCaughtUp("before its absence", recoveryTime)
 		w.Until(w.Now()+10*w.plan.cluster.tick, nil) // heartbeats spread its position
@@ -117,16 +116,14 @@ func (t *failoverScenario) canMissWrites(leader *process, shard int) bool {
 
 func (a *absenceScenario) deleteQueue() {
 	w := a.world
-	ref := refTo(a.queue)
-	for deadline := w.Now() + recoveryTime; w.Now() < deadline && !a.call(&wire.DeleteQueueRequest{QueueRef: ref}).isCommitted(); {
+	for deadline := w.Now() + recoveryTime; w.Now() < deadline && !a.call(&wire.DeleteQueueRequest{QueueRef: refTo(a.queue)}).isCommitted(); {
 		w.Until(w.Now()+w.plan.cluster.tick, nil)
 	}
 }
 
 func (a *absenceScenario) call(req wire.Request) *operation {
-	w := a.world
-	op := a.client.sendTo(a.leader.id, req, func() {})
-	w.clients.awaitResponses()
+	op := a.client.sendTo(a.leader.id, req, nil)
+	a.world.clients.awaitResponses()
 	return op
 }
 
@@ -196,9 +193,8 @@ func (a *absenceScenario) returnForSnapshot() bool {
 	}
 
 	for _, p := range a.others() {
-		if !w.Until(w.Now()+recoveryTime, func() bool { return p.logStart(a.shard) > left }) {
-			engine.Violate(model.Live, "", "node %d retains a log of %v that is much larger than its state", p.id, model.Shard(a.shard))
-		}
+		w.expectWithin(recoveryTime, func() bool { return p.logStart(a.shard) > left },
+			"node %d retains a log of %v that is much larger than its state", p.id, model.Shard(a.shard))
 	}
 
 	a.throttle()

@@ -54,9 +54,8 @@ func (a *absenceScenario) outgrowDisk() {
 	w.Until(w.Now()+time.Second, nil) // a heartbeat announces the size
 	a.unthrottle()
 
-	if !w.Until(w.Now()+slowCopy/2, func() bool { return !w.seen.Members.Of[a.shard].Has(old) }) {
-		engine.Violate(model.Live, "", "node %d keeps its replica of %v, beside which the snapshot does not fit", p.id, model.Shard(a.shard))
-	}
+	w.expectWithin(slowCopy/2, func() bool { return !w.seen.Members.Of[a.shard].Has(old) },
+		"node %d keeps its replica of %v, beside which the snapshot does not fit", p.id, model.Shard(a.shard))
 	if a.fills > 0 {
 		engine.Violate(model.Live, "", "node %d filled its disk with a snapshot of %v that could not fit", p.id, model.Shard(a.shard))
 	}

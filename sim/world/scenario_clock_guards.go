@@ -7,7 +7,6 @@ import (
 	"sqsd/node/queue"
 	"sqsd/node/replica/clocks"
 	"sqsd/node/topology"
-	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -47,16 +46,14 @@ func (t *timeline) leapAhead() {
 	t.wrong = 7 * day
 	t.run(3 * time.Second)
 	rt := inlineRuntime{node: n}
-	if behind := rt.Now().Sub(n.config.Time.Now(rt)); behind > agreement {
-		engine.Violate(model.MonotonicTime, "", "keys expire %v late: %s", behind, t.story)
-	}
+	behind := rt.Now().Sub(n.config.Time.Now(rt))
+	t.violateIf(behind > agreement, model.MonotonicTime, "keys expire %v late", behind)
 
 	t.now += 10 * time.Minute
 	t.run(3 * time.Second)
 	at := n.call(&wire.CreateQueueRequest{QueueName: "r"}).At
-	if behind := time.Duration(n.Now()-at.Time) * time.Millisecond; behind > agreement {
-		engine.Violate(model.MonotonicTime, "", "queue time is still %v behind after ten minutes: %s", behind, t.story)
-	}
+	behind = time.Duration(n.Now()-at.Time) * time.Millisecond
+	t.violateIf(behind > agreement, model.MonotonicTime, "queue time is still %v behind after ten minutes", behind)
 }
 
 // splitAfterWrongBoot splits a shard whose queue time is ahead. The time of the new shard was never in doubt.
@@ -81,12 +78,8 @@ func (t *timeline) splitAfterWrongBoot() {
 	t.call(&queue.SplitCommand{Shards: 3, Migrate: true})
 
 	t.run(3 * time.Second)
-	if t.nodes[0].replica.QueuesToMove() > 0 {
-		engine.Violate(model.Live, "", "a queue stays frozen in its cutover: %s", t.story)
-	}
-	if n.count(own) != backlogMessages || n.count(moved) != backlogMessages {
-		engine.Violate(model.Durable, "", "new messages expired in a split: %s", t.story)
-	}
+	t.violateIf(t.nodes[0].replica.QueuesToMove() > 0, model.Live, "a queue stays frozen in its cutover")
+	t.violateIf(n.count(own) != backlogMessages || n.count(moved) != backlogMessages, model.Durable, "new messages expired in a split")
 }
 
 func nameInAddedShard(name string) string {
@@ -100,9 +93,7 @@ func nameInAddedShard(name string) string {
 func (n *timelineNode) checkExpired(name string, rest time.Duration) {
 	n.timeline.now += rest
 	n.timeline.run(3 * time.Second)
-	if n.count(name) > 0 {
-		engine.Violate(model.MonotonicTime, "", "a message outlasts its retention period: %s", n.timeline.story)
-	}
+	n.timeline.violateIf(n.count(name) > 0, model.MonotonicTime, "a message outlasts its retention period")
 }
 
 // restartWithSharedTime gives each node one time for all shards that it opens from now on.

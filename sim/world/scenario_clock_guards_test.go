@@ -1,11 +1,15 @@
 package world
 
-import "testing"
+import (
+	"testing"
+
+	"sqsd/node/codec"
+)
 
 func TestClockGuardsEndWithTheirCause(t *testing.T) {
 	for _, scenario := range []func(*timeline){(*timeline).bootWithDueTimers, (*timeline).leapAhead, (*timeline).splitAfterWrongBoot} {
 		w := newWorld(quietPlan(1, 1), Options{})
-		if v := w.guard(func() { scenario(newFiveNodeTimeline(w.stream("trial"))) }); v != nil {
+		if v := w.guard(func() { scenario(newTimelineWithMessage(w.stream("trial"), 5, 3, codec.NewestFormat)) }); v != nil {
 			t.Error(v)
 		}
 	}

@@ -29,14 +29,14 @@ func importPausedDeadLetter(r engine.Random, sourceLead, targetLead time.Duratio
 	var redrive wire.Pairs
 	for _, name := range []string{"last", middle.Name, "q"} {
 		source.call(&wire.CreateQueueRequest{QueueName: name, Attributes: redrive})
-		redrive = wire.Pairs{}.With(wire.AttrRedrivePolicy, wire.RedrivePolicy{TargetARN: arnOf(name), MaxReceiveCount: 1}.String())
+		redrive = wire.Pairs{}.With(wire.AttrRedrivePolicy, redriveAtOnce(name))
 	}
 
 	source.send()
 	for range 2 {
 		source.call(&wire.ReceiveMessageRequest{QueueRef: refTo("q"), VisibilityTimeout: wire.Int(0)})
 	}
-	source.call(&wire.SetQueueAttributesRequest{QueueRef: middle, Attributes: wire.Pairs{}.With(wire.AttrPaused, "1h")})
+	source.call(setAttribute(middle.Name, wire.AttrPaused, "1h"))
 
 	target.now = source.now
 	target.importFrom(source)
@@ -44,14 +44,12 @@ func importPausedDeadLetter(r engine.Random, sourceLead, targetLead time.Duratio
 	for _, after := range []time.Duration{59 * time.Minute, time.Hour} {
 		target.now = source.now + after
 		got := target.call(&wire.GetQueueAttributesRequest{QueueRef: middle}).Response.(*wire.GetQueueAttributesResponse)
-		if until, isPaused := got.Attributes.Get(wire.AttrPaused); isPaused != (after < time.Hour) {
-			engine.Violate(model.MonotonicTime, "", "after %v, a pause of one hour is %q: %s", after, until, target.story)
-		}
+		until, isPaused := got.Attributes.Get(wire.AttrPaused)
+		target.violateIf(isPaused != (after < time.Hour), model.MonotonicTime, "after %v, a pause of one hour is %q", after, until)
 	}
 
-	if got := target.call(&wire.ReceiveMessageRequest{QueueRef: middle}).Response.(*wire.ReceiveMessageResponse); len(got.Messages) == 0 {
-		engine.Violate(model.AtomicMoves, "", "an imported dead letter is not delivered from its queue: %s", target.story)
-	}
+	got := target.call(&wire.ReceiveMessageRequest{QueueRef: middle}).Response.(*wire.ReceiveMessageResponse)
+	target.violateIf(len(got.Messages) == 0, model.AtomicMoves, "an imported dead letter is not delivered from its queue")
 }
 
 // importDeduplicationID imports a FIFO message when it has the given age, and repeats its send. That is a duplicate for five minutes by
@@ -70,9 +68,9 @@ func importDeduplicationID(r engine.Random, sourceLead, targetLead, age time.Dur
 
 	target.now = source.now + age
 	target.importFrom(source)
-	if isDuplicate := send(target) == first; isDuplicate != (age < dedup) {
-		engine.Violate(model.AtMostOnce, "", "a send that is repeated after %v counts as a duplicate: %t; %s", age, isDuplicate, target.story)
-	}
+	isDuplicate := send(target) == first
+	target.violateIf(isDuplicate != (age < dedup), model.AtMostOnce,
+		"a send that is repeated after %v counts as a duplicate: %t", age, isDuplicate)
 }
 
 // importDelays imports a short and a long delay when they have the given age. Each must end when it would have, by the clock.
@@ -99,10 +97,9 @@ func importDelays(r engine.Random, sourceLead, targetLead, age time.Duration) {
 			target.now = max(target.now, source.now+after)
 			receive := &wire.ReceiveMessageRequest{QueueRef: refTo("q")}
 			got := target.call(receive).Response.(*wire.ReceiveMessageResponse).Messages
-			if isDelivered := len(got) > 0; isDelivered != (after > delay) {
-				engine.Violate(model.MonotonicTime, "", "after %v, a message with a delay of %v is delivered: %t; %s", after, delay, isDelivered,
-					target.story)
-			}
+			isDelivered := len(got) > 0
+			target.violateIf(isDelivered != (after > delay), model.MonotonicTime,
+				"after %v, a message with a delay of %v is delivered: %t", after, delay, isDelivered)
 			for _, m := range got {
 				target.call(&wire.DeleteMessageRequest{QueueRef: refTo("q"), ReceiptHandle: m.ReceiptHandle})
 			}
@@ -112,31 +109,20 @@ func importDelays(r engine.Random, sourceLead, targetLead, age time.Duration) {
 
 func (t *timeline) importFrom(source *timeline) {
 	t.story = fmt.Sprintf("%s imports a backup of %s", t.story, source.story)
-	if err := t.nodes[0].importFrom(source.nodes[0]); err != nil {
-		engine.Violate(model.Durable, "", "the import failed with %q: %s", err, t.story)
-	}
-}
+	check := func(err error) { t.violateIf(err != nil, model.Durable, "the import failed with %q", err) }
 
-func (n *timelineNode) importFrom(source *timelineNode) error {
-	view, err := source.replica.View()
-	if err != nil {
-		return err
-	}
+	view, err := source.nodes[0].replica.View()
+	check(err)
 	defer view.Close()
-
 	m, err := view.Machine()
-	if err != nil {
-		return err
-	}
+	check(err)
 
 	var file bytes.Buffer
 	header := backup.Header{ID: "trial", Account: account, Region: region}
-	parts := []backup.Part{backup.Local([]*queue.Machine{m}, nil)}
-	if _, err := backup.Write(&file, header, parts, backup.Options{Leads: true}); err != nil {
-		return err
-	}
-	_, err = backup.Restore(context.Background(), n.importTarget(), backup.Selection{}, &file)
-	return err
+	_, err = backup.Write(&file, header, []backup.Part{backup.Local([]*queue.Machine{m}, nil)}, backup.Options{Leads: true})
+	check(err)
+	_, err = backup.Restore(context.Background(), t.nodes[0].importTarget(), backup.Selection{}, &file)
+	check(err)
 }
 
 func (n *timelineNode) importTarget() backup.Cluster {

@@ -30,11 +30,11 @@ func runClockScenarios(w *World) {
 		return
 	}
 
-	t := newFiveNodeTimeline(r)
+	t := newTimelineWithMessage(r, 5, 3, codec.NewestFormat)
 	oneOf(r, t.bootMinorityWrong, t.bootMinorityWrong, t.returnFromHoliday, t.deadLetterEarlyStamp, t.creepAhead)()
 
 	if r := w.stream("ends of clock guards"); r.Chance(guardsPercent) {
-		t := newFiveNodeTimeline(r)
+		t := newTimelineWithMessage(r, 5, 3, codec.NewestFormat)
 		oneOf(r, t.bootWithDueTimers, t.leapAhead, t.splitAfterWrongBoot)()
 	}
 	if r := w.stream("staggered starts"); r.Chance(staggeredPercent) {
@@ -52,13 +52,6 @@ func runClockScenarios(w *World) {
 	}
 }
 
-func newFiveNodeTimeline(r engine.Random) *timeline {
-	t := newTimeline(r, 5, 3, codec.NewestFormat)
-	t.call(&wire.CreateQueueRequest{QueueName: "q"})
-	t.send()
-	return t
-}
-
 // deadLetterEarlyStamp moves a message that the minority has stamped days too early to a shard whose time was always right.
 func (t *timeline) deadLetterEarlyStamp() {
 	const target = "r" // in shard 1
@@ -66,9 +59,8 @@ func (t *timeline) deadLetterEarlyStamp() {
 	other := t.addShard(1, 5)[4]
 	other.call(&wire.CreateQueueRequest{QueueName: target})
 
-	policy := wire.RedrivePolicy{TargetARN: wire.QueueARN(region, account, target), MaxReceiveCount: 1}
 	q := wire.QueueRef{Name: "q"}
-	t.call(&wire.SetQueueAttributesRequest{QueueRef: q, Attributes: wire.Pairs{{Name: wire.AttrRedrivePolicy, Value: policy.String()}}})
+	t.call(setAttribute(q.Name, wire.AttrRedrivePolicy, redriveAtOnce(target)))
 	t.call(&wire.PurgeQueueRequest{QueueRef: q})
 
 	t.now += 5 * day
@@ -83,14 +75,11 @@ func (t *timeline) deadLetterEarlyStamp() {
 	for range 2 {
 		for _, m := range inspect.Received(t.call(&wire.ReceiveMessageRequest{QueueRef: q, VisibilityTimeout: wire.Int(0)}).Response) {
 			start, _ := m.RetentionStart()
-			if age := t.now - time.Duration(start-Epoch)*time.Millisecond; age > time.Minute {
-				engine.Violate(model.OneBadNode, "", "a new message has spent %v of its retention period: %s", age, t.story)
-			}
+			age := t.now - time.Duration(start-Epoch)*time.Millisecond
+			t.violateIf(age > time.Minute, model.OneBadNode, "a new message has spent %v of its retention period", age)
 		}
 	}
-	if other.count(target) != 1 {
-		engine.Violate(model.Durable, "", "a new message is not in its dead-letter queue: %s", t.story)
-	}
+	t.violateIf(other.count(target) != 1, model.Durable, "a new message is not in its dead-letter queue")
 }
 
 func (t *timeline) bootMinorityWrong() {
@@ -154,10 +143,6 @@ func (t *timeline) returnFromHoliday() {
 
 	t.now += time.Minute
 	t.count() // this read may precede the entry that ends the hold
-	if t.count() > 0 {
-		engine.Violate(model.MonotonicTime, "", "a message outlasts the hold: %s", t.story)
-	}
-	if !t.loggedExpiry {
-		engine.Violate(model.MonotonicTime, "", "no node has logged the expiry: %s", t.story)
-	}
+	t.violateIf(t.count() > 0, model.MonotonicTime, "a message outlasts the hold")
+	t.violateIf(!t.loggedExpiry, model.MonotonicTime, "no node has logged the expiry")
 }

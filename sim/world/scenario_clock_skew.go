@@ -34,13 +34,9 @@ func (t *failoverScenario) skewAllClocks(leader *process) bool {
 
 	w.faults.addressesFixed = true
 	w.injectUnscripted(FaultEvent{Kind: faultCrash, Node: leader.id, Duration: time.Minute})
-	for _, p := range survivors {
-		p.crash("power loss")
-	}
+	cutPower(survivors)
 	w.Until(w.Now()+2*time.Second, nil)
-	for _, p := range survivors {
-		p.start()
-	}
+	startAll(survivors)
 	t.faultAt = w.Now()
 	t.waiting = survivors
 	t.awaitWrites(recoveryTime)

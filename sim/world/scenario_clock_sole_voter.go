@@ -93,7 +93,7 @@ func (t *timeline) bootWrongAgain(wrong time.Duration) {
 func (t *timeline) checkRetryAfterRestart() {
 	t.sentAt = append(t.sentAt, t.now)
 	for number := range uint8(3) {
-		send := plainSend()
+		send := sendRequest("q", "m")
 		send.By().Attempt = wire.Attempt{Call: 1, Number: number + 1}
 		t.call(send)
 		t.nodes[0].replica.Close()

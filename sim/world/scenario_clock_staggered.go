@@ -15,10 +15,8 @@ import (
 // hold, although one node is late.
 func holdOlderData(r engine.Random) {
 	const hold = time.Hour
-	t := newTimeline(r, oneOf(r, 3, 4), 3, codec.ServedFormat)
+	t := newTimelineWithMessage(r, oneOf(r, 3, 4), 3, codec.ServedFormat)
 	t.story = "the cluster started with --hold-expiry on data of the previous release, and one node was late"
-	t.call(&wire.CreateQueueRequest{QueueName: "q"})
-	t.send()
 
 	for _, n := range t.nodes {
 		n.config.Format = codec.NewestFormat
@@ -46,9 +44,7 @@ var upgradeOrders = [][]int{{0, 1, 2}, {2, 1, 0}, {1, 0, 2}}
 // upgradeWithHold adds --hold-expiry in a rolling upgrade. The shard must serve throughout.
 func upgradeWithHold(r engine.Random, order []int) {
 	const hold = time.Hour
-	t := newTimeline(r, 3, 3, codec.ServedFormat)
-	t.call(&wire.CreateQueueRequest{QueueName: "q"})
-	t.send()
+	t := newTimelineWithMessage(r, 3, 3, codec.ServedFormat)
 	t.now += defaultRetention - hold/2
 
 	for _, i := range order {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node/replica"
 	"sqsd/sim/internal/engine"
 	"sqsd/wire"
@@ -50,20 +51,14 @@ func (t *failoverScenario) degrade(leader *process, shard int) bool {
 func (t *failoverScenario) bootWithWrongClock(wrong *process, r engine.Random) bool {
 	w := t.world
 	w.faults.addressesFixed = true
-	for _, p := range w.cluster() {
-		p.crash("power loss")
-	}
+	cutPower(w.cluster())
 
 	skew := oneOf[time.Duration](r, -1, 1) * r.Duration(time.Minute, maxWrongClock)
 	w.injectUnscripted(FaultEvent{Kind: faultBadClock, Node: wrong.id, Skew: skew, Duration: time.Minute})
 	w.Until(w.Now()+2*time.Second, nil)
 
 	late := oneOf(r, t.waiting...)
-	for _, p := range w.cluster() {
-		if p != late {
-			p.start()
-		}
-	}
+	startAll(lists.Filter(w.cluster(), func(p *process) bool { return p != late }))
 	w.Until(w.Now()+w.plan.electionRound(), nil)
 	t.write(wrong, nil)
 	w.Until(w.Now()+w.plan.electionRound(), nil)

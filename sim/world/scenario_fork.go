@@ -1,7 +1,6 @@
 package world
 
 import (
-	"fmt"
 	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -45,9 +44,7 @@ func (t *failoverScenario) forkLog(p *process, shard int) bool {
 		terms := w.seen.Log.Terms[shard]
 		return terms[len(terms)-1] > common.Term
 	}
-	if !w.Until(w.Now()+recoveryTime, replaced) {
-		engine.Violate(model.Live, "", "%v has no leader %v after the crash of node %d", model.Shard(shard), recoveryTime, p.id)
-	}
+	w.expectWithin(recoveryTime, replaced, "%v has no leader %v after the crash of node %d", model.Shard(shard), recoveryTime, p.id)
 
 	end := uint64(len(w.seen.Log.Terms[shard]) + r.Between(20, 50))
 	keepsLog := returns && w.plan.cluster.checkpoint >= 1<<20
@@ -64,7 +61,7 @@ func (t *failoverScenario) forkLog(p *process, shard int) bool {
 		forgedBoot = p.forgeOtherLeader(common)
 	}
 	if forgedBoot == 0 {
-		p.commitEmptyEntries(id, common, end)
+		p.commitEmptyEntries(common, end)
 	}
 	if rejoins && p.rejoinForked(common, r.Chance(50)) {
 		return true
@@ -103,16 +100,14 @@ func (p *process) rejoinForked(common replica.Status, commitLags bool) bool {
 	corruption.Lasting = true
 	p.disk.State.Corruption = corruption
 	p.loss = &dataLoss{expected: disk.ErrCorrupt, abandoned: true}
+
 	p.start()
 	w.operator.awaitEnd(func() string {
 		if p.loss.rejoined && p.quarantine == nil {
 			engine.Violate(model.OneBadNode, "", "node %d has deleted its quarantined replica of %v, whose committed entries the leader lacks",
 				p.id, model.Shard(common.Shard))
 		}
-		if !p.loss.rejoined || !p.metadata.KeepQuarantine {
-			return fmt.Sprintf("node %d has not rejoined and marked its forked data as kept", p.id)
-		}
-		return ""
+		return unless(p.loss.rejoined && p.metadata.KeepQuarantine, "node %d has not rejoined and marked its forked data as kept", p.id)
 	})
 
 	awaitRejoined(w)
@@ -121,11 +116,8 @@ func (p *process) rejoinForked(common replica.Status, commitLags bool) bool {
 }
 
 // commitEmptyEntries extends the applied log of a stopped replica up to end.
-func (p *process) commitEmptyEntries(shard topology.ShardID, s replica.Status, end uint64) {
-	log, _, err := nodestore.OpenLog(shard, p.disk.Log.Durable(), 0, codec.NextFormat)
-	if err != nil {
-		engine.Violate(model.Durable, "", "cannot read the log of node %d: %v", p.id, err)
-	}
+func (p *process) commitEmptyEntries(s replica.Status, end uint64) {
+	log := p.durableLog(s.Shard)
 
 	var b disk.Batch
 	for index := s.Applied + 1; index <= end; index++ {
@@ -140,8 +132,7 @@ func (p *process) commitEmptyEntries(shard topology.ShardID, s replica.Status, e
 func (p *process) forgeOtherLeader(s replica.Status) (boot uint64) {
 	all := commandsIn(p.disk.Log.Durable(), s.Shard)
 	nextTerm := slices.IndexFunc(p.world.seen.Log.Terms[s.Shard], func(term uint64) bool { return term > s.Term })
-	log, _, err := nodestore.OpenLog(s.Shard, p.disk.Log.Durable(), 0, codec.NextFormat)
-	if err != nil || len(all) == 0 || all[len(all)-1].GetIndex() != uint64(nextTerm-1) {
+	if len(all) == 0 || all[len(all)-1].GetIndex() != uint64(nextTerm-1) {
 		return 0
 	}
 
@@ -151,7 +142,8 @@ func (p *process) forgeOtherLeader(s replica.Status) (boot uint64) {
 	header.Boot++
 
 	var b disk.Batch
-	log.Append(&b, []*raftpb.Entry{{Index: last.Index, Term: last.Term, Data: append(codec.Append(nil, &header), commands...)}})
+	forged := &raftpb.Entry{Index: last.Index, Term: last.Term, Data: append(codec.Append(nil, &header), commands...)}
+	p.durableLog(s.Shard).Append(&b, []*raftpb.Entry{forged})
 	p.disk.Log.Tamper(&b)
 	return header.Boot
 }
@@ -159,8 +151,8 @@ func (p *process) forgeOtherLeader(s replica.Status) (boot uint64) {
 // forgetCommit makes a stopped replica's forgotten entries look uncommitted, and ends them with a copy of an earlier command, if the log
 // has one. The replica must not run again.
 func (p *process) forgetCommit(s replica.Status) {
-	log, _, err := nodestore.OpenLog(s.Shard, p.disk.Log.Durable(), 0, codec.NextFormat)
-	if all := commandsIn(p.disk.Log.Durable(), s.Shard); err == nil && len(all) > 0 {
+	log := p.durableLog(s.Shard)
+	if all := commandsIn(p.disk.Log.Durable(), s.Shard); len(all) > 0 {
 		var b disk.Batch
 		log.Append(&b, []*raftpb.Entry{{Index: new(log.Last() + 1), Term: &s.Term, Data: all[len(all)-1].Data}})
 		log.SetHardState(&b, &raftpb.HardState{Term: &s.Term, Vote: log.HardState().Vote, Commit: &s.Applied})

@@ -67,8 +67,7 @@ func (t *failoverScenario) keepSending(r engine.Random, nodes []*process) (stop 
 	var send func()
 	send = func() {
 		if !stopped {
-			ref := refTo(t.queue)
-			t.client.sendTo(oneOf(r, nodes...).id, &wire.SendMessageRequest{QueueRef: ref, NewMessage: wire.NewMessage{MessageBody: "m"}}, func() {})
+			t.client.sendTo(oneOf(r, nodes...).id, sendRequest(t.queue, "m"), nil)
 			w.After(r.Spread(400*time.Millisecond), send)
 		}
 	}

@@ -162,10 +162,8 @@ func (t *importScenario) importAsLegacy(ctx context.Context, at *process, messag
 		cmd.Transfers = append(cmd.Transfers, transfer)
 	}
 
-	if _, err := at.daemon.Host.DoWithRetry(ctx, topology.ShardID(cmd.To), cmd); err != nil {
-		return err
-	}
-	return nil
+	_, err := at.daemon.Host.DoWithRetry(ctx, topology.ShardID(cmd.To), cmd)
+	return asError(err)
 }
 
 // expect imports the file at any node. It must report one problem or warning for each phrase, and no others.

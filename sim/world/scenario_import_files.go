@@ -48,9 +48,7 @@ func (t fileScenario) restore(s backup.Selection, h backup.Header, q queue.Backu
 
 	file := sealBackup(lines, backup.Summary{Queues: 1, Messages: len(messages)})
 	got, err := backup.Restore(context.Background(), t.nodes[0].importTarget(), s, bytes.NewReader(file))
-	if err != nil {
-		engine.Violate(model.Durable, "", "the import of queue %s failed: %v", q.Name, err)
-	}
+	engine.NoError(err, model.Durable, "the import of queue %s failed", q.Name)
 	return got
 }
 

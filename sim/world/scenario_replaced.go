@@ -1,13 +1,10 @@
 package world
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
-	"sqsd/model"
 	"sqsd/node/replica"
-	"sqsd/sim/internal/engine"
 )
 
 // Machines die one after the other until three are left. The cluster replaces their replicas, but no operator removes them. The three
@@ -37,10 +34,7 @@ func outliveMachines(w *World) bool {
 		crashForOutage(dead)
 		w.operator.awaitEnd(func() string {
 			hasReplica := func(group int) bool { return w.seen.Members.Of[group].IsMember(dead.metadata.Node) }
-			if slices.ContainsFunc(w.groups(), hasReplica) {
-				return fmt.Sprintf("node %d is down and still has a replica", dead.id)
-			}
-			return ""
+			return unless(!slices.ContainsFunc(w.groups(), hasReplica), "node %d is down and still has a replica", dead.id)
 		})
 	}
 
@@ -68,9 +62,7 @@ func outliveMachines(w *World) bool {
 
 // coldStart starts some machines after a power loss, and waits until they have confirmed their time and their settings.
 func coldStart(w *World, machines ...*process) {
-	for _, p := range machines {
-		p.crash("power loss")
-	}
+	cutPower(machines)
 
 	w.Until(w.Now()+2*time.Second, nil)
 	for _, p := range machines {
@@ -80,9 +72,7 @@ func coldStart(w *World, machines ...*process) {
 
 	for _, p := range machines {
 		isCertain := func() bool { return p.isCertainOfSettings() && !p.member(0).replica.Status().MinorityTime }
-		if !w.Until(w.Now()+recoveryTime, isCertain) {
-			engine.Violate(model.Live, "", "node %d doubts its time or its access keys, because it waits for replaced machines", p.id)
-		}
+		w.expectWithin(recoveryTime, isCertain, "node %d doubts its time or its access keys, because it waits for replaced machines", p.id)
 	}
 }
 
@@ -94,10 +84,8 @@ func scaleInToOneNode(w *World) {
 	coldStart(w, nodes...)
 
 	w.operator.awaitEnd(func() string {
-		if voters := w.seen.Members.Of[0].Voters; len(voters) > 1 {
-			return fmt.Sprintf("shard 0 has voters %v, although all running nodes have --replicas 1", voters)
-		}
-		return ""
+		voters := w.seen.Members.Of[0].Voters
+		return unless(len(voters) <= 1, "shard 0 has voters %v, although all running nodes have --replicas 1", voters)
 	})
 
 	for _, p := range nodes[1:] {

@@ -83,12 +83,7 @@ func (s *roleScenario) trust(at *process, subjects ...string) {
 	mustSucceed(at, "role set", func(ctx context.Context, at *process) error { return storeUsers(ctx, at, string(document)) })
 }
 
-func refreshUsers(ctx context.Context, at *process) error {
-	if err := at.users.Refresh(ctx); err != nil { // a nil *wire.Error is not a nil error
-		return err
-	}
-	return nil
-}
+func refreshUsers(ctx context.Context, at *process) error { return asError(at.users.Refresh(ctx)) }
 
 // exchange starts a session at a node, if the role that it knows trusts the subject.
 func (s *roleScenario) exchange(p *process, subject string) (_ roles.Credentials, isTrusted bool) {

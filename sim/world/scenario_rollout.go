@@ -131,16 +131,12 @@ func (o *rolloutScenario) restartWithFullDisk(p *process) {
 // coldStart starts the other nodes only after "systemctl start" has returned on the first.
 func (o *rolloutScenario) coldStart() {
 	w := o.world
-	for _, p := range w.cluster() {
-		p.crash("power loss")
-	}
+	cutPower(w.cluster())
 
 	o.systemd = true
 	w.cluster()[0].start()
 	o.awaitSignal(w.cluster()[0], signalDelay, "its start without peers")
-	for _, p := range w.cluster() {
-		p.start()
-	}
+	startAll(w.cluster())
 	w.balancer.awaitReady()
 }
 
@@ -149,9 +145,7 @@ func (o *rolloutScenario) signals(p *process) bool {
 }
 
 func (o *rolloutScenario) awaitSignal(p *process, limit time.Duration, after string) {
-	if w := o.world; !w.Until(w.Now()+limit, func() bool { return o.signals(p) }) {
-		engine.Violate(model.Live, "", "a rollout still waits for node %d, %v after %s", p.id, limit, after)
-	}
+	o.world.expectWithin(limit, func() bool { return o.signals(p) }, "a rollout still waits for node %d, %v after %s", p.id, limit, after)
 }
 
 // committed returns the last committed index of each group.

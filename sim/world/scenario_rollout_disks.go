@@ -38,8 +38,7 @@ func (o *rolloutScenario) replaceDisks() {
 	first := len(w.clients.history)
 	o.keepWriting(func(p *process) {
 		n := w.clients.numbers
-		message := wire.NewMessage{MessageBody: fmt.Sprint("rollout ", n)}
-		o.client.sendTo(p.id, &wire.SendMessageRequest{QueueRef: queues[n%len(queues)].ref(), NewMessage: message}, func() {})
+		o.client.sendTo(p.id, sendRequest(queues[n%len(queues)].queue, fmt.Sprint("rollout ", n)), nil)
 	})
 
 	for _, p := range w.cluster() {

@@ -75,9 +75,7 @@ func interruptSnapshot(r engine.Random) {
 	}
 
 	t.awaitSnapshots(t.nodes, 2*backlogMessages*time.Second)
-	if t.snapshots != 1 && receiver.replica.Status().Term == term {
-		engine.Violate(model.Live, "", "a leader began %d snapshots, want one: %s", t.snapshots, t.story)
-	}
+	t.violateIf(t.snapshots != 1 && receiver.replica.Status().Term == term, model.Live, "a leader began %d snapshots, want one", t.snapshots)
 }
 
 // competeForDisk lets two nodes of five return, and need snapshots of two shards. Their disks have space for one at a time. The snapshots
@@ -108,12 +106,8 @@ func competeForDisk(r engine.Random, quorumWaits bool) {
 	second[3].muted, second[4].muted = false, false
 	t.run(2 * time.Second)
 
-	if second[3].replica.Status().MissingSpace == 0 {
-		engine.Violate(model.Live, "", "a snapshot counts on the space that another one needs: %s", t.story)
-	}
-	if used() >= before+backlogBody {
-		engine.Violate(model.Live, "", "a replica stored a chunk of a snapshot that does not fit: %s", t.story)
-	}
+	t.violateIf(second[3].replica.Status().MissingSpace == 0, model.Live, "a snapshot counts on the space that another one needs")
+	t.violateIf(used() >= before+backlogBody, model.Live, "a replica stored a chunk of a snapshot that does not fit")
 
 	if quorumWaits {
 		second[slices.IndexFunc(second, func(n *timelineNode) bool { return !n.replica.Status().Leading })].muted = true
@@ -127,9 +121,7 @@ func competeForDisk(r engine.Random, quorumWaits bool) {
 func (n *timelineNode) storeBacklog(queue string) {
 	n.call(&wire.CreateQueueRequest{QueueName: queue})
 	for range backlogMessages {
-		m := wire.NewMessage{MessageBody: strings.Repeat("b", backlogBody)}
-		send := &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: queue}, NewMessage: m}
-		n.replica.Submit(&replica.Call{Request: send, Done: func(replica.Result) {}})
+		n.replica.Submit(&replica.Call{Request: sendRequest(queue, strings.Repeat("b", backlogBody)), Done: func(replica.Result) {}})
 	}
 	n.timeline.run(time.Second)
 }
@@ -162,8 +154,6 @@ func (t *timeline) awaitSnapshots(shard []*timelineNode, limit time.Duration) {
 	want := shard[0].replica.Status().Applied
 	hasCaughtUp := func(n *timelineNode) bool { return n.replica.Status().Applied >= want }
 	for end := t.now + limit; !slices.ContainsFunc(shard[t.quorum:], hasCaughtUp); t.run(time.Second) {
-		if t.now > end {
-			engine.Violate(model.Live, "", "no node has caught up with %v within %v: %s", model.Shard(shard[0].config.Shard), limit, t.story)
-		}
+		t.violateIf(t.now > end, model.Live, "no node has caught up with %v within %v", model.Shard(shard[0].config.Shard), limit)
 	}
 }

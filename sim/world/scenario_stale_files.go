@@ -63,9 +63,8 @@ func runStaleFilesScenario(w *World) {
 		stale.checkIgnoresQueueFile()
 	}
 
-	if !w.Until(deadline, stale.trustsItsProfiles) {
-		engine.Violate(model.Live, "", "node %d does not serve %v after its start with stale files", stale.id, recoveryTime)
-	}
+	w.expectWithin(deadline-w.Now(), stale.trustsItsProfiles, "node %d does not serve %v after its start with stale files", stale.id,
+		recoveryTime)
 
 	stale.checkIgnores(oldFiles)
 	w.Until(w.Now()+time.Second, nil) // its own vote has been counted by then
@@ -76,9 +75,7 @@ func runStaleFilesScenario(w *World) {
 // startPartitioned starts nodes with stale files, and lets them reach only each other for a while.
 func startPartitioned(w *World, stale []*process) {
 	w.injectUnscripted(FaultEvent{Kind: faultPartition, Node: stale[0].id, Side: machineIDs(stale[1:]), Duration: 2 * voteTime})
-	for _, p := range stale {
-		p.start()
-	}
+	startAll(stale)
 	w.probe(probeStaleMinority)
 }
 
@@ -97,9 +94,8 @@ func editAllFiles(w *World, nodes []*process, f editedFiles) {
 		p.editFiles(f)
 	}
 	for _, p := range nodes {
-		if !w.Until(w.Now()+recoveryTime, func() bool { return p.daemon.Settings.View().MayApplyQueueFile(true) }) {
-			engine.Violate(model.Live, "", "node %d does not use its files %v after a majority got them", p.id, recoveryTime)
-		}
+		usesFiles := func() bool { return p.daemon.Settings.View().MayApplyQueueFile(true) }
+		w.expectWithin(recoveryTime, usesFiles, "node %d does not use its files %v after a majority got them", p.id, recoveryTime)
 	}
 }
 

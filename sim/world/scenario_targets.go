@@ -100,11 +100,8 @@ func newTargetsScenario(r engine.Random) *targetsScenario {
 	t.story = fmt.Sprintf("the shards were %v", t.states)
 
 	for shard, state := range t.states {
-		c := replica.DefaultConfig()
+		c := timelineConfig(len(t.states), 1, 2, 3)
 		c.Shard = topology.ShardID(shard)
-		c.Shards = len(t.states)
-		c.Peers = []topology.NodeID{1, 2, 3}
-		c.Account, c.Region = account, region
 		if state == olderShard {
 			c.Format = codec.ServedFormat
 		}
@@ -143,14 +140,10 @@ func (t *targetsScenario) do(req wire.Request) wire.Response {
 	t.settle()
 
 	for end := t.now + recoveryTime; result == nil; t.run(n.config.Tick) {
-		if t.now > end {
-			engine.Violate(model.Live, "", "%s gets no response: %s", req.Action(), t.story)
-		}
+		t.violateIf(t.now > end, model.Live, "%s gets no response", req.Action())
 	}
 
-	if result.Err != nil {
-		engine.Violate(model.Live, "", "%s is not served (%v): %s", req.Action(), result.Err, t.story)
-	}
+	t.violateIf(result.Err != nil, model.Live, "%s is not served (%v)", req.Action(), result.Err)
 	return result.Response
 }
 
@@ -165,7 +158,7 @@ func (t *targetsScenario) typed(fifoAttribute string, attributes wire.Pairs) wir
 func (t *targetsScenario) createQueue(shard int, like, deadLetterQueue string) string {
 	var attributes wire.Pairs
 	if deadLetterQueue != "" {
-		attributes = attributes.With(wire.AttrRedrivePolicy, `{"deadLetterTargetArn":"`+arnOf(deadLetterQueue)+`","maxReceiveCount":1}`)
+		attributes = attributes.With(wire.AttrRedrivePolicy, redriveAtOnce(deadLetterQueue))
 	}
 	name := t.nameIn(shard, wire.Resource{Name: like})
 	t.do(&wire.CreateQueueRequest{QueueName: name, Attributes: t.typed(wire.AttrFIFOQueue, attributes)})
@@ -289,7 +282,5 @@ func (t *targetsScenario) checkHolds(queue string, want []string) {
 	if !wire.IsFIFO(queue) {
 		slices.Sort(got)
 	}
-	if !slices.Equal(got, want) {
-		engine.Violate(model.AtomicMoves, "", "queue %s has the messages %q, want %q: %s", queue, got, want, t.story)
-	}
+	t.violateIf(!slices.Equal(got, want), model.AtomicMoves, "queue %s has the messages %q, want %q", queue, got, want)
 }

@@ -95,17 +95,13 @@ func (t *failoverScenario) shareCluster() bool {
 }
 
 func (s *teamsScenario) createQueues() {
-	redrive := `{"deadLetterTargetArn":"` + arnOf(s.deadLetters) + `","maxReceiveCount":1}`
 	for _, name := range []string{s.deadLetters, spareQueue, healthyQueue, backlogQueue, failingQueue} {
 		s.accept(s.creation(name))
 	}
 
-	s.accept(&wire.SetQueueAttributesRequest{
-		QueueRef: refTo(failingQueue), Attributes: wire.Pairs{{Name: wire.AttrRedrivePolicy, Value: redrive}},
-	})
-	for _, pair := range [][2]string{{failingTopic, failingQueue}, {healthyTopic, healthyQueue}} {
-		s.createTopic(pair[0], pair[1], nil)
-	}
+	s.accept(setAttribute(failingQueue, wire.AttrRedrivePolicy, redriveAtOnce(s.deadLetters)))
+	s.createTopic(failingTopic, failingQueue, nil)
+	s.createTopic(healthyTopic, healthyQueue, nil)
 }
 
 func (s *teamsScenario) createTopic(name, subscriber string, attributes wire.Pairs) {

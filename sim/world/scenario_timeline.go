@@ -53,6 +53,13 @@ type timelineNode struct {
 	muted    bool // its frames are lost
 }
 
+// violateIf ends the run if something is wrong. The text of the violation ends with the story.
+func (t *timeline) violateIf(isWrong bool, g model.Guarantee, format string, args ...any) {
+	if isWrong {
+		engine.Violate(g, "", format+": %s", append(args, t.story)...)
+	}
+}
+
 // checkRetention checks that the messages last for their retention period, and at most late beyond it.
 func (t *timeline) checkRetention(late time.Duration) {
 	for range 8 {
@@ -60,9 +67,7 @@ func (t *timeline) checkRetention(late time.Duration) {
 		t.now += t.random.Duration(0, day)
 	}
 	t.now += defaultRetention + late
-	if t.count() > 0 {
-		engine.Violate(model.MonotonicTime, "", "messages never expire: %s", t.story)
-	}
+	t.violateIf(t.count() > 0, model.MonotonicTime, "messages never expire")
 }
 
 func newTimeline(r engine.Random, nodes, voters int, format codec.Format) *timeline {
@@ -76,12 +81,9 @@ func openTimeline(r engine.Random, nodes, voters int, format codec.Format) *time
 	t := &timeline{random: r, now: time.Second, quorum: topology.NodeID(voters/2 + 1)}
 	ids := []topology.NodeID{1, 2, 3, 4, 5}[:nodes]
 	for _, id := range ids {
-		c := replica.DefaultConfig()
+		c := timelineConfig(2, ids[:voters]...)
 		c.Node = id
-		c.Shards = 2
-		c.Peers = ids[:voters]
 		c.Join = int(id) > voters
-		c.Account, c.Region = account, region
 		c.Format = format
 		c.KnownNodes = func() []topology.NodeID { return ids }
 		c.ExpectedNodes = c.KnownNodes
@@ -89,6 +91,24 @@ func openTimeline(r engine.Random, nodes, voters int, format codec.Format) *time
 		c.ClusterFormat = t.clusterFormat
 		t.addNode(c)
 	}
+	return t
+}
+
+// timelineConfig returns the configuration of the first voter of shard 0.
+func timelineConfig(shards int, voters ...topology.NodeID) replica.Config {
+	c := replica.DefaultConfig()
+	c.Node = voters[0]
+	c.Shards = shards
+	c.Peers = voters
+	c.Account, c.Region = account, region
+	return c
+}
+
+// newTimelineWithMessage returns a timeline whose queue has one message.
+func newTimelineWithMessage(r engine.Random, nodes, voters int, format codec.Format) *timeline {
+	t := newTimeline(r, nodes, voters, format)
+	t.call(&wire.CreateQueueRequest{QueueName: "q"})
+	t.send()
 	return t
 }
 
@@ -143,23 +163,16 @@ func (n *timelineNode) call(req wire.Request) (result replica.Result) {
 	t := n.timeline
 	n.replica.Submit(&replica.Call{Request: req, Done: func(r replica.Result) { result = r }})
 	t.run(2 * time.Second)
-	if result.Response == nil {
-		engine.Violate(model.Live, "", "%s is not served (%v): %s", req.Action(), result.Err, t.story)
-	}
+	t.violateIf(result.Response == nil, model.Live, "%s is not served (%v)", req.Action(), result.Err)
 	return result
 }
 
 func (t *timeline) send() {
 	t.sentAt = append(t.sentAt, t.now)
-	at := t.call(plainSend()).At
+	at := t.call(sendRequest("q", "m")).At
 	t.servedAlone = t.servedAlone || t.cutOff || len(t.nodes) == 1
-	if off := time.Duration(at.Time-Epoch)*time.Millisecond - t.now; !t.servedAlone && abs(off) > 3*time.Second {
-		engine.Violate(model.OneBadNode, "", "queue time is off by %v, although most clocks are right: %s", off, t.story)
-	}
-}
-
-func plainSend() wire.Request {
-	return &wire.SendMessageRequest{QueueRef: wire.QueueRef{Name: "q"}, NewMessage: wire.NewMessage{MessageBody: "m"}}
+	off := time.Duration(at.Time-Epoch)*time.Millisecond - t.now
+	t.violateIf(!t.servedAlone && abs(off) > 3*time.Second, model.OneBadNode, "queue time is off by %v, although most clocks are right", off)
 }
 
 func (t *timeline) count() int { return t.nodes[0].count("q") }
@@ -173,16 +186,15 @@ func (n *timelineNode) count(queue string) int {
 
 // checkKept counts the messages, which expire in the order of their sends. Clock errors below a minute are not compensated.
 func (t *timeline) checkKept() {
-	if lost := len(t.sentAt) - t.count(); lost > 0 && t.now-t.sentAt[lost-1] < defaultRetention-time.Minute {
-		engine.Violate(model.Durable, "", "a message expired within %v of its send: %s", t.now-t.sentAt[lost-1], t.story)
+	if lost := len(t.sentAt) - t.count(); lost > 0 {
+		age := t.now - t.sentAt[lost-1]
+		t.violateIf(age < defaultRetention-time.Minute, model.Durable, "a message expired within %v of its send", age)
 	}
 }
 
 // checkHeld checks that --hold-expiry has kept a message.
 func (t *timeline) checkHeld() {
-	if t.count() == 0 {
-		engine.Violate(model.Durable, "", "a message expired during the hold: %s", t.story)
-	}
+	t.violateIf(t.count() == 0, model.Durable, "a message expired during the hold")
 }
 
 func (n *timelineNode) start() {
@@ -237,13 +249,7 @@ func (*timelineNode) Debugf(topology.ShardID, string, ...any) {}
 // newServerWithLead returns a single-node server with one shard, whose clock has been ahead.
 func newServerWithLead(r engine.Random, lead time.Duration) *timeline {
 	t := &timeline{random: r, now: time.Second, quorum: 1, wrong: lead, story: fmt.Sprintf("a server whose clock was %v ahead", lead)}
-	c := replica.DefaultConfig()
-	c.Node = 1
-	c.Shards = 1
-	c.Peers = []topology.NodeID{1}
-	c.Account, c.Region = account, region
-	c.Format = codec.NewestFormat
-	t.addNode(c)
+	t.addNode(timelineConfig(1, 1))
 	t.awaitLeader()
 	t.call(&wire.CreateQueueRequest{QueueName: "early"})
 	t.wrong = 0

@@ -79,9 +79,8 @@ func holdAfterLateUpgrade(r engine.Random) {
 // expectFormat leaves time for an election and an upgrade, and then checks the format at the first voter.
 func (t *timeline) expectFormat(want codec.Format) {
 	t.run(8 * time.Second)
-	if got := t.nodes[0].replica.Status().Format; got != want {
-		engine.Violate(model.Live, "", "the shard has format %d, want %d: %s", got, want, t.story)
-	}
+	got := t.nodes[0].replica.Status().Format
+	t.violateIf(got != want, model.Live, "the shard has format %d, want %d", got, want)
 }
 
 // clusterFormat is what the node registry would say about the nodes outside the shard.

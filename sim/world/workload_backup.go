@@ -142,31 +142,19 @@ func (b *backups) run(p *process, kind backupKind, then func(error)) {
 	})
 }
 
-// committedState is what a shard has committed when a backup begins.
+// committedState is what the shards have committed when a backup begins.
 type committedState struct {
-	end       model.Position
-	rollbacks int // the total over all shards
+	ends      []model.Position // by shard
+	rollbacks int
 }
 
-func (b *backups) committed() []committedState {
-	w := b.world
-	log := w.seen.Log
-	all := make([]committedState, w.plan.cluster.shards)
-	for shard := range all {
-		all[shard] = committedState{
-			end:       log.Position(replica.Position{Shard: topology.ShardID(shard), Index: uint64(max(1, len(log.Terms[shard])) - 1)}),
-			rollbacks: log.Rollbacks,
-		}
+func (b *backups) committed() committedState {
+	log := b.world.seen.Log
+	c := committedState{rollbacks: log.Rollbacks}
+	for shard := range topology.ShardID(b.world.plan.cluster.shards) {
+		c.ends = append(c.ends, log.Position(replica.Position{Shard: shard, Index: uint64(max(1, len(log.Terms[shard])) - 1)}))
 	}
-	return all
-}
-
-// checkIncluded checks that a backup is not older than its start. The other checks take its position from the product.
-func (c committedState) checkIncluded(a *model.Backup, at model.Position, rollbacks int) {
-	if rollbacks == c.rollbacks && at.Index < c.end.Index {
-		engine.Violate(model.Durable, "", "%s has %v at index %d, but index %d was committed before it began",
-			a.Name, model.Shard(at.Shard), at.Index, c.end.Index)
-	}
+	return c
 }
 
 // viewOf names the state of a shard at a barrier.
@@ -177,7 +165,7 @@ type viewOf struct {
 
 // check reads a complete backup for the specification. It must include every shard whose split was complete when it began, and all that
 // they had committed before.
-func (b *backups) check(by *process, barrier uint64, file []byte, began time.Duration, before []committedState) {
+func (b *backups) check(by *process, barrier uint64, file []byte, began time.Duration, before committedState) {
 	w := b.world
 	w.probe(probeBackupComplete)
 	w.on.acknowledged.Publish("sqsd backup")
@@ -186,22 +174,22 @@ func (b *backups) check(by *process, barrier uint64, file []byte, began time.Dur
 	a, err := readBackup(file)
 	a.Name = fmt.Sprintf("backup %d", barrier)
 	a.IsOnline = true
-	if err != nil {
-		engine.Violate(model.NoSilentCorruption, "", "cannot read %s: %v", a.Name, err)
-	}
+	engine.NoError(err, model.NoSilentCorruption, "cannot read %s", a.Name)
 
 	for shard := range topology.ShardID(w.shards()) {
 		at, included := b.views[viewOf{shard, barrier}]
 		if slices.Contains(a.Missing, uint32(shard)) {
 			b.checkMissing(by, &a, int(shard), began)
-			if b.committed()[shard].end != before[shard].end { // the end of its log may depend on what followed the barrier
+			if b.committed().ends[shard] != before.ends[shard] { // the end of its log may depend on what followed the barrier
 				return
 			}
 			w.probe(probePartialBackup)
-			at = before[shard].end
+			at = before.ends[shard]
 			included = true
-		} else if included {
-			before[shard].checkIncluded(&a, at, w.seen.Log.Rollbacks)
+		} else if included && w.seen.Log.Rollbacks == before.rollbacks && at.Index < before.ends[shard].Index {
+			// The other checks take the backup's position from the product.
+			engine.Violate(model.Durable, "", "%s has %v at index %d, but index %d was committed before it began",
+				a.Name, model.Shard(shard), at.Index, before.ends[shard].Index)
 		}
 		if !included && w.splits.settled[shard] <= began {
 			engine.Violate(model.Durable, "", "%s is reported as complete, but lacks %v", a.Name, model.Shard(shard))
@@ -283,11 +271,10 @@ func readBackup(file []byte) (a model.Backup, err error) {
 	return a, err
 }
 
-// readMachines exports the state machines of all shards, and returns the content of the export.
-func readMachines(all []*queue.Machine) (model.Backup, error) {
+// readExport writes a backup of some state, and returns its content.
+func readExport(part backup.Part) (model.Backup, error) {
 	var file bytes.Buffer
-	parts := []backup.Part{backup.Local(all, nil)}
-	if _, err := backup.Write(&file, backup.Header{}, parts, backup.Options{}); err != nil {
+	if _, err := backup.Write(&file, backup.Header{}, []backup.Part{part}, backup.Options{}); err != nil {
 		return model.Backup{}, err
 	}
 	return readBackup(file.Bytes())
@@ -412,7 +399,5 @@ func (r *repositories) prune(dir repository.Memory) {
 }
 
 func checkRepository(err error) {
-	if err != nil {
-		engine.Violate(model.NoSilentCorruption, "", "incremental backups are unusable: %v", err)
-	}
+	engine.NoError(err, model.NoSilentCorruption, "incremental backups are unusable")
 }

@@ -254,14 +254,7 @@ func (d *disaster) finish() {
 		return
 	}
 
-	awaitRecovery := func() {
-		o.awaitEnd(func() string {
-			if d.running {
-				return "sqsd recover has not finished"
-			}
-			return ""
-		})
-	}
+	awaitRecovery := func() { o.awaitEnd(func() string { return unless(!d.running, "sqsd recover has not finished") }) }
 
 	awaitRecovery()
 	d.respond() // a delayed request may have fenced a node that had returned

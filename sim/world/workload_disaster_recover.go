@@ -218,9 +218,7 @@ func checkQuorumIsLost(w *World, survivor *process, shard topology.ShardID) {
 
 func (p *process) durableLog(shard topology.ShardID) *shardstore.Log {
 	log, _, err := shardstore.OpenLog(shard, p.disk.Log.Durable(), 0, codec.NewestFormat)
-	if err != nil {
-		engine.Violate(model.NoSilentCorruption, "", "cannot read the log of node %d, %v: %v", p.id, model.Shard(shard), err)
-	}
+	engine.NoError(err, model.NoSilentCorruption, "cannot read the log of node %d, %v", p.id, model.Shard(shard))
 	return log
 }
 

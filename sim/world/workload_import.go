@@ -235,10 +235,7 @@ func (all *imports) finish() {
 	}
 
 	all.world.operator.awaitEndOfWork(work, func() string {
-		if slices.ContainsFunc(all.jobs, isRunning) {
-			return "an import has not finished"
-		}
-		return ""
+		return unless(!slices.ContainsFunc(all.jobs, isRunning), "an import has not finished")
 	})
 }
 
@@ -378,9 +375,7 @@ func (i *importJob) setFile(lines []byte, end backup.Summary, err error) {
 	if i.usesWrongFiles() {
 		i.file = foreignBackup(lines, end)
 	}
-	if err != nil {
-		engine.Violate(model.NoSilentCorruption, "", "cannot copy the latest backup: %v", err)
-	}
+	engine.NoError(err, model.NoSilentCorruption, "cannot copy the latest backup")
 }
 
 func isImported(queue string) bool { return strings.HasPrefix(queue, importPrefix) }

@@ -1,8 +1,6 @@
 package world
 
 import (
-	"fmt"
-	"net/netip"
 	"slices"
 	"strconv"
 	"time"
@@ -34,17 +32,6 @@ var keptWorkload = workload{
 
 // canKeep reports whether the run has kept messages, and its format allows them by now.
 func (w *World) canKeep() bool { return w.plan.work.keeps && w.upgradeIsKnown() }
-
-// nameDeleter adds to a delete what the front end knows of its caller.
-func (c *client) nameDeleter(req wire.Request) {
-	switch req.(type) {
-	case *wire.DeleteMessageRequest, *wire.DeleteMessageBatchRequest:
-		req.By().Address = netip.AddrFrom4([4]byte{10, 0, 0, byte(c.id)})
-		if c.identity() != "" {
-			req.By().UserID = fmt.Sprint("user-", c.id)
-		}
-	}
-}
 
 // keptFollowUp returns the next request of a client that deletes a message, finds it and restores it, or nil. It may repeat an undelete
 // or use an earlier peek, and may forget to pause a FIFO queue.

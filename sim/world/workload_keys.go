@@ -138,7 +138,7 @@ func (l *keyRotation) create(by string) adminCommand {
 		}
 
 		shards := at.daemon.Host.Shards()
-		behind, err := at.users.Change(ctx, func(now queue.Users) (queue.Users, *wire.Error) {
+		err := changeUsers(ctx, at, func(now queue.Users) (queue.Users, *wire.Error) {
 			if now.Version >= next.Version && now != next {
 				return now, exists
 			}
@@ -149,8 +149,6 @@ func (l *keyRotation) create(by string) adminCommand {
 			return nil
 		case err != nil:
 			return err
-		case len(behind) > 0:
-			return fmt.Errorf("shards %v are behind", behind)
 		}
 
 		at.acknowledge("sqsd key create", func(*process) string { return l.unlessEnforced(next, shards) })

@@ -107,14 +107,11 @@ func checkRepair(w *World, p *process, r engine.Random) {
 		}
 		all = append(all, m)
 	}
-	if err != nil {
-		engine.Violate(model.NoSilentCorruption, "", "cannot repair the state of node %d: %v", p.id, err)
-	}
+	engine.NoError(err, model.NoSilentCorruption, "cannot repair the state of node %d", p.id)
 
 	repair := model.Repair{Quarantined: quarantined, Unreadable: old.bodies(), Checkpoints: old.checkpoints(log, len(all))}
-	if repair.Backup, err = readMachines(all); err != nil {
-		engine.Violate(model.AtomicMoves, "", "the repaired state of node %d has duplicate or missing messages: %v", p.id, err)
-	}
+	repair.Backup, err = readExport(backup.Local(all, nil))
+	engine.NoError(err, model.AtomicMoves, "the repaired state of node %d has duplicate or missing messages", p.id)
 	checkNothingDestroyed(config, log, old, &repair, len(all))
 	checkReportedLosses(p, old, log, hit)
 
@@ -223,9 +220,7 @@ func (h *holed) checkpoints(log disk.Reader, shards int) map[uint32]model.Checkp
 			return true
 		}))
 
-		if err != nil {
-			engine.Violate(model.NoSilentCorruption, "", "cannot read the intact state of shard %d: %v", shard, err)
-		}
+		engine.NoError(err, model.NoSilentCorruption, "cannot read the intact state of shard %d", shard)
 		all[uint32(shard)] = c
 	}
 	return all
@@ -239,16 +234,13 @@ func membersChanged(w *World) bool {
 
 // rebuildState repairs a state, and reads back the file of the quarantined messages.
 func rebuildState(p *process, log disk.Reader, old *holed, made offline.Store) ([]queue.Corruption, []model.BackupMessage, error) {
-	var buffer, file bytes.Buffer
+	var buffer bytes.Buffer
 	spool := backup.NewSpool(&buffer, &buffer)
 	affected, _, err := salvage.Rebuild(p.repairConfig(), log, old, made, followRepair(p, spool))
-	if err == nil {
-		_, err = backup.Write(&file, backup.Header{}, []backup.Part{spool}, backup.Options{})
-	}
 	if err != nil {
 		return affected, nil, err
 	}
-	quarantined, err := readBackup(file.Bytes())
+	quarantined, err := readExport(spool)
 	return affected, quarantined.Messages, err
 }
 
@@ -380,9 +372,7 @@ func checkBusyRepair(p *process, config replica.Config, r engine.Random) {
 	if err == nil {
 		err = m.Check()
 	}
-	if err != nil {
-		engine.Violate(model.NoSilentCorruption, "", "unreadable messages keep node %d from salvaging %v: %v", p.id, model.Shard(shard), err)
-	}
+	engine.NoError(err, model.NoSilentCorruption, "unreadable messages keep node %d from salvaging %v", p.id, model.Shard(shard))
 
 	for _, d := range affected {
 		if d.Queue == "" && d.Lost > 0 {
@@ -442,10 +432,8 @@ func checkExport(w *World, r engine.Random) {
 		return // a split has just begun
 	}
 
-	export, err := readMachines(all)
-	if err != nil {
-		engine.Violate(model.AtomicMoves, "", "cannot export the intact disks: %v", err)
-	}
+	export, err := readExport(backup.Local(all, nil))
+	engine.NoError(err, model.AtomicMoves, "cannot export the intact disks")
 	export.Name = "the export"
 	export.Barrier = w.plan.withAllShards(barrier)
 	w.backups.submit(export)

@@ -95,11 +95,9 @@ func (c *client) sendAgain(next Step) {
 	}
 
 	c.wait(c.random.Duration(0, longest), func() {
-		if c.world.clients.stopped {
-			return
+		if !c.world.clients.stopped {
+			c.begin(next, c.afterCall)
 		}
-		var op *operation
-		op = c.begin(next, func() { c.afterCall(op) })
 	})
 }
 
@@ -319,9 +317,7 @@ type failedRequest struct {
 // checkLabelled checks that a send is stored with its attempt, without which no retry could be recognized.
 func (r *retryCheck) checkLabelled(c *model.Commit) {
 	w := r.world
-	mayOmit := func(op *operation) bool {
-		return !op.client.labelsSends()
-	}
+	mayOmit := func(op *operation) bool { return !op.client.labelsSends() }
 	if sends := w.clients.sends[firstBody(c.Request)]; c.Request.By().Attempt == (wire.Attempt{}) && !slices.ContainsFunc(sends, mayOmit) {
 		engine.Violate(model.AtMostOnce, c.Request.Resource().Key(),
 			"operation %d was stored at %v without its attempt, so a retry would be stored again",

@@ -166,10 +166,8 @@ func (s *splits) grow(wanted int) adminCommand {
 
 func (s *splits) unlessAimed(wanted int) string {
 	r := s.world.seen.Registry.Latest
-	if target := max(r.Shards, s.world.plan.cluster.first()+len(r.AddedShards)); target < wanted {
-		return fmt.Sprintf("the node registry aims at %d shards instead of %d", target, wanted)
-	}
-	return ""
+	target := max(r.Shards, s.world.plan.cluster.first()+len(r.AddedShards))
+	return unless(target >= wanted, "the node registry aims at %d shards instead of %d", target, wanted)
 }
 
 // splitSteps draws the steps that ask for the later shards, at once or one after another.
@@ -405,10 +403,8 @@ func (s *splits) noteCommand(e event.Command) {
 // the periodic checks to see it.
 func (s *splits) checkFrozen(e event.Progress) {
 	if s.froze && slices.Contains(s.world.sound(), s.world.machine(e.Machine)) {
-		if err := e.State.Check(); err != nil {
-			engine.Violate(model.NoSilentCorruption, "", "node %d, %v: a queue changed while frozen for the cutover: %v", e.Machine,
-				model.Shard(e.Shard), err)
-		}
+		engine.NoError(e.State.Check(), model.NoSilentCorruption,
+			"node %d, %v: a queue changed while frozen for the cutover", e.Machine, model.Shard(e.Shard))
 	}
 	s.froze = false
 }

@@ -381,7 +381,7 @@ func (c *client) flapPolicy(ref wire.QueueRef) {
 	}
 
 	for _, policy := range slices.Repeat([]string{"", policyOf(allowTopics)}, 6) {
-		change := &wire.SetQueueAttributesRequest{QueueRef: ref, Attributes: wire.Pairs{{Name: wire.AttrPolicy, Value: policy}}}
+		change := setAttribute(ref.Name, wire.AttrPolicy, policy)
 		w.clients.urgent = append(w.clients.urgent, urgentRequest{activity: fanOut},
 			urgentRequest{draw: func(*client) wire.Request { return change }})
 	}

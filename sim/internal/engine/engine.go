@@ -34,6 +34,13 @@ func Violate(g model.Guarantee, queue, format string, args ...any) {
 	panic(Stop{model.NewViolation(model.ByMonitor, g, queue, "", format, args...)})
 }
 
+// NoError ends the run with a violation if err is not nil. Its text ends with the error.
+func NoError(err error, g model.Guarantee, format string, args ...any) {
+	if err != nil {
+		Violate(g, "", format+": %v", append(args, err)...)
+	}
+}
+
 // Catch calls f and returns the violation that ended it, or nil. Other panics propagate.
 func Catch(f func()) (v *model.Violation) {
 	defer func() {

@@ -139,9 +139,7 @@ const interruptPercent = 50
 // CheckCheckpoint removes records from copies of a checkpoint, and repairs them. Each call of open returns a new copy.
 func CheckCheckpoint(run Run, config replica.Config, open func() *store.State, r, moves engine.Random) {
 	intact, err := queue.Open(open(), config.Machine(nil))
-	if err != nil {
-		engine.Violate(model.NoSilentCorruption, "", "cannot open a checkpoint of %v: %v", model.Shard(config.Shard), err)
-	}
+	engine.NoError(err, model.NoSilentCorruption, "cannot open a checkpoint of %v", model.Shard(config.Shard))
 	if intact.Copying() != "" { // a frozen queue cannot be read
 		return
 	}
@@ -158,9 +156,8 @@ func CheckCheckpoint(run Run, config replica.Config, open func() *store.State, r
 	}
 
 	open = interruptMoves(run, config, open(), want, moves)
-	if err := checkLateOutcomes(continueCopy(config, open())); err != nil {
-		engine.Violate(model.AtomicMoves, "", "a copy of %v fails when its transfers are settled late: %v", model.Shard(config.Shard), err)
-	}
+	engine.NoError(checkLateOutcomes(continueCopy(config, open())), model.AtomicMoves,
+		"a copy of %v fails when its transfers are settled late", model.Shard(config.Shard))
 	intact, _ = queue.Open(open(), config.Machine(nil)) // it has just been opened
 	records := recordsByClass(open())
 	classes := outboxKeys + counterKeys + engine.OneOf(moves, "", "", moveTaskKeys+catalogKeys+timeKeys)

@@ -196,9 +196,7 @@ func (c *exportCopies) export(copies ...salvage.Copy) (got exported) {
 		slices.Reverse(copies)
 	}
 	e, err := salvage.Export(c.config, copies)
-	if err != nil {
-		engine.Violate(model.Durable, "", "cannot export %v: %v", model.Shard(c.config.Shard), err)
-	}
+	engine.NoError(err, model.Durable, "cannot export %v", model.Shard(c.config.Shard))
 
 	m := e.Shards[c.config.Shard].Machine
 	b, _ := queue.NewBackup(e.Machines()) // the other shards are missing
@@ -209,9 +207,7 @@ func (c *exportCopies) export(copies ...salvage.Copy) (got exported) {
 
 	got.now = m.Now()
 	got.ingested = m.Summary().Ingested
-	if m.Err() != nil {
-		engine.Violate(model.Durable, "", "cannot write the export of %v: %v", model.Shard(c.config.Shard), m.Err())
-	}
+	engine.NoError(m.Err(), model.Durable, "cannot write the export of %v", model.Shard(c.config.Shard))
 	return got
 }
 

@@ -13,7 +13,6 @@ import (
 
 	"sqsd/cmd/internal/findings"
 	"sqsd/cmd/sqssim/internal/runner"
-	"sqsd/sim/world"
 )
 
 // parse returns the sweep that a command line describes.
@@ -22,7 +21,6 @@ func parse(args []string) (*sweeping, error) {
 	s, finish := sweepFlags(flags)
 	flags.BoolVar(&s.requireProbes, "require-probes", false,
 		"fail if a sweep of this size misses a coverage probe or a pair of activities or features, or if a rate of excuses leaves its band")
-	flags.BoolFunc("require-marks", "", func(string) error { return world.Renamed("--require-marks") })
 	flags.BoolVar(&s.showProbes, "show-probes", false,
 		"print the hit count of every coverage probe, and the matrices of activities and features")
 	flags.StringVar(&s.summaryFile, "summary", "", "write a JSON summary to this `file`, after each new cause of failure and at the end")
