@@ -72,7 +72,7 @@ func (s *index) lateDuplicate(m *seenMessage) *model.Violation {
 	byReturn := slices.SortedFunc(slices.Values(m.sends), func(a, b *model.Operation) int { return cmp.Compare(a.End(), b.End()) })
 	for _, o := range byReturn[1:] {
 		if o.Call-byReturn[0].Return > spec.DedupWindow*1e6+s.h.Tolerance {
-			return violated(model.AtMostOnce, m.queue, m.id,
+			return m.violated(model.AtMostOnce,
 				"a send was deduplicated against this message %s after the original was acknowledged, "+
 					"outside the deduplication window",
 				describe.Seconds(o.Call-byReturn[0].Return)).By(byReturn[0].ID, o.ID)

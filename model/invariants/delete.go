@@ -36,8 +36,7 @@ func (s *index) deletedAndReceived(r *receipt, rest []*receipt) *model.Violation
 
 	for _, later := range rest {
 		if later.op.Call > u.op.Return && s.wasCurrent(r, u, later) {
-			return violated(model.FinalDelete, r.of.queue, r.of.id,
-				"delivered to a receive that started at %v, but its delete was acknowledged at %v",
+			return r.of.violated(model.FinalDelete, "delivered to a receive that started at %v, but its delete was acknowledged at %v",
 				model.TrueTime(later.op.Call), model.TrueTime(u.op.Return)).By(r.op.ID, u.op.ID, later.op.ID)
 		}
 	}
@@ -87,11 +86,11 @@ func (s *index) staleUse(r *receipt, u *handleUse) *model.Violation {
 	q := s.byQueue[m.queue]
 	for _, removal := range q.removals {
 		if !removal.Unknown && r.op.Return < removal.Call && removal.Return < u.op.Call && u.result == Succeeded {
-			return violated(model.StaleHandles, m.queue, m.id, "a receipt handle from an earlier queue of the same name was accepted")
+			return m.violated(model.StaleHandles, "a receipt handle from an earlier queue of the same name was accepted")
 		}
 	}
 	if !u.deleting && u.result == Succeeded && r.wasReleasedBefore(u.op.Call) {
-		return violated(model.StaleHandles, m.queue, m.id, "a receipt handle was accepted after its consumer had released the message")
+		return m.violated(model.StaleHandles, "a receipt handle was accepted after its consumer had released the message")
 	}
 
 	later := r.replacedBy(u.op.Call)
@@ -100,16 +99,15 @@ func (s *index) staleUse(r *receipt, u *handleUse) *model.Violation {
 	}
 
 	if wire.IsFIFO(m.queue) && u.deleting && u.result == Succeeded && s.removableFrom(m) > u.op.Return {
-		return violated(model.StaleHandles, m.queue, m.id,
+		return m.violated(model.StaleHandles,
 			"a delete with a stale receipt handle was accepted after operation %d had received the message again", later.op.ID)
 	}
 	if !u.deleting && u.result == Succeeded {
-		return violated(model.StaleHandles, m.queue, m.id,
-			"a visibility change with a stale receipt handle was accepted after operation %d had received the message again",
-			later.op.ID)
+		return m.violated(model.StaleHandles,
+			"a visibility change with a stale receipt handle was accepted after operation %d had received the message again", later.op.ID)
 	}
 	if u.deleting && u.code == wire.ReceiptHandleIsInvalid.Query() && len(q.removals) == 0 {
-		return violated(model.StaleHandles, m.queue, m.id, "a delete with a stale receipt handle was rejected, want success without effect")
+		return m.violated(model.StaleHandles, "a delete with a stale receipt handle was rejected, want success without effect")
 	}
 	return nil
 }
@@ -130,5 +128,5 @@ func (s *index) currentRejected(r *receipt, u *handleUse) *model.Violation {
 		return nil // the queue may have been deleted and recreated by then
 	}
 
-	return violated(model.Linearizable, m.queue, m.id, "a delete with the current receipt handle was rejected")
+	return m.violated(model.Linearizable, "a delete with the current receipt handle was rejected")
 }

@@ -103,11 +103,10 @@ func (s *index) extraCopy(p *published) *model.Violation {
 		most := s.ways(p, m.queue) * p.times()
 		switch {
 		case most == 0:
-			return violated(model.FanOut, m.queue, m.id, "delivered from topic %s, but no subscription accepted it, or the queue denies it",
-				p.topic)
+			return m.violated(model.FanOut, "delivered from topic %s, but no subscription accepted it, or the queue denies it", p.topic)
 		case n > most:
-			return violated(model.FanOut, m.queue, m.id, "the queue got %d copies of %.40q from topic %s, want at most %d", n,
-				p.content.MessageBody, p.topic, most)
+			return m.violated(model.FanOut, "the queue got %d copies of %.40q from topic %s, want at most %d", n, p.content.MessageBody, p.topic,
+				most)
 		}
 	}
 	return nil

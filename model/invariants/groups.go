@@ -121,7 +121,7 @@ func (g *groupOrder) overtakes(place int, r *receipt) *model.Violation {
 
 func (g *groupOrder) overtaken(place, before int, r *receipt) *model.Violation {
 	m, head := g.messages[place], g.messages[before]
-	v := violated(model.AtMostOnce, m.queue, m.id, "delivered by %v, but the earlier message %s of group %s was still in the queue",
+	v := m.violated(model.AtMostOnce, "delivered by %v, but the earlier message %s of group %s was still in the queue",
 		model.TrueTime(r.op.Return), head.id, m.group()).By(r.op.ID)
 	if head.send != nil {
 		v.By(head.send.ID)
@@ -153,7 +153,7 @@ func checkSequence(s *index, q *queueIndex) {
 // oneSequence checks that a message always has the same sequence number.
 func (m *seenMessage) oneSequence() *model.Violation {
 	wrong := func(number string, o *model.Operation) *model.Violation {
-		return violated(model.AtMostOnce, m.queue, m.id, "has two sequence numbers, %q and %q", m.sequence, number).By(o.ID)
+		return m.violated(model.AtMostOnce, "has two sequence numbers, %q and %q", m.sequence, number).By(o.ID)
 	}
 
 	for _, o := range m.sends {
@@ -171,7 +171,7 @@ func (m *seenMessage) oneSequence() *model.Violation {
 	}
 
 	if m.sequence != "" && !spec.IsSequenceNumber(m.sequence) {
-		return violated(model.AtMostOnce, m.queue, m.id, "sequence number %q does not have 20 digits", m.sequence)
+		return m.violated(model.AtMostOnce, "sequence number %q does not have 20 digits", m.sequence)
 	}
 	return nil
 }
@@ -206,9 +206,8 @@ func (s *index) sequenceOrder(messages []*seenMessage) {
 			byReturn = byReturn[1:]
 		}
 		if greatest != nil && greatest.sequence >= m.sequence {
-			s.report(violated(model.AtMostOnce, m.queue, m.id,
-				"sent after message %s was acknowledged, but its sequence number %s is not greater than %s", greatest.id, m.sequence,
-				greatest.sequence).By(greatest.send.ID, m.send.ID))
+			s.report(m.violated(model.AtMostOnce, "sent after message %s was acknowledged, but its sequence number %s is not greater than %s",
+				greatest.id, m.sequence, greatest.sequence).By(greatest.send.ID, m.send.ID))
 		}
 	}
 
@@ -216,15 +215,14 @@ func (s *index) sequenceOrder(messages []*seenMessage) {
 	last := map[*model.Operation]*seenMessage{}
 	for _, m := range messages {
 		if other := bySequence[m.sequence]; other != nil {
-			s.report(violated(model.AtMostOnce, m.queue, m.id, "message %s has the same sequence number %s", other.id,
-				m.sequence).By(other.send.ID, m.send.ID))
+			s.report(m.violated(model.AtMostOnce, "message %s has the same sequence number %s", other.id, m.sequence).By(other.send.ID, m.send.ID))
 		}
 		bySequence[m.sequence] = m
 
 		if m.onlySend {
 			batch := m.sends[0]
 			if l := last[batch]; l != nil && l.sequence > m.sequence {
-				s.report(violated(model.AtMostOnce, m.queue, m.id,
+				s.report(m.violated(model.AtMostOnce,
 					"message %s, an earlier entry of the same batch, has sequence number %s, which is greater than %s", l.id, l.sequence, m.sequence).
 					By(batch.ID))
 			}

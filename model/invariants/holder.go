@@ -29,12 +29,11 @@ func (s *index) heldTwice(a, b *receipt) *model.Violation {
 
 	m := a.of
 	if u := m.staleChange(a, b); u != nil {
-		return violated(model.StaleHandles, m.queue, m.id, "delivered again by %v, but in flight until %v: a stale receipt handle took effect",
+		return m.violated(model.StaleHandles, "delivered again by %v, but in flight until %v: a stale receipt handle took effect",
 			model.TrueTime(b.op.Return), model.TrueTime(until)).By(a.op.ID, u.op.ID, b.op.ID)
 	}
-	return violated(model.ExclusiveDelivery, m.queue, m.id,
-		"delivered again by %v, but the previous delivery keeps it in flight until %v", model.TrueTime(b.op.Return),
-		model.TrueTime(until)).By(a.op.ID, b.op.ID)
+	return m.violated(model.ExclusiveDelivery, "delivered again by %v, but the previous delivery keeps it in flight until %v",
+		model.TrueTime(b.op.Return), model.TrueTime(until)).By(a.op.ID, b.op.ID)
 }
 
 // heldUntil returns a time until which the receipt certainly hides its message from a rival receive. If several timeouts may have been the

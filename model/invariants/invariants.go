@@ -70,6 +70,11 @@ func violated(p model.Guarantee, queue, message, words string, values ...any) *m
 	return model.NewViolation(model.ByInvariants, p, queue, spec.RealID(message), words, values...)
 }
 
+// violated returns a violation that concerns the message.
+func (m *seenMessage) violated(p model.Guarantee, words string, values ...any) *model.Violation {
+	return violated(p, m.queue, m.id, words, values...)
+}
+
 // report records the violation, if there is one, with the operations that are its evidence.
 func (s *index) report(v *model.Violation, evidence ...int) {
 	if v != nil {

@@ -58,6 +58,5 @@ func checkLongDelays(s *index, m *seenMessage) *model.Violation {
 	if slices.ContainsFunc(q.creates, allows) || slices.ContainsFunc(q.tagChanges, allows) {
 		return nil
 	}
-	return violated(model.Linearizable, m.queue, m.id, "accepted with a delay of %d s, which no tag has allowed", m.longDelay()/second).
-		By(m.send.ID)
+	return m.violated(model.Linearizable, "accepted with a delay of %d s, which no tag has allowed", m.longDelay()/second).By(m.send.ID)
 }

@@ -13,14 +13,13 @@ func checkLost(s *index, m *seenMessage) *model.Violation {
 	}
 
 	if s.movableFrom(m) <= s.h.DrainedAt {
-		return violated(model.AtomicMoves, m.queue, m.id,
-			"lost: %q was acknowledged at %v and never deleted, and may have been moving to another queue",
+		return m.violated(model.AtomicMoves, "lost: %q was acknowledged at %v and never deleted, and may have been moving to another queue",
 			m.content.MessageBody, model.TrueTime(m.send.Return)).By(m.send.ID)
 	}
 	if u := m.staleDelete(); u != nil {
-		return violated(model.StaleHandles, m.queue, m.id, "lost: the only delete used a stale receipt handle").By(m.send.ID, u.op.ID)
+		return m.violated(model.StaleHandles, "lost: the only delete used a stale receipt handle").By(m.send.ID, u.op.ID)
 	}
-	return violated(model.Durable, m.queue, m.id, "lost: %q was acknowledged at %v and never deleted", m.content.MessageBody,
+	return m.violated(model.Durable, "lost: %q was acknowledged at %v and never deleted", m.content.MessageBody,
 		model.TrueTime(m.send.Return)).By(m.send.ID)
 }
 

@@ -19,8 +19,7 @@ func (s *index) wrongMove(m *seenMessage) *model.Violation {
 	home := m.movedFrom
 	first := m.receipts[0]
 	if m.tooEarly || s.isTooFewReceives(m.queue, first.count) {
-		return violated(model.AtomicMoves, m.queue, m.id,
-			"delivered with receive count %d, but queue %s may dead-letter it only after %d receives",
+		return m.violated(model.AtomicMoves, "delivered with receive count %d, but queue %s may dead-letter it only after %d receives",
 			first.count, home.queue, s.limit(m.queue)).By(first.op.ID)
 	}
 	if s.mayMove(m.queue, home.queue, false) {
@@ -35,10 +34,10 @@ func (s *index) wrongMove(m *seenMessage) *model.Violation {
 				"delivered to a receive that started at %v, but queue %s had already delivered it by %v",
 				model.TrueTime(r.op.Call), m.queue, model.TrueTime(m.send.Return)).By(first.op.ID, r.op.ID)
 		case r.before(first) && r.heldUntil(first.op) > first.op.Return+s.h.Tolerance:
-			return violated(model.ExclusiveDelivery, m.queue, m.id, "delivered by %v, but a delivery from queue %s keeps it in flight until %v",
+			return m.violated(model.ExclusiveDelivery, "delivered by %v, but a delivery from queue %s keeps it in flight until %v",
 				model.TrueTime(first.op.Return), home.queue, model.TrueTime(r.heldUntil(first.op))).By(r.op.ID, first.op.ID)
 		case u != nil && first.op.Call > u.op.Return && s.wasCurrent(r, u, nil):
-			return violated(model.FinalDelete, m.queue, m.id, "delivered to a receive that started at %v, but it was deleted from queue %s at %v",
+			return m.violated(model.FinalDelete, "delivered to a receive that started at %v, but it was deleted from queue %s at %v",
 				model.TrueTime(first.op.Call), home.queue, model.TrueTime(u.op.Return)).By(u.op.ID, first.op.ID)
 		}
 	}
@@ -52,10 +51,10 @@ func (s *index) wrongReturn(m *seenMessage) *model.Violation {
 	}
 	for _, r := range m.redrivenFrom.receipts {
 		if r.op.Call > m.send.Return && r.message.Body == m.content.MessageBody { // otherwise m's body came from a deduplicated send
-			return violated(model.AtomicMoves, r.of.queue, r.of.id,
+			return r.of.violated(model.AtomicMoves,
 				"delivered to a receive that started at %v, but a move task had moved it to queue %s, "+
-					"which delivered it as %s by %v", model.TrueTime(r.op.Call), m.queue, m.id, model.TrueTime(m.send.Return)).
-				By(m.receipts[0].op.ID, r.op.ID)
+					"which delivered it as %s by %v",
+				model.TrueTime(r.op.Call), m.queue, m.id, model.TrueTime(m.send.Return)).By(m.receipts[0].op.ID, r.op.ID)
 		}
 	}
 	return nil

@@ -57,7 +57,7 @@ func (s *index) checkTenant(periods []*visiblePeriod, receipts []*receipt) {
 			continue
 		}
 		if m := waiting[0].message; s.enteredBy(m) < s.enteredFrom(r.of) {
-			s.report(violated(model.Linearizable, m.queue, m.id,
+			s.report(m.violated(model.Linearizable,
 				"skipped: visible from %v, but the later message %s was delivered to a receive that started at %v", model.TrueTime(waiting[0].from),
 				r.of.id, model.TrueTime(r.op.Call)).By(m.send.ID, r.of.send.ID, r.op.ID))
 		}

@@ -54,11 +54,10 @@ func (s *index) origin(m *seenMessage, r *receipt) *model.Violation {
 func checkOneEffect(s *index, m *seenMessage) *model.Violation {
 	switch {
 	case m.acked && s.withID[m.id][0] != m:
-		return violated(model.AtMostOnce, m.queue, m.id, "two sends were acknowledged with this message ID").
-			By(s.withID[m.id][0].send.ID, m.send.ID)
+		return m.violated(model.AtMostOnce, "two sends were acknowledged with this message ID").By(s.withID[m.id][0].send.ID, m.send.ID)
 	case m.send == nil:
 		if sent := s.byBody[bodyKey{m.queue, m.receipts[0].message.Body}]; len(sent) == 1 {
-			return violated(model.AtMostOnce, m.queue, m.id, "delivered with the body of message %q, which was sent only once", sent[0].id).
+			return m.violated(model.AtMostOnce, "delivered with the body of message %q, which was sent only once", sent[0].id).
 				By(sent[0].send.ID, m.receipts[0].op.ID)
 		}
 	}
@@ -93,17 +92,17 @@ func checkReceipts(s *index, m *seenMessage) *model.Violation {
 	var latest *receipt // the receipt with the latest call so far
 	for _, r := range receipts {
 		if latest != nil && r.op.Return < latest.op.Call {
-			return violated(model.Linearizable, m.queue, m.id, "delivered with receive count %d after a delivery with count %d", r.count,
-				latest.count).By(r.op.ID, latest.op.ID)
+			return m.violated(model.Linearizable, "delivered with receive count %d after a delivery with count %d", r.count, latest.count).
+				By(r.op.ID, latest.op.ID)
 		}
 
 		isRepeat := latest != nil && latest.count == r.count && !latest.isReleased()
 		if isRepeat && latest.of != r.of {
-			return violated(model.AtomicMoves, m.queue, m.id, "delivered from both queue %s and queue %s with receive count %d", latest.of.queue,
-				r.of.queue, r.count).By(latest.op.ID, r.op.ID)
+			return m.violated(model.AtomicMoves, "delivered from both queue %s and queue %s with receive count %d", latest.of.queue, r.of.queue,
+				r.count).By(latest.op.ID, r.op.ID)
 		}
 		if isRepeat {
-			return violated(model.ExclusiveDelivery, m.queue, m.id, "delivered twice with receive count %d", r.count).By(latest.op.ID, r.op.ID)
+			return m.violated(model.ExclusiveDelivery, "delivered twice with receive count %d", r.count).By(latest.op.ID, r.op.ID)
 		}
 
 		if latest == nil || r.op.Call > latest.op.Call {
@@ -112,8 +111,7 @@ func checkReceipts(s *index, m *seenMessage) *model.Violation {
 
 		least := before(returns, r.op.Call)
 		if most := before(calls, r.op.Return+1) + unseen(r.op.Return); r.count < least+1 || r.count > most {
-			return violated(model.Linearizable, m.queue, m.id, "delivered with receive count %d, want %d to %d",
-				r.count, least+1, most).By(r.op.ID)
+			return m.violated(model.Linearizable, "delivered with receive count %d, want %d to %d", r.count, least+1, most).By(r.op.ID)
 		}
 	}
 	return nil

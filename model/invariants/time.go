@@ -22,12 +22,12 @@ func checkTimes(s *index, m *seenMessage) *model.Violation {
 
 	for _, r := range m.receipts {
 		if r.op.Return+s.h.Tolerance < visible {
-			return violated(model.MonotonicTime, m.queue, m.id, "delivered by %v, but delayed until %v", model.TrueTime(r.op.Return),
-				model.TrueTime(visible)).By(m.send.ID, r.op.ID)
+			return m.violated(model.MonotonicTime, "delivered by %v, but delayed until %v", model.TrueTime(r.op.Return), model.TrueTime(visible)).
+				By(m.send.ID, r.op.ID)
 		}
 		if m.acked && !s.retentionMayRestart(m) && r.op.Call > s.doneBy(m, s.expiredBy(m)) {
-			return violated(model.MonotonicTime, m.queue, m.id, "delivered to a receive that started at %v, but it had expired by %v",
-				model.TrueTime(r.op.Call), model.TrueTime(s.enteredBy(m)+q.retention.most)).By(m.send.ID, r.op.ID)
+			return m.violated(model.MonotonicTime, "delivered to a receive that started at %v, but it had expired by %v", model.TrueTime(r.op.Call),
+				model.TrueTime(s.enteredBy(m)+q.retention.most)).By(m.send.ID, r.op.ID)
 		}
 	}
 	return nil
@@ -46,7 +46,7 @@ func checkClears(s *index, m *seenMessage) *model.Violation {
 
 	for _, r := range m.receipts {
 		if b := s.byQueue[m.queue].clearBetween(m.send, r.op); b != nil {
-			return violated(model.AtomicPurge, m.queue, m.id,
+			return m.violated(model.AtomicPurge,
 				"delivered to a receive that started at %v, but %s started after the send and was acknowledged at %v", model.TrueTime(r.op.Call),
 				b.Request.Action(), model.TrueTime(b.Return)).By(m.send.ID, b.ID, r.op.ID)
 		}

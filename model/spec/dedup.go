@@ -147,5 +147,5 @@ func IsSequenceNumber(s string) bool {
 }
 
 func outOfSequence(m *message, number, other string) *model.Violation {
-	return violated(model.AtMostOnce, m.queue.name, m.id, "its sequence number %s is out of order relative to %s", number, other)
+	return m.violated(model.AtMostOnce, "its sequence number %s is out of order relative to %s", number, other)
 }

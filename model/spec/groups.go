@@ -119,8 +119,7 @@ func (s *Spec) explainOrder(m *message, want []*message, i int) *model.Violation
 // explainBlocked returns a violation if another message blocks m's group, and nil otherwise.
 func (s *Spec) explainBlocked(m *message) *model.Violation {
 	if m.queue.isLeaving(m.content.MessageGroupID) {
-		return violated(model.AtMostOnce, m.queue.name, m.id,
-			"delivered at %d, but a move task has messages of its group in transfer", s.now)
+		return m.violated(model.AtMostOnce, "delivered at %d, but a move task has messages of its group in transfer", s.now)
 	}
 
 	for _, before := range m.queue.line() {
@@ -129,11 +128,10 @@ func (s *Spec) explainBlocked(m *message) *model.Violation {
 			return nil
 		case before.content.MessageGroupID != m.content.MessageGroupID:
 		case before.fate != stored:
-			return violated(model.AtMostOnce, m.queue.name, m.id, "delivered at %d, but the earlier message %s of its group is in transfer",
-				s.now, before.id)
+			return m.violated(model.AtMostOnce, "delivered at %d, but the earlier message %s of its group is in transfer", s.now, before.id)
 		case s.now < before.hiddenUntil():
-			return violated(model.AtMostOnce, m.queue.name, m.id,
-				"delivered at %d, but the earlier message %s of its group is invisible until %d", s.now, before.id, before.hiddenUntil())
+			return m.violated(model.AtMostOnce, "delivered at %d, but the earlier message %s of its group is invisible until %d", s.now, before.id,
+				before.hiddenUntil())
 		}
 	}
 	return nil
