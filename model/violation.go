@@ -14,6 +14,8 @@ import (
 type Violation struct {
 	Guarantee Guarantee `json:"Promise"`
 	Check     Checker
+	// Scenario names the simulator's scenario if that has its own replicas. The other fields then refer to its history, not the run's.
+	Scenario string `json:",omitempty"`
 	// Queue is a queue's name or a topic's key. Message is a message ID, or empty if the violation concerns the whole queue.
 	Queue, Message string
 	// Location is the shard and the log position, as far as they are known.
@@ -132,6 +134,9 @@ func (v *Violation) Show(as func(value any) (text string, ok bool)) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s violated", v.Guarantee)
 
+	if v.Scenario != "" {
+		fmt.Fprintf(&b, " in scenario %s", v.Scenario)
+	}
 	if v.Queue != "" {
 		fmt.Fprintf(&b, ", %v", wire.ResourceOf(v.Queue))
 	}

@@ -49,7 +49,7 @@ func explainRun(args []string) (bool, error) {
 
 	commands := []string{*command}
 	var facts []explain.Fact
-	if *budget > 0 {
+	if *budget > 0 || report.Violation.Scenario != "" { // only the plan of a scenario records it
 		plan := (*out)[:len(*out)-len(filepath.Ext(*out))] + ".min.plan"
 		s, saved, err := shrinkToFile(j, *workers, *budget, plan)
 		if err != nil {

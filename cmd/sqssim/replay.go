@@ -12,6 +12,7 @@ import (
 
 	"sqsd/cmd/sqssim/internal/runner"
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/sim/explain"
 	"sqsd/sim/world"
 )
@@ -51,6 +52,10 @@ func replay(args []string) (bool, error) {
 		fmt.Println("passed")
 	} else {
 		fmt.Printf("FAIL %v\n", report.Violation)
+		printAlso(os.Stdout, report)
+	}
+	if report.Plan.Scenario != plan.Scenario {
+		fmt.Printf("scenario %s has its own replicas and operations: to follow them, use the plan that replay writes\n", report.Plan.Scenario)
 	}
 
 	if recording != nil {
@@ -81,10 +86,32 @@ func replay(args []string) (bool, error) {
 		return same, err
 	}
 
-	if n := len(report.Also); n > 0 {
-		fmt.Printf("further violations: %d, listed on the failure page\n", n)
+	if report.Plan.Scenario != plan.Scenario {
+		return false, from.replayScenario(stem, j, report)
 	}
 	return false, from.writeFailure(stem, j, report)
+}
+
+// replayScenario writes the files for the failure of an isolated scenario, whose steps are recorded only if it runs alone.
+func (s *source) replayScenario(stem string, j runner.Job, whole *world.Report) error {
+	alone := source{file: stem + ".plan", mutant: s.mutant}
+	j = runner.Job{Plan: whole.Plan.Text(""), Pebble: j.Pebble}
+	return alone.writeFailure(stem, j, world.Run(whole.Plan, world.Options{}))
+}
+
+// printAlso prints the first violation of each further kind. One of them may state the fault more exactly than the headline does.
+func printAlso(out io.Writer, report *world.Report) {
+	const maxKinds, maxLength = 8, 240
+	isOther := func(v *model.Violation) bool { return world.FailureClass(v) != world.FailureClass(report.Violation) }
+	kinds := lists.GroupBy(lists.Filter(report.Also, isOther), world.FailureClass)
+
+	for _, same := range kinds[:min(len(kinds), maxKinds)] {
+		line, _, _ := strings.Cut(same[0].Error(), "\n")
+		fmt.Fprintf(out, "also: %.*s\n", maxLength, line)
+	}
+	if more := len(report.Also) - min(len(kinds), maxKinds); more > 0 {
+		fmt.Fprintf(out, "further violations: %d, listed on the failure page\n", more)
+	}
 }
 
 // listedSteps is the number of skipped steps that replay names per reason.
@@ -130,7 +157,7 @@ func (s *source) writeFailure(stem string, j runner.Job, report *world.Report) e
 		return err
 	}
 
-	if err := writeHistory(path(".history.jsonl"), &report.History); err != nil {
+	if err := writeHistory(path(".history.jsonl"), &again.History); err != nil {
 		return err
 	}
 	if err := os.WriteFile(path(".plan"), []byte(report.Plan.Text(runner.Comment(report))), 0o644); err != nil {

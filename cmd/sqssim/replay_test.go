@@ -6,6 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"sqsd/model"
+	"sqsd/sim/world"
 )
 
 func TestReplayWritesTraceOfPassingRunOnRequest(t *testing.T) {
@@ -94,4 +97,18 @@ func TestReplayNamesTheStepsThatDidNotRun(t *testing.T) {
 		"did not run: #21, #22: clients stop after chaos (8s) and settle (2s)\n",
 		"did not run: 9s fault crash n2 for 1s: chaos ended at 8s\n",
 		"step #20 did not run: no response")
+}
+
+func TestReplayPrintsEachFurtherKindOfViolationOnce(t *testing.T) {
+	late := func(node int) *model.Violation {
+		return model.NewViolation(model.ByMonitor, model.Live, "", "", "node %d is late", node)
+	}
+	lost := func(id string) *model.Violation {
+		return model.NewViolation(model.ByInvariants, model.Durable, "q", id, "lost")
+	}
+	var out strings.Builder
+	printAlso(&out, &world.Report{Violation: late(1), Also: []*model.Violation{late(2), lost("a"), lost("b")}})
+	if want := "also: G1 violated, queue q, message a: lost\nfurther violations: 2, listed on the failure page\n"; out.String() != want {
+		t.Errorf("got %q, want %q", &out, want)
+	}
 }

@@ -19,12 +19,15 @@ import (
 
 const cutShortNote = "stopped early, so some steps and settings may be irrelevant; run sqssim shrink on the plan to continue"
 
+const noStepsNote = "the plan has no steps: the failure is in a scenario or a final phase, whose requests and faults follow from the " +
+	"seed and cannot be removed; replay the plan, and read them on its failure page"
+
 // shrinkRun shrinks a failing run and writes the resulting plan.
 func shrinkRun(args []string) error {
 	var from source
 	flags := flag.NewFlagSet("shrink", flag.ExitOnError)
 	from.flagsFor(flags)
-	budget := flags.Duration("budget", time.Minute, "time limit; when it expires, or on an interrupt, the smallest plan so far is written")
+	budget := flags.Duration("budget", time.Minute, "time limit after the first run; then, or on an interrupt, the smallest plan is written")
 	workers := flags.Int("workers", runtime.NumCPU(), "number of parallel runs")
 	out := flags.String("out", "", "write the plan to this `file` (default out/seed-N.min.plan)")
 	j, err := from.parse(flags, args)
@@ -49,6 +52,9 @@ func shrinkRun(args []string) error {
 	fmt.Printf("shrunk to %s in %d runs and %.0f s, %s\n", s.Size(), s.Attempts, time.Since(began).Seconds(), saved)
 	if s.CutShort {
 		fmt.Println("shrinking", cutShortNote)
+	}
+	if steps, faults := s.Failing.Plan.Size(); steps+faults == 0 {
+		fmt.Println(noStepsNote)
 	}
 	fmt.Printf("FAIL %v\n%s", s.Best.Violation, runner.Indented([]string{runner.WithMutant(runner.PlanCommand(*out, j.Pebble), from.mutant)}))
 	return nil

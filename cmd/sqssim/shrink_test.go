@@ -83,6 +83,12 @@ func TestShrinkingSavesBestPlanAtTimeLimit(t *testing.T) {
 	}
 }
 
+func TestShrinkingSaysIfTheFailureNeedsNoStep(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writePlan(t, "mine.plan", slowDisks)
+	wantOutput(t, "shrink --plan mine.plan --budget 1ns --workers 1", noStepsNote)
+}
+
 func TestPassingRunCannotBeShrunk(t *testing.T) {
 	program, err := os.Executable()
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 
 	"sqsd/model"
 	. "sqsd/model/internal/modeltest"
-	"sqsd/model/linearize"
 )
 
 func TestRunReportsViolationsAndOffendingPartition(t *testing.T) {
@@ -22,11 +21,10 @@ func TestRunReportsViolationsAndOffendingPartition(t *testing.T) {
 		}
 	}
 	var page bytes.Buffer
-	r.Offending[0].Annotate([]linearize.Note{{Tag: "nodes", From: 5e9, To: 6e9, Text: "n1 is down"}})
 	if err := r.Offending[0].WriteHTML(&page); err != nil {
 		t.Fatal(err)
 	}
-	for _, text := range []string{"delete m1#1: ok", "receive 2 with handle m1#2", "deleted after delivery 1", "n1 is down"} {
+	for _, text := range []string{"delete m1#1: ok", "receive 2 with handle m1#2", "deleted after delivery 1"} {
 		if !strings.Contains(page.String(), text) {
 			t.Errorf("the page does not say %q", text)
 		}

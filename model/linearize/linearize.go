@@ -39,7 +39,6 @@ type Partition struct {
 	model      porcupine.Model
 	operations []porcupine.Operation
 	ids        []int // operation IDs, parallel to operations
-	notes      []porcupine.Annotation
 }
 
 func (p *Partition) add(o *model.Operation, in any) {
@@ -90,21 +89,7 @@ func (p *Partition) bounded(limit int, taken *int) porcupine.Model {
 	}
 }
 
-// Note is an annotation in the visualization of a partition, such as a fault.
-type Note struct {
-	Tag      string // notes with the same tag share a row
-	From, To int64  // true time in ns
-	Text     string
-}
-
-// Annotate adds notes to the visualization.
-func (p *Partition) Annotate(notes []Note) {
-	for _, n := range notes {
-		p.notes = append(p.notes, porcupine.Annotation{Tag: n.Tag, Start: n.From, End: n.To, Description: n.Text})
-	}
-}
-
-// WriteHTML writes porcupine's visualization: the operations, the states, the longest partial linearization and the notes.
+// WriteHTML writes porcupine's visualization: the operations, the states and the longest partial linearization.
 func (p *Partition) WriteHTML(w io.Writer) error {
 	// In a wrong history, the log can place an operation's end before its call. Porcupine cannot draw that.
 	operations := slices.Clone(p.operations)
@@ -114,22 +99,7 @@ func (p *Partition) WriteHTML(w io.Writer) error {
 
 	taken := 0
 	_, info := porcupine.CheckOperationsVerbose(p.bounded(DefaultSteps().Partition, &taken), operations, 0)
-
-	info.AddAnnotations(p.notes)
 	return porcupine.Visualize(p.model, info, w)
-}
-
-// Span returns the interval from the first call to the last known return.
-func (p *Partition) Span() (from, to int64) {
-	from = model.Never
-	for i := range p.operations {
-		o := &p.operations[i]
-		from, to = min(from, o.Call), max(to, o.Call)
-		if o.Return != model.Never {
-			to = max(to, o.Return)
-		}
-	}
-	return from, to
 }
 
 // Violation describes the failure of an illegal partition.

@@ -57,8 +57,9 @@ func wantTexts(t *testing.T, part any, texts ...string) {
 
 func TestPagesOfClusterFailures(t *testing.T) {
 	report, recording, queue := maintained(t)
-	pageOf := func(t *testing.T, v *model.Violation) *Page {
+	pageOf := func(t *testing.T, at time.Duration, v *model.Violation) *Page {
 		report.Violation = v
+		report.FailedAt = at
 		page, err := New(report, recording)
 		if err != nil {
 			t.Fatal(err)
@@ -71,18 +72,18 @@ func TestPagesOfClusterFailures(t *testing.T) {
 	}
 
 	t.Run("a request that never reached a node", func(t *testing.T) {
-		page := pageOf(t, model.NewViolation(model.ByMonitor, model.Live, queue, "", "operation %d failed", model.OperationID(0)))
+		page := pageOf(t, time.Millisecond, model.NewViolation(model.ByMonitor, model.Live, queue, "", "it failed").By(0))
 		wantTexts(t, page.Facts, "When 0.001 s", "ListQueueTags (operation 0 via the load balancer)", "no node was ready")
 		wantTexts(t, marked(page), "sends to lb, operation 0")
 	})
 	t.Run("a stall shows the last changes, however old", func(t *testing.T) {
-		page := pageOf(t, model.NewViolation(model.ByFinalCheck, model.Live, "", "", "%v is stuck", model.Shard(2)))
+		page := pageOf(t, report.Virtual, model.NewViolation(model.ByFinalCheck, model.Live, "", "", "%v is stuck", model.Shard(2)))
 		wantTexts(t, page.Facts, "When "+since(report.Virtual), "shard 2, led by n")
 		wantTexts(t, page.Cluster, "n5 (ID 4) in zone b up since 10.000 s ready", "split complete")
 		wantTexts(t, page.Background, "phase ")
 	})
 	t.Run("an acknowledged command shows at its subject", func(t *testing.T) {
-		page := pageOf(t, model.NewViolation(model.ByFinalCheck, model.Live, "", "", "node 3 still leads"))
+		page := pageOf(t, report.Virtual, model.NewViolation(model.ByFinalCheck, model.Live, "", "", "node 3 still leads"))
 		wantTexts(t, page.Timeline.Lanes, "the command to drain this node is acknowledged")
 	})
 	t.Run("a split that skips the freeze", func(t *testing.T) {
@@ -90,7 +91,7 @@ func TestPagesOfClusterFailures(t *testing.T) {
 		commits[slices.IndexFunc(commits, func(c model.Commit) bool { return c.Request.Action() == "Leave" })].Request = &model.Tick{}
 		violations := spec.Replay(&report.History)
 		v := violations[slices.IndexFunc(violations, func(v *model.Violation) bool { return v.Location.Shard == 2 })]
-		page := pageOf(t, v)
+		page := pageOf(t, newIndex(recording.Events).applied[*v.Location][0].At, v)
 		wantTexts(t, page.Sentence, "Queue "+queue+": shard 2 took the queue over, although shard 0 had not frozen it.")
 		wantTexts(t, page.Facts, "of shard 2, led by n", "; shard 0, led by n")
 		wantTexts(t, page.Lifecycle.Rows, "starts to copy the queue", "the new shard takes the queue over")

@@ -26,10 +26,11 @@ var routine = regexp.MustCompile(`^ *\S+ \S+ +(applies |responds to |client \d+ 
 func (f *failure) excerpt(trace []byte) []TraceLine {
 	lines := bytes.Split(bytes.TrimSuffix(trace, []byte("\n")), []byte("\n"))
 	broke := len(lines)
-	for i := range lines {
-		if at, ok := timeOfLine(lines[i]); ok && at > f.brokenAt+time.Microsecond { // the trace rounds
-			broke = i
+	for i, line := range slices.Backward(lines) { // a scenario may have restarted the time
+		if at, ok := timeOfLine(line); ok && at <= f.brokenAt+time.Microsecond { // the trace rounds
 			break
+		} else if ok {
+			broke = i
 		}
 	}
 

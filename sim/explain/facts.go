@@ -53,7 +53,10 @@ func (f *failure) where() string {
 		if at := f.violation.Location; at != nil && int(at.Shard) == shard && at.Index > 0 {
 			text = at.String()
 		}
-		parts = append(parts, text+", "+state.leaders(topology.ShardID(shard)))
+		if f.violation.Scenario == "" {
+			text += ", " + state.leaders(topology.ShardID(shard))
+		}
+		parts = append(parts, text)
 	}
 	return strings.Join(parts, "; ")
 }

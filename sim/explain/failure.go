@@ -44,8 +44,8 @@ func New(report *world.Report, recording *Recording) (*Page, error) {
 		Title: fmt.Sprintf("%s violated, seed %d", f.violation.Guarantee, report.Plan.Seed), Guarantee: string(f.violation.Guarantee),
 		GuaranteeName: f.violation.Guarantee.Name(), Statement: f.violation.Guarantee.Statement(),
 		Facts: f.facts(), Lifecycle: f.lifecycle(), Cluster: f.cluster(), Background: f.background(),
-		Timeline: f.timeline(),
-		Trace:    f.excerpt(recording.Trace.Bytes()),
+		Timeline: f.timeline(), Scenario: f.violation.Scenario,
+		Trace: f.excerpt(recording.Trace.Bytes()),
 	}
 	page.Sentence, page.Details = f.sentence()
 
@@ -140,51 +140,24 @@ func (f *failure) concerns(shard topology.ShardID) bool {
 
 // findBroken finds the step that violated the guarantee, and when it did.
 func (f *failure) findBroken() {
-	for i := range f.steps {
-		s := &f.steps[i]
-		if reflect.DeepEqual(s.Violation, f.violation) {
-			f.broken = i
-			f.brokenAt = s.at
-			return
-		}
-	}
+	found := *f.violation
+	found.Scenario = "" // the specification does not set it
+	f.broken = slices.IndexFunc(f.steps, func(s step) bool { return reflect.DeepEqual(s.Violation, &found) })
 
 	// Clients can name only the Publish of a wrong copy, but the log shows when the copy arrived.
-	if i := f.lastArrival(); i >= 0 && f.violation.Guarantee == model.FanOut && f.violation.Check == model.ByInvariants {
-		f.broken = i
-		f.brokenAt = f.steps[i].at
+	if f.broken < 0 && found.Guarantee == model.FanOut && found.Check == model.ByInvariants {
+		f.broken = f.lastArrival()
+	}
+	if f.broken >= 0 {
+		f.brokenAt = f.steps[f.broken].at
 		return
 	}
 
-	if at, running := f.index.violations[f.violation]; running {
-		f.brokenAt = at
-		f.findBrokenStep()
-		return
+	f.brokenAt = cmp.Or(f.report.FailedAt, f.end)
+	if found.Check != model.ByMonitor { // a check of the history names operations, and the last one to get a response exposed the violation
+		f.brokenAt = cmp.Or(lists.Max(f.namedOperations(), seen), f.brokenAt)
 	}
-
-	if at := f.violation.Location; at != nil {
-		f.brokenAt = f.appliedAt(*at)
-	}
-	// The client history check names operations. The last one to get a response exposed the violation.
-	f.brokenAt = max(f.brokenAt, lists.Max(f.namedOperations(), seen))
-
 	f.findBrokenStep()
-	f.brokenAt = cmp.Or(f.brokenAt, f.end) // without a time, it concerns the run as a whole
-}
-
-// appliedAt returns when a shard's log had reached a position; 0 if it has no command up to there.
-func (f *failure) appliedAt(at model.Location) time.Duration {
-	last := -1
-	for i := range f.history.Commits {
-		if c := &f.history.Commits[i].At; c.Shard == at.Shard && c.Index <= at.Index {
-			last = i
-		}
-	}
-
-	if last < 0 {
-		return 0
-	}
-	return f.committedAt(last)
 }
 
 // findBrokenStep marks the step that the violation names as the violating one. If it names several, the last to get a response counts.

@@ -147,10 +147,6 @@ func TestStoppedRunPageHasNoLifecycle(t *testing.T) {
 	report, recording := recorded(t)
 	report.Violation = model.NewViolation(model.ByMonitor, model.NoSilentCorruption, "", "", "panic: %s\n%s", "out of luck",
 		"goroutine 1 [running]:")
-	last := recording.Events[len(recording.Events)-1]
-	recording.Events = append(recording.Events, world.Event{
-		At: last.At, Kind: world.EventViolation, Violation: report.Violation,
-	})
 	page, err := New(report, recording)
 	if err != nil {
 		t.Fatal(err)

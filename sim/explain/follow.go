@@ -193,10 +193,15 @@ func (r *Recording) stepsOf(operation int) []follow.Step {
 	return lists.Filter(r.log.Steps, func(step follow.Step) bool { return step.Operation == operation && operation != NoOperation })
 }
 
-// endedAt returns when the client of an operation stopped waiting, or else when the run ended.
+// endedAt returns when the client of an operation stopped waiting, or else when its node responded, or else when the run ended.
 func (r *Recording) endedAt(operation int) time.Duration {
 	if i := slices.IndexFunc(r.Events, func(e world.Event) bool { return e.Kind == world.EventEnd && e.Operation == operation }); i >= 0 {
 		return r.Events[i].At
+	}
+	for _, step := range r.stepsOf(operation) {
+		if strings.HasPrefix(step.Text, "responds to ") {
+			return step.At
+		}
 	}
 	return r.log.Steps[len(r.log.Steps)-1].At
 }
@@ -314,31 +319,18 @@ func (f *failure) followed() int {
 	return NoOperation
 }
 
-// abortedTransfer returns the latest leadership transfer of a selection that raft has aborted.
-func (r *Recording) abortedTransfer(s Selection) (facts []Fact) {
-	starts := map[int]Fact{} // by shard
-	for _, step := range r.selected(s) {
-		text := fmt.Sprintf("shard %d on n%d at %s: %s\n%s", step.Shard, step.Machine, since(step.At), step.Text, step.Code(3))
-		if strings.Contains(step.Text, "starts to transfer leadership") {
-			starts[step.Shard] = Fact{"Transfer", text}
-		} else if start, ok := starts[step.Shard]; ok && strings.Contains(step.Text, "aborts the leadership transfer") {
-			facts = []Fact{start, {"Aborted", text}}
-		}
-	}
-	return facts
-}
-
 // clues returns what a page leads with if no failing request has reached a node. Unrelated facts would mislead, so the violation's text
 // selects them.
-func (f *failure) clues(r *Recording, s Selection) (facts []Fact) {
+func (f *failure) clues(r *Recording) (facts []Fact) {
 	mentions := func(words string) bool { return regexp.MustCompile(words).MatchString(f.violation.Text.String()) }
 	switch {
+	case f.violation.Scenario != "":
+		exchanges := lists.Filter(r.log.Steps, func(s follow.Step) bool { return topicOf(&s) == "request" || topicOf(&s) == "response" })
+		return lists.Map(latestOfEach(exchanges, topicOf), func(s follow.Step) Fact { return factOf("Latest", s, "") })
 	case mentions(`\b(un)?ready|its clients|rollout|load balancer`):
 		return f.readiness(r)
 	case mentions(`admin command|voters|learners|\bjoin|\bremov|replace`):
 		return append(r.controlPlane(f.brokenAt), f.readiness(r)...)
-	case mentions(`\belect|\blead`):
-		return r.abortedTransfer(s)
 	case mentions("repair"):
 		for _, text := range r.log.Differences[f.violation.Queue] {
 			facts = append(facts, Fact{"Replay differs", clip(text, 900)})
@@ -380,7 +372,7 @@ func (f *failure) addFollowed(page *Page, r *Recording) {
 
 	if page.Lead == nil {
 		s.From, s.To = max(0, end-window), end
-		page.Lead = append(stall, f.clues(r, s)...)
+		page.Lead = append(stall, f.clues(r)...)
 	} else if strings.Contains(fmt.Sprint(page.Lead), "is not ready") {
 		page.Lead = append(page.Lead, f.readiness(r)...)
 	}

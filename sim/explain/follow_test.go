@@ -130,17 +130,16 @@ func TestBreakpointFiresBeforeEventAndAtEachStep(t *testing.T) {
 func TestPageSummaryShowsCluesRelevantToViolation(t *testing.T) {
 	r := &Recording{}
 	r.log.Differences = map[string][]string{"q": {"another result"}, "other": {"unrelated"}}
-	for _, text := range []string{"is not ready: x", "starts to transfer leadership", "is not ready: new", "aborts the leadership transfer"} {
+	for _, text := range []string{"is not ready: x", "is not ready: new"} {
 		r.log.Steps = append(r.log.Steps, follow.Step{Machine: 1, Operation: NoOperation, Text: text})
 	}
 	for violation, want := range map[string]string{
 		"found no ready node":       `^\[\{Readiness [^}]*new\}\]$`,
-		"load caused an election":   `^\[\{Transfer [^}]*\} \{Aborted [^}]*\}\]$`,
 		"the repair lost a message": `^\[\{Replay differs another result\}\]$`,
 		"it was already deleted":    `^\[\]$`,
 	} {
 		f := &failure{violation: model.NewViolation(model.ByMonitor, model.Live, "q", "", "%s", violation)}
-		if got := fmt.Sprint(f.clues(r, Selection{Operation: NoOperation})); !regexp.MustCompile(want).MatchString(got) {
+		if got := fmt.Sprint(f.clues(r)); !regexp.MustCompile(want).MatchString(got) {
 			t.Errorf("%s: got %s", violation, got)
 		}
 	}

@@ -136,8 +136,7 @@ func (f *failure) row(i int) Row {
 		}
 	case i == f.broken:
 		r.Broken = true
-		text, _, _ := strings.Cut(f.words.phrase(f.violation.Text), "\n")
-		r.Expected = "Observed: " + text
+		r.Expected = "Observed: " + f.violationRow().Expected
 	}
 	return r
 }

@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"math/bits"
 	"slices"
 	"time"
 
 	"sqsd/model"
 	"sqsd/sim/internal/inspect"
-	"sqsd/wire"
 )
 
 const (
@@ -62,54 +60,4 @@ func (f *failure) loadFacts() (facts []Fact) {
 		facts = append(facts, Fact{"Pending", text})
 	}
 	return facts
-}
-
-// loadLanes show how many requests were pending at each node over time, and when the node responded with a 503.
-func (f *failure) loadLanes() (lanes []Lane) {
-	if _, suspect := f.pendingLoad(); !suspect {
-		return nil
-	}
-
-	byNode := map[int][]call{}
-	for _, id := range slices.Sorted(maps.Keys(f.index.calls)) {
-		if c := f.index.calls[id]; c.operation != nil && c.node > 0 {
-			byNode[c.node] = append(byNode[c.node], c)
-		}
-	}
-
-	for _, n := range slices.Sorted(maps.Keys(byNode)) {
-		rows := []Band{f.loadBand(byNode[n])}
-		lanes = append(lanes, Lane{Label: "load on " + nodeName(n), Note: "pending; ▼ is a 503", Kind: "message", Rows: rows})
-	}
-	return lanes
-}
-
-// loadBand has one bar for each period in which the number of pending requests stays between two powers of two.
-func (f *failure) loadBand(calls []call) (band Band) {
-	changes := map[time.Duration]int{f.end: 0}
-	for _, c := range calls {
-		changes[time.Duration(c.operation.Call)]++
-		changes[cmp.Or(c.ended, f.end)]--
-		if c.errorCode == wire.ServiceUnavailable.Query() {
-			band.Markers = append(band.Markers, Marker{At: seconds(c.responded), Class: "fault", Title: f.describe(c.operation)})
-		}
-	}
-
-	level := func(n int) int { return bits.Len(uint(2 * n / manyPending)) }
-	var pending, peak int
-	var from time.Duration
-	for _, at := range slices.Sorted(maps.Keys(changes)) {
-		pending += changes[at]
-		if level(pending) == level(peak) && at < f.end {
-			peak = max(peak, pending)
-			continue
-		}
-
-		if label := fmt.Sprintf("≤ %d", peak); peak > 0 {
-			band.Bars = append(band.Bars, Bar{From: seconds(from), To: seconds(at), Class: "counts", Label: label, Title: label + " pending"})
-		}
-		peak = pending
-		from = at
-	}
-	return band
 }

@@ -12,13 +12,12 @@ import (
 
 // nodeLane collects one node's activity over time. It has a row for the process, and one for each shard that the node leads.
 type nodeLane struct {
-	up, paused int         // the indexes of the open process bars, or -1
-	leads      map[int]int // by shard: the index of the open bar
-	process    Band
-	unready    Band   // when the load balancer does not use it
-	used       bool   // the load balancer uses it now
-	note       string // its latest node ID, if that is not the machine's number
-	shards     map[int]*Band
+	process Band
+	unready Band // when it is up, and the load balancer does not use it
+	isUp    bool
+	isUsed  bool   // by the load balancer
+	note    string // its latest node ID, if that is not the machine's number
+	shards  map[topology.ShardID]*Band
 }
 
 // nodeLanes show each node: when it is up, paused or down, what it leads, and its faults.
@@ -32,10 +31,11 @@ func (f *failure) nodeLanes() []Lane {
 
 		n := nodes[int(e.Node)]
 		if n == nil {
-			n = &nodeLane{up: -1, paused: -1, leads: map[int]int{}, shards: map[int]*Band{}}
+			n = &nodeLane{shards: map[topology.ShardID]*Band{}}
 			nodes[int(e.Node)] = n
 		}
-		f.addToNode(n, e)
+		f.addBars(n, e)
+		f.addMarker(n, e)
 	}
 	f.addAppliedMarkers(nodes)
 
@@ -51,7 +51,7 @@ func (f *failure) nodeLanes() []Lane {
 			lane.Rows = append(lane.Rows, n.unready)
 		}
 		for _, shard := range slices.Sorted(maps.Keys(n.shards)) {
-			if f.concerns(topology.ShardID(shard)) {
+			if f.concerns(shard) {
 				lane.Rows = append(lane.Rows, *n.shards[shard])
 			}
 		}
@@ -60,148 +60,93 @@ func (f *failure) nodeLanes() []Lane {
 	return lanes
 }
 
-func (f *failure) addToNode(n *nodeLane, e *world.Event) {
-	at := seconds(e.At)
-	addMarker := func(class, label, title string) {
-		n.process.Markers = append(n.process.Markers, Marker{At: at, Class: class, Label: label, Title: title})
-	}
+// addBars begins and ends the bars of a node.
+func (f *failure) addBars(n *nodeLane, e *world.Event) {
 	switch e.Kind {
 	case world.EventStart:
-		n.up = len(n.process.Bars)
-		if !n.used {
-			n.unready.Bars = append(n.unready.Bars, Bar{From: at, To: seconds(f.end), Class: "unready", Label: "not ready", Title: "not ready"})
+		n.isUp = true
+		f.begin(&n.process, e, "up", fmt.Sprintf("up, boot %d", e.Number), "")
+		if !n.isUsed {
+			f.begin(&n.unready, e, "unready", "not ready", "")
 		}
-		label := fmt.Sprintf("up, boot %d", e.Number)
-		n.process.Bars = append(n.process.Bars, Bar{From: at, To: seconds(f.end), Class: "up", Label: label, Title: label})
 	case world.EventCrash:
-		n.close(at)
-		n.endUnready(at, seconds(f.end))
-		addMarker("crash", "crash", "crashes: "+e.Text)
-	case world.EventPause:
-		n.paused = len(n.process.Bars)
-		n.process.Bars = append(n.process.Bars, Bar{From: at, To: seconds(min(e.Until, f.end)), Class: "paused",
-			Label: "paused", Title: "paused: the node handles no events, but its clock advances"})
-	case world.EventResume:
-		if n.paused >= 0 {
-			n.process.Bars[n.paused].To = at
-			n.paused = -1
+		n.isUp = false
+		n.process.end(e.At, "up", "paused")
+		n.unready.end(e.At, "unready")
+		for _, band := range n.shards { // order: the bands are independent
+			band.end(e.At, "leads")
 		}
+	case world.EventPause:
+		f.begin(&n.process, e, "paused", "paused", "paused: the node handles no events, but its clock advances")
+		n.process.end(e.Until, "paused")
+	case world.EventResume:
+		n.process.end(e.At, "paused")
 	case world.EventLeads:
-		label := fmt.Sprintf("leads shard %d, term %d", e.Shard, e.Number)
-		n.lead(int(e.Shard), Bar{From: at, To: seconds(f.end), Class: "leads", Label: label, Title: label})
+		n.shards[e.Shard] = cmp.Or(n.shards[e.Shard], &Band{})
+		f.begin(n.shards[e.Shard], e, "leads", fmt.Sprintf("leads shard %d, term %d", e.Shard, e.Number), "")
 	case world.EventFollows:
-		n.unlead(int(e.Shard), at)
+		cmp.Or(n.shards[e.Shard], &Band{}).end(e.At, "leads")
 	case world.EventFault:
-		f.addFault(n, e, addMarker)
-	case world.EventManaged:
-		addMarker("restore", e.Text+" ok", f.eventText(e))
-	case world.EventRestore:
-		if f.concerns(e.Shard) {
-			addMarker("restore", "snapshot", fmt.Sprintf("shard %d: state replaced by a snapshot at entry %d", e.Shard, e.Number))
+		if label := slowness[e.Text]; label != "" {
+			bar := Bar{From: seconds(e.At), To: seconds(min(e.Until, f.end)), Class: "stalled", Label: label, Title: faultText(e)}
+			n.process.Bars = append(n.process.Bars, bar)
 		}
 	case world.EventHealth:
-		n.addHealth(e, seconds(f.end))
+		n.isUsed = e.Number == 1
+		n.unready.end(e.At, "unready")
+		if n.isUp && !n.isUsed {
+			f.begin(&n.unready, e, "unready", e.Text, "")
+		}
 	case world.EventAssigned:
 		if e.Number != uint64(e.Node) {
 			n.note = fmt.Sprintf("ID %d from %s", e.Number, since(e.At))
 		}
-	case world.EventFail:
-		addMarker("fail", "fails", fmt.Sprintf("shard %d: %s", e.Shard, e.Text))
 	}
 }
 
-// addFault draws a fault. Crashes, pauses and partitions have events of their own; a slow disk or node is drawn as a bar.
-func (f *failure) addFault(n *nodeLane, e *world.Event, addMarker func(class, label, title string)) {
-	switch e.Text {
-	case "crash", "power loss", "crash loop", "pause", "clog", "slow link":
-		return
-	case "stall":
-		n.process.Bars = append(n.process.Bars, Bar{From: seconds(e.At), To: seconds(min(e.Until, f.end)), Class: "stalled",
-			Label: "slow disk", Title: "disk syncs are slow"})
-		return
-	case "slow":
-		n.process.Bars = append(n.process.Bars, Bar{From: seconds(e.At), To: seconds(min(e.Until, f.end)), Class: "stalled",
-			Label: "slow", Title: "the node processes events slowly"})
-		return
-	}
-	addMarker("fault", e.Text, faultText(e))
-}
+var (
+	// slowness has the labels of the faults that are drawn as bars.
+	slowness = map[string]string{"stall": "slow disk", "slow": "slow"}
+	// unmarked are the faults that have a bar, or events of their own.
+	unmarked = []string{"stall", "slow", "crash", "power loss", "crash loop", "pause", "clog", "slow link"}
+)
 
-// addHealth ends the bar of the previous readiness result, and begins one if the node is up but not ready.
-func (n *nodeLane) addHealth(e *world.Event, end float64) {
-	n.endUnready(seconds(e.At), end)
-	n.used = e.Number == 1
-	if !n.used && n.up >= 0 {
-		n.unready.Bars = append(n.unready.Bars, Bar{From: seconds(e.At), To: end, Class: "unready", Label: e.Text, Title: e.Text})
+// addMarker marks an event that has no duration.
+func (f *failure) addMarker(n *nodeLane, e *world.Event) {
+	add := func(class, label, title string) {
+		n.process.Markers = append(n.process.Markers, Marker{At: seconds(e.At), Class: class, Label: label, Title: title})
 	}
-}
-
-// endUnready ends the bar that would last until the end of the run, if there is one.
-func (n *nodeLane) endUnready(at, end float64) {
-	if last := len(n.unready.Bars) - 1; last >= 0 && n.unready.Bars[last].To == end {
-		n.unready.Bars[last].To = at
-	}
-}
-
-// close ends all bars that a crash ends.
-func (n *nodeLane) close(at float64) {
-	for _, open := range []*int{&n.up, &n.paused} {
-		if *open >= 0 {
-			n.process.Bars[*open].To = at
-			*open = -1
-		}
-	}
-	for shard := range n.leads {
-		n.unlead(shard, at)
-	}
-}
-
-func (n *nodeLane) lead(shard int, bar Bar) {
-	if n.shards[shard] == nil {
-		n.shards[shard] = &Band{}
-	}
-	n.leads[shard] = len(n.shards[shard].Bars)
-	n.shards[shard].Bars = append(n.shards[shard].Bars, bar)
-}
-
-func (n *nodeLane) unlead(shard int, at float64) {
-	if i, open := n.leads[shard]; open {
-		n.shards[shard].Bars[i].To = at
-		delete(n.leads, shard)
+	switch {
+	case e.Kind == world.EventCrash:
+		add("crash", "crash", f.eventText(e))
+	case e.Kind == world.EventFault && !slices.Contains(unmarked, e.Text):
+		add("fault", e.Text, faultText(e))
+	case e.Kind == world.EventManaged:
+		add("restore", e.Text+" ok", f.eventText(e))
+	case e.Kind == world.EventRestore && f.concerns(e.Shard):
+		add("restore", "snapshot", f.eventText(e))
+	case e.Kind == world.EventFail:
+		add("fail", "fails", f.eventText(e))
 	}
 }
 
 // addAppliedMarkers shows when each node applied the steps around the violation.
 func (f *failure) addAppliedMarkers(nodes map[int]*nodeLane) {
 	first, _, end := f.window()
-	steps := map[position]int{}
 	for i := first; i < end; i++ {
-		if c := f.steps[i].commit; c != nil {
-			steps[position{c.At.Shard, c.At.Sub, c.At.Index}] = i
-		}
-	}
-
-	for i := range f.events {
-		e := &f.events[i]
-		if e.Kind != world.EventApply {
-			continue
-		}
-		step, ok := steps[position{uint32(e.Shard), e.Sub, e.Number}]
-		if !ok {
+		s := &f.steps[i]
+		if s.commit == nil {
 			continue
 		}
 
 		class := "apply"
-		if step == f.broken {
+		if i == f.broken {
 			class = "apply broken"
 		}
-		n := nodes[int(e.Node)]
-		n.process.Markers = append(n.process.Markers, Marker{At: seconds(e.At), Class: class,
-			Title: fmt.Sprintf("%s applies %d/%d.%d: %s", nodeName(int(e.Node)), e.Shard, e.Number, e.Sub,
-				f.what(&f.steps[step]))})
-	}
-
-	for _, n := range nodes {
-		slices.SortStableFunc(n.process.Markers, func(a, b Marker) int { return cmp.Compare(a.At, b.At) })
+		for _, e := range f.index.applied[s.commit.At.Location()] {
+			title := fmt.Sprintf("%s applies %d/%d.%d: %s", nodeName(int(e.Node)), e.Shard, e.Number, e.Sub, f.what(s))
+			band := &nodes[int(e.Node)].process
+			band.Markers = append(band.Markers, Marker{At: seconds(e.At), Class: class, Title: title})
+		}
 	}
 }

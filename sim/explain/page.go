@@ -18,6 +18,8 @@ type Page struct {
 	Guarantee, GuaranteeName, Statement string
 	// Sentence summarizes the failure; Details, if any, is a longer text such as a stack.
 	Sentence, Details string
+	// Scenario names the isolated scenario that has failed, if any. Its faults show only among the steps.
+	Scenario string
 	// Also lists the other violations in the run.
 	Also []string
 	// Lead describes what the failing request waited for, and where it failed.

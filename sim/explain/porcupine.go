@@ -7,7 +7,6 @@ import (
 	"sqsd/model"
 	"sqsd/model/linearize"
 	"sqsd/model/lists"
-	"sqsd/sim/world"
 )
 
 // addPorcupine draws the offending part of the history, or if porcupine found none, that of the message or queue.
@@ -18,7 +17,6 @@ func (f *failure) addPorcupine(page *Page) error {
 	}
 
 	var b bytes.Buffer
-	p.Annotate(f.notes(p))
 	if err := p.WriteHTML(&b); err != nil {
 		return err
 	}
@@ -56,30 +54,4 @@ func (f *failure) partition() *linearize.Partition {
 		return f.report.Offending[0]
 	}
 	return nil
-}
-
-// notes returns the faults and leader changes for porcupine's page.
-func (f *failure) notes(p *linearize.Partition) []linearize.Note {
-	from, to := p.Span()
-	var notes []linearize.Note
-	add := func(tag string, e *world.Event, end int64, text string) {
-		if at := int64(e.At); at >= from && at <= to {
-			notes = append(notes, linearize.Note{Tag: tag, From: at, To: min(to, max(at, end)), Text: text})
-		}
-	}
-
-	for i := range f.events {
-		e := &f.events[i]
-		switch e.Kind {
-		case world.EventLeads, world.EventFollows:
-			if text := f.eventText(e); text != "" {
-				add("leaders", e, 0, nodeName(int(e.Node))+" "+text)
-			}
-		case world.EventStart, world.EventCrash, world.EventPause, world.EventFail, world.EventRestore:
-			add("nodes", e, int64(e.Until), nodeName(int(e.Node))+" "+f.eventText(e))
-		case world.EventLinks:
-			add("network", e, 0, f.eventText(e))
-		}
-	}
-	return notes
 }

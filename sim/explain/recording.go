@@ -29,12 +29,6 @@ func (r *Recording) BreakAt(event uint64, stop func()) {
 	r.log.Break = stop
 }
 
-// position is a command of a shard's log.
-type position struct {
-	shard, sub uint32
-	index      uint64
-}
-
 // call is the route and timing of a client's operation.
 type call struct {
 	operation *model.Operation
@@ -79,29 +73,25 @@ func (x *index) outcome(o *model.Operation) string {
 
 // index groups events by subject.
 type index struct {
-	applied    map[position][]time.Duration // when nodes applied a command
-	calls      map[int]call                 // by operation ID
-	phases     []world.Event
-	violations map[*model.Violation]time.Duration // when each was detected during the run
+	applied map[model.Location][]*world.Event // each time that a node applied a command
+	calls   map[int]call                      // by operation ID
+	phases  []world.Event
 }
 
 // newIndex indexes events, which are in chronological order. A call has three kinds of event: the client sends it (EventRequest), the
 // node responds (EventResponse), and the client stops waiting (EventEnd), because the response has arrived or it has timed out.
 func newIndex(events []world.Event) *index {
-	x := &index{applied: map[position][]time.Duration{}, calls: map[int]call{}, violations: map[*model.Violation]time.Duration{}}
+	x := &index{applied: map[model.Location][]*world.Event{}, calls: map[int]call{}}
 	for i := range events {
 		e := &events[i]
 		c := x.calls[e.Operation]
 		switch e.Kind {
 		case world.EventApply:
-			at := position{uint32(e.Shard), e.Sub, e.Number}
-			x.applied[at] = append(x.applied[at], e.At)
+			at := model.Location{Shard: uint32(e.Shard), Index: e.Number, Sub: e.Sub}
+			x.applied[at] = append(x.applied[at], e)
 			continue
 		case world.EventPhase:
 			x.phases = append(x.phases, *e)
-			continue
-		case world.EventViolation:
-			x.violations[e.Violation] = e.At
 			continue
 		case world.EventRequest:
 			c.operation = e.Request

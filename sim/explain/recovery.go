@@ -30,6 +30,10 @@ func (f *failure) isDiscarded(s *step) bool {
 // committedAt returns when a command was first applied. After a rollback, a position has a second command.
 func (f *failure) committedAt(commit int) time.Duration {
 	c := &f.history.Commits[commit]
+	if f.violation.Scenario != "" { // it has no events, but its clocks are exact
+		return replicated(c.At.Time)
+	}
+
 	var eraBegan time.Duration
 	for i := 0; c.At.Era > 0 && i <= commit; i++ {
 		if r, ok := f.history.Commits[i].Request.(*model.Rollback); ok && r.Kept.Shard == c.At.Shard {
@@ -40,9 +44,9 @@ func (f *failure) committedAt(commit int) time.Duration {
 		}
 	}
 
-	for _, at := range f.index.applied[position{c.At.Shard, c.At.Sub, c.At.Index}] {
-		if at >= eraBegan {
-			return at
+	for _, e := range f.index.applied[c.At.Location()] {
+		if e.At >= eraBegan {
+			return e.At
 		}
 	}
 	return eraBegan

@@ -1,15 +1,11 @@
 package explain
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"sqsd/model"
-	"sqsd/model/spec"
-	"sqsd/wire"
 )
 
 // longest is the maximum length of a value in the sentence. Full requests and responses are longer.
@@ -19,7 +15,7 @@ const longest = 80
 func (f *failure) sentence() (sentence, details string) {
 	whole := f.words.phrase(f.violation.Text)
 	first, details, _ := strings.Cut(whole, "\n")
-	if told := cmp.Or(f.wrongDelivery(), f.wrongResponse()); told != "" {
+	if told := f.wrongResponse(); told != "" {
 		return told, details
 	}
 
@@ -53,39 +49,6 @@ func (f *failure) sentence() (sentence, details string) {
 		since(f.called(s))), details
 }
 
-// wrongDelivery returns the sentence for a message that must not have been delivered, or "" for other failures.
-func (f *failure) wrongDelivery() string {
-	if f.broken < 0 || f.violation.Message == "" {
-		return ""
-	}
-
-	s := &f.steps[f.broken]
-	given := slices.ContainsFunc(s.received(), func(m wire.Message) bool { return m.MessageID == f.violation.Message })
-	if !given || !s.Before.Known || s.Violation == nil {
-		return ""
-	}
-
-	text := fmt.Sprintf("%s was delivered to %s at %s", upper(f.subject()), f.who(s), since(s.at))
-	since := since(replicated(s.Before.Since))
-	switch s.Before.Fate {
-	case spec.InFlight:
-		return text + " while it was " + f.state(s.Before) + "."
-	case spec.Delayed:
-		return text + " although it was " + f.state(s.Before) + "."
-	case "deleted":
-		return fmt.Sprintf("%s although %s had deleted it at %s.", text, f.whoDeleted(), since)
-	case "purged":
-		return text + " although it had been purged at " + since + "."
-	case "expired":
-		return text + " although its retention period had ended at " + since + "."
-	case "in a deleted queue":
-		return text + " although its queue had been deleted at " + since + "."
-	case "in another queue":
-		return text + " although it had moved to another queue at " + since + "."
-	}
-	return ""
-}
-
 // wrongResponse returns the sentence for a response that differs from the specification's, or "" for other failures.
 func (f *failure) wrongResponse() string {
 	if f.violation.Want == "" || f.broken < 0 || f.steps[f.broken].Violation == nil {
@@ -110,15 +73,6 @@ func (f *failure) wrongResponse() string {
 		sentence += " for " + f.subject()
 	}
 	return sentence + "."
-}
-
-func (f *failure) whoDeleted() string {
-	for i := f.broken - 1; i >= 0; i-- {
-		if s := &f.steps[i]; s.After.Fate == "deleted" && s.Before.Fate != "deleted" {
-			return f.who(s)
-		}
-	}
-	return "a client"
 }
 
 func (f *failure) called(s *step) time.Duration {

@@ -3,6 +3,7 @@ package explain
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -79,14 +80,11 @@ func (r *Recording) controlPlane(end time.Duration) (facts []Fact) {
 	}
 
 	for _, kind := range []struct{ name, prefix string }{{"Registry", "node registry "}, {"Controller", "membership: the controller "}} {
-		var latest *follow.Step
-		for i, step := range r.log.Steps {
+		for _, step := range slices.Backward(r.log.Steps) {
 			if step.At <= end && strings.HasPrefix(step.Text, kind.prefix) {
-				latest = &r.log.Steps[i]
+				facts = append(facts, factOf(kind.name, step, ""))
+				break
 			}
-		}
-		if latest != nil {
-			facts = append(facts, factOf(kind.name, *latest, ""))
 		}
 	}
 	return facts

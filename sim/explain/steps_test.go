@@ -37,7 +37,7 @@ func TestCopyIsTracedFromItsPublish(t *testing.T) {
 }
 
 func TestRollbackSeparatesCommandsAtSamePosition(t *testing.T) {
-	f := failureOf(nil, []world.Event{{Kind: world.EventApply, Number: 7, At: 1}, {Kind: world.EventApply, Number: 7, At: 3}},
+	f := failureOf(&model.Violation{}, []world.Event{{Kind: world.EventApply, Number: 7, At: 1}, {Kind: world.EventApply, Number: 7, At: 3}},
 		model.Commit{At: model.Position{Index: 7}},
 		model.Commit{At: model.Position{Era: 1, Index: 6}, Request: &model.Rollback{Kept: model.Position{Index: 6}, At: 2}},
 		model.Commit{At: model.Position{Era: 1, Index: 7}})

@@ -1,9 +1,9 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"sqsd/model"
@@ -14,7 +14,7 @@ import (
 
 // timeline draws the whole run. At first it shows the last steps before the violation.
 func (f *failure) timeline() Timeline {
-	t := Timeline{Broken: seconds(f.brokenAt), Phases: f.phases()}
+	t := Timeline{Broken: seconds(f.brokenAt), Phases: f.periods(world.EventPhase, "phase", "").Bars}
 
 	first, last := f.brokenAt, f.brokenAt
 	if len(f.steps) > 0 {
@@ -25,15 +25,12 @@ func (f *failure) timeline() Timeline {
 	span := f.focus()
 	t.From = max(0, t.Broken-span)
 	t.To = t.Broken + span/3
-	if from, to, ok := f.fanOutSpan(); ok {
-		margin := max(0.02, seconds(to-from)/8)
-		t.From, t.To = max(0, seconds(from)-margin), seconds(to)+margin
-	}
 	t.End = max(seconds(f.end), t.Broken+span/20)
 	t.To = min(t.End, t.To)
 
+	network := Lane{Label: "network", Kind: "network", Rows: []Band{f.periods(world.EventLinks, "partition", "blocked: ")}}
 	hasBars := func(l Lane) bool { return len(l.Rows[0].Bars) > 0 }
-	t.Lanes = slices.Concat(lists.Filter([]Lane{f.subjectLane(), f.networkLane()}, hasBars), f.loadLanes(), f.nodeLanes(), f.clientLanes())
+	t.Lanes = slices.Concat(lists.Filter([]Lane{f.subjectLane(), network}, hasBars), f.nodeLanes(), f.clientLanes())
 	return t
 }
 
@@ -66,16 +63,31 @@ func (f *failure) focus() float64 {
 	return min(most, max(least, 1.15*seconds(f.brokenAt-from)))
 }
 
-func (f *failure) phases() []Bar {
-	var all []Bar
-	for i, p := range f.index.phases {
-		end := f.end
-		if i+1 < len(f.index.phases) {
-			end = f.index.phases[i+1].At
+// begin adds a bar that lasts until the end of the run, unless [Band.end] ends it.
+func (f *failure) begin(b *Band, e *world.Event, class, label, title string) {
+	b.Bars = append(b.Bars, Bar{From: seconds(e.At), To: seconds(f.end), Class: class, Label: label, Title: cmp.Or(title, label)})
+}
+
+// end ends the bars of some classes at the latest at an instant.
+func (b *Band) end(at time.Duration, classes ...string) {
+	for i := range b.Bars {
+		if bar := &b.Bars[i]; slices.Contains(classes, bar.Class) {
+			bar.To = min(bar.To, seconds(at))
 		}
-		all = append(all, Bar{From: seconds(p.At), To: seconds(end), Class: "phase", Label: p.Text, Title: "phase " + p.Text})
 	}
-	return all
+}
+
+// periods draws the events of a kind, each of which ends the previous one. An event without a text begins nothing.
+func (f *failure) periods(kind world.EventKind, class, prefix string) (band Band) {
+	for i := range f.events {
+		if e := &f.events[i]; e.Kind == kind {
+			band.end(e.At, class)
+			if e.Text != "" {
+				f.begin(&band, e, class, prefix+e.Text, "")
+			}
+		}
+	}
+	return band
 }
 
 // subjectLane shows the specification's state of the message or queue over time.
@@ -140,30 +152,6 @@ func (f *failure) stateBars(s *step, row int, end time.Duration) []Bar {
 	return []Bar{bar, {From: bar.To, To: seconds(end), Class: spec.Visible, Label: again, Title: again}}
 }
 
-// networkLane shows when the network was partitioned.
-func (f *failure) networkLane() Lane {
-	lane := Lane{Label: "network", Kind: "network", Rows: make([]Band, 1)}
-	band := &lane.Rows[0]
-	open := -1
-	for i := range f.events {
-		e := &f.events[i]
-		if e.Kind != world.EventLinks {
-			continue
-		}
-
-		if open >= 0 {
-			band.Bars[open].To = seconds(e.At)
-			open = -1
-		}
-		if e.Text != "" {
-			open = len(band.Bars)
-			band.Bars = append(band.Bars, Bar{From: seconds(e.At), To: seconds(f.end), Class: "partition", Label: "blocked: " + e.Text,
-				Title: "links blocked: " + e.Text})
-		}
-	}
-	return lane
-}
-
 // clientLanes shows the operations of the clients involved.
 func (f *failure) clientLanes() []Lane {
 	rows := map[int]int{} // lifecycle row IDs, by index of the operation
@@ -201,9 +189,7 @@ func (f *failure) operationBar(o *model.Operation, row int) Bar {
 
 	bar.Title = f.describe(o)
 	if row > 0 {
-		s := &f.steps[row-1]
-		bar.Label = shortAction(o.Request.Action())
-		bar.Title += "\n" + f.what(s)
+		bar.Title += "\n" + f.what(&f.steps[row-1])
 		bar.Class += " story"
 	} else if f.violation.Queue != "" {
 		bar.Class += " faint"
@@ -234,19 +220,6 @@ func actionClass(action string) string {
 		return "change"
 	}
 	return "other"
-}
-
-func shortAction(action string) string {
-	if strings.HasPrefix(action, "Publish") {
-		return "publish"
-	}
-	switch actionClass(action) {
-	case "other":
-		return action
-	case "change":
-		return "change visibility"
-	}
-	return actionClass(action)
 }
 
 // nodeName returns a node's display name.

@@ -2,6 +2,7 @@
 'use strict';
 (() => {
   const data = JSON.parse(document.getElementById('data').textContent);
+  if (!data.lanes?.length) return;
   const drawing = document.getElementById('drawing');
   const overview = document.getElementById('overview');
   const tip = document.getElementById('tip');

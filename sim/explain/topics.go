@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"sqsd/model"
 	"sqsd/model/lists"
@@ -147,24 +146,6 @@ func (f *failure) lastArrival() int {
 		}
 	}
 	return -1
-}
-
-// fanOutSpan returns the time from the Publish to the arrival of its last copy, if the fan-out is at fault. It includes the violation,
-// unless that showed only at the end of the run.
-func (f *failure) fanOutSpan() (from, to time.Duration, ok bool) {
-	for i := range f.steps {
-		switch s := &f.steps[i]; s.request().(type) {
-		case *wire.PublishRequest, *model.Accept, *model.Settle:
-			if f.topicTexts[s.Commit] != "" {
-				from, to = cmp.Or(from, s.at), s.at
-			}
-		}
-	}
-
-	if f.brokenAt < f.end {
-		from, to = min(from, f.brokenAt), max(to, f.brokenAt)
-	}
-	return from, to, from > 0 && f.published.body != "" && f.violation.Guarantee == model.FanOut
 }
 
 // copyNumber identifies a copy in transit between two shards.

@@ -11,27 +11,21 @@ import (
 
 // item is a step or a fault.
 type item struct {
+	at    *time.Duration // the time of either
 	step  *world.Step
 	fault *world.FaultEvent
-}
-
-func (i item) at() time.Duration {
-	if i.fault != nil {
-		return i.fault.At
-	}
-	return i.step.At
 }
 
 // itemsOf returns the steps and faults of a plan in order of time.
 func itemsOf(p *world.Plan) []item {
 	var list []item
 	for i := range p.Script.Faults {
-		list = append(list, item{fault: &p.Script.Faults[i]})
+		list = append(list, item{at: &p.Script.Faults[i].At, fault: &p.Script.Faults[i]})
 	}
 	for i := range p.Script.Steps {
-		list = append(list, item{step: &p.Script.Steps[i]})
+		list = append(list, item{at: &p.Script.Steps[i].At, step: &p.Script.Steps[i]})
 	}
-	slices.SortStableFunc(list, func(a, b item) int { return cmp.Compare(a.at(), b.at()) })
+	slices.SortStableFunc(list, func(a, b item) int { return cmp.Compare(*a.at, *b.at) })
 	return list
 }
 
@@ -81,7 +75,7 @@ func neededSteps(p *world.Plan, wanted func(it item) bool) map[int]bool {
 			delete(latest, queue)
 		}
 
-		if !needed[step.Number] && !wanted(item{step: step}) {
+		if !needed[step.Number] && !wanted(item{at: &step.At, step: step}) {
 			continue
 		}
 		needed[step.Number] = true

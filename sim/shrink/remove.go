@@ -10,19 +10,44 @@ import (
 	"sqsd/wire"
 )
 
-// cut removes what follows the violation, and ends the chaos phase there if possible.
+// cut removes what follows the violation. Its first candidate leaves the run unchanged until then, so that timing cannot hide the failure.
 func (s *shrinker) cut() {
-	if s.At == 0 || s.At+time.Second >= s.Plan.Chaos {
+	if s.At == 0 || s.Plan.Scenario != "" {
 		return
 	}
 
-	s.try(1, 2, func(i int) world.Plan {
-		p := keeping(&s.Plan, func(_ int, it item) bool { return it.at() <= s.At })
-		if i == 0 { // this also moves the events that are spread over the phase
-			p.Chaos = s.At + time.Second
-		}
-		return p
-	})
+	before := keeping(&s.Plan, func(_ int, it item) bool { return *it.at <= s.At })
+	stopped := before
+	stopped.StopAt = s.deadline(s.Plan.Chaos)
+	isSmaller := len(itemsOf(&before)) < s.size()
+
+	var candidates []world.Plan
+	if isSmaller || (s.Plan.StopAt == 0 && s.End > stopped.StopAt) {
+		candidates = append(candidates, stopped)
+	} else { // the failure has already shown by then
+		s.Plan.StopAt = stopped.StopAt
+	}
+	if s.Plan.StopAt == 0 && s.At+time.Second < s.Plan.Chaos {
+		shorter := before
+		shorter.Chaos = s.At + time.Second // this also moves the events that are spread over the phase
+		candidates = append(candidates, shorter, before)
+	}
+	s.try(1, len(candidates), func(i int) world.Plan { return candidates[i] })
+}
+
+// deadline returns when a candidate with a chaos phase of some length should have failed. The later phases vary in length.
+func (s *shrinker) deadline(chaos time.Duration) time.Duration {
+	afterChaos := max(0, s.At-s.Plan.Chaos)
+	return (min(s.At, chaos) + afterChaos*3/2 + 3*time.Second).Round(time.Second)
+}
+
+// complete lets the run continue to its end, with all final checks.
+func (s *shrinker) complete() {
+	if s.Plan.StopAt > 0 {
+		p := s.Plan
+		p.StopAt = 0
+		s.try(1, 1, func(int) world.Plan { return p })
+	}
 }
 
 // focus keeps only the steps just before the violation, and what they need.
@@ -30,7 +55,7 @@ func (s *shrinker) focus() {
 	widths := []time.Duration{0, 300 * time.Millisecond, time.Second, 3 * time.Second}
 	var smaller []world.Plan
 	for _, width := range widths {
-		needed := neededSteps(&s.Plan, func(it item) bool { return s.exposes(it) || it.at() > s.At-width })
+		needed := neededSteps(&s.Plan, func(it item) bool { return s.exposes(it) || *it.at > s.At-width })
 		if len(needed) < len(s.Plan.Script.Steps) {
 			smaller = append(smaller, keeping(&s.Plan, func(_ int, it item) bool { return it.fault != nil || needed[it.step.Number] }))
 		}
@@ -120,28 +145,4 @@ func (s *shrinker) remove(group grouping) {
 			return !removed
 		})
 	})
-}
-
-// removePairs removes pairs of items that can only be removed together.
-func (s *shrinker) removePairs() {
-	for {
-		n := len(itemsOf(&s.Plan))
-		if n > maxPaired {
-			return
-		}
-
-		var pairs [][2]int
-		for a := range n {
-			for b := range a {
-				pairs = append(pairs, [2]int{a, b})
-			}
-		}
-
-		i := s.try(1, len(pairs), func(i int) world.Plan {
-			return keeping(&s.Plan, func(at int, _ item) bool { return at != pairs[i][0] && at != pairs[i][1] })
-		})
-		if i < 0 {
-			return
-		}
-	}
 }

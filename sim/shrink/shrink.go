@@ -4,10 +4,13 @@
 // kinds, clients and actions, then ever smaller chunks of faults and steps (delta debugging), and resets settings. Many failures depend on
 // timing, so a round without progress doubles the effort: the next one tries more variations of each candidate, and smaller chunks.
 //
+// Most of a run usually follows its violation. The candidates therefore stop soon after that time, unless the failure needs the rest.
+//
 // The package only generates candidates. The caller's [Attempt] runs them, which lets sqssim use several worker processes.
 package shrink
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -22,6 +25,8 @@ type Failing struct {
 	Operations []int
 	// At is the time of the violation, or 0 if it is unknown.
 	At time.Duration
+	// End is the length of the run.
+	End time.Duration
 }
 
 // Attempt runs candidates until it finds the first one that fails in the same way, and returns its index, or -1. The result must not depend
@@ -30,7 +35,6 @@ type Attempt func(candidates int, candidate func(i int) world.Plan) (first int, 
 
 const (
 	smallPlan       = 50 // steps and faults; the runs of such a plan are cheap enough to try each one
-	maxPaired       = 10 // steps and faults up to which every pair is tried
 	chunksPerEffort = 8
 	maxEffort       = 32
 	maxSmallEffort  = 4
@@ -39,13 +43,14 @@ const (
 
 type shrinker struct {
 	Failing // the smallest so far
+	ctx     context.Context
 	attempt Attempt
 	effort  int
 }
 
-// Minimize returns the smallest plan that it finds. The given one must fail.
-func Minimize(failing Failing, attempt Attempt) world.Plan {
-	s := &shrinker{Failing: failing, attempt: attempt, effort: 1}
+// Minimize returns the smallest plan that it finds before the context ends. The given one must fail.
+func Minimize(ctx context.Context, failing Failing, attempt Attempt) world.Plan {
+	s := &shrinker{Failing: failing, ctx: ctx, attempt: attempt, effort: 1}
 	for s.effort <= maxSmallEffort || (!s.isSmall() && s.effort <= maxEffort) {
 		before := s.size()
 		s.round()
@@ -59,10 +64,10 @@ func Minimize(failing Failing, attempt Attempt) world.Plan {
 	s.effort = 1
 	if s.isSmall() {
 		s.simplifySteps()
-		s.removePairs()
 		s.round()
 		s.roundTimes()
 	}
+	s.complete()
 	return s.Plan
 }
 
@@ -96,6 +101,9 @@ func (s *shrinker) isSmall() bool { return s.size() <= smallPlan }
 func (s *shrinker) try(variations, candidates int, candidate func(i int) world.Plan) int {
 	i, failing := s.attempt(candidates*variations, func(i int) world.Plan {
 		p := candidate(i / variations)
+		if p.StopAt > 0 {
+			p.StopAt = s.deadline(p.Chaos)
+		}
 		if v := uint64(i % variations); v%2 == 1 {
 			p.Timing += v
 		} else {
@@ -114,8 +122,12 @@ func (s *shrinker) try(variations, candidates int, candidate func(i int) world.P
 // reduce makes as many changes as the failure allows: all at once, and then in ever smaller chunks. list returns the changes that
 // remain, and apply returns the plan with some of them. A change must keep its meaning when others are accepted.
 func reduce[T any](s *shrinker, list func() []T, apply func([]T) world.Plan) {
+	if s.ctx.Err() != nil { // in a large plan, even listing the changes is expensive
+		return
+	}
+
 	changes := list()
-	for size := len(changes); size > 0; size = min((size+1)/2, size-1, len(changes)) {
+	for size := len(changes); size > 0 && s.ctx.Err() == nil; size = min((size+1)/2, size-1, len(changes)) {
 		chunks := slices.Collect(slices.Chunk(changes, size))
 		variations := s.effort
 		if !s.isSmall() {

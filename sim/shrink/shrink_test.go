@@ -61,7 +61,7 @@ func busyPlan(t *testing.T) world.Plan {
 }
 
 func TestShrinkingRemovesIrrelevantStepsAndFaults(t *testing.T) {
-	small := Minimize(Failing{Plan: busyPlan(t)}, failsIf(t, hasCrashAfterDelete))
+	small := Minimize(t.Context(), Failing{Plan: busyPlan(t)}, failsIf(t, hasCrashAfterDelete))
 	if steps, faults := small.Size(); steps != 2 || faults != 1 || strings.Contains(small.Text(""), "surveys") {
 		t.Errorf("want a receive, a delete and a crash, got:\n%s", small.ShortText(""))
 	}
@@ -69,19 +69,30 @@ func TestShrinkingRemovesIrrelevantStepsAndFaults(t *testing.T) {
 
 func TestShrinkingFirstTruncatesAtViolation(t *testing.T) {
 	var first *world.Plan
-	Minimize(Failing{Plan: busyPlan(t), At: time.Second}, func(_ int, candidate func(int) world.Plan) (int, Failing) {
+	Minimize(t.Context(), Failing{Plan: busyPlan(t), At: time.Second}, func(_ int, candidate func(int) world.Plan) (int, Failing) {
 		if first == nil {
 			first = new(candidate(0))
 		}
 		return -1, Failing{}
 	})
-	if steps, faults := first.Size(); steps != 11 || faults != 1 || first.Chaos != 2*time.Second {
-		t.Errorf("the first candidate is %v, want only the first second", first)
+	if steps, faults := first.Size(); steps != 11 || faults != 1 || first.Chaos != 21*time.Second || first.StopAt != 4*time.Second {
+		t.Errorf("the first candidate is %v, want the first second of an otherwise unchanged run", first)
+	}
+}
+
+func TestShrinkingKeepsTheLaterPhasesIfTheFailureNeedsThem(t *testing.T) {
+	failing := Failing{Plan: busyPlan(t), At: 5 * time.Second, End: time.Minute}
+	small := Minimize(t.Context(), failing, failsIf(t, func(p world.Plan) (world.Plan, bool) {
+		_, fails := hasCrashAfterDelete(p)
+		return p, fails && p.StopAt == 0
+	}))
+	if steps, faults := small.Size(); steps+faults != 3 {
+		t.Errorf("%d steps and %d faults are left, want 3 in all", steps, faults)
 	}
 }
 
 func TestShrinkingRetriesTimingDependentFailure(t *testing.T) {
-	small := Minimize(Failing{Plan: busyPlan(t)}, failsIf(t, func(p world.Plan) (world.Plan, bool) {
+	small := Minimize(t.Context(), Failing{Plan: busyPlan(t)}, failsIf(t, func(p world.Plan) (world.Plan, bool) {
 		_, fails := hasCrashAfterDelete(p)
 		return p, fails && p.Timing >= 5
 	}))
@@ -103,7 +114,7 @@ func TestShrinkingYieldsValidPlans(t *testing.T) {
 				left--
 				return p, left%3 == 0
 			})
-			Minimize(Failing{Plan: plan}, func(candidates int, candidate func(int) world.Plan) (int, Failing) {
+			Minimize(t.Context(), Failing{Plan: plan}, func(candidates int, candidate func(int) world.Plan) (int, Failing) {
 				return attempt(min(candidates, left), candidate)
 			})
 		}
@@ -123,7 +134,7 @@ func TestShrunkPlanReachesSameProbe(t *testing.T) {
 	if !ok {
 		t.Fatalf("the seed does not reach %q", probe)
 	}
-	small := Minimize(Failing{Plan: plan}, failsIf(t, reaches))
+	small := Minimize(t.Context(), Failing{Plan: plan}, failsIf(t, reaches))
 	// The three steps create a queue, send a message, and poll for it.
 	if steps, faults := small.Size(); steps != 3 || faults != 0 {
 		t.Errorf("%d steps and %d faults are left:\n%s", steps, faults, small.Text(""))
@@ -146,7 +157,7 @@ func TestSplitFailureShrinksToOneAdminStep(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	small := Minimize(Failing{Plan: plan}, failsIf(t, func(p world.Plan) (world.Plan, bool) {
+	small := Minimize(t.Context(), Failing{Plan: plan}, failsIf(t, func(p world.Plan) (world.Plan, bool) {
 		return p, slices.ContainsFunc(p.Script.Faults, func(e world.FaultEvent) bool { return e.Name() == "add-shards" })
 	}))
 	if _, faults := small.Size(); faults != 1 || small.Script.Faults[0].Count != 3 {

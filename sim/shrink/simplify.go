@@ -61,10 +61,10 @@ func (s *shrinker) closeGaps() {
 	list := func() (gaps []gap) {
 		var previous time.Duration
 		for _, it := range itemsOf(&s.Plan) {
-			if it.at()-previous > 2*pause {
-				gaps = append(gaps, gap{it.at(), it.at() - previous - pause})
+			if *it.at-previous > 2*pause {
+				gaps = append(gaps, gap{*it.at, *it.at - previous - pause})
 			}
-			previous = it.at()
+			previous = *it.at
 		}
 		slices.Reverse(gaps) // closing a gap moves only the later ones
 		return gaps
@@ -74,8 +74,8 @@ func (s *shrinker) closeGaps() {
 		p := clone(&s.Plan)
 		for _, g := range gaps {
 			for _, it := range itemsOf(&p) {
-				if it.at() >= g.end {
-					it.move(it.at() - g.excess)
+				if *it.at >= g.end {
+					*it.at -= g.excess
 				}
 			}
 			p.Chaos = max(0, p.Chaos-g.excess)
@@ -94,7 +94,7 @@ func (s *shrinker) roundTimes() {
 func rounded(p *world.Plan, unit time.Duration) world.Plan {
 	r := clone(p)
 	for _, it := range itemsOf(&r) {
-		it.move(it.at().Round(unit))
+		*it.at = it.at.Round(unit)
 		if it.fault != nil {
 			it.fault.Duration = it.fault.Duration.Round(unit)
 			it.fault.Times = slices.Clone(it.fault.Times)
@@ -106,12 +106,4 @@ func rounded(p *world.Plan, unit time.Duration) world.Plan {
 
 	r.Chaos = r.Chaos.Round(unit)
 	return r
-}
-
-func (i item) move(at time.Duration) {
-	if i.fault != nil {
-		i.fault.At = at
-	} else {
-		i.step.At = at
-	}
 }

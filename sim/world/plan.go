@@ -26,6 +26,10 @@ type Plan struct {
 	Timing uint64
 	// Script lists the requests and faults. If it is nil, they are drawn during the run.
 	Script *Script
+	// StopAt, unless it is 0, ends the run early, without changing what happens until then. The final checks are omitted.
+	StopAt time.Duration
+	// Scenario, unless it is empty, names an isolated scenario that runs instead of the cluster.
+	Scenario string
 
 	cluster        clusterPlan
 	link           simnet.Config
@@ -268,9 +272,16 @@ func (p *Plan) clientTimeout(s *Step) time.Duration {
 
 // String summarizes the plan in one line.
 func (p *Plan) String() string {
+	if p.Scenario != "" {
+		return fmt.Sprintf("seed %d %s: only scenario %s", p.Seed, p.Profile, p.Scenario)
+	}
+
 	run := fmt.Sprintf("seed %d %s: %d nodes, %d shards, %d clients, queues %v, chaos %v", p.Seed, p.Profile, p.cluster.nodes,
 		p.cluster.shards, p.work.clients, p.work.queues, p.Chaos)
 
+	if p.StopAt > 0 {
+		run += fmt.Sprintf(", stopped at %v", p.StopAt)
+	}
 	if p.cluster.spares > 0 {
 		run += fmt.Sprintf(", %d spare nodes", p.cluster.spares)
 	}

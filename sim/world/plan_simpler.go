@@ -15,14 +15,13 @@ import (
 )
 
 // OptionalFeatures are the [Simplifications] that each switch off a whole workload, phase or other optional feature.
-var OptionalFeatures = append(switchesOff(), func(p *Plan) { p.quiet = 0 })
+var OptionalFeatures = append(switchesOff(), reset("quiet"))
 
 // Simplifications each reset a setting to a value that is easier to reason about, or that makes rare events happen sooner. They
 // modify the plan and its script in place, and yield only settings that a seed could draw.
 var Simplifications = slices.Concat(OptionalFeatures, hookSimplifications(), []func(p *Plan){
 	func(p *Plan) { p.settle = min(p.settle, 2*time.Second) },
-	func(p *Plan) { p.cluster.placement.large = false },
-	func(p *Plan) { p.cluster.leaderZones = nil },
+	func(p *Plan) { p.timedEnds, p.accessRounds = (p.timedEnds+1)/2, (p.accessRounds+1)/2 },
 	func(p *Plan) { p.EndSoon(0) },
 	func(p *Plan) { p.EndSoon(100 * time.Millisecond) },
 	func(p *Plan) { p.EndSoon(time.Second) },
@@ -38,49 +37,42 @@ var Simplifications = slices.Concat(OptionalFeatures, hookSimplifications(), []f
 	func(p *Plan) { p.onlyNodes(3, 4, 5) },
 	func(p *Plan) { p.onlyNodes(1, 3, 5) },
 	func(p *Plan) { p.onlyClients() },
-	func(p *Plan) { p.cluster.old = nil },
-	func(p *Plan) { p.cluster.checkpoint = 2000 },
 	func(p *Plan) { p.cluster.page = 0 }, // 0 is outside the range of the setting
 	func(p *Plan) { p.cluster.keep, p.cluster.retain = 0, 0 },
-	func(p *Plan) { p.link.Loss = 0 },
-	func(p *Plan) { p.link.Duplication = 0 },
 	func(p *Plan) { p.faults.schedule = schedule{} },
-	func(p *Plan) { p.link.Ordered = true },
-	func(p *Plan) { p.link.Latency = time.Millisecond },
-	func(p *Plan) { p.link.Jitter = 100 * time.Microsecond },
-	func(p *Plan) { p.disk.late = false },
 	func(p *Plan) { p.disk.device.Latency, p.disk.device.IOPS = 0, 0 },
-	func(p *Plan) { p.disk.latency = time.Millisecond },
 	func(p *Plan) { p.steadyClocks() },
 	func(p *Plan) { p.rightClocks() },
-	func(p *Plan) { p.batching = 0 },
-	func(p *Plan) { p.work.hop = 100 * time.Microsecond },
 	func(p *Plan) { p.largeEntries() },
-	func(p *Plan) { p.cluster.maxPending = 1 << 20 },
-	func(p *Plan) { p.cluster.chunk = 1 << 16 },
-	func(p *Plan) { p.cluster.limits.DeletedQueueWindow = 0 },
-	func(p *Plan) { p.cluster.limits.PurgeWindow = 0 },
-	func(p *Plan) { p.cluster.limits.MaxInFlight = 120_000 },
-	func(p *Plan) { p.cluster.limits.DueBatch = 4096 },
-	func(p *Plan) { p.cluster.batchKeys = 1000 },
-	func(p *Plan) { p.cluster.logCache = 1 << 20 },
 	func(p *Plan) { p.cluster.tick = max(p.cluster.tick, 100*time.Millisecond) },
 	func(p *Plan) { p.cluster.callTimeout = max(p.cluster.callTimeout, 3*time.Second) },
 	func(p *Plan) { p.onlyUsedQueues() },
-})
+}, lists.Map([]string{
+	"large-shards", "leader-zones", "old", "checkpoint", "link-loss", "link-duplicate", "link-ordered", "link-latency", "link-jitter",
+	"disk-late", "disk-latency", "batching", "hop", "max-pending", "chunk", "deleted-queue-window", "purge-window", "max-in-flight",
+	"due-batch", "batch-keys", "log-cache",
+}, reset))
 
 // switchesOff returns a simplification for each optional setting of the environment, so that a new one shrinks without further code.
 func switchesOff() (all []func(p *Plan)) {
-	for i, s := range new(Plan).environmentSettings() {
-		if off := s.text(); s.omitEmpty {
-			all = append(all, func(p *Plan) {
-				if before := *p; p.environmentSettings()[i].parse(off) != nil || p.check() != nil {
-					*p = before
-				}
-			})
+	for _, s := range new(Plan).environmentSettings() {
+		if s.omitEmpty {
+			all = append(all, reset(s.name))
 		}
 	}
 	return all
+}
+
+// reset returns a simplification that gives a setting its value in a short plan that omits it, unless the plan would be invalid.
+func reset(name string) func(p *Plan) {
+	unset := new(Plan).settings()
+	i := slices.IndexFunc(unset, func(s setting) bool { return s.name == name })
+	text := cmp.Or(shortPlanDefaults[name], unset[i].text())
+	return func(p *Plan) {
+		if before := *p; p.settings()[i].parse(text) != nil || p.check() != nil {
+			*p = before
+		}
+	}
 }
 
 // onlyUsedQueues removes the queues that no step names, and the load if no step belongs to it.

@@ -36,6 +36,8 @@ func (p *Plan) clusterSettings() []setting {
 		value("profile", &p.Profile, func(p Profile) string { return string(p) }, ParseProfile),
 		seed("variation", &p.Variation),
 		omitEmpty(seed("timing", &p.Timing)),
+		omitEmpty(duration("stop-at", &p.StopAt, 0, longest)),
+		omitEmpty(value("scenario", &p.Scenario, strings.Clone, parseScenario)),
 		number("nodes", &c.nodes, 1, 9),
 		number("shards", &c.shards, 1, 64),
 		omitEmpty(number("later-shards", &c.later, 0, 63)),

@@ -32,13 +32,12 @@ type Options struct {
 	Calls *calls.Recorder
 	// Pebble keeps the nodes' stores on real Pebble over a memory file system.
 	Pebble bool
-	// Screen, if set, may end the run early and omit checks.
-	Screen Screen
 }
 
 // Report is the result of a run.
 type Report struct {
-	// Plan is the run's plan with a script of all its requests and faults. Running it reproduces the trace.
+	// Plan is the run's plan with a script of all its requests and faults. Running it reproduces the trace. If Violation is from an
+	// isolated scenario, the plan runs only that.
 	Plan Plan
 	// Skipped lists the steps of the given script that did not run. A fault that is injected without effect is not among them.
 	Skipped []SkippedStep
@@ -77,7 +76,6 @@ type Report struct {
 type World struct {
 	*engine.Engine
 	plan   Plan
-	screen Screen
 	on     events
 	watch  func(Event)     // Options.Watch; may be nil
 	follow *follow.Log     // Options.Follow; may be nil
@@ -120,6 +118,7 @@ type World struct {
 	oracle   *availability
 	leavers  *leavers
 	findings check.Findings
+	scenario string                             // the latest isolated scenario that has begun
 	timedOut bool                               // a scenario is ending with a tolerable violation
 	foundAt  map[*model.Violation]time.Duration // when each finding was made
 }
@@ -180,7 +179,6 @@ func newWorld(plan Plan, options Options) *World {
 		probes: map[replica.Probe]int{},
 	}
 	w.JitterSeed = plan.environment() ^ engine.Vary(0, plan.Timing<<16)
-	w.screen = options.Screen
 	w.disks = &simdisk.Env{
 		Engine: w.Engine, Late: plan.disk.late, Device: plan.disk.device, Pebble: options.Pebble, Seed: plan.environment(),
 		Misused: func(err error) { w.findings.Differ(model.NoSilentCorruption, "", "%v", err) },
@@ -207,7 +205,15 @@ func newWorld(plan Plan, options Options) *World {
 // run executes the phases and returns the violation that stopped them, if any.
 func (w *World) run() *model.Violation {
 	return w.guard(func() {
-		w.screen.start(w)
+		if w.plan.Scenario != "" {
+			w.phase(w.plan.Scenario)
+			w.runIsolated()
+			return
+		}
+
+		if w.plan.StopAt > 0 {
+			w.At(w.plan.StopAt, func() { panic(abandoned{}) })
+		}
 		w.boot()
 		w.phase("chaos")
 		w.runStage(func(l workload) stage { return l.start })
@@ -216,19 +222,22 @@ func (w *World) run() *model.Violation {
 	})
 }
 
+// abandoned is the panic value that ends a run at [Plan.StopAt].
+type abandoned struct{}
+
 // guard calls part and returns the violation or panic that stopped it, if any.
 func (w *World) guard(part func()) (violation *model.Violation) {
 	defer func() {
 		switch r := recover().(type) {
 		case nil, abandoned:
+			return
 		case engine.Stop:
 			violation = r.Violation
-			w.record(Event{Kind: EventViolation, Violation: violation})
-			w.Trace.Printf(0, "%v", violation)
 		default:
 			violation = w.panicked(r)
-			w.record(Event{Kind: EventViolation, Violation: violation})
 		}
+		violation.Scenario = w.scenario
+		w.Trace.Printf(0, "%v", violation)
 	}()
 	part()
 	return nil
@@ -277,6 +286,7 @@ func (w *World) healAndCheck() {
 	convergePhase(w)
 	restPhase(w)
 	w.runStage(func(l workload) stage { return l.end })
+	w.runIsolated()
 }
 
 func (w *World) phase(name string) {
@@ -307,6 +317,9 @@ func (w *World) report(violation *model.Violation) *Report {
 
 	r.Operations = len(r.History.Operations)
 	r.check(w)
+	if r.Violation != nil && r.Violation.Scenario != "" {
+		r.isolate(w)
+	}
 	return r
 }
 

@@ -14,7 +14,7 @@ import (
 
 // FailureClass identifies the failures that shrinking treats as equal: violations of the same check, or panics at the same line.
 // The guarantee is not enough, because a smaller plan may violate it for an unrelated reason, or only in a statistic.
-func FailureClass(v *model.Violation) string { return v.Kind() }
+func FailureClass(v *model.Violation) string { return v.Scenario + v.Kind() }
 
 // variablePart matches numbers, and everything from the start of a list or a detail.
 var variablePart = regexp.MustCompile(`(?s)\d+|[:(\[%].*`)

@@ -31,8 +31,6 @@ type Event struct {
 	Step string
 	// Request is set for EventRequest. The history omits requests that had no effect.
 	Request *model.Operation
-	// Violation is set for EventViolation.
-	Violation *model.Violation
 }
 
 // EventKind is the type of an [Event].
@@ -40,30 +38,29 @@ type EventKind string
 
 // The kinds of events.
 const (
-	EventPhase     EventKind = "phase"     // the phase that Text names begins
-	EventStart     EventKind = "start"     // a node boots
-	EventCrash     EventKind = "crash"     // Text is the reason
-	EventPause     EventKind = "pause"     // a node pauses until Until
-	EventResume    EventKind = "resume"    // a paused node resumes
-	EventFault     EventKind = "fault"     // Text names the fault
-	EventHook      EventKind = "hook"      // a replica takes the rare branch that Text names
-	EventHold      EventKind = "hold"      // a hook holds a task; Text names the task and what it waits for
-	EventLinks     EventKind = "links"     // Text lists the links that are blocked from now on; empty if none is
-	EventLeads     EventKind = "leads"     // a node leads a shard in term Number
-	EventFollows   EventKind = "follows"   // a node stops leading a shard
-	EventRequest   EventKind = "call"      // a client sends a request
-	EventResponse  EventKind = "answer"    // the node responds; Text is the error code, if any. The response may be lost
-	EventEnd       EventKind = "end"       // the client stops waiting: it has a response, or timed out
-	EventApply     EventKind = "apply"     // a node applies a command; the first to do so shows that it is committed
-	EventRestore   EventKind = "restore"   // a replica's state is replaced by a snapshot at index Number
-	EventFail      EventKind = "fail"      // a replica stops permanently; Text is the reason
-	EventHealth    EventKind = "health"    // Text is a new readiness result; Number is 1 if the load balancer sends requests to the node
-	EventAssigned  EventKind = "assigned"  // a machine that joins or rejoins is assigned the node ID Number
-	EventMembers   EventKind = "members"   // Text lists the machines of a shard's voters and learners
-	EventSplit     EventKind = "split"     // Text is the progress of the split that adds a shard
-	EventManaged   EventKind = "managed"   // the "sqsd members" command in Text succeeds; Node is its subject
-	EventCommand   EventKind = "command"   // an admin command fails at a node; Text has its name and the error
-	EventViolation EventKind = "violation" // a violation is detected
+	EventPhase    EventKind = "phase"    // the phase that Text names begins
+	EventStart    EventKind = "start"    // a node boots
+	EventCrash    EventKind = "crash"    // Text is the reason
+	EventPause    EventKind = "pause"    // a node pauses until Until
+	EventResume   EventKind = "resume"   // a paused node resumes
+	EventFault    EventKind = "fault"    // Text names the fault
+	EventHook     EventKind = "hook"     // a replica takes the rare branch that Text names
+	EventHold     EventKind = "hold"     // a hook holds a task; Text names the task and what it waits for
+	EventLinks    EventKind = "links"    // Text lists the links that are blocked from now on; empty if none is
+	EventLeads    EventKind = "leads"    // a node leads a shard in term Number
+	EventFollows  EventKind = "follows"  // a node stops leading a shard
+	EventRequest  EventKind = "call"     // a client sends a request
+	EventResponse EventKind = "answer"   // the node responds; Text is the error code, if any. The response may be lost
+	EventEnd      EventKind = "end"      // the client stops waiting: it has a response, or timed out
+	EventApply    EventKind = "apply"    // a node applies a command; the first to do so shows that it is committed
+	EventRestore  EventKind = "restore"  // a replica's state is replaced by a snapshot at index Number
+	EventFail     EventKind = "fail"     // a replica stops permanently; Text is the reason
+	EventHealth   EventKind = "health"   // Text is a new readiness result; Number is 1 if the load balancer sends requests to the node
+	EventAssigned EventKind = "assigned" // a machine that joins or rejoins is assigned the node ID Number
+	EventMembers  EventKind = "members"  // Text lists the machines of a shard's voters and learners
+	EventSplit    EventKind = "split"    // Text is the progress of the split that adds a shard
+	EventManaged  EventKind = "managed"  // the "sqsd members" command in Text succeeds; Node is its subject
+	EventCommand  EventKind = "command"  // an admin command fails at a node; Text has its name and the error
 )
 
 func (w *World) record(e Event) {
@@ -75,10 +72,7 @@ func (w *World) record(e Event) {
 
 // recordEvents forwards bus events to the trace and to Options.Watch.
 func recordEvents(w *World) {
-	w.findings.Found.Subscribe(func(v *model.Violation) {
-		w.record(Event{Kind: EventViolation, Violation: v})
-		w.Trace.Printf(0, "%v", v)
-	})
+	w.findings.Found.Subscribe(func(v *model.Violation) { w.Trace.Printf(0, "%v", v) })
 
 	w.on.LeaderChanged.Subscribe(func(e event.Progress) {
 		kind := EventFollows

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	modelcheck "sqsd/model/check"
 )
 
 // check runs all checkers on the history, even if a violation has stopped the run, and orders the violations. A difference between
@@ -21,7 +22,7 @@ func (r *Report) check(w *World) {
 		}()
 	}
 
-	found := w.screen.checkHistory(&r.History)
+	found := modelcheck.Run(&r.History)
 	r.Searches = found.Partitions
 	r.Inconclusive = found.Unknown
 	r.Offending = found.Offending
@@ -31,12 +32,11 @@ func (r *Report) check(w *World) {
 	}
 
 	all := append(slices.Clip(explained), w.findings.LostByDifference(&r.History))
-	if r.Violation == nil {
+	isPartial := w.plan.Scenario != "" || (w.plan.StopAt > 0 && w.Now() >= w.plan.StopAt)
+	if r.Violation == nil && !isPartial {
 		w.on.finished.Publish(func(v *model.Violation) { all = append(all, v) })
-	} else {
-		all = append(all, r.Violation)
 	}
-	all = slices.DeleteFunc(append(all, w.findings.Outage), func(v *model.Violation) bool { return v == nil })
+	all = slices.DeleteFunc(append(all, r.Violation, w.findings.Outage), func(v *model.Violation) bool { return v == nil })
 	all = append(all, w.findings.Later...)
 
 	times := map[*model.Violation]time.Duration{}
@@ -55,7 +55,6 @@ func (r *Report) check(w *World) {
 	}
 
 	r.Violation = nil
-	all = w.screen.filter(all)
 	if len(all) > 0 {
 		r.Violation = all[0]
 		r.Also = all[1:]
@@ -96,10 +95,13 @@ func shownAt(v *model.Violation, h *model.History, appliedAt []time.Duration) (a
 }
 
 // orderViolations sorts violations by time, except that wrong backups, repairs and statistics come last: they usually reflect a state that
-// was already wrong. Every wrong response violates linearizability, so a more specific violation of the same queue replaces it at the head.
+// was already wrong. So does an isolated scenario, which cannot be shrunk. Every wrong response violates linearizability, so a more
+// specific violation of the same queue replaces it at the head.
 func orderViolations(all []*model.Violation, times map[*model.Violation]time.Duration) {
 	rank := func(v *model.Violation) int {
 		switch {
+		case v.Scenario != "":
+			return 2
 		case v.Check != model.ByReplay || len(v.Operations) > 0 || (v.Location != nil && !v.Location.Read):
 			return 0
 		case v.Message != "":

@@ -16,9 +16,11 @@ func TestViolationOrder(t *testing.T) {
 	outage := &model.Violation{Guarantee: model.Live, Check: model.ByMonitor, Queue: "q"}
 	duplicate := &model.Violation{Guarantee: model.FanOut, Check: model.ByInvariants, Queue: "q", Message: "m"}
 	elsewhere := &model.Violation{Guarantee: model.Durable, Check: model.ByInvariants, Queue: "other", Message: "n"}
-	times := map[*model.Violation]time.Duration{backup: 1, counter: 2, outage: 3, duplicate: 4, elsewhere: 5}
+	isolated := &model.Violation{Guarantee: model.Durable, Check: model.ByMonitor, Scenario: "timed"}
+	times := map[*model.Violation]time.Duration{backup: 1, counter: 2, outage: 3, duplicate: 4, elsewhere: 5, isolated: 6}
 	for name, want := range map[string][]*model.Violation{
 		"the earliest leads":               {counter, outage, elsewhere},
+		"the cluster precedes scenarios":   {backup, isolated},
 		"clients precede backups":          {duplicate, backup},
 		"a specific guarantee replaces G8": {duplicate, counter, outage},
 	} {
@@ -51,5 +53,13 @@ func TestStoppedRunReportsEarlierClientViolationFirst(t *testing.T) {
 	last.Response, last.Err = nil, wire.Errorf(wire.OverLimit, "wrong")
 	if r := w.report(stop); r.Violation == stop || !slices.Contains(r.Also, stop) {
 		t.Errorf("got %v, then %v; want the wrong response first", r.Violation, r.Also)
+	}
+}
+
+func TestRunThatStopsEarlyOmitsTheFinalChecks(t *testing.T) {
+	plan := NewPlan(1, Lite)
+	plan.StopAt = plan.Chaos / 2
+	if r := Run(plan, Options{}); r.Violation != nil || r.Virtual != plan.StopAt {
+		t.Errorf("the run ends at %v with %v, want %v and no violation", r.Virtual, r.Violation, plan.StopAt)
 	}
 }

@@ -14,8 +14,8 @@ var accessWorkload = workload{
 			p.accessRounds = r.Between(5, 15)
 		}
 	},
-	end:    runAccessScenario,
-	probes: rarities{timed.ProbeAllowed: {Default: 2}, timed.ProbeDenied: {Default: 2}},
+	isolated: isolated{"access", runAccessScenario},
+	probes:   rarities{timed.ProbeAllowed: {Default: 2}, timed.ProbeDenied: {Default: 2}},
 }
 
 func runAccessScenario(w *World) {

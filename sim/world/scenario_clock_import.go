@@ -14,6 +14,7 @@ import (
 	"sqsd/node/task"
 	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/follow"
 	"sqsd/wire"
 )
 
@@ -22,9 +23,9 @@ import (
 
 // importPausedDeadLetter imports a paused queue in the middle of a chain of dead-letter queues. The pause must end by the clock, and the
 // queue must then deliver its dead letter, although that has no receives left.
-func importPausedDeadLetter(r engine.Random, sourceLead, targetLead time.Duration) {
-	source := newServerWithLead(r, sourceLead)
-	target := newServerWithLead(r, targetLead)
+func importPausedDeadLetter(log *follow.Log, r engine.Random, sourceLead, targetLead time.Duration) {
+	source := newServerWithLead(log, r, sourceLead)
+	target := newServerWithLead(log, r, targetLead)
 	middle := refTo("middle")
 	var redrive wire.Pairs
 	for _, name := range []string{"last", middle.Name, "q"} {
@@ -54,9 +55,9 @@ func importPausedDeadLetter(r engine.Random, sourceLead, targetLead time.Duratio
 
 // importDeduplicationID imports a FIFO message when it has the given age, and repeats its send. That is a duplicate for five minutes by
 // the clock.
-func importDeduplicationID(r engine.Random, sourceLead, targetLead, age time.Duration) {
-	source := newServerWithLead(r, sourceLead)
-	target := newServerWithLead(r, targetLead)
+func importDeduplicationID(log *follow.Log, r engine.Random, sourceLead, targetLead, age time.Duration) {
+	source := newServerWithLead(log, r, sourceLead)
+	target := newServerWithLead(log, r, targetLead)
 	order := wire.NewMessage{MessageBody: "order", MessageGroupID: "g", MessageDeduplicationID: "d"}
 	send := func(server *timeline) (id string) {
 		result := server.call(&wire.SendMessageRequest{QueueRef: refTo("q.fifo"), NewMessage: order})
@@ -74,9 +75,9 @@ func importDeduplicationID(r engine.Random, sourceLead, targetLead, age time.Dur
 }
 
 // importDelays imports a short and a long delay when they have the given age. Each must end when it would have, by the clock.
-func importDelays(r engine.Random, sourceLead, targetLead, age time.Duration) {
-	source := newServerWithLead(r, sourceLead)
-	target := newServerWithLead(r, targetLead)
+func importDelays(log *follow.Log, r engine.Random, sourceLead, targetLead, age time.Duration) {
+	source := newServerWithLead(log, r, sourceLead)
+	target := newServerWithLead(log, r, targetLead)
 	source.call(&wire.CreateQueueRequest{QueueName: "q", Tags: wire.Pairs{}.With(wire.MaxDelayTag, "7d")})
 
 	delays := []time.Duration{10 * time.Minute, 3 * day}
@@ -128,7 +129,7 @@ func (t *timeline) importFrom(source *timeline) {
 func (n *timelineNode) importTarget() backup.Cluster {
 	execute := func(_ context.Context, req wire.Request) replica.Result {
 		result := replica.Result{Err: wire.Errorf(wire.InternalFailure, "The shard did not respond.")}
-		n.replica.Submit(&replica.Call{Request: req, Done: func(r replica.Result) { result = r }})
+		n.submit(req, func(r replica.Result) { result = r })
 		n.timeline.run(time.Second)
 		return result
 	}

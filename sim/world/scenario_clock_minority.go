@@ -14,7 +14,7 @@ import (
 // No minority of the cluster's clocks may expire a message, however often it is wrong. These scenarios use the timeline of
 // scenario_timeline.go with five nodes, of which two are a quorum of the shard and share a wrong clock.
 
-var clockWorkload = workload{end: runClockScenarios, probes: rarities{probeOrdinarySkew: {Default: 60}}}
+var clockWorkload = workload{isolated: isolated{"clocks", runClockScenarios}, probes: rarities{probeOrdinarySkew: {Default: 60}}}
 
 func runClockScenarios(w *World) {
 	const (
@@ -25,30 +25,31 @@ func runClockScenarios(w *World) {
 	)
 
 	runSoleVoterScenario(w)
+	log := w.scenarioLog()
 	r := engine.NewRandom(w.plan.environment(), "minority of clocks")
 	if !w.plan.scenarios {
 		return
 	}
 
-	t := newTimelineWithMessage(r, 5, 3, codec.NewestFormat)
+	t := newTimelineWithMessage(log, r, 5, 3, codec.NewestFormat)
 	oneOf(r, t.bootMinorityWrong, t.bootMinorityWrong, t.returnFromHoliday, t.deadLetterEarlyStamp, t.creepAhead)()
 
 	if r := w.stream("ends of clock guards"); r.Chance(guardsPercent) {
-		t := newTimelineWithMessage(r, 5, 3, codec.NewestFormat)
+		t := newTimelineWithMessage(log, r, 5, 3, codec.NewestFormat)
 		oneOf(r, t.bootWithDueTimers, t.leapAhead, t.splitAfterWrongBoot)()
 	}
 	if r := w.stream("staggered starts"); r.Chance(staggeredPercent) {
-		oneOf(r, holdOlderData, bootSecondsOff)(r)
+		oneOf(r, holdOlderData, bootSecondsOff)(log, r)
 	}
 	if r := w.stream("rolling holds"); r.Chance(rollingHoldPercent) {
-		upgradeWithHold(r, oneOf(r, upgradeOrders...))
+		upgradeWithHold(log, r, oneOf(r, upgradeOrders...))
 	}
 	if r := w.stream("imports between servers"); r.Chance(importPercent) {
-		importPausedDeadLetter(r, oneOf(r, 0, day), oneOf(r, 0, day))
-		importDeduplicationID(r, oneOf(r, 0, day), oneOf(r, 0, day), oneOf(r, time.Minute, time.Hour, day+time.Minute))
-		importDelays(r, oneOf(r, 0, day), day, oneOf(r, 5*time.Minute, time.Hour))
-		importDelays(r, day, oneOf(r, 0, day), oneOf(r, 5*time.Minute, time.Hour))
-		importWrittenFiles(r)
+		importPausedDeadLetter(log, r, oneOf(r, 0, day), oneOf(r, 0, day))
+		importDeduplicationID(log, r, oneOf(r, 0, day), oneOf(r, 0, day), oneOf(r, time.Minute, time.Hour, day+time.Minute))
+		importDelays(log, r, oneOf(r, 0, day), day, oneOf(r, 5*time.Minute, time.Hour))
+		importDelays(log, r, day, oneOf(r, 0, day), oneOf(r, 5*time.Minute, time.Hour))
+		importWrittenFiles(log, r)
 	}
 }
 

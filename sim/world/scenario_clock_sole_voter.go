@@ -40,7 +40,7 @@ func runSoleVoterScenario(w *World) {
 		format = codec.ServedFormat
 	}
 
-	t := newTimeline(r, nodes, 1, format)
+	t := newTimeline(w.scenarioLog(), r, nodes, 1, format)
 	t.call(&wire.CreateQueueRequest{QueueName: "q"})
 	t.checkRetryAfterRestart()
 	t.now += oneOf(r, 0, day, 5*day)

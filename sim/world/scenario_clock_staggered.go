@@ -6,6 +6,7 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/follow"
 	"sqsd/wire"
 )
 
@@ -13,9 +14,9 @@ import (
 
 // holdOlderData starts a cluster with --hold-expiry on overdue messages of the previous release. The shard must serve them for the whole
 // hold, although one node is late.
-func holdOlderData(r engine.Random) {
+func holdOlderData(log *follow.Log, r engine.Random) {
 	const hold = time.Hour
-	t := newTimelineWithMessage(r, oneOf(r, 3, 4), 3, codec.ServedFormat)
+	t := newTimelineWithMessage(log, r, oneOf(r, 3, 4), 3, codec.ServedFormat)
 	t.story = "the cluster started with --hold-expiry on data of the previous release, and one node was late"
 
 	for _, n := range t.nodes {
@@ -42,9 +43,9 @@ func holdOlderData(r engine.Random) {
 var upgradeOrders = [][]int{{0, 1, 2}, {2, 1, 0}, {1, 0, 2}}
 
 // upgradeWithHold adds --hold-expiry in a rolling upgrade. The shard must serve throughout.
-func upgradeWithHold(r engine.Random, order []int) {
+func upgradeWithHold(log *follow.Log, r engine.Random, order []int) {
 	const hold = time.Hour
-	t := newTimelineWithMessage(r, 3, 3, codec.ServedFormat)
+	t := newTimelineWithMessage(log, r, 3, 3, codec.ServedFormat)
 	t.now += defaultRetention - hold/2
 
 	for _, i := range order {
@@ -64,8 +65,8 @@ func upgradeWithHold(r engine.Random, order []int) {
 
 // bootSecondsOff restarts the preferred leader with a clock that is off by less than the ten seconds within which two clocks agree. Its
 // peer still has the confirmed time, so timeouts must run by that.
-func bootSecondsOff(r engine.Random) {
-	t := newTimeline(r, 3, 3, codec.NewestFormat)
+func bootSecondsOff(log *follow.Log, r engine.Random) {
+	t := newTimeline(log, r, 3, 3, codec.NewestFormat)
 	t.call(&wire.CreateQueueRequest{QueueName: "q"})
 	t.nodes[2].muted = true
 	t.run(12 * time.Second) // queue time must not bound the error

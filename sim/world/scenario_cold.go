@@ -9,7 +9,7 @@ import (
 // Some runs have cold reads throughout, which excuse no delay. Their queues are short, so some also end with the scenario of package cold.
 
 var coldWorkload = workload{
-	stream: "cold reads", draw: (*Plan).drawColdReads, end: runColdBacklogScenario,
+	stream: "cold reads", draw: (*Plan).drawColdReads, isolated: isolated{"cold", runColdBacklogScenario},
 	setUp:  func(w *World) { w.disks.ReadDeleted = func() { w.probe(probeDeletedWhileUnread) } },
 	probes: rarities{probeColdBacklog: common, probeReadsHang: {Default: 60, Moves: 60}, probeDeletedWhileUnread: common},
 }
@@ -37,7 +37,7 @@ func runColdBacklogScenario(w *World) {
 
 	scenario := cold.Plan{
 		Seed: w.plan.environment(), Backlog: oneOf(r, cold.Backlogs...), Device: oneOf(r, cold.FastVolume, cold.SlowVolume, cold.SlowVolume),
-		Hangs: r.Chance(25),
+		Hangs: r.Chance(25), Log: w.scenarioLog(),
 	}
 	if !scenario.Hangs && r.Chance(manyShardsPercent) { // it takes as long as several runs
 		scenario.ManyShards = true

@@ -11,14 +11,15 @@ import (
 	"sqsd/node/backup"
 	"sqsd/node/queue"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/follow"
 	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
 )
 
 // These scenarios import files that a run's own backups never resemble into a single-node server. Each file has one queue.
 
-func importWrittenFiles(r engine.Random) {
-	t := fileScenario{newServerWithLead(r, 0)}
+func importWrittenFiles(log *follow.Log, r engine.Random) {
+	t := fileScenario{newServerWithLead(log, r, 0)}
 	t.now += 30 * day
 	t.importIntoIntactQueue()
 	t.importOverlappingBackup()

@@ -11,6 +11,7 @@ import (
 	"sqsd/node/replica/budget"
 	nodestore "sqsd/node/store"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/follow"
 	"sqsd/wire"
 )
 
@@ -27,16 +28,16 @@ func runSnapshotScenarios(w *World) {
 	)
 
 	if r := w.stream("competing snapshots"); w.plan.scenarios && r.Chance(competingPercent) {
-		competeForDisk(r, r.Chance(quorumWaitsPercent))
+		competeForDisk(w.scenarioLog(), r, r.Chance(quorumWaitsPercent))
 	}
 	if r := w.stream("interrupted snapshot"); w.plan.scenarios && r.Chance(interruptedPercent) {
-		interruptSnapshot(r)
+		interruptSnapshot(w.scenarioLog(), r)
 	}
 }
 
 // newSnapshotTimeline returns a cluster that, from its next start, retains no log and sends one message of a snapshot per second.
-func newSnapshotTimeline(r engine.Random, nodes int, story string) *timeline {
-	t := newTimeline(r, nodes, nodes, codec.NewestFormat)
+func newSnapshotTimeline(log *follow.Log, r engine.Random, nodes int, story string) *timeline {
+	t := newTimeline(log, r, nodes, nodes, codec.NewestFormat)
 	t.story = story
 	for _, n := range t.nodes {
 		c := &n.config
@@ -51,8 +52,8 @@ func newSnapshotTimeline(r engine.Random, nodes int, story string) *timeline {
 }
 
 // interruptSnapshot partitions the receiver of a snapshot repeatedly, in one direction or both. The snapshot must resume each time.
-func interruptSnapshot(r engine.Random) {
-	t := newSnapshotTimeline(r, 3, "partitions interrupted a snapshot")
+func interruptSnapshot(log *follow.Log, r engine.Random) {
+	t := newSnapshotTimeline(log, r, 3, "partitions interrupted a snapshot")
 	t.nodes[0].storeBacklog("q")
 
 	t.cutOff = true
@@ -80,8 +81,8 @@ func interruptSnapshot(r engine.Random) {
 
 // competeForDisk lets two nodes of five return, and need snapshots of two shards. Their disks have space for one at a time. The snapshots
 // must take turns, and one that a quorum needs must go first. quorumWaits selects that case, by muting a follower of the second shard.
-func competeForDisk(r engine.Random, quorumWaits bool) {
-	t := newSnapshotTimeline(r, 5, "two snapshots competed for one disk")
+func competeForDisk(log *follow.Log, r engine.Random, quorumWaits bool) {
+	t := newSnapshotTimeline(log, r, 5, "two snapshots competed for one disk")
 	first := t.nodes
 	second := t.addShard(1, 1, 2, 3, 4, 5)
 	t.run(3 * time.Second)
@@ -121,7 +122,7 @@ func competeForDisk(r engine.Random, quorumWaits bool) {
 func (n *timelineNode) storeBacklog(queue string) {
 	n.call(&wire.CreateQueueRequest{QueueName: queue})
 	for range backlogMessages {
-		n.replica.Submit(&replica.Call{Request: sendRequest(queue, strings.Repeat("b", backlogBody)), Done: func(replica.Result) {}})
+		n.submit(sendRequest(queue, strings.Repeat("b", backlogBody)), func(replica.Result) {})
 	}
 	n.timeline.run(time.Second)
 }

@@ -11,6 +11,7 @@ import (
 	"sqsd/node/replica"
 	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/follow"
 	"sqsd/wire"
 )
 
@@ -20,7 +21,9 @@ import (
 //
 // Blind spots: the scenario has no flow control or splits, and a target rejects messages only because their queue was deleted.
 
-var targetsWorkload = workload{end: runTargetsScenario, probes: rarities{probeMixedTargets: {Default: 20, Moves: 20}}}
+var targetsWorkload = workload{
+	isolated: isolated{"targets", runTargetsScenario}, probes: rarities{probeMixedTargets: {Default: 20, Moves: 20}},
+}
 
 const probeMixedTargets replica.Probe = "scenario: transfers to shards in different states"
 
@@ -64,14 +67,14 @@ type targetsScenario struct {
 func runTargetsScenario(w *World) {
 	const scenarioPercent = 15
 	if r := w.stream("mixed targets"); w.plan.scenarios && r.Chance(scenarioPercent) {
-		transferToMixedTargets(r)
+		transferToMixedTargets(w.scenarioLog(), r)
 		w.probe(probeMixedTargets)
 	}
 }
 
-func transferToMixedTargets(r engine.Random) {
+func transferToMixedTargets(log *follow.Log, r engine.Random) {
 	const restartPercent = 50
-	t := newTargetsScenario(r)
+	t := newTargetsScenario(log, r)
 	t.createPaths()
 	t.startTransfers()
 	t.checkArrivals(time.Second)
@@ -89,9 +92,9 @@ func transferToMixedTargets(r engine.Random) {
 	}
 }
 
-func newTargetsScenario(r engine.Random) *targetsScenario {
+func newTargetsScenario(log *follow.Log, r engine.Random) *targetsScenario {
 	t := &targetsScenario{
-		timeline: &timeline{random: r, now: time.Second},
+		timeline: emptyTimeline(log, r, 0),
 		states:   []shardState{sourceShard, healthyShard, downShard, rejectingShard, olderShard},
 		suffix:   oneOf(r, "", ".fifo"),
 		bodies:   []string{"a", "b", "c", "d"}[:r.Between(2, 4)],
@@ -136,7 +139,7 @@ func (t *targetsScenario) nameIn(shard int, like wire.Resource) string {
 func (t *targetsScenario) do(req wire.Request) wire.Response {
 	var result *replica.Result
 	n := t.replicas[t.shardOf(req.Resource())][0]
-	n.replica.Submit(&replica.Call{Request: req, Done: func(r replica.Result) { result = &r }})
+	n.submit(req, func(r replica.Result) { result = &r })
 	t.settle()
 
 	for end := t.now + recoveryTime; result == nil; t.run(n.config.Tick) {

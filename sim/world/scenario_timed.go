@@ -5,10 +5,11 @@ import (
 	"sqsd/sim/internal/timed"
 )
 
-// The timed scenario has its own replicas and timeline: see package timed. It comes last, because a bug that the run itself
-// exposes has a better failure page.
+// The timed scenario has its own replicas and timeline: see package timed.
 
-var timedWorkload = workload{stream: "timed states", draw: (*Plan).drawTimedEnds, end: runTimedScenario, probes: timedProbes()}
+var timedWorkload = workload{
+	stream: "timed states", draw: (*Plan).drawTimedEnds, isolated: isolated{"timed", runTimedScenario}, probes: timedProbes(),
+}
 
 func (p *Plan) drawTimedEnds(r engine.Random) {
 	if p.Profile.hasScenarios() {
@@ -23,9 +24,7 @@ func runTimedScenario(w *World) {
 	scenario := w.timedScenario()
 	scenario.Ends = w.plan.timedEnds
 	scenario.LongDelays = w.plan.longDelay > 0
-	if v := scenario.Run(); v != nil {
-		panic(engine.Stop{Violation: v})
-	}
+	scenario.Run()
 }
 
 func timedProbes() rarities {
@@ -39,5 +38,5 @@ func timedProbes() rarities {
 
 // timedScenario returns what all scenarios of package timed take from a run.
 func (w *World) timedScenario() timed.Scenario {
-	return timed.Scenario{Seed: w.plan.environment(), Trace: w.Trace, Probe: w.probe}
+	return timed.Scenario{Seed: w.plan.environment(), Trace: w.Trace, Log: w.scenarioLog(), Probe: w.probe}
 }

@@ -14,6 +14,8 @@ import (
 	"sqsd/node/replica"
 	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/follow"
+	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
 )
 
@@ -28,6 +30,7 @@ const (
 
 // timeline is a set of replicas with their own true time. Their frames and writes take no time.
 type timeline struct {
+	log      *follow.Log // may be nil
 	random   engine.Random
 	now      time.Duration   // true time
 	wrong    time.Duration   // the error of the quorum's clocks
@@ -70,15 +73,21 @@ func (t *timeline) checkRetention(late time.Duration) {
 	t.violateIf(t.count() > 0, model.MonotonicTime, "messages never expire")
 }
 
-func newTimeline(r engine.Random, nodes, voters int, format codec.Format) *timeline {
-	t := openTimeline(r, nodes, voters, format)
+func newTimeline(log *follow.Log, r engine.Random, nodes, voters int, format codec.Format) *timeline {
+	t := openTimeline(log, r, nodes, voters, format)
 	t.awaitLeader()
 	t.run(2 * time.Second) // the format upgrade
 	return t
 }
 
-func openTimeline(r engine.Random, nodes, voters int, format codec.Format) *timeline {
-	t := &timeline{random: r, now: time.Second, quorum: topology.NodeID(voters/2 + 1)}
+func emptyTimeline(log *follow.Log, r engine.Random, voters int) *timeline {
+	t := &timeline{log: log, random: r, now: time.Second, quorum: topology.NodeID(voters/2 + 1)}
+	log.Attach(func() time.Duration { return t.now }, nil)
+	return t
+}
+
+func openTimeline(log *follow.Log, r engine.Random, nodes, voters int, format codec.Format) *timeline {
+	t := emptyTimeline(log, r, voters)
 	ids := []topology.NodeID{1, 2, 3, 4, 5}[:nodes]
 	for _, id := range ids {
 		c := timelineConfig(2, ids[:voters]...)
@@ -105,8 +114,8 @@ func timelineConfig(shards int, voters ...topology.NodeID) replica.Config {
 }
 
 // newTimelineWithMessage returns a timeline whose queue has one message.
-func newTimelineWithMessage(r engine.Random, nodes, voters int, format codec.Format) *timeline {
-	t := newTimeline(r, nodes, voters, format)
+func newTimelineWithMessage(log *follow.Log, r engine.Random, nodes, voters int, format codec.Format) *timeline {
+	t := newTimeline(log, r, nodes, voters, format)
 	t.call(&wire.CreateQueueRequest{QueueName: "q"})
 	t.send()
 	return t
@@ -159,9 +168,21 @@ func (t *timeline) settle() {
 
 func (t *timeline) call(req wire.Request) replica.Result { return t.nodes[0].call(req) }
 
+func (n *timelineNode) submit(req wire.Request, done func(replica.Result)) {
+	n.printf("request: %s", inspect.Call(req, nil, nil))
+	n.replica.Submit(&replica.Call{Request: req, Done: func(r replica.Result) {
+		n.printf("response: %s", inspect.Result(r.Response, r.Err))
+		done(r)
+	}})
+}
+
+func (n *timelineNode) printf(format string, args ...any) {
+	n.timeline.log.Printf(n.config.Node, "shard %d: %s", n.config.Shard, fmt.Sprintf(format, args...))
+}
+
 func (n *timelineNode) call(req wire.Request) (result replica.Result) {
 	t := n.timeline
-	n.replica.Submit(&replica.Call{Request: req, Done: func(r replica.Result) { result = r }})
+	n.submit(req, func(r replica.Result) { result = r })
 	t.run(2 * time.Second)
 	t.violateIf(result.Response == nil, model.Live, "%s is not served (%v)", req.Action(), result.Err)
 	return result
@@ -203,6 +224,7 @@ func (n *timelineNode) start() {
 		n.replica.Close()
 	}
 	n.config.Incarnation++
+	n.printf("starts, with a clock that reads %v", time.Duration(n.Now()-Epoch)*time.Millisecond)
 	var err error
 	random := engine.NewByteStream(n.config.Incarnation, "sole voter")
 	if n.replica, err = replica.Open(n.config, replica.Env{Clock: n, Network: n, Host: n, Disk: n.disk, Random: random}); err != nil {
@@ -231,7 +253,8 @@ func (n *timelineNode) Fail(_ topology.ShardID, err error) {
 	engine.Violate(model.NoSilentCorruption, "", "a replica failed with %q: %s", err, n.timeline.story)
 }
 
-func (n *timelineNode) Logf(_ topology.ShardID, format string, _ ...any) {
+func (n *timelineNode) Logf(_ topology.ShardID, format string, args ...any) {
+	n.printf(format, args...)
 	n.timeline.loggedExpiry = n.timeline.loggedExpiry || strings.HasPrefix(format, "deleted messages at the end of their retention period")
 }
 
@@ -247,8 +270,11 @@ func (*timelineNode) Warnf(topology.ShardID, string, ...any)  {}
 func (*timelineNode) Debugf(topology.ShardID, string, ...any) {}
 
 // newServerWithLead returns a single-node server with one shard, whose clock has been ahead.
-func newServerWithLead(r engine.Random, lead time.Duration) *timeline {
-	t := &timeline{random: r, now: time.Second, quorum: 1, wrong: lead, story: fmt.Sprintf("a server whose clock was %v ahead", lead)}
+func newServerWithLead(log *follow.Log, r engine.Random, lead time.Duration) *timeline {
+	t := emptyTimeline(log, r, 1)
+	t.wrong = lead
+	t.story = fmt.Sprintf("a server whose clock was %v ahead", lead)
+
 	t.addNode(timelineConfig(1, 1))
 	t.awaitLeader()
 	t.call(&wire.CreateQueueRequest{QueueName: "early"})

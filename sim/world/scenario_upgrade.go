@@ -8,6 +8,7 @@ import (
 	"sqsd/node/codec"
 	"sqsd/sim/internal/check"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/follow"
 	"sqsd/wire"
 )
 
@@ -19,20 +20,20 @@ import (
 func runFirstUpgradeScenarios(w *World) {
 	const scenarioPercent = 15
 	if r := w.stream("first upgrade"); w.plan.scenarios && r.Chance(scenarioPercent) {
-		checkFirstUpgrades(r)
+		checkFirstUpgrades(w.scenarioLog(), r)
 	}
 }
 
-func checkFirstUpgrades(r engine.Random) {
-	upgradeWithoutMember(r)
-	startBesideOlderRelease(r, 1)
-	startBesideOlderRelease(r, 3)
-	holdAfterLateUpgrade(r)
+func checkFirstUpgrades(log *follow.Log, r engine.Random) {
+	upgradeWithoutMember(log, r)
+	startBesideOlderRelease(log, r, 1)
+	startBesideOlderRelease(log, r, 3)
+	holdAfterLateUpgrade(log, r)
 }
 
 // upgradeWithoutMember: a quorum suffices for the format that serves, but the newest one waits for all nodes.
-func upgradeWithoutMember(r engine.Random) {
-	t := openTimeline(r, 3, 3, codec.NewestFormat)
+func upgradeWithoutMember(log *follow.Log, r engine.Random) {
+	t := openTimeline(log, r, 3, 3, codec.NewestFormat)
 	t.story = "a shard started without one of its voters"
 	late := t.nodes[r.Between(1, 2)]
 	late.muted = true
@@ -45,8 +46,8 @@ func upgradeWithoutMember(r engine.Random) {
 }
 
 // startBesideOlderRelease: to each node the others seem to run an older release, so it must leave the shard as that release can open it.
-func startBesideOlderRelease(r engine.Random, voters int) {
-	t := openTimeline(r, 3, voters, codec.NewestFormat)
+func startBesideOlderRelease(log *follow.Log, r engine.Random, voters int) {
+	t := openTimeline(log, r, 3, voters, codec.NewestFormat)
 	t.story = "most nodes ran an older release"
 	t.isBesideOlder = true
 	t.expectFormat(1)
@@ -58,9 +59,9 @@ func startBesideOlderRelease(r engine.Random, voters int) {
 }
 
 // holdAfterLateUpgrade: the hold of --hold-expiry begins with the upgrade, however long the shard has waited for that.
-func holdAfterLateUpgrade(r engine.Random) {
+func holdAfterLateUpgrade(log *follow.Log, r engine.Random) {
 	const hold = time.Hour
-	t := openTimeline(r, 3, 1, codec.NewestFormat)
+	t := openTimeline(log, r, 3, 1, codec.NewestFormat)
 	t.story = "the first upgrade had waited for longer than the hold"
 	t.isBesideOlder = true
 	t.nodes[0].config.HoldExpiry = hold

@@ -9,7 +9,7 @@ import (
 func TestRollingUpgradeWithHoldKeepsServing(t *testing.T) {
 	defer engine.SeedRaft(1)()
 	for _, order := range upgradeOrders {
-		if v := engine.Catch(func() { upgradeWithHold(engine.NewRandom(1, "test"), order) }); v != nil {
+		if v := engine.Catch(func() { upgradeWithHold(nil, engine.NewRandom(1, "test"), order) }); v != nil {
 			t.Errorf("order %v: %v", order, v)
 		}
 	}
@@ -18,7 +18,7 @@ func TestRollingUpgradeWithHoldKeepsServing(t *testing.T) {
 func TestFirstUpgradeScenariosPass(t *testing.T) {
 	defer engine.SeedRaft(1)()
 	for seed := range uint64(10) {
-		if v := engine.Catch(func() { checkFirstUpgrades(engine.NewRandom(seed, "test")) }); v != nil {
+		if v := engine.Catch(func() { checkFirstUpgrades(nil, engine.NewRandom(seed, "test")) }); v != nil {
 			t.Errorf("seed %d: %v", seed, v)
 		}
 	}

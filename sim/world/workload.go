@@ -23,6 +23,8 @@ type workload struct {
 	resting  stage // the queues are drained and the replicas have converged again; the checks at rest follow
 	end      stage // the queues are drained and the cluster is at rest; it may be left damaged
 
+	isolated isolated // a scenario with its own replicas; see run_isolated.go
+
 	probes rarities
 }
 
@@ -50,8 +52,10 @@ var workloads = []workload{
 
 	// These need a cluster that the others have finished with.
 	outageWorkload, rejoinWorkload, commandsAtRestWorkload,
-	{end: runImportScenario}, roleWorkload, failoverWorkload, omittedFlagsWorkload, staleFilesWorkload, clockWorkload,
-	{end: runFirstUpgradeScenarios}, {end: runSnapshotScenarios},
+	{end: runImportScenario}, roleWorkload, failoverWorkload, omittedFlagsWorkload, staleFilesWorkload,
+
+	// These do not use the cluster.
+	clockWorkload, {isolated: isolated{"first-upgrade", runFirstUpgradeScenarios}}, {isolated: isolated{"snapshots", runSnapshotScenarios}},
 	targetsWorkload, timedWorkload, coldWorkload, accessWorkload, tenantWorkload, teamsWorkload,
 }
 

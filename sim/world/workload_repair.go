@@ -40,9 +40,6 @@ var repairWorkload = workload{
 
 func repairPhase(w *World) {
 	w.Until(w.Now()+recoveryTime, func() bool { return w.backups.running == 0 }) // the barrier of one in progress would straddle this instant
-	if w.screen.isSet() {
-		return
-	}
 
 	r := engine.NewRandom(w.plan.environment(), "repairs")
 	for range offline.Repairs {
@@ -283,10 +280,6 @@ func checkNothingDestroyed(config replica.Config, log disk.Reader, old *holed, r
 // checkBusyRepairs repairs copies of states that were saved during the chaos, especially those with several messages in transfer. The
 // repair phase rarely sees one.
 func checkBusyRepairs(w *World) {
-	if w.screen.isSet() {
-		return
-	}
-
 	r := engine.NewRandom(w.plan.environment(), "busy repairs")
 	left := 2 * offline.Repairs
 	saved := false

@@ -17,6 +17,7 @@ import (
 	"sqsd/node/replica"
 	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/follow"
 	"sqsd/sim/internal/simdisk"
 	"sqsd/wire"
 )
@@ -61,30 +62,32 @@ type Plan struct {
 	Backlog    Backlog
 	ManyShards bool // dozens of shards have the backlog, which is one of HeavyBacklogs
 	Device     simdisk.Device
-	Hangs      bool // the leader's reads never complete
+	Hangs      bool        // the leader's reads never complete
+	Log        *follow.Log // may be nil
 }
 
 type scenario struct {
 	Plan
 	size
 	*engine.Engine
-	runTrace *engine.Trace
-	random   engine.Random
-	config   replica.Config
-	machines []*machine
-	stored   map[string]bool // the bodies of the backlog that are not deleted yet
+	random     engine.Random
+	config     replica.Config
+	machines   []*machine
+	stored     map[string]bool   // the bodies of the backlog that are not deleted yet
+	operations model.OperationID // the latest
 }
 
 // Run executes the scenario, and adds it to a run's trace. It reports a violation with [engine.Violate].
 func (p Plan) Run(trace *engine.Trace) {
 	t := &scenario{
-		Plan: p, Engine: engine.New(nil), runTrace: trace, random: engine.NewRandom(p.Seed, "cold backlog"), config: replica.DefaultConfig(),
+		Plan: p, Engine: engine.New(nil), random: engine.NewRandom(p.Seed, "cold backlog"), config: replica.DefaultConfig(),
 		stored: map[string]bool{}, size: oneBacklog,
 	}
 	if p.ManyShards {
 		t.size = manyBacklogs[p.Backlog]
 	}
 
+	p.Log.Attach(t.Now, nil)
 	t.start()
 	neighbour := t.createQueue(0, "neighbour", nil)
 	t.fill(neighbour, neighbourMessages, 0)
@@ -143,18 +146,25 @@ func (t *scenario) useNeighbour(ref wire.QueueRef) {
 		&wire.ReceiveMessageRequest{QueueRef: ref}, &wire.SendMessageRequest{QueueRef: ref, NewMessage: wire.NewMessage{MessageBody: "m"}})
 
 	served := false
-	t.call(req, func(wire.Response) { served = true })
+	id := t.call(req, func(wire.Response) { served = true })
 	t.After(t.neighbourLimit, func() {
 		if !served {
-			t.violate(model.GracefulOverload, "a light queue was starved: %s took over %v", req.Action(), t.neighbourLimit)
+			t.violate(model.GracefulOverload, "a light queue was starved: %s, operation %d, took over %v", req.Action(), id, t.neighbourLimit)
 		}
 	})
 
 	t.After(neighbourInterval, func() { t.useNeighbour(ref) })
 }
 
-// call sends a request to any node, and retries it while it is rejected for overload.
-func (t *scenario) call(req wire.Request, then func(wire.Response)) {
+// call begins an operation.
+func (t *scenario) call(req wire.Request, then func(wire.Response)) model.OperationID {
+	t.operations++
+	t.attempt(t.operations, req, then)
+	return t.operations
+}
+
+// attempt sends a request to any node, and retries it while it is rejected for overload.
+func (t *scenario) attempt(id model.OperationID, req wire.Request, then func(wire.Response)) {
 	m := engine.OneOf(t.random, t.machines...)
 	c := &replica.Call{Request: req}
 	c.Done = func(r replica.Result) {
@@ -163,12 +173,13 @@ func (t *scenario) call(req wire.Request, then func(wire.Response)) {
 		case r.Err == nil:
 			then(r.Response)
 		case r.Err.Reason().IsOverload():
-			t.call(req, then)
+			t.attempt(id, req, then)
 		case !t.Hangs:
-			t.violate(model.GracefulOverload, "%s failed with %q", req.Action(), r.Err.Text)
+			t.violate(model.GracefulOverload, "%s, operation %d, failed with %q", req.Action(), id, r.Err.Text)
 		}
 	}
 
+	t.Log.Request(m.id, int(id), c)
 	m.post(linkLatency, func() { m.replicas[t.shardOf(req.Resource().Key())].Submit(c) })
 }
 

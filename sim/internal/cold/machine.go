@@ -58,7 +58,7 @@ func (t *scenario) newMachine(disks *simdisk.Env, id topology.NodeID, peers []to
 	for c.Shard = range topology.ShardID(t.shards) {
 		env := replica.Env{
 			Clock: m, Network: m, Host: m, Clocks: peerClocks, Random: engine.NewByteStream(t.random.Uint64(), "replica"),
-			Disk: disk.Disk{Log: m.disk.Log.Open(m), State: m.disk.State.Open(m)},
+			Disk: disk.Disk{Log: m.disk.Log.Open(m), State: m.disk.State.Open(m)}, Tracer: t.Log.Tracer(id, int(c.Shard)),
 		}
 		var err error
 		if m.replicas[c.Shard], err = replica.Open(c, env); err != nil {
@@ -119,8 +119,7 @@ func (m *machine) Fail(_ topology.ShardID, err error) {
 }
 
 func (m *machine) Logf(shard topology.ShardID, format string, args ...any) {
-	text := fmt.Sprintf(format, args...)
-	m.scenario.runTrace.Printf(0, "cold backlog at %v: node %d, %v: %s", m.scenario.Now(), m.id, model.Shard(shard), text)
+	m.scenario.Log.Printf(m.id, "shard %d: %s", shard, fmt.Sprintf(format, args...))
 }
 
 func (m *machine) Warnf(shard topology.ShardID, format string, args ...any) {

@@ -22,7 +22,7 @@ type Engine struct {
 // New returns an engine at time 0. If text is not nil, it receives the lines of the trace.
 func New(text io.Writer) *Engine {
 	e := &Engine{jitters: map[uint64]Random{}}
-	e.Trace = &Trace{clock: &e.Scheduler, digest: xxhash.New(), text: text}
+	e.Trace = &Trace{clock: &e.Scheduler, digest: xxhash.New(), text: text, Clock: e.Now}
 	return e
 }
 

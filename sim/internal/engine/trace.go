@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 )
@@ -17,6 +18,8 @@ type Trace struct {
 	word   [32]byte
 	text   io.Writer // nil if only the hash is wanted
 
+	// Clock gives the lines their time. It is that of the scheduler, unless a scenario with its own time has replaced it.
+	Clock func() time.Duration
 	// OnLine, if not nil, sees each line of text.
 	OnLine func(node uint64, text string)
 }
@@ -76,7 +79,7 @@ func (t *Trace) Printf(node uint64, format string, args ...any) {
 	if t.OnLine != nil {
 		t.OnLine(node, text)
 	}
-	fmt.Fprintf(t.text, "%12.6f %-5s %s\n", t.clock.now.Seconds(), who, text)
+	fmt.Fprintf(t.text, "%12.6f %-5s %s\n", t.Clock().Seconds(), who, text)
 }
 
 // Sum returns the hash so far.

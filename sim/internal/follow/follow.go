@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsd/model"
 	"sqsd/node/replica"
 	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
@@ -47,6 +48,8 @@ type Log struct {
 	Steps []Step
 	// Differences has, by queue, the first commands of each repair whose results differed from the original ones.
 	Differences map[string][]string
+	// History is that of an isolated scenario, if it has one.
+	History *model.History
 	// Break, if not nil, is called before event BreakAt, and at each of its steps.
 	Break   func()
 	BreakAt uint64
@@ -76,7 +79,7 @@ func (l *Log) mayBreak() {
 
 // Add records a step, with the current time and stack.
 func (l *Log) Add(s Step) {
-	s.At = l.engine.Now()
+	s.At = l.engine.Trace.Clock()
 	s.Event = l.engine.Events()
 	if s.Frame == nil {
 		var stack [24]uintptr

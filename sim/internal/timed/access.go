@@ -83,7 +83,7 @@ func (t Scenario) CheckAccess(policies int) {
 
 	engine.SwitchRaft(engine.NewByteStream(t.Seed, "access elections"))
 	r := engine.NewRandom(t.Seed, "access trial")
-	c := &client{cluster: newCluster(t, "access", r, nodes), random: r, queue: "guarded"}
+	c := &client{cluster: newCluster(t, r, nodes), random: r, queue: "guarded"}
 
 	cache := iam.NewCache(iam.Account{ID: wire.DefaultAccount, Region: region})
 	for _, n := range c.replicas {
@@ -168,8 +168,8 @@ func (c *client) checkDecision(req wire.Request, change *call, before, after pol
 	isLogged := slices.ContainsFunc(c.history.Commits[logged:], func(e model.Commit) bool { return e.Request.Action() == req.Action() })
 
 	fail := func(what string) {
-		engine.Violate(model.Linearizable, c.queue, "%s "+what+" (request %d of the scenario of access): the caller is %s, under %s and %s",
-			req.Action(), o.ID, inspect.JSON(caller), p.allow.text, p.deny.text)
+		o.violate(model.Linearizable, "%s "+what+": the caller is %s, under %s and %s",
+			req.Action(), inspect.JSON(caller), p.allow.text, p.deny.text)
 	}
 	switch {
 	case isDenied && mustServe:

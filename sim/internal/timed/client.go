@@ -57,7 +57,7 @@ type delivery struct {
 func newClient(t Scenario) *client {
 	r := engine.NewRandom(t.Seed, "timed states")
 	nodes := engine.OneOf(r, 1, 1, 3)
-	c := &client{cluster: newCluster(t, "timed states", r, nodes), random: r, isFIFO: r.Chance(fifoPercent), aimed: make([]int, len(states))}
+	c := &client{cluster: newCluster(t, r, nodes), random: r, isFIFO: r.Chance(fifoPercent), aimed: make([]int, len(states))}
 	c.queue = c.name(fmt.Sprint("timed-", r.IntN(10)))
 	c.other = c.name("timed-other")
 
@@ -111,17 +111,14 @@ func (c *client) begin(req wire.Request, first *call) *call {
 	c.open = append(c.open, o)
 
 	n := c.member(engine.OneOf(c.random, c.nodes...), c.shardOf(req))
-	if c.Trace.Writing() {
-		c.printf("request %d to node %d: %s", o.ID, n.config.Node, inspect.Request(req))
-	}
-	n.post(func() { n.Submit(&replica.Call{Request: req, Done: func(r replica.Result) { c.finish(o, r) }}) })
+	submitted := &replica.Call{Request: req, Done: func(r replica.Result) { c.finish(o, r) }}
+	c.Log.Request(n.config.Node, o.ID, submitted)
+	n.post(func() { n.Submit(submitted) })
 	return o
 }
 
 func (c *client) finish(o *call, r replica.Result) {
-	text := inspect.Result(r.Response, r.Err)
-	c.printf("response %d: %s", o.ID, text)
-	c.Trace.Hash(engine.KindResponse, uint64(c.now), xxhash.Sum64String(text))
+	c.Trace.Hash(engine.KindResponse, uint64(c.now), xxhash.Sum64String(inspect.Result(r.Response, r.Err)))
 
 	isRejected := r.Err != nil && r.Err.Code == wire.ServiceUnavailable
 	reason := r.Err.Reason()
@@ -151,7 +148,7 @@ func (c *client) finish(o *call, r replica.Result) {
 	case o.isStored() && (o.At.Time < o.sentAt || o.At.Time > c.now):
 		o.violate(model.MonotonicTime, "a request from %d to %d took effect at queue time %d", o.sentAt, c.now, o.At.Time)
 	case o.Err == nil && len(received) == 0 && c.now < o.sentAt+o.wait():
-		o.violate(model.PromptDelivery, "a long poll returned empty after %d of %d ms", c.now-o.sentAt, o.wait())
+		o.violate(model.PromptDelivery, "a long poll returned empty after %d of %d ms", int64(c.now-o.sentAt), int64(o.wait()))
 	}
 }
 
@@ -165,7 +162,8 @@ func (c *client) await(symptom string, done func() bool) {
 	start := c.now
 	for c.settle(); !done(); c.settle() {
 		if c.now > start+limit {
-			engine.Violate(model.Live, "", symptom+" after %d ms", limit)
+			v := model.NewViolation(model.ByMonitor, model.Live, "", "", symptom+" after %d ms", int64(limit))
+			panic(engine.Stop{Violation: v.By(lists.Map(c.open, func(o *call) int { return o.ID })...)})
 		}
 		c.setTime(c.nextWake())
 	}
@@ -196,7 +194,7 @@ func (c *client) setTime(at wire.Time) {
 			continue
 		}
 		if at > o.sentAt+o.wait() {
-			o.violate(model.PromptDelivery, "a long poll outlasts its wait time of %d ms", o.wait())
+			o.violate(model.PromptDelivery, "a long poll outlasts its wait time of %d ms", int64(o.wait()))
 		}
 
 		req := *o.Request.(*wire.ReceiveMessageRequest)
@@ -218,7 +216,7 @@ func (c *client) restart() {
 
 	nodes := engine.OneOf(c.random, c.nodes, []topology.NodeID{engine.OneOf(c.random, c.nodes...)})
 	isGraceful := c.random.Chance(gracefulPercent)
-	c.printf("nodes %v restart, gracefully: %t", nodes, isGraceful)
+	c.Log.Printf(0, "nodes %v restart, gracefully: %t", nodes, isGraceful)
 	if !isGraceful {
 		c.crashedAt = c.now
 	}

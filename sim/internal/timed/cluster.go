@@ -21,7 +21,6 @@ import (
 // cluster is a set of replicas whose work, frames and writes take no time.
 type cluster struct {
 	Scenario
-	name     string // of the scenario
 	now      wire.Time
 	nodes    []topology.NodeID
 	replicas []*member // by shard, then node
@@ -42,7 +41,7 @@ type member struct {
 	hasEvents bool
 }
 
-func newCluster(t Scenario, name string, r engine.Random, nodes int) *cluster {
+func newCluster(t Scenario, r engine.Random, nodes int) *cluster {
 	config := replica.DefaultConfig()
 	config.Peers = []topology.NodeID{1, 2, 3}[:nodes]
 	config.Shards = r.Between(1, 2)
@@ -57,7 +56,7 @@ func newCluster(t Scenario, name string, r engine.Random, nodes int) *cluster {
 	l.DeletedQueueWindow = engine.OneOf(r, 700, l.DeletedQueueWindow)
 
 	c := &cluster{
-		Scenario: t, name: name, now: engine.Epoch + second, nodes: config.Peers,
+		Scenario: t, now: engine.Epoch + second, nodes: config.Peers,
 		commits: map[model.Location]int{}, latest: make([]model.Position, config.Shards),
 	}
 	c.history.Config = model.Config{
@@ -77,14 +76,9 @@ func newCluster(t Scenario, name string, r engine.Random, nodes int) *cluster {
 		}
 	}
 
-	c.printf("%d nodes, %d shards, limits %+v", len(c.nodes), config.Shards, *l)
+	t.Log.Attach(func() time.Duration { return elapsed(c.now) }, &c.history)
+	t.Log.Printf(0, "%d nodes, %d shards, limits %+v", len(c.nodes), config.Shards, *l)
 	return c
-}
-
-func (c *cluster) printf(format string, args ...any) {
-	if c.Trace.Writing() {
-		c.Trace.Printf(0, "%s, at %d: %s", c.name, c.now, fmt.Sprintf(format, args...))
-	}
 }
 
 func (c *cluster) member(id topology.NodeID, shard topology.ShardID) *member {
@@ -137,9 +131,10 @@ func (c *cluster) isServing() bool {
 func (n *member) open() {
 	n.config.Incarnation++
 	random := engine.NewByteStream(n.cluster.Seed, fmt.Sprint("timed", n.config.Node, n.config.Shard, n.config.Incarnation))
+	tracer := n.cluster.Log.Tracer(n.config.Node, int(n.config.Shard))
 	var err error
 	if n.Replica, err = replica.Open(n.config,
-		replica.Env{Clock: n, Network: n, Host: n, Observer: n, Disk: n.disk, Random: random}); err != nil {
+		replica.Env{Clock: n, Network: n, Host: n, Observer: n, Disk: n.disk, Random: random, Tracer: tracer}); err != nil {
 		n.Fail(0, err)
 	}
 }
@@ -192,7 +187,7 @@ func (n *member) Applied(at replica.Position, format codec.Format, cmd wire.Requ
 }
 
 func (n *member) Logf(shard topology.ShardID, format string, args ...any) {
-	n.cluster.printf("node %d, shard %d: %s", n.config.Node, shard, fmt.Sprintf(format, args...))
+	n.cluster.Log.Printf(n.config.Node, "shard %d: %s", shard, fmt.Sprintf(format, args...))
 }
 
 func (n *member) Warnf(shard topology.ShardID, format string, args ...any) {

@@ -109,10 +109,10 @@ func (c *client) retry(first *call) *call {
 		}
 	}
 
-	c.printf("retries request %d", first.ID)
+	c.Log.Printf(0, "the next request retries #%d", first.ID)
 	o := c.submit(req, first)
 	if age := c.now - first.At.Time; o.retryKind() == byInvocationID && !o.isRecognized() && age <= retryWindow && c.crashedAt < first.sentAt {
-		o.violate(model.AtMostOnce, "a send was retried after %d ms and returned %s, want its first response %s", age,
+		o.violate(model.AtMostOnce, "a send was retried after %d ms and returned %s, want its first response %s", int64(age),
 			inspect.Result(o.Response, o.Err), inspect.JSON(first.Response))
 	}
 	return o

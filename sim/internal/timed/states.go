@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"sqsd/model"
 	"sqsd/model/lists"
 	"sqsd/model/spec"
 	"sqsd/node/replica"
@@ -72,7 +73,7 @@ func (c *client) aim() {
 	}
 
 	r := c.random
-	c.printf("aims at the end of a %s at %d", s.name, e.at)
+	c.Log.Printf(0, "aims at the end of a %s at %v", s.name, model.TrueTime(elapsed(e.at)))
 	if r.Chance(midwayPercent) { // a request in the middle must not move the end, or must cancel its timer
 		c.sleepUntil(c.now + wire.Time(r.Int64N(int64(e.at-c.now))))
 		e.request()

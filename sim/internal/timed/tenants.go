@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"sqsd/model"
 	"sqsd/model/invariants"
 	"sqsd/node/replica"
 	"sqsd/sim/internal/engine"
@@ -34,25 +33,25 @@ type job struct {
 	ends   wire.Time
 }
 
-// CheckTenants runs the tenant scenario and returns its first violation, or nil. It requires [engine.SeedRaft].
-func (t Scenario) CheckTenants() *model.Violation {
+// CheckTenants runs the tenant scenario and ends the run at a violation. It requires [engine.SeedRaft].
+func (t Scenario) CheckTenants() {
 	engine.SwitchRaft(engine.NewByteStream(t.Seed, "tenant elections"))
 	r := engine.NewRandom(t.Seed, "tenant trial")
 	c := &tenantScenario{
-		client:  &client{cluster: newCluster(t, "tenants", r, engine.OneOf(r, 1, 3)), random: r, queue: "fair"},
+		client:  &client{cluster: newCluster(t, r, engine.OneOf(r, 1, 3)), random: r, queue: "fair"},
 		tenants: []string{"a", "b", ""}, timeout: engine.OneOf[int32](r, 15, 90),
 		operator: engine.NewRandom(t.Seed, "tenant operator"),
 	}
 	r.Shuffle(len(c.tenants), func(i, j int) { c.tenants[i], c.tenants[j] = c.tenants[j], c.tenants[i] })
 
-	return c.verdict(engine.Catch(func() {
+	c.verify(func() {
 		c.createQueue()
 		c.work()
 		if vs := invariants.Check(&c.history); len(vs) > 0 {
 			panic(engine.Stop{Violation: vs[0]})
 		}
 		t.Probe(ProbeSlowTenant)
-	}))
+	})
 }
 
 func (c *tenantScenario) createQueue() {

@@ -15,15 +15,13 @@ package timed
 
 import (
 	"cmp"
-	"fmt"
-	"slices"
 	"time"
 
-	"sqsd/model"
 	"sqsd/model/lists"
 	"sqsd/model/spec"
 	"sqsd/node/replica"
 	"sqsd/sim/internal/engine"
+	"sqsd/sim/internal/follow"
 	"sqsd/wire"
 )
 
@@ -35,15 +33,16 @@ type Scenario struct {
 	// LongDelays adds delays of over 15 minutes.
 	LongDelays bool
 	Trace      *engine.Trace
+	Log        *follow.Log // may be nil
 	Probe      func(replica.Probe)
 }
 
-// Run executes the scenario and returns its first violation, or nil. It requires [engine.SeedRaft].
-func (t Scenario) Run() *model.Violation {
+// Run executes the scenario and ends the run at a violation. It requires [engine.SeedRaft].
+func (t Scenario) Run() {
 	engine.SwitchRaft(engine.NewByteStream(t.Seed, "timed elections"))
 	c := newClient(t)
 
-	stopped := engine.Catch(func() {
+	c.verify(func() {
 		c.setUp()
 		for range t.Ends {
 			c.wander()
@@ -52,28 +51,18 @@ func (t Scenario) Run() *model.Violation {
 		c.awaitPolls()
 		c.reuseKeys()
 	})
-	return c.verdict(stopped)
 }
 
-// verdict returns the first violation of the specification, or else the one that has stopped the scenario.
-func (c *client) verdict(stopped *model.Violation) *model.Violation {
+// verify runs a scenario. It ends the run with the first violation of the specification, or else the one that stopped the scenario.
+func (c *client) verify(scenario func()) {
+	stopped := engine.Catch(scenario)
 	for _, open := range c.open {
 		c.history.Operations = append(c.history.Operations, open.Operation)
 	}
 
-	v := cmp.Or(append(spec.Replay(&c.history), stopped)...)
-	if v == nil {
-		return nil
+	if v := cmp.Or(append(spec.Replay(&c.history), stopped)...); v != nil {
+		panic(engine.Stop{Violation: v})
 	}
-
-	// Operations and locations would be taken for those of the run.
-	place := "the scenario of " + c.cluster.name
-	if len(v.Operations) > 0 {
-		place = fmt.Sprintf("request %d of %s", slices.Max(v.Operations), place)
-	}
-	found := model.NewViolation(v.Check, v.Guarantee, v.Queue, v.Message, "%v (in %s)", v.Text, place)
-	found.Mismatch = v.Mismatch
-	return found
 }
 
 // Probes lists the coverage probes: each instant around the end of each state, and each kind of retry after each feature.

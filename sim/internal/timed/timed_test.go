@@ -2,7 +2,6 @@ package timed
 
 import (
 	"slices"
-	"strings"
 	"testing"
 
 	"sqsd/node/replica"
@@ -16,7 +15,7 @@ func TestScenariosPassAndReachEveryProbe(t *testing.T) {
 		missing = slices.DeleteFunc(missing, func(q replica.Probe) bool { return q == p })
 	}
 	for seed := uint64(1); seed <= 100 && len(missing) > 0; seed++ {
-		if v := (Scenario{Seed: seed, Ends: 25, Trace: engine.New(nil).Trace, Probe: reach}).Run(); v != nil {
+		if v := engine.Catch(Scenario{Seed: seed, Ends: 25, Trace: engine.New(nil).Trace, Probe: reach}.Run); v != nil {
 			t.Fatalf("seed %d: %v", seed, v)
 		}
 	}
@@ -26,14 +25,14 @@ func TestScenariosPassAndReachEveryProbe(t *testing.T) {
 }
 
 func TestScenarioDependsOnlyOnItsSeed(t *testing.T) {
-	text := func(seed, raftSeed uint64) string {
+	hash := func(seed, raftSeed uint64) uint64 {
 		defer engine.SeedRaft(raftSeed)()
-		var b strings.Builder
-		Scenario{Seed: seed, Ends: 10, Trace: engine.New(&b).Trace, Probe: func(replica.Probe) {}}.Run()
-		return b.String()
+		trace := engine.New(nil).Trace
+		Scenario{Seed: seed, Ends: 10, Trace: trace, Probe: func(replica.Probe) {}}.Run()
+		return trace.Sum()
 	}
 	for seed := range uint64(6) {
-		if text(seed, 1) != text(seed, 2) {
+		if hash(seed, 1) != hash(seed, 2) {
 			t.Errorf("seed %d has two different traces", seed)
 		}
 	}
@@ -51,7 +50,7 @@ func TestPoliciesDecideRequestsThroughEveryNode(t *testing.T) {
 func TestSlowTenantSharesConsumers(t *testing.T) {
 	defer engine.SeedRaft(0)()
 	for seed := range uint64(4) {
-		if v := (Scenario{Seed: seed, Trace: engine.New(nil).Trace, Probe: func(replica.Probe) {}}).CheckTenants(); v != nil {
+		if v := engine.Catch(Scenario{Seed: seed, Trace: engine.New(nil).Trace, Probe: func(replica.Probe) {}}.CheckTenants); v != nil {
 			t.Errorf("seed %d: %v", seed, v)
 		}
 	}
@@ -60,7 +59,8 @@ func TestSlowTenantSharesConsumers(t *testing.T) {
 func TestScenariosWithLongDelaysPass(t *testing.T) {
 	defer engine.SeedRaft(0)()
 	for seed := range uint64(20) {
-		if v := (Scenario{Seed: seed, Ends: 25, LongDelays: true, Trace: engine.New(nil).Trace, Probe: func(replica.Probe) {}}).Run(); v != nil {
+		scenario := Scenario{Seed: seed, Ends: 25, LongDelays: true, Trace: engine.New(nil).Trace, Probe: func(replica.Probe) {}}
+		if v := engine.Catch(scenario.Run); v != nil {
 			t.Errorf("seed %d: %v", seed, v)
 		}
 	}

@@ -17,32 +17,30 @@ import (
 
 // Shrinking searches for a small plan that fails in the same way as a given run.
 type Shrinking struct {
-	Best     Result         // always from a complete run
+	Best     Result
 	Failing  shrink.Failing // the same run as Best
 	Attempts int
 	CutShort bool // the budget or an interrupt ended the search
 
 	job      Job
 	class    string   // the failure's class
-	screens  bool     // a screened run exposes the failure
 	rejected sync.Map // the digests of candidates
 	slots    []slot
 	stop     context.Context
 	progress func(*Shrinking)
 }
 
-// Shrink shrinks the plan of a failing job until nothing more can be removed, the budget is used up, or the context ends. The runs
-// happen in processes of a program, several at a time. progress, if not nil, is called after each candidate and each change of Best.
+// Shrink shrinks the plan of a failing job until nothing more can be removed, the budget is used up, or the context ends. The budget
+// begins after the first run, which is the longest. The runs happen in processes of a program, several at a time. progress, if not nil, is
+// called after each candidate and each change of Best.
 func Shrink(
 	ctx context.Context, program string, j Job, workers int, budget time.Duration, progress func(*Shrinking),
 ) (*Shrinking, error) {
-	stop, cancel := context.WithTimeout(ctx, budget)
-	defer cancel()
 	if progress == nil {
 		progress = func(*Shrinking) {}
 	}
 
-	s := &Shrinking{job: j, stop: stop, progress: progress, slots: make([]slot, max(1, workers))}
+	s := &Shrinking{job: j, progress: progress, slots: make([]slot, max(1, workers))}
 	for i := range s.slots {
 		s.slots[i].program = program
 		defer s.slots[i].stop()
@@ -68,8 +66,10 @@ func Shrink(
 		return nil, err
 	}
 
-	_, s.screens = s.run(&s.slots[0], s.Best.Plan, s.screen(&s.Failing.Plan))
-	shrink.Minimize(s.Failing, s.attempt)
+	stop, cancel := context.WithTimeout(ctx, budget)
+	defer cancel()
+	s.stop = stop
+	shrink.Minimize(stop, s.Failing, s.attempt)
 	s.CutShort = stop.Err() != nil
 	return s, nil
 }
@@ -79,53 +79,27 @@ func (s *Shrinking) accept(r Result) error {
 	plan, err := world.ParsePlan(r.Plan)
 	if err == nil {
 		s.Best = r
-		s.Failing = shrink.Failing{Plan: plan, Operations: r.Violation.Operations, At: r.FailedAt}
+		s.Failing = shrink.Failing{Plan: plan, Operations: r.Violation.Operations, At: r.FailedAt, End: r.Virtual}
 		s.progress(s)
 	}
 	return err
 }
 
-// screen abandons a candidate soon after the time at which the best plan fails. The phases after the chaos vary in length.
-func (s *Shrinking) screen(candidate *world.Plan) world.Screen {
-	afterChaos := max(0, s.Failing.At-s.Failing.Plan.Chaos)
-	until := min(s.Failing.At, candidate.Chaos) + afterChaos*3/2 + 3*time.Second
-	return world.Screen{Class: s.class, Checker: s.Best.Violation.Check, Until: until}
-}
-
-// run runs a plan, and reports whether it fails as the first one did.
-func (s *Shrinking) run(l *slot, plan string, screen world.Screen) (r Result, fails bool) {
-	if s.stop.Err() != nil {
-		return r, false
-	}
-	j := s.job
-	j.Plan = plan
-	j.Screen = screen
-	o := l.do(j)
-	return o.Result, o.Err == nil && o.Result.Violation != nil && world.FailureClass(o.Result.Violation) == s.class
-}
-
-// test screens a candidate, and confirms its failure with a complete run of the steps that the first run performed.
+// test runs a candidate, and reports whether it fails as the first run did.
 func (s *Shrinking) test(l *slot, candidate world.Plan) (r Result, fails bool) {
-	text := candidate.Text("")
-	screen := world.Screen{}
-	if s.screens {
-		screen = s.screen(&candidate)
-	}
-
-	// The digest covers all inputs, so the result does not depend on which speculative runs have happened.
-	digest := xxhash.Sum64String(fmt.Sprint(text, screen))
+	j := s.job
+	j.Plan = candidate.Text("")
+	digest := xxhash.Sum64String(j.Plan)
 	if _, known := s.rejected.Load(digest); known {
 		return r, false
 	}
 
-	r, fails = s.run(l, text, screen)
-	if fails {
-		r, fails = s.run(l, r.Plan, world.Screen{})
-	}
+	o := l.do(j)
+	fails = o.Err == nil && o.Result.Violation != nil && world.FailureClass(o.Result.Violation) == s.class
 	if !fails {
 		s.rejected.Store(digest, true)
 	}
-	return r, fails
+	return o.Result, fails
 }
 
 // attempt implements shrink.Attempt. It tests candidates in order, one in each slot, until one fails as it should and all before it
@@ -179,6 +153,9 @@ func (s *Shrinking) Beats(other *Shrinking) bool {
 
 // Size describes the size of the best plan.
 func (s *Shrinking) Size() string {
+	if name := s.Failing.Plan.Scenario; name != "" {
+		return "scenario " + name
+	}
 	steps, faults := s.Failing.Plan.Size()
 	return fmt.Sprintf("%d operations and %d faults", steps, faults)
 }

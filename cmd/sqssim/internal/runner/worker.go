@@ -27,8 +27,6 @@ type Job struct {
 	Plan string
 	// WantPlan asks for the plan of a run that fails.
 	WantPlan bool
-	// Screen limits the run to the search for one failure.
-	Screen world.Screen
 	// Limit is the wall time after which the run counts as hung; 0 is RunLimit.
 	Limit time.Duration
 	// Other runs the job in a process with different values of GOMAXPROCS and GOGC, and records it as a replay does.
@@ -86,7 +84,7 @@ func Work(in io.Reader, out io.Writer) error {
 			tuneHeap()
 		}
 		hits := toggle.Count()
-		options := world.Options{Pebble: j.Pebble, Screen: j.Screen}
+		options := world.Options{Pebble: j.Pebble}
 		if j.Other {
 			new(explain.Recording).Watch(&options)
 		}

@@ -23,7 +23,7 @@ type summaryFailure struct {
 	// Violation is nil if the run hung, crashed or was not deterministic.
 	Violation *model.Violation `json:"violation,omitempty"`
 	Commands  []string         `json:"commands"`
-	Runs      []summaryRun     `json:"runs"` // shortest first
+	Runs      []summaryRun     `json:"runs"` // those that can be shrunk first, then the shortest
 
 	shortest failure
 }
@@ -42,11 +42,11 @@ type summaryRun struct {
 	Recorded    bool     `json:"recorded,omitempty"`
 }
 
-// groups returns the failures by cause, the most frequent first.
+// groups returns the failures by cause: first those that can be shrunk, and among equals the most frequent first.
 func (t *tally) groups() (groups []summaryFailure) {
 	bySeed := func(a, b *failure) int { return cmp.Compare(a.job.Seed, b.job.Seed) }
 	for cause, failures := range t.byCause { // order: sorted below
-		slices.SortFunc(failures, func(a, b *failure) int { return cmp.Or(a.events-b.events, bySeed(a, b)) })
+		slices.SortFunc(failures, func(a, b *failure) int { return cmp.Or(a.shrinkRank()-b.shrinkRank(), a.events-b.events, bySeed(a, b)) })
 		f := slices.MinFunc(failures, bySeed)
 		if f.broken != nil {
 			cause = string(f.broken.Guarantee) + " " + cause
@@ -61,8 +61,18 @@ func (t *tally) groups() (groups []summaryFailure) {
 		groups = append(groups, g)
 	}
 
-	slices.SortFunc(groups, func(a, b summaryFailure) int { return cmp.Or(b.Seeds-a.Seeds, cmp.Compare(a.Seed, b.Seed)) })
+	slices.SortFunc(groups, func(a, b summaryFailure) int {
+		return cmp.Or(a.shortest.shrinkRank()-b.shortest.shrinkRank(), b.Seeds-a.Seeds, cmp.Compare(a.Seed, b.Seed))
+	})
 	return groups
+}
+
+// shrinkRank is 0 if shrinking can remove the steps of a failure, and 1 for an isolated scenario or a run without a violation.
+func (f *failure) shrinkRank() int {
+	if f.broken != nil && f.broken.Scenario == "" {
+		return 0
+	}
+	return 1
 }
 
 func (s *summary) printGroups(out io.Writer) {

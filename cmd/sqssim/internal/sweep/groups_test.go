@@ -69,3 +69,17 @@ cause 2 of 2: G1 lost
 		t.Errorf("got the lowest seed %d and\n%s\nwant 2 and\n%s", sum.Failures[0].Seed, &out, want)
 	}
 }
+
+func TestFailuresThatCanBeShrunkComeFirst(t *testing.T) {
+	all := newTally()
+	for i, words := range []string{"early", "early", "lost", "lost", "early"} {
+		r := runner.Result{Seed: uint64(i), Events: i, Violation: violation(model.Durable, words)}
+		if i != 3 {
+			r.Violation.Scenario = "timed"
+		}
+		all.add(runner.Outcome{Job: runner.Job{Seed: r.Seed, Profile: world.Default}, Result: r}, true)
+	}
+	if listed, reported := all.groups()[0].Runs[0].Seed, all.ranked()[0].job.Seed; listed != 3 || reported != 3 {
+		t.Errorf("the summary begins with seed %d and the report with %d, want 3", listed, reported)
+	}
+}

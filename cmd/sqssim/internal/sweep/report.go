@@ -21,17 +21,17 @@ const (
 	explainedCauses = 6
 )
 
-// ranked returns the failures that matter most first: new before inherited, strict before others, and then the shortest runs. Repetitions
-// of a cause come last, so that a frequent one cannot push a rare one out of the report.
+// ranked returns the failures that matter most first: new before inherited, strict before others, those that can be shrunk, and then the
+// shortest runs. Repetitions of a cause come last, so that a frequent one cannot push a rare one out of the report.
 func (t *tally) ranked() []*failure {
 	rank := func(f *failure) []int {
 		switch {
 		case f.onBase.Inherited, f.recorded:
-			return []int{2, f.events}
+			return []int{2, f.shrinkRank(), f.events}
 		case f.strictCause() == "":
-			return []int{1, f.events}
+			return []int{1, f.shrinkRank(), f.events}
 		}
-		return []int{0, f.events}
+		return []int{0, f.shrinkRank(), f.events}
 	}
 	byRank := func(a, b *failure) int { return slices.Compare(rank(a), rank(b)) }
 
