@@ -100,7 +100,7 @@ func (s *index) shortPoll(q *queueIndex, o *model.Operation) *model.Violation {
 // lookedAt returns the time from which an empty receive must not have missed a message. A long poll may have started much earlier.
 func (s *index) lookedAt(q *queueIndex, o *model.Operation) int64 {
 	if s.h.MaxPollLatency > 0 && q.mayWait(o.Request.(*wire.ReceiveMessageRequest)) {
-		return max(o.Call, o.Return-s.h.MaxPollLatency)
+		return max(o.Call, o.Return-s.h.MaxPollLatency-o.HeldUp)
 	}
 	return o.Call
 }
@@ -129,10 +129,11 @@ func (s *index) late(q *queueIndex, p *visiblePeriod) *model.Violation {
 	o := p.next.op
 	from := max(p.from, q.resumedBy(o))
 	since := max(o.Call, from)
-	if o.Return-since <= s.h.MaxPollLatency || s.disturbedFrom(o, since) || !q.mayWait(o.Request.(*wire.ReceiveMessageRequest)) {
+	limit := s.h.MaxPollLatency + o.HeldUp
+	if o.Return-since <= limit || s.disturbedFrom(o, since) || !q.mayWait(o.Request.(*wire.ReceiveMessageRequest)) {
 		return nil
 	}
-	if s.mayBeAtLimit(q, o.Return-s.h.MaxPollLatency, o.Return) {
+	if s.mayBeAtLimit(q, o.Return-limit, o.Return) {
 		return nil
 	}
 

@@ -20,7 +20,7 @@ func (a *admission) checkPollOrder() *model.Violation {
 			continue
 		}
 
-		hasWaited := o.Return > o.Call+margin
+		hasWaited := o.Return > o.Call+margin+o.HeldUp
 		if hasWaited {
 			waited = append(waited, o)
 		}
@@ -33,7 +33,7 @@ func (a *admission) checkPollOrder() *model.Violation {
 	isDisturbed := func(o *model.Operation) bool { return h.Disturbed != nil && h.Disturbed(o, o.Call, o.Return) }
 	for _, first := range waited {
 		req := first.Request.(*wire.ReceiveMessageRequest)
-		end := min(first.Return, endOfWait(first))
+		end := min(first.Return-first.HeldUp, endOfWait(first))
 		for _, later := range served {
 			overtakes := first.Call+margin < later.Call && later.Return+margin < min(end, endOfWait(later)) &&
 				later.Request.Resource() == req.Resource()
@@ -56,7 +56,7 @@ func endOfWait(o *model.Operation) int64 {
 // place, but can be passed during that round trip.
 func (a *admission) mayHaveMissed(o *model.Operation) bool {
 	before := a.h.Admission.CommitsBefore
-	return slices.ContainsFunc(a.h.Commits[before(o.Return-a.h.MaxPollLatency):before(o.Return)], func(c model.Commit) bool {
+	return slices.ContainsFunc(a.h.Commits[before(o.Return-o.HeldUp-a.h.MaxPollLatency):before(o.Return)], func(c model.Commit) bool {
 		_, isReceive := c.Request.(*wire.ReceiveMessageRequest)
 		return isReceive && c.Request.Resource() == o.Request.Resource() && sentID(c.Response) == ""
 	})

@@ -33,7 +33,7 @@ func checkAvailability(w *World) {
 
 	w.on.reporting.Subscribe(func(r *Report) {
 		r.History.Disturbed = a.isDisturbed()
-		r.History.MaxPollLatency = int64(w.plan.pollLimit() + w.hooks.longestAckDelay())
+		r.History.MaxPollLatency = int64(w.plan.pollLimit())
 		if !w.plan.faultFree {
 			r.Judged, r.Excused = a.judged, a.excused
 		}

@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node/codec"
 	"sqsd/node/queue"
 	"sqsd/node/replica"
@@ -63,6 +64,7 @@ func (h *hooks) startLateAcks() {
 		return
 	}
 
+	w.on.ended.Subscribe(h.noteHeldUp)
 	w.on.NoticeSent.Subscribe(func(r event.Replica) {
 		if h.fires(s, r) {
 			h.report(r, lateAcks)
@@ -89,13 +91,15 @@ func (h *hooks) ackDelay(shard topology.ShardID, frame []byte) time.Duration {
 	return slices.Max(h.enabled[lateAcks].recent[shard]) + tick - h.world.Now()
 }
 
-// longestAckDelay returns how long the hook can hold up one request. It is 0 in a run in which the hook has never fired.
-func (h *hooks) longestAckDelay() time.Duration {
-	s := h.enabled[lateAcks]
-	if s == nil || len(s.recent) == 0 {
-		return 0
+// noteHeldUp adds a tick to the limit of an operation that has just ended, for each firing that may have delayed its response.
+func (h *hooks) noteHeldUp(op *operation) {
+	w := h.world
+	tick := w.plan.cluster.tick
+	since := max(time.Duration(op.Call), w.Now()-w.plan.pollLimit()-tick)
+	for _, shard := range w.oracle.shardsOf(op, op.inquiry(since, w.Now())) {
+		overlaps := func(fired time.Duration) bool { return fired+tick > since }
+		op.HeldUp += int64(tick) * int64(lists.Count(h.enabled[lateAcks].recent[topology.ShardID(shard)], overlaps))
 	}
-	return time.Duration(s.most) * h.world.plan.cluster.tick
 }
 
 // raceLeader may follow a response with a request to the leader, if that has yet to apply the command. It reports whether it has.
@@ -140,12 +144,11 @@ func checkOneRoundTrip(w *World) {
 		return
 	}
 
-	changesSettings := map[model.Location]bool{} // the leader must be the first to apply such an entry
-	entryOf := func(at replica.Position) model.Location {
-		return model.Location{Shard: uint32(at.Shard), Index: at.Index}
-	}
+	// The leader must be the first to apply an entry that changes a queue, topic or user (docs/reference/performance.md).
+	changesSettings := map[replica.Position]bool{}
+	entryOf := func(at replica.Position) replica.Position { return replica.Position{Shard: at.Shard, Index: at.Index} }
 	w.on.Committed.Subscribe(func(e event.Command) {
-		if !queue.Pipelines(e.Request) {
+		if !slices.Contains(messageActions, e.Request.Action()) {
 			changesSettings[entryOf(e.At)] = true
 		}
 	})
@@ -170,6 +173,12 @@ func checkOneRoundTrip(w *World) {
 			w.findings.Unavailable("", "followers have waited for their leader to apply %d sends in a row, which takes two round trips", sample)
 		}
 	})
+}
+
+// messageActions are the commands of ordinary traffic, which change only messages.
+var messageActions = []string{
+	"SendMessage", "SendMessageBatch", "Publish", "PublishBatch", "ReceiveMessage", "DeleteMessage", "DeleteMessageBatch",
+	"ChangeMessageVisibility", "ChangeMessageVisibilityBatch", "Tick", "Release", "Accept", "Settle",
 }
 
 // noticeDuringChange: a leader never sends a notice before it has applied an entry that follows the latest change of members in its log.
