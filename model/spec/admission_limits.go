@@ -5,6 +5,7 @@ import (
 	"sort"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/wire"
 )
 
@@ -13,7 +14,7 @@ type level struct {
 	isFull   bool
 	isCopied bool // a split is copying the queue
 	isEmpty  bool // it is a queue without messages
-	mayMove  bool // a move task of its shard can add messages in any entry
+	mayMove  bool // a move task of its shard has messages for it, and can add them in any entry
 }
 
 func (a *admission) recordLevels(s *Spec, at int) {
@@ -21,7 +22,7 @@ func (a *admission) recordLevels(s *Spec, at int) {
 		a.levels[s.shard] = map[string]timeline[level]{}
 	}
 	levels := a.levels[s.shard]
-	mayMove := slices.ContainsFunc(s.queues, func(q *queueState) bool { return q.active() != nil })
+	targets := s.moveTargets()
 
 	set := func(key string, now level) {
 		if t := levels[key]; len(t.values) == 0 || t.values[len(t.values)-1] != now {
@@ -33,7 +34,7 @@ func (a *admission) recordLevels(s *Spec, at int) {
 		limit := s.sizeLimit(q)
 		set(q.name, level{
 			isFull:   limit > 0 && q.bytes >= limit,
-			isCopied: s.split.copying && s.split.latest == q.name, isEmpty: len(q.messages) == 0, mayMove: mayMove,
+			isCopied: s.split.copying && s.split.latest == q.name, isEmpty: len(q.messages) == 0, mayMove: slices.Contains(targets, q.name),
 		})
 	}
 
@@ -49,6 +50,16 @@ func (a *admission) recordLevels(s *Spec, at int) {
 			set(key, level{})
 		}
 	}
+}
+
+// moveTargets returns the queues for which active move tasks have messages left.
+func (s *Spec) moveTargets() (names []string) {
+	for _, q := range s.queues {
+		if t := q.active(); t != nil {
+			names = lists.AppendNew(names, lists.Map(lists.Filter(q.messages, t.mayMove), t.targetOf)...)
+		}
+	}
+	return names
 }
 
 // hasFullOutbox reports whether too many copies are pending for a shard that the topic's copies may pass through.

@@ -82,7 +82,7 @@ type Record struct {
 // Start subscribes all checks. Later subscribers of an event find the record up to date.
 func Start(config Config, cluster Cluster, on *event.Bus, findings *Findings) *Record {
 	env := &env{config, cluster, on}
-	r := &Record{Log: checkLog(env, findings), Members: checkMembers(env), Leaders: checkLeaders(env), Sizes: checkSizes(env)}
+	r := &Record{Log: checkLog(env, findings), Members: checkMembers(env), Leaders: checkLeaders(env), Sizes: followSizes(env)}
 	r.Registry = checkRegistry(env, r.Log)
 	r.Tenures = followTenures(env, r.Log)
 	r.Formats = checkFormats(env, r.Registry)

@@ -5,15 +5,14 @@ import (
 	"slices"
 	"time"
 
-	"sqsd/model"
 	"sqsd/node/replica"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 	"sqsd/wire"
 )
 
-// Sizes checks each accepted send against the size limit, and the sizes that its queue had meanwhile. Replicas report those sizes, and
-// the specification checks samples of them.
+// Sizes records the sizes of the queues. Replicas report those sizes. The specification checks samples of them, and each accepted send
+// against the size limit.
 type Sizes struct {
 	env        *env
 	history    map[string][]sizeAt   // by queue; empty in runs without size thresholds
@@ -37,29 +36,13 @@ type belowLimit struct {
 	acknowledged time.Duration // when a client first had the response to a command in it, or engine.Forever
 }
 
-func checkSizes(env *env) *Sizes {
+func followSizes(env *env) *Sizes {
 	s := &Sizes{env, map[string][]sizeAt{}, map[string]belowLimit{}}
 	if env.MaxQueueBytes > 0 || env.SmallQueueBytes > 0 {
 		env.on.GroupAdvanced.Subscribe(s.follow)
-		env.on.Responded.Subscribe(s.check)
 		env.on.Responded.Subscribe(s.noteBelowLimit)
 	}
 	return s
-}
-
-func (s *Sizes) check(e event.Response) {
-	resource := e.Op.Request.Resource()
-	if !wire.IsSend(e.Op.Request) || resource.Kind != wire.QueueKind || e.Result.Err != nil {
-		return
-	}
-	if e.Result.At.Read { // a recognized retry stores nothing; the history must show the attempt that did
-		return
-	}
-
-	if sizes := s.since(resource.Key(), e.Since()); !slices.ContainsFunc(sizes, func(size sizeAt) bool { return !size.full }) {
-		engine.Violate(model.NoSilentCorruption, resource.Key(),
-			"operation %d was accepted although the queue was at its size limit, with %d bytes", model.OperationID(e.Op.ID), sizes[0].bytes)
-	}
 }
 
 func (s *Sizes) follow(e event.Progress) {
