@@ -208,7 +208,7 @@ func (a *availability) checkPortions() {
 		if !ok || limit == 0 || limit >= r.MaxNumberOfMessages.Or(1) || w.clients.underPressure(w.machine(e.Machine), e.Since(), w.Now()) {
 			return
 		}
-		if w.clients.mayCongestDisk(e.Since(), w.Now()) {
+		if a.mayCongestDisk(w.machineOf(e.Result.At.Proposer), inquiry{from: e.Since(), to: w.Now()}) {
 			return
 		}
 		if w.plan.faultFree || !a.competesWithLoad(w.task.op, e.Since(), w.Now()) {
@@ -308,24 +308,22 @@ func (c *clients) underPressure(at *process, from, to time.Duration) bool {
 	return false
 }
 
-// mayCongestDisk reports whether the receives that were pending at one instant of an interval asked for more messages than may wait for a
-// leader's disk. A cold message costs a read, however small it is.
-func (c *clients) mayCongestDisk(from, to time.Duration) bool {
+// mayCongestDisk reports whether the receives that were pending in one leader's shards at an instant asked for more messages than may wait
+// for its disk. A cold message costs a read, however small it is.
+func (a *availability) mayCongestDisk(leader *process, q inquiry) bool {
 	const waitingReads = 256
-	receives := slices.DeleteFunc(slices.Clone(c.history), func(op *operation) bool {
+	isLed := func(shard int) bool { return slices.Contains(a.world.causes.newSearch(shard, q).leaders, leader) }
+	receives := lists.Filter(a.world.clients.history, func(op *operation) bool {
 		_, isReceive := op.Request.(*wire.ReceiveMessageRequest)
-		return !isReceive || !op.wasPending(from, to)
+		return isReceive && op.wasPending(q.from, q.to) && slices.ContainsFunc(a.shardsOf(op, q), isLed)
 	})
 
+	wanted := func(op *operation) int {
+		return int(op.Request.(*wire.ReceiveMessageRequest).MaxNumberOfMessages.Or(1))
+	}
 	return slices.ContainsFunc(receives, func(latest *operation) bool {
-		at := max(from, time.Duration(latest.Call))
-		messages := 0
-		for _, op := range receives {
-			if op.wasPending(at, at) {
-				messages += int(op.Request.(*wire.ReceiveMessageRequest).MaxNumberOfMessages.Or(1))
-			}
-		}
-		return messages > waitingReads
+		at := max(q.from, time.Duration(latest.Call))
+		return lists.Sum(lists.Filter(receives, func(op *operation) bool { return op.wasPending(at, at) }), wanted) > waitingReads
 	})
 }
 
