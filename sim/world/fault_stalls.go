@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/node/replica"
 	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
@@ -232,26 +233,56 @@ func (p *Plan) hasUnevenLinks() bool {
 
 func (p *Plan) hasFarLinks() bool { return p.link.FarLatency > 0 }
 
-// isTooFar reports whether the links of a machine may keep it from leading permanently, by "Slow nodes" of docs/reference/health.md.
+// isTooFar reports whether the links of a machine may make it give up leadership, by "Slow nodes" of docs/reference/health.md.
 func isTooFar(w *World, p *process) bool {
-	exceeds := func(trip, usual time.Duration) bool { return trip+2*w.plan.link.Jitter > 4*usual+40*time.Millisecond }
-	return w.plan.hasFarLinks() && slices.ContainsFunc(w.cluster(), func(q *process) bool {
-		trip, usual := w.majorityTrip(p), w.majorityTrip(q)
-		hasBadLink := w.plan.Zone(q.id) == w.plan.Zone(p.id) && exceeds(w.network.trip(p.id, q.id), 0)
-		isSlow := (hasBadLink || !inLeaderZone(p)) && exceeds(trip, usual)
-		staysDistant := w.plan.Zone(p.id) != "" && !inLeaderZone(p) && exceeds(trip, 0) && trip > 2*usual
-		return q.alive && (isSlow || staysDistant)
-	})
+	if !w.plan.hasFarLinks() {
+		return false
+	}
+
+	trip := w.majorityTrip(p)
+	isBadLink := func(q *process) bool {
+		return w.plan.Zone(q.id) == w.plan.Zone(p.id) && w.exceedsTrip(w.network.trip(p.id, q.id), 0) && w.exceedsTrip(trip, w.majorityTrip(q))
+	}
+	return w.exceedsTrip(trip, w.usualTrip(p)) && (!inLeaderZone(p) || slices.ContainsFunc(w.fellowVoters(p), isBadLink))
 }
 
-// majorityTrip returns a machine's round trip to a majority of the running voters in its groups.
-func (w *World) majorityTrip(p *process) time.Duration {
-	trips := []time.Duration{0}
-	for _, q := range w.cluster() {
-		hasBoth := func(g int) bool { return slices.Contains(w.having(g), p) && slices.Contains(w.having(g), q) }
-		if q != p && q.alive && slices.ContainsFunc(w.groups(), hasBoth) {
-			trips = append(trips, w.network.trip(p.id, q.id))
+// mayStayDistant reports whether a machine that became distant during a fault need not lead again. That is no reason for a new transfer.
+func mayStayDistant(w *World, p *process) bool {
+	if !w.plan.hasFarLinks() || w.plan.Zone(p.id) == "" || inLeaderZone(p) {
+		return false
+	}
+	trip := w.majorityTrip(p)
+	return w.exceedsTrip(trip, 0) && trip > 2*w.usualTrip(p)
+}
+
+func (w *World) exceedsTrip(trip, usual time.Duration) bool {
+	return trip+2*w.plan.link.Jitter > 4*usual+40*time.Millisecond
+}
+
+// fellowVoters returns the other running voters of a machine's groups.
+func (w *World) fellowVoters(p *process) (peers []*process) {
+	for _, g := range w.groups() {
+		if voters := w.having(g); slices.Contains(voters, p) {
+			peers = lists.AppendNew(peers, voters...)
 		}
+	}
+	return slices.DeleteFunc(peers, func(q *process) bool { return q == p || !q.alive })
+}
+
+// majorityTrip returns a machine's round trip to a majority of the voters in its groups, itself included.
+func (w *World) majorityTrip(p *process) time.Duration {
+	trips := lists.Map(w.fellowVoters(p), func(q *process) time.Duration { return w.network.trip(p.id, q.id) })
+	return upperMedian(append(trips, 0))
+}
+
+// usualTrip returns the majorityTrip that most of a machine's peers do not exceed.
+func (w *World) usualTrip(p *process) time.Duration {
+	return upperMedian(lists.Map(w.fellowVoters(p), w.majorityTrip))
+}
+
+func upperMedian(trips []time.Duration) time.Duration {
+	if len(trips) == 0 {
+		return 0
 	}
 	slices.Sort(trips)
 	return trips[len(trips)/2]

@@ -65,7 +65,9 @@ func misplacedLeader(w *World) model.Phrase {
 	tolerance := 0.99 // rounding
 	for _, g := range w.groups() {
 		due := dueLeaders(w, g)
-		fit := slices.DeleteFunc(slices.Clone(due), func(p *process) bool { return !p.alive || hasWrongClock(w, p, g) || isTooFar(w, p) })
+		fit := slices.DeleteFunc(slices.Clone(due), func(p *process) bool {
+			return !p.alive || hasWrongClock(w, p, g) || isTooFar(w, p) || mayStayDistant(w, p)
+		})
 		leader := slices.IndexFunc(due, func(p *process) bool { return p.leads(g) })
 		switch {
 		case leader < 0 && len(fit) > 0:
