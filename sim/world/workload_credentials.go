@@ -159,12 +159,9 @@ func (e *credentialsEdit) finish(w *World) {
 		return
 	}
 
-	// A replaced node that has returned votes only once its peers know that, and the split below must leave no version a majority. The wait
-	// is bounded, and the mutant settings-one-disputed-version-decides still fails the check.
-	allVote := func() bool { return !slices.ContainsFunc(w.cluster(), w.leavers.mayCountAsReplaced) }
-	w.Until(w.Now()+staleDecision+recoveryTime, allVote)
-
 	if nodes := w.cluster(); len(nodes) >= 3 {
+		awaitVotes(w) // the split below must leave no version a majority
+
 		e.writeAll(w, func(*process) fileVersion { return firstFile }) // faults may have kept the cluster from ever agreeing on it
 		e.writeAll(w, func(p *process) fileVersion {
 			if i := slices.Index(nodes, p); i > 0 {
@@ -176,6 +173,22 @@ func (e *credentialsEdit) finish(w *World) {
 	}
 
 	e.writeAll(w, func(*process) fileVersion { return finalFile })
+}
+
+// awaitVotes checks that every running node gets a vote on settings. A replaced node that has returned has none until its peers know that.
+func awaitVotes(w *World) {
+	deadline := w.Now() + recoveryTime
+	for _, p := range w.sound() {
+		for _, q := range w.sound() {
+			counts := func() bool {
+				voters, _ := p.daemon.Members.Electorate()
+				return slices.Contains(voters, q.metadata.Node)
+			}
+			if !w.Until(deadline, counts) {
+				engine.Violate(model.Live, "", "node %d gives node %d no vote on settings, %v after all were ready", p.id, q.id, recoveryTime)
+			}
+		}
+	}
 }
 
 func (e *credentialsEdit) writeAll(w *World, version func(*process) fileVersion) {
