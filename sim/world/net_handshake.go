@@ -21,8 +21,8 @@ import (
 
 // Fault model of connections: before frames pass, two node incarnations exchange a hello, a reply, a confirmation and an acceptance. Each
 // may be lost or late. Meanwhile frames wait in the peer's outbox, which keeps a bounded backlog. A node accepts frames, even late
-// ones, from every incarnation that it has accepted. When a process ends, its peers know at once that the connection is closed. Otherwise
-// they notice a dead path by its missing heartbeats.
+// ones, from every incarnation that it has accepted and that no recovery has declared lost. When a process ends, its peers know at once
+// that the connection is closed. Otherwise they notice a dead path by its missing heartbeats.
 
 const (
 	// The pause between two hellos grows from minRedial to maxRedial.
@@ -150,16 +150,19 @@ func (t *transport) Send(to topology.NodeID, shard topology.ShardID, frame []byt
 	}
 }
 
-// beat closes the connections on which no heartbeat has arrived for long.
+// beat closes the connections on which no heartbeat has arrived for long, and those that a peer has ended because this node is lost.
 func (t *transport) beat() {
 	p := t.process
 	w := t.process.world
 	for _, c := range t.outgoing {
-		switch {
-		case c.peer == nil:
-		case c.peer.isRunning() && w.network.connects(p, c.peer):
+		if c.peer == nil {
+			continue
+		}
+
+		isInContact := c.peer.isRunning() && w.network.connects(p, c.peer)
+		if isInContact && !c.peer.daemon.Peers.IsLost(p.metadata.Node) {
 			c.heard = w.Now()
-		case w.Now()-c.heard >= beatTimeout:
+		} else if isInContact || w.Now()-c.heard >= beatTimeout {
 			t.setPeer(c, nil)
 			t.connect(c)
 		}
@@ -308,10 +311,13 @@ func (p *process) accepts(from topology.NodeID, boot uint64) topology.NodeID {
 		return 0
 	case from == p.id && boot == p.boot:
 		return p.metadata.Node
-	case !p.daemon.Peers.Admitted():
+	}
+
+	id := p.transport.accepted[bootOf{from, boot}]
+	if !p.daemon.Peers.Admitted() || p.daemon.Peers.IsLost(id) {
 		return 0
 	}
-	return p.transport.accepted[bootOf{from, boot}]
+	return id
 }
 
 // deliver handles a frame from a boot of a machine.

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"sqsd/node/identity"
 	"sqsd/node/peers/link/linktest"
 	"sqsd/node/replica"
 	"sqsd/node/topology"
@@ -97,5 +98,23 @@ func TestDiscardedResponseIsViolation(t *testing.T) {
 	v := s.report(s.guard(func() { s.Until(s.Now()+5*time.Second, nil) })).Violation
 	if v == nil || !strings.Contains(v.Error(), "discarded 3 requests or responses") {
 		t.Errorf("got the violation %v", v)
+	}
+}
+
+func TestLostNodeLosesItsOpenConnections(t *testing.T) {
+	s := newTestCluster(t, 3, 1, 1<<20, 4096)
+	s.Until(s.Now()+time.Second, nil)
+	survivor, lost := s.machine(1), s.machine(3)
+	if survivor.accepts(lost.id, lost.boot) == 0 {
+		t.Fatal("the nodes are not connected")
+	}
+
+	lost.loss = &dataLoss{expected: identity.ErrDeclaredLost}
+	survivor.daemon.Peers.DeclareLost([]topology.NodeID{lost.metadata.Node}, func(error) {})
+	if survivor.accepts(lost.id, lost.boot) != 0 {
+		t.Error("the survivor still takes the lost node's frames")
+	}
+	if !s.Until(s.Now()+2*beatEvery, lost.isRejoining) {
+		t.Error("the lost node has not redialed and fenced itself")
 	}
 }
