@@ -102,6 +102,7 @@ var faultKinds = []*faultKind{
 	faultBadMetadata, faultVanish,
 	faultOtherSettings,
 	faultHang,
+	faultAdvisedStop,
 }
 
 // number returns the kind's index in faultKinds.
@@ -256,6 +257,13 @@ func (f *faults) inject(e FaultEvent) {
 	w.Trace.Hash(engine.KindFault, uint64(e.Node), uint64(e.Kind.number()))
 
 	e.Kind.inject(f, e)
+	w.on.injected.Publish(e)
+}
+
+// injectUnscripted injects a fault without adding it to the script, which has only those of the chaos phase.
+func (w *World) injectUnscripted(e FaultEvent) {
+	e.At = w.Now()
+	e.Kind.inject(w.faults, e)
 	w.on.injected.Publish(e)
 }
 

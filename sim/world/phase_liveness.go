@@ -189,6 +189,10 @@ func outagePhase(w *World) {
 	end := w.Now() + outageLasts
 	w.verdicts.surveyWithin(time.Millisecond)
 	w.After(outageLasts-2*time.Second, func() { w.verdicts.surveyWithin(time.Second) })
+	if w.plan.surveys > 0 {
+		stop := w.plan.drawStop(w.stream("stop in outage"), nodes[len(failing):])
+		w.After(cutNoticed+time.Millisecond, func() { w.injectUnscripted(stop) })
+	}
 	for i, name := range w.plan.work.queues {
 		c := newClient(w, len(w.clients.all)+len(w.plan.queues())+i)
 		c.probe(name, nodes[len(failing):], end)

@@ -111,9 +111,9 @@ func (w *World) led() bool {
 	return !slices.ContainsFunc(groupsOf(w.shards(), false), func(shard int) bool { return w.leaderOf(shard) == nil })
 }
 
-// leaderOf returns the first machine that believes that it leads a group, or nil.
+// leaderOf returns the machine that leads a group in its newest term, or nil. A deposed leader may not know of that term yet.
 func (w *World) leaderOf(group int) *process {
-	return lists.Find(w.processes, func(p *process) bool { return p.leads(group) })
+	return lists.Find(w.processes, func(p *process) bool { return p.id == w.seen.Leaders.Latest[group] && p.leads(group) })
 }
 
 // noticeTime is how long a leader may consider a silent node alive.

@@ -28,13 +28,6 @@ func (w *World) timeOutScenario(format string, args ...any) {
 	engine.Violate(model.Live, "", format, args...) // outside runScenario, this ends the run and is strict
 }
 
-// injectUnscripted injects a fault without adding it to the script, which has only those of the chaos phase.
-func (w *World) injectUnscripted(e FaultEvent) {
-	e.At = w.Now()
-	e.Kind.inject(w.faults, e)
-	w.on.injected.Publish(e)
-}
-
 func sendRequest(queue, body string) wire.Request {
 	return &wire.SendMessageRequest{QueueRef: refTo(queue), NewMessage: wire.NewMessage{MessageBody: body}}
 }

@@ -31,6 +31,7 @@ func (t *failoverScenario) degrade(leader *process, shard int) bool {
 
 	e.At, e.Duration = w.Now(), time.Minute
 	w.injectUnscripted(e)
+	w.verdicts.surveyWithin(time.Millisecond)
 	if w.plan.scenarios && e.Full {
 		w.After(time.Microsecond, func() { t.send(leader) }) // before it can transfer its leadership
 	}
@@ -42,6 +43,7 @@ func (t *failoverScenario) degrade(leader *process, shard int) bool {
 		w.timeOutScenario("%v serves no write through node %d, %v into the only fault (%s)", model.Shard(shard), t.waiting[0].id,
 			(w.Now() - e.At).Round(time.Millisecond), e.text())
 	}
+	t.send(leader) // only a repeated rejection refutes sqsd status
 	w.clients.awaitResponses()
 	return true
 }
@@ -96,8 +98,9 @@ func (t *failoverScenario) send(p *process) {
 const probeOneLinkCut replica.Probe = "scenario: one link between voters is cut"
 
 // cutOneLink blocks the link between two voters until both have noticed, in some runs, and reports whether it has.
-func cutOneLink(w *World, voters []*process) bool {
+func (t *failoverScenario) cutOneLink(voters []*process) bool {
 	const scenarioPercent = 25
+	w := t.world
 	r := engine.NewRandom(w.plan.environment(), "one link")
 	if !w.plan.scenarios || !r.Chance(scenarioPercent) {
 		return false
@@ -109,5 +112,27 @@ func cutOneLink(w *World, voters []*process) bool {
 	w.network.partition(func(from, to int) bool { return isEnd(from) && isEnd(to) })
 	w.Until(w.Now()+cutNoticed+time.Millisecond, nil)
 	w.verdicts.awaitSurvey() // the caller's survey may ask another node
+	if w.plan.surveys > 0 {
+		t.stopBesideCut(voters[order[2]], voters[order[0]], voters[order[1]])
+	}
 	return true
+}
+
+// stopBesideCut tries to stop a third voter. The link's ends are drained, because a leader there would make the other end lag, and that
+// alone would forbid the stop.
+func (t *failoverScenario) stopBesideCut(third *process, ends ...*process) {
+	w := t.world
+	for _, p := range ends {
+		p.setDrained(true)
+	}
+	w.Until(w.Now()+w.plan.failover(), nil)
+
+	stop := w.plan.drawStop(t.client.random, []*process{third})
+	w.injectUnscripted(stop)
+	t.client.probe(t.queue, ends, w.Now()+stop.Duration)
+	w.Until(w.Now()+stop.Duration+time.Second, nil)
+	w.clients.awaitResponses()
+	for _, p := range ends {
+		p.setDrained(false)
+	}
 }

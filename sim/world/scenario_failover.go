@@ -70,7 +70,7 @@ func failoverPhase(w *World) {
 	if t.forkLog(leader, shard) || t.rollOut(shard) || t.skewAllClocks(leader) || outliveMachines(w) {
 		return
 	}
-	if t.degrade(leader, shard) || cutOneLink(w, voters) || t.fillDisksInTurn(leader, shard) || t.shareCluster() {
+	if t.degrade(leader, shard) || t.cutOneLink(voters) || t.fillDisksInTurn(leader, shard) || t.shareCluster() {
 		if w.plan.scenarios { // no other defect can make the verdict negative now
 			w.verdicts.awaitSurvey()
 		}

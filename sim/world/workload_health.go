@@ -25,16 +25,19 @@ import (
 //   - A cluster without recent faults or changes has no problems but its defects. Nodes are safe to stop if each of their groups has a
 //     leader and a quorum of other voters without recent faults.
 //
-// Blind spots: no known seed fails if sqsd safe-to-stop ignores blocked links.
+// The operator also acts on the verdicts: see workload_health_trial.go.
 
 var healthWorkload = workload{
 	stream: "surveys",
 	// A survey spreads the node registry, which could hide a bug in its distribution, so some runs have none.
-	draw:   func(p *Plan, r engine.Random) { p.surveys = oneOf(r, 0, 4, 4) },
-	setUp:  func(w *World) { w.verdicts = newVerdicts(w) },
-	start:  func(w *World) { w.verdicts.start() },
-	end:    func(w *World) { w.verdicts.finish() },
-	probes: rarities{probeHealthy: common, probeUnhealthy: common, probeSafe: common, probeUnsafe: common, probeDisrupted: {Default: 200}},
+	draw:  func(p *Plan, r engine.Random) { p.surveys = oneOf(r, 0, 4, 4) },
+	setUp: func(w *World) { w.verdicts = newVerdicts(w) },
+	start: func(w *World) { w.verdicts.start() },
+	end:   func(w *World) { w.verdicts.finish() },
+	probes: rarities{
+		probeHealthy: common, probeUnhealthy: common, probeSafe: common, probeUnsafe: common, probeDisrupted: {Default: 200},
+		probeServesAfterStop: {Default: 60, Placement: 30},
+	},
 }
 
 // These probes record which verdict the simulator has required.
@@ -51,12 +54,12 @@ type verdicts struct {
 	random  engine.Random
 	history *healthHistory
 	healthy *invariant[time.Duration]
-	outages *disruptions
+	trials  *trials
 	left    int // surveys that faults may still trigger
 }
 
 func newVerdicts(w *World) *verdicts {
-	v := &verdicts{w, w.stream("verdicts"), newHealthHistory(w), forbidEarlyRepairs(w), checkDisruptions(w), w.plan.surveys}
+	v := &verdicts{w, w.stream("verdicts"), newHealthHistory(w), forbidEarlyRepairs(w), newTrials(w), w.plan.surveys}
 	w.on.injected.Subscribe(func(FaultEvent) {
 		if v.left > 0 && v.random.Chance(30) {
 			v.left--
@@ -145,7 +148,7 @@ func (v *verdicts) survey(at *process, then func(unfounded *health.Problem)) {
 		if !w.faults.hasLostMajority() { // else no guarantee holds
 			v.checkHealth(at, verdict, unfounded, facts)
 			v.checkLeaderless(at, s, verdict)
-			v.outages.noteVerdict(at, verdict, facts)
+			v.trials.noteStatus(at, facts.from, verdict)
 			for _, p := range w.cluster() {
 				v.checkStop(at, s, facts, p.metadata.Node)
 				v.checkStop(at, s, facts, p.metadata.Node, v.anyNode().metadata.Node)
@@ -163,6 +166,13 @@ func (v *verdicts) checkHealth(at *process, verdict *health.Verdict, unfounded *
 		w.probe(probeUnhealthy)
 		if verdict.Healthy || (calm && len(verdict.Of(d.kind)) == 0) {
 			engine.Violate(model.Live, "", "sqsd doctor at node %d does not report that %s", at.id, d.text)
+		}
+	}
+
+	isHealthy := func(id topology.NodeID) bool { return w.isCurrent(id) && facts.isUndisturbed(w.byNode(id)) }
+	for _, p := range verdict.Of(health.DiskStalled, health.Blocked) {
+		if slices.ContainsFunc(p.Nodes, isHealthy) {
+			engine.Violate(model.Live, "", "sqsd doctor at node %d blames a healthy node: %s", at.id, problemText(p))
 		}
 	}
 
@@ -200,34 +210,20 @@ func (v *verdicts) checkStop(at *process, s *health.Survey, facts *healthFacts, 
 
 	for _, g := range w.groups() {
 		voters := w.seen.Members.Of[g].Voters
-		var left []topology.NodeID // the voters that may still vote
-		certain := 0               // how many of them surely can
-		for _, id := range voters {
-			if !isStopped(id) && !facts.cannotVote(id, g) {
-				left = append(left, id)
-				if facts.isUndisturbed(w.machineOf(id)) {
-					certain++
-				}
+		mayVote := func(id topology.NodeID) bool { return !isStopped(id) && !facts.cannotVote(id, g) }
+		canVote := func(id topology.NodeID) bool { return mayVote(id) && facts.isUndisturbed(w.machineOf(id)) }
+		mustBeSafe = mustBeSafe && lists.Count(voters, canVote) >= check.Quorum(len(voters)) && facts.hasSteadyLeader(g)
+
+		for _, set := range [][]topology.NodeID{voters, facts.afterRemoval(voters)} {
+			left := lists.Count(set, mayVote)
+			if left >= check.Quorum(len(set)) || !slices.ContainsFunc(set, isStopped) || w.causes.votersSince(topology.ShardID(g)) >= facts.from {
+				continue
 			}
-		}
-
-		quorum := check.Quorum(len(voters))
-		possible := facts.mostConnected(left)
-		mustBeSafe = mustBeSafe && certain >= quorum && facts.hasSteadyLeader(g)
-		if next := facts.afterRemoval(voters); possible >= quorum && len(next) < len(voters) {
-			left = slices.DeleteFunc(left, func(id topology.NodeID) bool { return !slices.Contains(next, id) })
-			voters = next
-			quorum = check.Quorum(len(next))
-			possible = facts.mostConnected(left)
-		}
-
-		if possible >= quorum || !slices.ContainsFunc(voters, isStopped) || w.causes.votersSince(topology.ShardID(g)) >= facts.from {
-			continue
-		}
-		w.probe(probeUnsafe)
-		if verdict.Safe {
-			engine.Violate(model.Live, "", "node %d calls it safe to stop nodes %v, which leaves %v only %d of its voters %v", at.id,
-				verdict.Nodes, model.Shard(g), possible, voters)
+			w.probe(probeUnsafe)
+			if verdict.Safe {
+				engine.Violate(model.Live, "", "node %d calls it safe to stop nodes %v, which leaves %v only %d of its voters %v", at.id,
+					verdict.Nodes, model.Shard(g), left, set)
+			}
 		}
 	}
 
@@ -263,10 +259,8 @@ type healthHistory struct {
 	changedAt   time.Duration // the time of the latest change to a membership, a format or the registry
 	signalledAt map[*process]time.Duration
 	groups      [groupIDs]struct {
-		format       codec.Format
-		awaitsImport bool
-		dropped      uint64
-		droppedAt    time.Time // in queue time
+		replica.Status
+		droppedAt time.Time // in queue time
 	}
 }
 
@@ -279,15 +273,13 @@ func newHealthHistory(w *World) *healthHistory {
 	w.on.GroupAdvanced.Subscribe(func(e event.Progress) {
 		g := &h.groups[e.Shard]
 		s := e.Status
-		if s.FanOut.Dropped > g.dropped {
+		if s.FanOut.Dropped > g.FanOut.Dropped {
 			g.droppedAt = time.UnixMilli(int64(s.Time))
 		}
-		if s.Format != g.format {
+		if s.Format != g.Format {
 			h.changedAt = w.Now()
 		}
-		g.format = s.Format
-		g.awaitsImport = s.AwaitsImport
-		g.dropped = s.FanOut.Dropped
+		g.Status = *s
 	})
 	return h
 }
@@ -321,15 +313,17 @@ func (h *healthHistory) watch() *healthFacts {
 
 	f.lasting = f.defects()
 	f.ever = slices.Clone(f.lasting)
-	var again func()
-	again = func() {
+	f.keepSampling()
+	return f
+}
+
+func (f *healthFacts) keepSampling() {
+	f.world.After(factsEvery, func() {
 		if !f.stopped {
 			f.sample()
-			h.world.After(factsEvery, again)
+			f.keepSampling()
 		}
-	}
-	h.world.After(factsEvery, again)
-	return f
+	})
 }
 
 func (f *healthFacts) stop() { f.stopped = true }
@@ -362,10 +356,12 @@ func (f *healthFacts) defects() (all []defect) {
 		name := model.Shard(g)
 		see(len(m.Voters) < wanted, health.TooFewNodes, "%v has too few replicas", name)
 		see(len(m.Learners) > 0, health.Rebalancing, "%v has a learner", name)
-		isCut := func(id topology.NodeID) bool { return f.reached(id, m.Voters) < len(m.Voters) }
+		isCut := func(id topology.NodeID) bool {
+			return slices.ContainsFunc(m.Voters, func(peer topology.NodeID) bool { return f.isCut(id, peer) })
+		}
 		see(slices.ContainsFunc(m.Voters, isCut), health.Disconnected, "two voters of %v do not reach each other", name)
-		see(state.awaitsImport, health.AwaitsImport, "%v waits for an import", name)
-		see(state.format < codec.NewestFormat && g != controlGroup, health.Upgrading, "%v is in an older format", name)
+		see(state.AwaitsImport, health.AwaitsImport, "%v waits for an import", name)
+		see(state.Format < codec.NewestFormat && g != controlGroup, health.Upgrading, "%v is in an older format", name)
 		see(f.isRecent(state.droppedAt), health.DroppedCopies, "%v has dropped a copy", name)
 
 		for _, id := range m.Voters {
@@ -428,23 +424,14 @@ func (f *healthFacts) voterDefect(id topology.NodeID, group int) (health.Kind, s
 // cutNoticed is how long two running nodes may take to detect a blocked link.
 const cutNoticed = beatTimeout + 2*beatEvery
 
-// reached returns how many of ids a node may have considered reachable during the survey, including itself.
-func (f *healthFacts) reached(from topology.NodeID, ids []topology.NodeID) int {
-	w := f.world
-	isCut := func(p, q *process) bool {
-		l := w.network.link(p.id, q.id)
+// isCut reports whether two nodes must have noticed before the survey that their link is blocked.
+func (f *healthFacts) isCut(a, b topology.NodeID) bool {
+	isBlocked := func(p, q *process) bool {
+		l := f.world.network.link(p.id, q.id)
 		return l.Blocked && max(l.BlockedSince, l.CloggedUntil, p.resumedAt) < f.from-cutNoticed
 	}
-
-	return lists.Count(ids, func(id topology.NodeID) bool {
-		p, q := w.byNode(from), w.byNode(id)
-		return p == nil || q == nil || !isCut(p, q) || !isCut(q, p)
-	})
-}
-
-// mostConnected returns the most votes that any of the voters could get from that set.
-func (f *healthFacts) mostConnected(voters []topology.NodeID) int {
-	return lists.Max(voters, func(id topology.NodeID) int { return f.reached(id, voters) })
+	p, q := f.world.byNode(a), f.world.byNode(b)
+	return p != nil && q != nil && isBlocked(p, q) && isBlocked(q, p)
 }
 
 // afterRemoval omits a voter that has been leaving since before the survey, if no other node can take its place.
@@ -473,7 +460,7 @@ func (f *healthFacts) accountsFor(kind health.Kind) bool {
 	w := f.world
 	switch {
 	case kind == health.DroppedCopies:
-		return slices.ContainsFunc(w.groups(), func(g int) bool { return f.groups[g].dropped > 0 })
+		return slices.ContainsFunc(w.groups(), func(g int) bool { return f.groups[g].FanOut.Dropped > 0 })
 	case kind == health.TooFewNodes && len(w.seen.Registry.Latest.Lost()) > 0 && len(w.cluster()) < 3:
 		return true
 	}
