@@ -239,7 +239,7 @@ func (m *Machine) Begin(s Stamp) {
 		})
 	}
 
-	m.advance(s.Time)
+	m.advance(s.Time, s.NextTaskStep)
 }
 
 // Apply applies one command of the current entry. If want is false, no client on this replica waits for the result: the state changes in

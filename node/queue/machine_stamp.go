@@ -27,6 +27,9 @@ type Stamp struct {
 	Namespace Namespace
 	// ExpiryDeferral, unless it is nil, becomes the shard's expiry deferral. It is encoded in the entry's header, from format 6.
 	ExpiryDeferral *ExpiryDeferral
+	// NextTaskStep is the earliest time of a move task's next step, if the task takes one in this entry. It is 0 unless the leader's disk
+	// is busy. It is encoded in the entry's header, from format 10.
+	NextTaskStep wire.Time
 }
 
 // key returns the seed, zero-padded to a ChaCha8 key.

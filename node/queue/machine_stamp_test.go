@@ -47,3 +47,26 @@ func TestClockStepMovesReportedRetentionStart(t *testing.T) {
 		t.Errorf("the retention period starts at %d, want 9000", start)
 	}
 }
+
+func TestStampSpacesOutTheStepsOfAMoveTask(t *testing.T) {
+	m := newMachine(newMemoryStore(), Config{})
+	applyRound(m, 1000, &wire.CreateQueueRequest{QueueName: testRef.Name}, &wire.CreateQueueRequest{QueueName: "target"})
+	for range 10 {
+		applyRound(m, 1000, &wire.SendMessageRequest{QueueRef: testRef, NewMessage: wire.NewMessage{MessageBody: "a"}})
+	}
+	applyRound(m, 1000, &wire.StartMessageMoveTaskRequest{
+		Source: testRef.Name, Destination: "target", DestinationARN: wire.QueueARN("r", wire.DefaultAccount, "target"),
+		MaxNumberOfMessagesPerSecond: wire.Int(10),
+	})
+
+	target, _ := m.Lookup("target")
+	for _, entry := range []struct {
+		time, nextStep wire.Time
+		moved          int
+	}{{1500, 2000, 1}, {1999, 3000, 1}, {2100, 0, 3}} {
+		m.Begin(Stamp{Time: entry.time, Limits: DefaultLimits(), Format: newestFormat, NextTaskStep: entry.nextStep})
+		if m.Flush(); m.Visible(target) != entry.moved {
+			t.Errorf("at %d, the task has moved %d messages, want %d", entry.time, m.Visible(target), entry.moved)
+		}
+	}
+}

@@ -37,7 +37,7 @@ func (m *Machine) stepSize() int {
 }
 
 // advance moves the clock to target, and does as much due work as the budgets allow.
-func (m *Machine) advance(target wire.Time) {
+func (m *Machine) advance(target, nextTaskStep wire.Time) {
 	if m.stopsClock {
 		m.advanceLegacy(target)
 		return
@@ -63,7 +63,7 @@ func (m *Machine) advance(target wire.Time) {
 		case target-m.now > maxTaskLag && m.format >= codec.FormatPacedTasks:
 			m.postponeTask(q, target)
 		default:
-			left -= m.runTask(q)
+			left -= m.runTask(q, nextTaskStep)
 		}
 		m.touch(q)
 	}

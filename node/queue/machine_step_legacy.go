@@ -49,7 +49,7 @@ func (m *Machine) advanceLegacy(target wire.Time) {
 		}
 
 		m.now = max(m.now, q.due)
-		transitions += m.endPause(q) + m.endTimeouts(q, math.MaxInt) + m.stepLegacy(q) + m.runTask(q) + m.sweepLegacy(q, target)
+		transitions += m.endPause(q) + m.endTimeouts(q, math.MaxInt) + m.stepLegacy(q) + m.runTask(q, 0) + m.sweepLegacy(q, target)
 		m.touch(q)
 	}
 }

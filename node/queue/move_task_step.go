@@ -21,15 +21,15 @@ const (
 
 // runTask runs the next step of the queue's move task if it is due, and returns its cost for the entry. A step moves the oldest
 // receivable messages. When none remain, the task waits for its messages that are in transfer or in flight, and then completes. Format 1
-// does not wait for in-flight messages.
-func (m *Machine) runTask(q *queue) (n int) {
+// does not wait for in-flight messages. The following step is not before nextStep.
+func (m *Machine) runTask(q *queue, nextStep wire.Time) (n int) {
 	t := q.activeTask()
 	if t == nil || t.due() > m.now {
 		return 0
 	}
 
 	count, interval := t.rateLimit()
-	t.step = m.now + interval
+	t.step = max(m.now+interval, nextStep)
 	t.changed = true
 
 	from := t.end // where the next step resumes

@@ -16,6 +16,9 @@ func (p *Prefetch) taskSteps(q *queue) {
 	count, interval := t.rateLimit()
 	_, mean, _ := p.m.MessageSizes(q.id)
 	steps := int((p.now-t.due())/interval) + 1
+	if p.spaced {
+		steps = 1
+	}
 	moves := min(steps*min(count, maxStepBytes/max(1, mean)+1), p.budget+count) + 1 // a step ends at the message after its last
 
 	from := max(t.from, q.oldest.ordinal)

@@ -217,7 +217,7 @@ func (m *Machine) installQueue(cmd *IngestCommand, keyspace uint64) {
 
 	q.changed = true
 	m.changes.queues = append(m.changes.queues, q)
-	m.advance(m.now) // fire the timers that became due during the freeze
+	m.advance(m.now, 0) // fire the timers that became due during the freeze
 	if m.format >= codec.FormatMigratedTasks {
 		m.resumeTasks() // the queue's task may wait for the parent's transfers, which never settle here
 	}

@@ -54,3 +54,25 @@ func TestGrownShareEndsWithItsBurst(t *testing.T) {
 		t.Errorf("the next burst would double a share of %d, want it to start over", share)
 	}
 }
+
+func TestMoveTasksBackOffOnlyInEntriesThatReadABusyDisk(t *testing.T) {
+	leader := withColdBurst(t, 1).leader()
+	tick := leader.cfg.Tick
+	idle := leader.now()
+	due := idle + timeOf(61*time.Second)
+	for name, c := range map[string]struct {
+		now       wire.Time
+		readRound time.Duration
+		want      wire.Time
+	}{
+		"a prompt disk":   {due, tick, 0},
+		"a busy disk":     {due, tick + 100*time.Millisecond, due + 400},
+		"a stall":         {due, time.Minute, due + 1000},
+		"nothing to read": {idle, time.Minute, 0},
+	} {
+		leader.committed.latestReadRound = c.readRound
+		if got := leader.service.nextTaskStep(c.now); got != c.want {
+			t.Errorf("%s: the next step is at %d, want %d", name, got, c.want)
+		}
+	}
+}

@@ -338,6 +338,7 @@ func (s *service) proposeEntry(format codec.Format, namespace queue.Namespace, c
 		header.Stamp.Time = max(header.Stamp.Time, header.After)
 	}
 	header.Stamp.Limits = s.nextLimits(header.Stamp.Time)
+	header.Stamp.NextTaskStep = s.nextTaskStep(header.Stamp.Time)
 	header.Stamp.ExpiryDeferral = s.r.nextDeferral(header.Stamp.Time)
 
 	if _, err := io.ReadFull(s.r.env.Random, header.Stamp.Seed[:]); err != nil {

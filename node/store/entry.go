@@ -77,6 +77,10 @@ func (h *EntryHeader) Code(c *codec.Coder) {
 		}
 		h.Stamp.ExpiryDeferral.Code(c)
 	}
+
+	if h.Format >= codec.FormatTaskBackoff {
+		c.Time(&h.Stamp.NextTaskStep)
+	}
 }
 
 // ReadEntry decodes an entry's header and splits off its commands, which alias data.

@@ -26,6 +26,8 @@ func examples() []codectest.Example {
 	deferred.ExpiryDeferral = &queue.ExpiryDeferral{HeldAt: stamp.Time, Lead: 300}
 	unconfirmed := stamp
 	unconfirmed.ExpiryDeferral = &queue.ExpiryDeferral{HeldAt: stamp.Time, Unconfirmed: true}
+	spaced := stamp
+	spaced.NextTaskStep = stamp.Time + 400
 	rejoined := topology.MemberID(3).Next()
 	meta := func() codec.Record { return &LogMeta{} }
 	members := func() codec.Record { return &topology.Members{} }
@@ -60,6 +62,7 @@ func examples() []codectest.Example {
 		})},
 		{Name: "entry-header-6-reprieve", Data: header(codec.Format6, deferred), Decode: recodeHeader},
 		{Name: "entry-header-7-unconfirmed", Data: header(codec.Format7, unconfirmed), Decode: recodeHeader},
+		{Name: "entry-header-10-task-step", Data: header(codec.Format10, spaced), Decode: recodeHeader},
 		{Name: "entry-header-4-namespace", Data: header(codec.Format4, named), Decode: recodeHeader},
 	}
 }

@@ -41,6 +41,8 @@ const (
 	minRetention  = 60 // seconds
 	// backlogPerTarget is the ratio of a backlog's consumers to those of the queue that its messages move to.
 	backlogPerTarget = 10
+	// backlogPerRival is the ratio of a redriven backlog to another in its shard, whose consumers compete with the task for the disk.
+	backlogPerRival = 5
 )
 
 var namespace = queue.Namespace{Account: "000000000000", Region: "us-east-1"}
@@ -106,7 +108,12 @@ func (t *scenario) prepareBacklog(shard int) (resume func()) {
 		move := &wire.StartMessageMoveTaskRequest{
 			SourceARN: namespace.ARN(source.Name), Source: source.Name, DestinationARN: namespace.ARN(target.Name), Destination: target.Name,
 		}
-		resume = func() { t.call(move, func(wire.Response) { t.startConsumers(target, consumers/backlogPerTarget) }) }
+		rival := t.createQueue(shard, "rival", nil)
+		t.fill(rival, t.messages/backlogPerRival, manyGroups)
+		resume = func() {
+			t.call(move, func(wire.Response) { t.startConsumers(target, consumers/backlogPerTarget) })
+			t.startConsumers(rival, consumers/backlogPerRival)
+		}
 	case expiry:
 		resume = func() { t.watchExpiry(source) }
 	}

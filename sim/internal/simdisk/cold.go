@@ -12,7 +12,7 @@ import (
 //
 // Blind spots: all other records are always cached, and writes do not compete with reads for the device. Only a unit test installs a
 // snapshot while entries wait for a prefetch. Only package cold divides the budget for due work among shards, so the specification never
-// sees that budget change between entries.
+// sees that budget change between entries, or a move task back off.
 
 // Device describes the speed of cold reads. With the zero value, everything is cached.
 type Device struct {
