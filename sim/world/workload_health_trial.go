@@ -77,9 +77,9 @@ func newTrials(w *World) *trials {
 	return t
 }
 
-// noteStatus records a verdict. In the chaos phase, an advised stop often follows one with problems, if a trial could be conclusive.
+// noteStatus records a verdict. In the chaos phase, an advised stop may follow one with problems, if a trial could be conclusive.
 func (t *trials) noteStatus(at *process, began time.Duration, verdict *health.Verdict) {
-	const stopPercent = 50
+	const stopPercent = 20
 	w := t.world
 	a := advice{period{began, w.Now()}, at, nil, len(verdict.Of(health.Disruptive...)) > 0}
 	t.advice = append(t.advice, a)
