@@ -49,6 +49,7 @@ type clients struct {
 	deadLetterQueues []string               // the targets of the latest redrive policies
 	subscriptions    []wire.SubscriptionRef // the latest subscriptions, with references in place of IDs
 	urgent           []urgentRequest
+	chains           chains
 	stopped          bool // clients start no new operations
 }
 
@@ -169,7 +170,7 @@ func (c *client) nextCall() {
 	case c.world.isRecreating() && !c.readsCounters:
 		c.recreateStep()
 		return
-	case c.shortenDelay(), c.crossShards():
+	case c.exercise(), c.shortenDelay(), c.crossShards():
 		return
 	}
 

@@ -114,9 +114,8 @@ func (c *client) neverCreated(queue string) string {
 
 // elsewhere draws a queue of the same type in another shard. It returns "" if there is none.
 func (c *client) elsewhere(queue string) string {
-	sharding := c.world.plan.sharding()
 	others := lists.Filter(c.world.plan.work.queues, func(other string) bool {
-		return wire.IsFIFO(other) == wire.IsFIFO(queue) && sharding.First(other) != sharding.First(queue)
+		return wire.IsFIFO(other) == wire.IsFIFO(queue) && c.world.ownerOf(other) != c.world.ownerOf(queue)
 	})
 	if others == nil {
 		return ""

@@ -83,15 +83,15 @@ func (c *client) shortenDelay() bool {
 		requests = append(requests, send(wire.MaxBatchEntries))
 	}
 	counters := &wire.GetQueueAttributesRequest{QueueRef: ref, AttributeNames: []string{"All"}}
-	c.callInTurn(append(requests, delay("0"), send(1), counters)...)
+	c.callInTurn(append(requests, delay("0"), send(1), counters), c.pause)
 	return true
 }
 
 // callInTurn sends each request once the previous one has ended.
-func (c *client) callInTurn(requests ...wire.Request) {
+func (c *client) callInTurn(requests []wire.Request, then func()) {
 	if len(requests) == 0 || c.world.clients.stopped {
-		c.pause()
+		then()
 		return
 	}
-	c.call(requests[0], func() { c.callInTurn(requests[1:]...) })
+	c.call(requests[0], func() { c.callInTurn(requests[1:], then) })
 }

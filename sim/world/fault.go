@@ -25,7 +25,7 @@ var faultWorkload = workload{
 	probes: rarities{
 		probeLinkOverflow: common, probeLateRequest: common, probeStopTransferred: {Default: 60, Moves: 60, Corruption: 100},
 		probeNewAddress: {Default: 80, Moves: 80}, probeDivergedSaved: {Default: 150, Moves: 150, Placement: 100},
-		probeOldBinaryFails: common, probeOldBinaryStops: {Default: 150, Moves: 150},
+		probeEarlyFaults: common, probeOldBinaryFails: common, probeOldBinaryStops: {Default: 150, Moves: 150},
 	},
 }
 
@@ -102,7 +102,7 @@ var faultKinds = []*faultKind{
 	faultBadMetadata, faultVanish,
 	faultOtherSettings,
 	faultHang,
-	faultAdvisedStop,
+	faultAdvisedStop, faultSlowReads,
 }
 
 // number returns the kind's index in faultKinds.
@@ -184,6 +184,7 @@ func (f *faults) start() {
 	f.awaitDisaster()
 	f.events = f.world.plan.adminSteps()
 	f.play()
+	f.injectEarly()
 	f.next()
 }
 
@@ -315,6 +316,7 @@ func (f *faults) healNode(p *process, skew time.Duration) {
 
 	p.disk.StalledUntil, p.disk.HungUntil = 0, 0
 	p.disk.FullUntil, p.disk.LowUntil = 0, 0
+	p.disk.SlowReadsUntil = 0
 	p.slowUntil = 0
 	p.reportSpace()
 	f.stallsEnd = max(f.stallsEnd, p.disk.SyncedAt())

@@ -195,7 +195,7 @@ func (c *client) queueIn(shard int, names []string) string {
 	}
 
 	here := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-		return int(w.plan.sharding().Owner(name, w.shards())) != shard
+		return w.ownerOf(name) != shard
 	})
 	if len(here) == 0 {
 		return c.queueName()

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"sqsd/node/replica"
 	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
 	"sqsd/wire"
@@ -110,6 +111,29 @@ func (f *faults) aim() topology.NodeID {
 		}
 	}
 	return oneOf(f.random, w.cluster()...).id
+}
+
+const probeEarlyFaults replica.Probe = "bootstrap: several faults precede the first election"
+
+// injectEarly begins some runs with several faults at once. A cluster makes some decisions only once, in its first moments: its ID, its
+// settings, its namespace and its first registry.
+func (f *faults) injectEarly() {
+	const earlyPercent = 20
+	w := f.world
+	r := w.stream("early faults")
+	if w.plan.faultFree || w.plan.Profile == Lite || f.plan.totalWeight() == 0 || !r.Chance(earlyPercent) {
+		return
+	}
+
+	f.at(oneOf(r, 0, 0, r.Duration(0, 3*w.plan.cluster.tick)), func() {
+		if w.seen.Leaders.Elections == 0 {
+			w.probe(probeEarlyFaults)
+		}
+		f.injectRandom(f.drawDuration())
+		for range r.Between(2, max(2, w.plan.cluster.nodes-1)) {
+			f.begin(f.decideFor(oneOf(r, faultCrash, faultCrash, faultPartition, faultBridge, faultOtherSettings), f.drawDuration()))
+		}
+	})
 }
 
 // sparsest is the longest mean time between faults.

@@ -21,13 +21,15 @@ import (
 type trigger int
 
 const (
-	atOnce         trigger = iota
-	onRead                 // a read has reached the leader, and all nodes are connected
-	onSnapshot             // a leader begins to send a snapshot
-	onMemberChange         // the operator begins a membership change
-	onCopy                 // a split begins to copy a queue
-	onCutover              // the new shard holds the whole queue, but its parent has not deleted it yet
-	onTransfer             // a dead letter leaves for a shard that has other voters
+	atOnce          trigger = iota
+	onRead                  // a read has reached the leader, and all nodes are connected
+	onSnapshot              // a leader begins to send a snapshot
+	onMemberChange          // the operator begins a membership change
+	onCopy                  // a split begins to copy a queue
+	onCutover               // the new shard holds the whole queue, but its parent has not deleted it yet
+	onTransfer              // a dead letter leaves for a shard that has other voters
+	onSlowRead              // a node waits for a slow read
+	onReplicaChange         // a node begins to send a snapshot, or is about to lose a replica
 	triggerKinds
 )
 
@@ -128,8 +130,7 @@ func (f *faults) seeCall(r event.Request) {
 		return
 	}
 
-	if !f.waiting[onRead] || w.seen.Leaders.Latest[w.plan.sharding().Owner(r.Op.Request.Resource().Key(), w.shards())] != r.Machine ||
-		!f.isWhole() || !f.fires(onRead) {
+	if !f.waiting[onRead] || w.seen.Leaders.Latest[w.ownerOf(r.Op.Request.Resource().Key())] != r.Machine || !f.isWhole() || !f.fires(onRead) {
 		return
 	}
 

@@ -141,6 +141,7 @@ type workPlan struct {
 	foreign   int  // percent of deletes and changes that may use another client's delivery
 	targeted  bool // see client_targeted.go
 	crossing  bool // see workload_crossing.go
+	chains    bool // see workload_chains.go
 	unusual   bool // see client_unusual.go
 	backoff   bool // see workload_backoff.go
 	limited   bool // clients also use the delivery limits of workload_backoff.go
@@ -171,7 +172,7 @@ type Profile string
 
 // The profiles.
 const (
-	// Default usually has three nodes, all fault kinds, and a chaos phase of 5 to 9 simulated seconds.
+	// Default has one to seven nodes, usually three. It has all fault kinds, and a chaos phase of 5 to 9 simulated seconds.
 	Default Profile = "default"
 	// Lite is short, three nodes, crashes and partitions only.
 	Lite Profile = "lite"

@@ -356,7 +356,7 @@ func (p *Plan) makeFaultFree(r engine.Random) {
 
 func drawCluster(r engine.Random, profile Profile) clusterPlan {
 	c := clusterPlan{
-		nodes:         oneOf(r, 1, 3, 3, 3, 3, 3, 3, 5),
+		nodes:         1 + r.Pick([]int{10, 5, 56, 12, 11, 4, 2}), // quorum rules that agree for three nodes differ for other sizes
 		shards:        oneOf(r, 1, 1, 2, 3),
 		tick:          oneOf(r, 50*time.Millisecond, 100*time.Millisecond),
 		electionTicks: r.Between(4, 10),
@@ -380,7 +380,7 @@ func drawCluster(r engine.Random, profile Profile) clusterPlan {
 	case Lite:
 		c.nodes = 3
 	case Corruption, Upgrade:
-		c.nodes = oneOf(r, 3, 3, 5)
+		c.nodes = oneOf(r, 3, 3, 3, 4, 5)
 	case Moves, Recovery:
 		c.shards = oneOf(r, 1, 2, 3, 3)
 	case Placement:

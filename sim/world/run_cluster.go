@@ -66,6 +66,9 @@ func (w *World) cluster() []*process {
 	return lists.Filter(w.processes, (*process).inCluster)
 }
 
+// ownerOf returns the shard of a queue or topic, once the splits that have begun are complete.
+func (w *World) ownerOf(name string) int { return int(w.plan.sharding().Owner(name, w.shards())) }
+
 // machine returns the machine with a number.
 func (w *World) machine(number topology.NodeID) *process { return w.processes[number-1] }
 
@@ -124,7 +127,7 @@ func (w *World) noticeTime() time.Duration {
 
 func unusedName(w *World, shard int) string {
 	for i := 0; ; i++ {
-		if name := fmt.Sprintf("failover-%d", i); int(w.plan.sharding().Owner(name, w.shards())) == shard {
+		if name := fmt.Sprintf("failover-%d", i); w.ownerOf(name) == shard {
 			return name
 		}
 	}

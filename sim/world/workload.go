@@ -42,7 +42,7 @@ var workloads = []workload{
 	backupWorkload, importWorkload, disasterWorkload, repeatedImportWorkload,
 	activityWorkload, healthWorkload, hookWorkload,
 
-	credentialsWorkload, longDelayWorkload, crossingWorkload, followerWorkload, keptWorkload,
+	credentialsWorkload, longDelayWorkload, crossingWorkload, chainWorkload, slowReadWorkload, followerWorkload, keptWorkload,
 
 	// These only observe.
 	{setUp: countProbes}, {setUp: checkReleases}, {setUp: checkAvailability}, {setUp: checkEffectTimes}, {setUp: checkQuorums},

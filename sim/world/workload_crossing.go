@@ -111,10 +111,17 @@ func (c *client) crossShards() bool {
 	}
 
 	source := oneOf(c.random, sources...)
-	target := c.elsewhere(source)
+	c.callInTurn(c.deadLetter(source, c.elsewhere(source), !c.random.Chance(keepTargetPercent)), c.pause)
+	return true
+}
+
+// deadLetter returns the requests that make a new message a dead letter. If it is to be rejected, its target is deleted meanwhile.
+func (c *client) deadLetter(source, target string, rejected bool) []wire.Request {
 	policy := wire.RedrivePolicy{TargetARN: arnOf(target), MaxReceiveCount: 1}
 	receive := func() wire.Request {
-		return &wire.ReceiveMessageRequest{QueueRef: refTo(source), MaxNumberOfMessages: wire.Int(10), VisibilityTimeout: wire.Int(0)}
+		return &wire.ReceiveMessageRequest{
+			QueueRef: refTo(source), MaxNumberOfMessages: wire.Int(10), VisibilityTimeout: wire.Int(0), WaitTimeSeconds: wire.Int(0),
+		}
 	}
 	requests := []wire.Request{
 		&wire.SetQueueAttributesRequest{QueueRef: refTo(source), Attributes: wire.Pairs{}.With(wire.AttrRedrivePolicy, policy.String())},
@@ -122,14 +129,11 @@ func (c *client) crossShards() bool {
 		receive(),
 	}
 
-	if c.random.Chance(keepTargetPercent) {
-		c.callInTurn(append(requests, receive())...)
-		return true
+	if !rejected {
+		return append(requests, receive())
 	}
-	// The message must return.
 	recreate := &wire.CreateQueueRequest{QueueName: target, Attributes: c.firstSettings(target)}
-	c.callInTurn(append(requests, &wire.DeleteQueueRequest{QueueRef: refTo(target)}, receive(), recreate)...)
-	return true
+	return append(requests, &wire.DeleteQueueRequest{QueueRef: refTo(target)}, receive(), recreate)
 }
 
 func countCrossings(w *World) {

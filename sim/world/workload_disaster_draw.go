@@ -65,7 +65,7 @@ func (f *faults) awaitDisaster() {
 
 // busyShard draws a shard that has one of the run's queues.
 func (w *World) busyShard(r engine.Random) int {
-	return int(w.plan.sharding().Owner(oneOf(r, w.plan.work.queues...), w.shards()))
+	return w.ownerOf(oneOf(r, w.plan.work.queues...))
 }
 
 // seeCopy is called when a shard begins to copy a queue. The disaster may hit that shard or the new one.

@@ -119,7 +119,7 @@ func (p *Plan) drawMembers(r engine.Random) {
 		return
 	}
 
-	p.cluster.spares = r.Between(1, mostSpares)
+	p.cluster.spares = min(r.Between(1, mostSpares), mostMachines-p.cluster.nodes)
 	p.cluster.fewest = r.IntN(2)
 	others := p.faults.totalWeight()
 	for _, k := range memberFaults {
@@ -176,7 +176,7 @@ func (p *Plan) drawMaintenance(r engine.Random) {
 	}
 }
 
-const mostSpares = 4
+const mostSpares, mostMachines = 4, 9
 
 // Fault model of stale removals: a request of the controller may be delayed for any time, in the network or in a task. While this fault
 // lasts, each change of a group's members is followed by the earlier requests to remove one of them. A voter's removal is also followed

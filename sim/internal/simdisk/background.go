@@ -53,9 +53,24 @@ func (d *Disk) startReads() {
 		b := r.waiting.Pop()
 		read := b.unstarted[0]
 		b.unstarted = b.unstarted[1:]
-		b.store.after(d.env.Jitter("readers", int(d.machine)).Spread(readerDelay), func() { d.runRead(b, read) })
+		b.store.after(d.drawReadDelay(b), func() { d.runRead(b, read) })
 	}
 }
+
+// drawReadDelay draws how long one read of a batch takes to start.
+func (d *Disk) drawReadDelay(b *readBatch) time.Duration {
+	r := d.env.Jitter("readers", int(d.machine))
+	delay := r.Spread(readerDelay)
+	if left := d.SlowReadsUntil - d.env.Now(); left > 0 {
+		delay += min(r.Duration(0, d.ReadDelay), left)
+		d.State.slowUntil = max(d.State.slowUntil, d.env.Now()+delay)
+		b.waited = true
+	}
+	return delay
+}
+
+// HasSlowReads reports whether background reads are in progress while they are slow.
+func (d *Disk) HasSlowReads() bool { return d.readers.busy > 0 && d.SlowReadsUntil > d.env.Now() }
 
 func (d *Disk) runRead(b *readBatch, read func() error) {
 	d.readers.current = b

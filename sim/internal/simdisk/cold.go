@@ -10,9 +10,8 @@ import (
 // Model of cold reads: a message or an outbox entry is cached for CacheTime after it was written or read, and not across a restart. Any
 // other read of one waits for the device. The model does not use the product's own idea of what is recent.
 //
-// Blind spots: all other records are always cached, and writes do not compete with reads for the device. Only a unit test installs a
-// snapshot while entries wait for a prefetch. Only package cold divides the budget for due work among shards, so the specification never
-// sees that budget change between entries, or a move task back off.
+// Blind spots: all other records are always cached, and writes do not compete with reads for the device. Only package cold divides the
+// budget for due work among shards, so the specification never sees that budget change between entries, or a move task back off.
 
 // Device describes the speed of cold reads. With the zero value, everything is cached.
 type Device struct {

@@ -36,6 +36,8 @@ type Disk struct {
 	StalledUntil   time.Duration // syncs and cold reads are slow until then
 	HungUntil      time.Duration // none of them completes before then; at most StalledUntil
 	ReadsHangUntil time.Duration // no cold read starts before then
+	SlowReadsUntil time.Duration // until then, each background read takes up to ReadDelay longer
+	ReadDelay      time.Duration
 	Failing        error         // writes and syncs return it, unless it is nil
 	FullUntil      time.Duration // a restart before then does not clear Failing
 	RepairTime     time.Duration // the downtime of a node that stops because of Failing
@@ -75,9 +77,9 @@ func (d *Disk) Space() replica.Space {
 	return d.Low
 }
 
-// IsSlow reports whether the disk is stalled, or an operation that began during a stall is still pending.
+// IsSlow reports whether the disk is stalled or reads slowly, or an operation that began meanwhile is still pending.
 func (d *Disk) IsSlow() bool {
-	return max(d.StalledUntil, d.Log.slowUntil, d.State.slowUntil) > d.env.Now()
+	return max(d.StalledUntil, d.SlowReadsUntil, d.Log.slowUntil, d.State.slowUntil) > d.env.Now()
 }
 
 // IsCorrupt reports whether a key range is unreadable.
