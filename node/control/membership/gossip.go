@@ -79,7 +79,7 @@ func (r *Reconciler) gossipOnce(ctx context.Context) {
 	if len(v.Reports) > 1 {
 		r.gossip.informed.Store(true)
 	}
-	if verdict.IsOutreached(v) {
+	if verdict.IsOutreached(v, r.IsPartitioned()) {
 		r.gossip.worse.Add(1)
 	} else {
 		r.gossip.worse.Store(0)

@@ -123,9 +123,13 @@ func NeedsLastResort(v *survey.View) bool {
 
 // IsOutreached reports whether the node lacks the leader of some shard, while a ready peer reaches every node that it reaches, and more.
 // That tells a partition from a dead peer, and never holds for all nodes at once.
-func IsOutreached(v *survey.View) bool {
+//
+// Once a node is known to be partitioned, any node that only the peer reaches suffices. Otherwise the partition would seem to end
+// whenever a restarted node connects to this node before it connects to the peer.
+func IsOutreached(v *survey.View, isKnown bool) bool {
 	lacksLeader := slices.ContainsFunc(v.Shards, func(g *survey.Group) bool { return g.Leader == 0 || g.Reporter != g.Leader })
 	return lacksLeader && anyPeer(v, func(r *survey.Report) bool {
-		return !r.Unready && len(r.Reaches) > len(v.Reached) && len(survey.Union(r.Reaches, v.Reached)) == len(r.Reaches)
+		together := len(survey.Union(r.Reaches, v.Reached))
+		return !r.Unready && together > len(v.Reached) && (isKnown || together == len(r.Reaches))
 	})
 }

@@ -16,7 +16,7 @@ func (w *world) serve(inTransfer bool) error {
 		n.Groups = append(n.Groups, replica.Status{Shard: g.Shard, Member: 3, Leader: r.Leader, Members: r.Members(),
 			AwaitsSuccessor: inTransfer})
 	}
-	n.Partitioned = IsOutreached(v)
+	n.Partitioned = IsOutreached(v, n.Partitioned)
 	_, err := Serve(v, n)
 	return err
 }
@@ -28,23 +28,27 @@ func TestServe(t *testing.T) {
 	lostBesideHealthy := all(placed(1, ids{4}), killed(1, 2), leaderless)
 	unready := func(w *world) { w.reports[4].Unready = true }
 	peerReachesAll := func(w *world) { w.reports[4].Reaches = ids{1, 2, 3, 4} }
+	peerLacksOne := func(w *world) { w.reports[4].Reaches = ids{1, 3, 4} }
+	wasPartitioned := func(w *world) { w.self.Partitioned = true }
 	for name, c := range map[string]struct {
 		change     change
 		inTransfer bool
 		want       error
 	}{
-		"healthy":                    {change: healthy},
-		"removed":                    {change: func(w *world) { w.self.Left = true }, want: errRemoved},
-		"removed and stopping":       {change: func(w *world) { w.self.Left, w.self.Stopping = true, true }, want: ErrStopping},
-		"joining":                    {change: func(w *world) { w.self.Joining = true }, want: errNew},
-		"one election":               {change: all(second, leaderless)},
-		"no leader":                  {change: leaderless, want: errNoLeader},
-		"lost shard at the start":    {change: all(second, leaderless, restarted, killed(1, 2))},
-		"only a peer reaches voters": {change: all(second, leaderless, restarted, killed(1, 2), peerReachesAll), want: errJustStarted},
-		"waiting for the registry":   {change: func(w *world) { w.self = Node{} }, want: errUnreachable},
-		"first peer has joined":      {change: func(w *world) { w.self.Informed = false }},
-		"no replica, no majority":    {change: all(placed(0, ids{1, 2}), killed(1, 2)), want: errUnreachable},
-		"cut off from a leader":      {change: all(second, killed(1), peerReachesAll), want: errPartitioned},
+		"healthy":                      {change: healthy},
+		"removed":                      {change: func(w *world) { w.self.Left = true }, want: errRemoved},
+		"removed and stopping":         {change: func(w *world) { w.self.Left, w.self.Stopping = true, true }, want: ErrStopping},
+		"joining":                      {change: func(w *world) { w.self.Joining = true }, want: errNew},
+		"one election":                 {change: all(second, leaderless)},
+		"no leader":                    {change: leaderless, want: errNoLeader},
+		"lost shard at the start":      {change: all(second, leaderless, restarted, killed(1, 2))},
+		"only a peer reaches voters":   {change: all(second, leaderless, restarted, killed(1, 2), peerReachesAll), want: errJustStarted},
+		"waiting for the registry":     {change: func(w *world) { w.self = Node{} }, want: errUnreachable},
+		"first peer has joined":        {change: func(w *world) { w.self.Informed = false }},
+		"no replica, no majority":      {change: all(placed(0, ids{1, 2}), killed(1, 2)), want: errUnreachable},
+		"cut off from a leader":        {change: all(second, killed(1), peerReachesAll), want: errPartitioned},
+		"each reaches another node":    {change: all(second, killed(1), peerLacksOne)},
+		"a restart during a partition": {change: all(second, killed(1), peerLacksOne, wasPartitioned), want: errPartitioned},
 
 		"6f0bb4de cut off from a follower":    {change: all(killed(2), peerReachesAll)},
 		"6f0bb4de the better peer is unready": {change: all(second, killed(1), peerReachesAll, unready)},
