@@ -82,6 +82,7 @@ func (p *Plan) environmentSettings() []setting {
 	return []setting{
 		omitEmpty(number("balanced", &p.work.balanced, 0, 100)), // the drain draws its requests
 		omitEmpty(boolean("unusual-clients", &p.work.unusual)),
+		omitEmpty(boolean("same-size", &p.work.sameSize)),
 		omitEmpty(boolean("keeps-deleted", &p.work.keeps)),
 		omitEmpty(boolean("targeted-clients", &p.work.targeted)),
 		duration("hop", &p.work.hop, 0, time.Minute),
