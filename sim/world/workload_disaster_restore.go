@@ -76,14 +76,26 @@ func (d *disaster) restore(ctx context.Context, at *process) error {
 	if err != nil {
 		return err
 	}
-	if again.Messages > 0 {
-		engine.Violate(model.AtMostOnce, "", "repeating a successful import of shards %v restored %d more messages", d.importing, again.Messages)
+	for _, q := range again.ByQueue {
+		if q.Messages > 0 && !d.mayHaveLacked(q.Queue) {
+			engine.Violate(model.AtMostOnce, q.Queue, "repeating a successful import of shards %v restored %d more messages", d.importing, q.Messages)
+		}
 	}
 
 	content, _ := readBackup(d.backup) // it has been checked
 	d.world.on.ShardsImported.Publish(event.Import{Backup: content})
 	d.importing = nil
 	return nil
+}
+
+// mayHaveLacked reports whether a queue of a surviving shard may not have existed during an import. The import then leaves out the messages
+// that were in transfer to the queue, and a later import restores them for the first time.
+func (d *disaster) mayHaveLacked(name string) bool {
+	wasDeleted := slices.ContainsFunc(d.world.seen.Log.All, func(c model.Commit) bool {
+		r, deletes := c.Request.(*wire.DeleteQueueRequest)
+		return deletes && r.Name == name && c.Err == nil
+	})
+	return wasDeleted && !slices.Contains(d.importing, topology.ShardID(d.world.ownerOf(name)))
 }
 
 // checkProblems checks that an import has a reason to reject the latest backup: its age, a policy, or messages from another file.
