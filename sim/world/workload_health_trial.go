@@ -175,7 +175,7 @@ func (t *trials) noteRequest(op *operation) {
 		switch {
 		case op.isCommitted():
 			delete(t.failing, key)
-		case op.unavailable != nil && !isByDesign(op.unavailable):
+		case op.unavailable != nil && !isByDesign(op.unavailable) && !w.oracle.isExplainedByLoad(op):
 			p, found := t.failing[key]
 			if !found || call > p.to+longestGap {
 				p.from = call
