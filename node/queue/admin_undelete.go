@@ -74,7 +74,7 @@ func (m *Machine) undelete(q *queue, req *wire.UndeleteRequest) Result {
 	for _, ref := range req.Messages {
 		k, position, found := m.findKept(q, ref)
 		if !found {
-			m.replay.noteMissedUndelete(q)
+			m.replay.noteMissedUndelete(m, q, ref)
 			continue
 		}
 

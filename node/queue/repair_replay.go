@@ -46,6 +46,7 @@ type replayedEntry struct {
 type replayedDelete struct {
 	handle
 	latest uint64 // token of the message's latest receive, or 0
+	at     wire.Time
 }
 
 // Note must be called before each log command is applied, with the stamp of its entry.
@@ -82,7 +83,7 @@ func (r *Replay) noteDelete(m *Machine, queueName, text string) {
 	at, _ := m.storedAt(q, h.ordinal)
 	s, _ := m.locate(q, &at)
 	if _, is, _ := m.resolve(q, text); is != current && !h.isCurrentFor(s) {
-		r.deletes = append(r.deletes, replayedDelete{h, s.token})
+		r.deletes = append(r.deletes, replayedDelete{h, s.token, m.now})
 	}
 }
 
@@ -90,11 +91,22 @@ func (r *Replay) isCorrupt(q *queue) bool {
 	return r != nil && slices.ContainsFunc(r.Corrupt, func(d Corruption) bool { return d.Queue == q.name })
 }
 
-// noteMissedUndelete counts a message that the log undeletes as lost, if the repair may have lost its kept record.
-func (r *Replay) noteMissedUndelete(q *queue) {
+// noteMissedUndelete handles an undelete that finds no kept record. If the delete had no effect in the replay, the message must stay.
+// Otherwise it counts as lost, if the repair may have lost its kept record.
+func (r *Replay) noteMissedUndelete(m *Machine, q *queue, ref wire.MessageRef) {
 	if r == nil {
 		return
 	}
+
+	missed := len(r.deletes)
+	r.deletes = slices.DeleteFunc(r.deletes, func(d replayedDelete) bool {
+		isEarlier := d.nonce == q.nonce && d.at <= timeOfPosition(ref.Position)
+		return isEarlier && m.exists(q, d.ordinal) && m.readMessage(q, d.ordinal).id.String() == ref.ID
+	})
+	if len(r.deletes) < missed {
+		return
+	}
+
 	i := slices.IndexFunc(r.Corrupt, func(d Corruption) bool { return d.Queue == q.name && d.lostKept > 0 && d.Lost != Unknown })
 	if i >= 0 {
 		r.Corrupt[i].lostKept--
