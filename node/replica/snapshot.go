@@ -31,13 +31,14 @@ type snapshotTable struct {
 type incomingSnapshot struct {
 	*snapshot.Receiver
 	snapshot.ID
-	from       topology.NodeID // the sender
-	generation uint64          // where its keys are written; not the current one until it is installed
-	stored     snapshot.Head   // the latest part before the last one
-	unflushed  int             // bytes stored since the latest flush began
-	flushing   bool            // a flush is in flight; see acknowledgeStored
-	syncing    bool            // all chunks have arrived, and the final sync has begun; never cleared
-	durable    bool            // that sync is done; implies syncing
+	from        topology.NodeID // the sender
+	incarnation uint64          // the sender's, when the snapshot began
+	generation  uint64          // where its keys are written; not the current one until it is installed
+	stored      snapshot.Head   // the latest part before the last one
+	unflushed   int             // bytes stored since the latest flush began
+	flushing    bool            // a flush is in flight; see acknowledgeStored
+	syncing     bool            // all chunks have arrived, and the final sync has begun; never cleared
+	durable     bool            // that sync is done; implies syncing
 }
 
 // receiveChunk passes a chunk to the snapshot that it belongs to, which it may begin.
@@ -138,10 +139,14 @@ func (r *Replica) acknowledgeStored(in *incomingSnapshot) {
 }
 
 // replaces reports whether a new snapshot supersedes a partially received one. A snapshot from the current leader supersedes any other
-// sender's, even a newer one, which may never complete. Otherwise the newer snapshot wins.
+// sender's, even a newer one, which may never complete. Any snapshot supersedes one whose sender has restarted, because the
+// sender's state may now be older. Otherwise the newer snapshot wins.
 func (r *Replica) replaces(from topology.NodeID, id snapshot.ID, in *incomingSnapshot) bool {
 	if leader := r.lead.leader; (from == leader) != (in.from == leader) {
 		return from == leader
+	}
+	if r.peer(in.from).incarnation != in.incarnation {
+		return true
 	}
 	if id.Term != in.Term {
 		return id.Term > in.Term
@@ -184,7 +189,7 @@ func (r *Replica) beginIncoming(from topology.NodeID, first snapshot.Chunk) bool
 	s.lastGeneration = max(s.lastGeneration, r.state.Generation()) + 1
 	s.incoming = &incomingSnapshot{
 		Receiver: snapshot.NewReceiver(store.GenerationPrefix(r.cfg.Shard, s.lastGeneration)),
-		ID:       first.ID, from: from, generation: s.lastGeneration,
+		ID:       first.ID, from: from, incarnation: r.peer(from).incarnation, generation: s.lastGeneration,
 	}
 
 	if !first.Last {

@@ -222,6 +222,21 @@ func TestSnapshotFromLeaderReplacesPartial(t *testing.T) {
 	deliver(1, newFrame(frameChunk, &snapshot.Chunk{Head: chunkHead(12, 2, 1)}))
 }
 
+func TestSnapshotFromRestartedSenderReplacesPartial(t *testing.T) {
+	r := openJoining(t)
+	r.process(newFrame(framePing, &clockFrame{incarnation: 1}))
+	r.process(newFrame(frameChunk, &snapshot.Chunk{Head: chunkHead(12, 2, 0)}))
+	older := newFrame(frameChunk, &snapshot.Chunk{Head: chunkHead(10, 2, 0)})
+
+	if r.process(older); r.snapshots.incoming.Index != 12 {
+		t.Errorf("a late chunk has replaced the snapshot with that of entry %d", r.snapshots.incoming.Index)
+	}
+	r.process(newFrame(framePing, &clockFrame{incarnation: 2}))
+	if r.process(older); r.snapshots.incoming.Index != 10 {
+		t.Errorf("after the sender's restart, the replica still waits for the snapshot of entry %d", r.snapshots.incoming.Index)
+	}
+}
+
 // A peer may resume a snapshot that this node began to send before its upgrade; see snapshot.Config.
 func TestSnapshotChunkSizeMatchesReleases(t *testing.T) {
 	if got := DefaultConfig().SnapshotChunkBytes; got != 256<<10 {
