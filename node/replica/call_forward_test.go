@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"sqsd/node/queue"
 	"sqsd/node/replica/internal/sessions"
 	"sqsd/wire"
 )
@@ -152,6 +153,21 @@ func TestForwardCleanupOnLeaderFailure(t *testing.T) {
 	w.run(2 * w.replicas[1].cfg.CallTimeout)
 	for _, r := range w.replicas[1:] {
 		w.wantNoLeakedCalls(r)
+	}
+}
+
+// A transfer blocks its outbox for as long as it waits, and the next leader can execute it safely.
+func TestForwardedTransferGoesToTheNextLeader(t *testing.T) {
+	w := newWorld(t, 3)
+	leader, follower := w.replicas[0], w.replicas[2]
+	w.run(leader.electionTimeout())
+	w.lose = func(p packet) bool { return frameKind(p.frame[1]) == frameForward && p.to == leader.cfg.Node }
+
+	c := submit(follower, &queue.AcceptCommand{From: 1, Transfers: []queue.Transfer{{Reason: queue.Restored}}})
+	w.settle()
+	leader.transferLeadershipTo(2)
+	if w.settle(); !c.ended || c.res.Err != nil {
+		t.Errorf("the transfer ended %t with %v, want success", c.ended, c.res.Err)
 	}
 }
 
