@@ -31,7 +31,7 @@ var (
 	otherFlags = strings.Fields(`break calls follow frames node suspects base report tolerate
 		against also-against budget dir endpoint-url equivalent-after max-inconclusive mutant name no-sign-request
 		list package runs sample sample-seed seeds since unit-tests explain max-kinds shrink workers
-		only out profile profiles queue-name record redrive require-marks require-probes show-probes start summary`)
+		only out plan profile profiles queue-name record redrive require-marks require-probes show-probes start summary`)
 )
 
 func commandHasFlag(c *cobra.Command, name string) bool {
