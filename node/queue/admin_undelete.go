@@ -72,9 +72,10 @@ func (m *Machine) undelete(q *queue, req *wire.UndeleteRequest) Result {
 
 	resp := &wire.BatchResponse{}
 	for _, ref := range req.Messages {
+		m.replay.noteUndelete(ref)
 		k, position, found := m.findKept(q, ref)
 		if !found {
-			m.replay.noteMissedUndelete(m, q, ref)
+			m.replay.noteMissedUndelete(q)
 			continue
 		}
 

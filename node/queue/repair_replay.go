@@ -31,9 +31,10 @@ type Replay struct {
 	written map[string]int // how often the current command has stored each body
 
 	entries []replayedEntry
-	earlier map[uint64]uint64 // maps a token to the token of the message's previous receive at the same timestamp
-	deletes []replayedDelete  // deletes that had no effect in the replay
-	shifted map[uint64]uint64 // maps a queue's nonce to the first ordinal that a doubtful entry assigned
+	earlier map[uint64]uint64    // maps a token to the token of the message's previous receive at the same timestamp
+	deletes []replayedDelete     // deletes that had no effect in the replay
+	shifted map[uint64]uint64    // maps a queue's nonce to the first ordinal that a doubtful entry assigned
+	undone  map[string]wire.Time // maps a message ID to the time of its latest delete that the log undeletes
 }
 
 type replayedEntry struct {
@@ -45,8 +46,8 @@ type replayedEntry struct {
 
 type replayedDelete struct {
 	handle
-	latest uint64 // token of the message's latest receive, or 0
-	at     wire.Time
+	latest uint64    // token of the message's latest receive, or 0
+	issued wire.Time // when the log has issued the handle, or 0; set by effective
 }
 
 // Note must be called before each log command is applied, with the stamp of its entry.
@@ -83,7 +84,7 @@ func (r *Replay) noteDelete(m *Machine, queueName, text string) {
 	at, _ := m.storedAt(q, h.ordinal)
 	s, _ := m.locate(q, &at)
 	if _, is, _ := m.resolve(q, text); is != current && !h.isCurrentFor(s) {
-		r.deletes = append(r.deletes, replayedDelete{h, s.token, m.now})
+		r.deletes = append(r.deletes, replayedDelete{handle: h, latest: s.token})
 	}
 }
 
@@ -91,22 +92,28 @@ func (r *Replay) isCorrupt(q *queue) bool {
 	return r != nil && slices.ContainsFunc(r.Corrupt, func(d Corruption) bool { return d.Queue == q.name })
 }
 
-// noteMissedUndelete handles an undelete that finds no kept record. If the delete had no effect in the replay, the message must stay.
-// Otherwise it counts as lost, if the repair may have lost its kept record.
-func (r *Replay) noteMissedUndelete(m *Machine, q *queue, ref wire.MessageRef) {
+// noteUndelete records an undelete, whether or not the replay has kept its message.
+func (r *Replay) noteUndelete(ref wire.MessageRef) {
 	if r == nil {
 		return
 	}
+	if r.undone == nil {
+		r.undone = map[string]wire.Time{}
+	}
+	r.undone[ref.ID] = max(r.undone[ref.ID], timeOfPosition(ref.Position))
+}
 
-	missed := len(r.deletes)
-	r.deletes = slices.DeleteFunc(r.deletes, func(d replayedDelete) bool {
-		isEarlier := d.nonce == q.nonce && d.at <= timeOfPosition(ref.Position)
-		return isEarlier && m.exists(q, d.ordinal) && m.readMessage(q, d.ordinal).id.String() == ref.ID
-	})
-	if len(r.deletes) < missed {
+// isUndone reports whether an undelete has outdated the handle of a delete. The delete may be a retry that follows the undelete.
+func (r *Replay) isUndone(d replayedDelete, id string) bool {
+	deletedAt, found := r.undone[id]
+	return found && d.issued <= deletedAt
+}
+
+// noteMissedUndelete counts a message that the log undeletes as lost, if the repair may have lost its kept record.
+func (r *Replay) noteMissedUndelete(q *queue) {
+	if r == nil {
 		return
 	}
-
 	i := slices.IndexFunc(r.Corrupt, func(d Corruption) bool { return d.Queue == q.name && d.lostKept > 0 && d.Lost != Unknown })
 	if i >= 0 {
 		r.Corrupt[i].lostKept--
@@ -221,41 +228,42 @@ func (e *replayedEntry) drawn() []uint64 {
 	return all
 }
 
-// effective returns the handles of the missed deletes that may have succeeded in the original run. If both the handle and the message's
+// effective returns the missed deletes that may have succeeded in the original run. If both the handle and the message's
 // latest receive predate the log, the delete was already a no-op then.
-func (r *Replay) effective() (all []handle) {
+func (r *Replay) effective() (all []replayedDelete) {
 	if len(r.deletes) == 0 {
 		return nil
 	}
 
-	given := map[uint64]bool{}
+	issued := map[uint64]wire.Time{} // by token; 0 if it predates the log
 	for _, d := range r.deletes {
-		given[d.token], given[d.latest] = false, false
+		issued[d.token], issued[d.latest] = 0, 0
 	}
-	note := func(token uint64) {
-		if _, ok := given[token]; ok {
-			given[token] = true
+	note := func(token uint64, at wire.Time) {
+		if _, ok := issued[token]; ok {
+			issued[token] = at
 		}
 	}
 
 	for _, e := range r.entries {
 		for _, token := range e.drawn() {
-			note(token)
+			note(token, e.time)
 		}
 		for command := 1; e.derives && command <= e.commands; command++ {
 			for _, d := range r.deletes {
 				token := deriveToken(&e.seed, command, d.ordinal)
-				note(token)
+				note(token, e.time)
 				if d.hasToken(token) {
-					note(d.token)
+					note(d.token, e.time)
 				}
 			}
 		}
 	}
 
 	for _, d := range r.deletes {
-		if d.latest == 0 || given[d.token] || given[d.latest] {
-			all = append(all, d.handle)
+		d.issued = issued[d.token]
+		if d.latest == 0 || d.issued != 0 || issued[d.latest] != 0 {
+			all = append(all, d)
 		}
 	}
 	return all
@@ -278,10 +286,13 @@ func (r *Replay) ApplyMissedDeletes(store Store) (found bool, err error) {
 		}
 	}
 
-	for _, h := range r.effective() {
-		q := corrupt[h.nonce]
-		if q != nil && !r.mayBeRenumbered(q, h.ordinal) && m.exists(q, h.ordinal) && m.readMessage(q, h.ordinal).source == "" {
-			m.store.Delete(keys.Numbered(nil, q.keyspace, keys.Message, h.ordinal))
+	for _, d := range r.effective() {
+		q := corrupt[d.nonce]
+		if q == nil || r.mayBeRenumbered(q, d.ordinal) || !m.exists(q, d.ordinal) {
+			continue
+		}
+		if stored := m.readMessage(q, d.ordinal); stored.source == "" && !r.isUndone(d, stored.id.String()) {
+			m.store.Delete(keys.Numbered(nil, q.keyspace, keys.Message, d.ordinal))
 			found = true
 		}
 	}
