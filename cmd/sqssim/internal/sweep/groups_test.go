@@ -73,7 +73,7 @@ cause 2 of 2: G1 lost
 func TestFailuresThatCanBeShrunkComeFirst(t *testing.T) {
 	all := newTally()
 	for i, words := range []string{"early", "early", "lost", "lost", "early"} {
-		r := runner.Result{Seed: uint64(i), Events: i, Violation: violation(model.Durable, words)}
+		r := runner.Result{Seed: uint64(i), Events: i, Violation: violation(model.Durable, words+" at step %d", i)}
 		if i != 3 {
 			r.Violation.Scenario = "timed"
 		}
