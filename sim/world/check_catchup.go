@@ -52,12 +52,12 @@ type entryRecord struct {
 	before   backlog
 }
 
-// backlog is the content of a shard.
+// backlog is what a snapshot of a shard must carry, which includes the deleted messages that it keeps.
 type backlog struct{ messages, bytes uint64 }
 
 func backlogOf(r *replica.Replica) backlog {
 	sum, _ := r.Total()
-	return backlog{uint64(sum.Visible + sum.InFlight + sum.Delayed), sum.Bytes}
+	return backlog{uint64(sum.Visible+sum.InFlight+sum.Delayed) + sum.Kept, sum.Bytes + sum.KeptBytes}
 }
 
 // replicaCopy is the record of a replica under one member ID, in one boot.
