@@ -78,7 +78,8 @@ func (d *disaster) restore(ctx context.Context, at *process) error {
 	}
 	for _, q := range again.ByQueue {
 		if q.Messages > 0 && !d.mayHaveLacked(q.Queue) {
-			engine.Violate(model.AtMostOnce, q.Queue, "repeating a successful import of shards %v restored %d more messages", d.importing, q.Messages)
+			engine.Violate(model.AtMostOnce, q.Queue, "repeating a successful import of shards %v restored %d more messages",
+				d.importing, q.Messages)
 		}
 	}
 
