@@ -79,6 +79,7 @@ func isReported(r *model.Repair, name string) bool {
 
 // mayBeLeftOver reports whether a removed message may survive in a reported queue that is not ambiguous. A dead letter may, because its
 // position can differ in the replay. So may a message that expired after the checkpoint, because the replay can be behind with its expiry.
+// In a FIFO queue, the replay cannot tell whether the consumers of a group had made an undelete fail.
 func (g *cluster) mayBeLeftOver(r *model.Repair, log []model.Commit, got *model.BackupMessage) bool {
 	if !isReported(r, got.Queue) {
 		return false
@@ -90,7 +91,19 @@ func (g *cluster) mayBeLeftOver(r *model.Repair, log []model.Commit, got *model.
 			return true
 		}
 	}
-	return got.DeadLetterOf != ""
+	return got.DeadLetterOf != "" || (wire.IsFIFO(got.Queue) && hasFailedUndelete(log, got.ID))
+}
+
+// hasFailedUndelete reports whether the log has an undelete of a message that was rejected, alone or with its request.
+func hasFailedUndelete(log []model.Commit, id string) bool {
+	return slices.ContainsFunc(log, func(c model.Commit) bool {
+		req, isUndelete := c.Request.(*wire.UndeleteRequest)
+		if !isUndelete || !slices.ContainsFunc(req.Messages, func(ref wire.MessageRef) bool { return ref.ID == id }) {
+			return false
+		}
+		got, isServed := c.Response.(*wire.BatchResponse)
+		return !isServed || slices.ContainsFunc(got.Failed, func(e wire.BatchResultError) bool { return e.ID == id })
+	})
 }
 
 // checkpointTime returns the time of a shard's last command that a repair did not replay, or 0 if there is none.

@@ -65,7 +65,7 @@ func (k *keptMessage) peeked(o origin) wire.Message {
 // undelete returns kept messages to their ordinals, so the order of the requests does not matter. A FIFO queue must be paused, or a
 // consumer could take later messages of a group between two requests.
 func (m *Machine) undelete(q *queue, req *wire.UndeleteRequest) Result {
-	if q.isFIFO && !q.isPaused() {
+	if m.guardsOrder(q) && !q.isPaused() {
 		return rejected(wire.Errorf(wire.UnsupportedOperation,
 			"Pause the FIFO queue first, so that its consumers get the messages in order: run sqsd queue pause %s.", q.name))
 	}
@@ -87,6 +87,10 @@ func (m *Machine) undelete(q *queue, req *wire.UndeleteRequest) Result {
 	}
 	return Result{Response: resp}
 }
+
+// guardsOrder reports whether an undelete must wait for the consumers of a queue. A repair's replay cannot tell in a corrupt queue, where
+// other messages are in flight than in the original run. A duplicate is better than losing an undelete that had succeeded.
+func (m *Machine) guardsOrder(q *queue) bool { return q.isFIFO && !m.replay.isCorrupt(q) }
 
 // maxPositionShift bounds how far a repair's replay looks for a kept message. In a corrupt queue, the replay can have more or fewer
 // deletes in a burst than the original run had.
@@ -117,7 +121,7 @@ func (m *Machine) checkUndelete(q *queue, r *message) *wire.Error {
 	}
 
 	r.group = strings.Clone(r.group) // the machine caches it, and a substring would pin the whole record
-	if !q.isFIFO {
+	if !m.guardsOrder(q) {
 		return nil
 	}
 	if g := m.group(q, r.group); len(g.blockers) > 0 || g.inTransfer > 0 { // two consumers would hold one group

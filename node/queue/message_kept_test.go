@@ -251,6 +251,23 @@ func TestReplayReportsAnUndeleteOfALostMessage(t *testing.T) {
 	}
 }
 
+// In the original run, the group was idle: the receive took a message that the corruption has since destroyed.
+func TestReplayUndeletesIntoABusyGroupOfACorruptQueue(t *testing.T) {
+	s := newKeepingShard(t, fifoQueue, "1h")
+	s.consumeBodies("a")
+	s.sendBodies("b")
+
+	replay := Replay{Corrupt: []Corruption{{Queue: s.q.Name, Lost: 1}}}
+	replay.Watch(s.Machine)
+	s.receive(1, 30)
+	s.must(s.setting(wire.AttrPaused, "true"))
+	s.wantUndeleted(s.undeleting(s.peekKept(0, 0)), 1, 0)
+
+	s.must(s.setting(wire.AttrPaused, "false"))
+	s.wait("", 30)
+	s.wantBatch("ab")
+}
+
 func TestKeyScanFindsTheKeysOfKeptMessages(t *testing.T) {
 	s := newKeepingShard(t, "q0", "1h")
 	s.consumeBodies(string(wire.EncryptedHeader{Size: 1}.Append(nil)) + strings.Repeat("a", wire.KeyIDLength))
