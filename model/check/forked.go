@@ -117,10 +117,8 @@ func linksIn(log []model.Commit) (all []link) {
 	for _, c := range log {
 		var l link
 		switch r := c.Request.(type) {
-		case *wire.CreateQueueRequest:
-			l = link{r.QueueName, spec.DeadLetterQueue(r.Attributes)}
-		case *wire.SetQueueAttributesRequest:
-			l = link{r.Name, spec.DeadLetterQueue(r.Attributes)}
+		case *wire.CreateQueueRequest, *wire.SetQueueAttributesRequest:
+			l = link{r.Resource().Name, spec.DeadLetterQueue(model.QueueAttributes(r))}
 		case *wire.StartMessageMoveTaskRequest:
 			l = link{r.Source, r.Destination}
 		case *wire.SubscribeRequest:

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/model/spec"
 	"sqsd/wire"
 )
@@ -23,18 +24,15 @@ func checkFanOut(s *index) {
 }
 
 func (p *published) matches(f wire.Filter) bool {
-	return memoize(&p.matched, f, func() bool { return spec.Matches(f, p.content) })
+	return memoize(p.matched, f, func() bool { return spec.Matches(f, p.content) })
 }
 
 // memoize evaluates a policy once for each key, because every evaluation parses JSON.
-func memoize[K comparable](results *map[K]bool, key K, evaluate func() bool) bool {
-	if *results == nil {
-		*results = map[K]bool{}
+func memoize[K comparable](results map[K]bool, key K, evaluate func() bool) bool {
+	if _, ok := results[key]; !ok {
+		results[key] = evaluate()
 	}
-	if _, ok := (*results)[key]; !ok {
-		(*results)[key] = evaluate()
-	}
-	return (*results)[key]
+	return results[key]
 }
 
 // accepts reports whether some, and whether all, of the filters that the subscription may have had by the given time accept a message.
@@ -59,7 +57,7 @@ func (s *index) allows(queue, topic string) (some, all bool) {
 
 	all = true
 	for _, policy := range q.policies {
-		allows := memoize(&q.allows, [2]string{policy, topic}, func() bool { return spec.AllowsTopic(&s.h.Config, policy, queue, topic) })
+		allows := memoize(q.allows, [2]string{policy, topic}, func() bool { return spec.AllowsTopic(&s.h.Config, policy, queue, topic) })
 		some = some || allows
 		all = all && allows
 		if some && !all {
@@ -91,7 +89,7 @@ func (s *index) ways(p *published, queue string) (n int) {
 }
 
 func (p *published) copiesIn(queue string) []*seenMessage {
-	return slices.DeleteFunc(slices.Clone(p.copies), func(m *seenMessage) bool { return m.queue != queue })
+	return lists.Filter(p.copies, func(m *seenMessage) bool { return m.queue == queue })
 }
 
 func (s *index) extraCopy(p *published) *model.Violation {
@@ -153,7 +151,7 @@ func (s *index) isLost(p *published, b *subscriber) bool {
 	}
 
 	return !slices.ContainsFunc(s.queues, func(q *queueIndex) bool {
-		leadsHere := func(from string) bool { return from == q.name || s.mayMove(from, q.name, true) }
+		leadsHere := func(from string) bool { return s.reaches(from, q.name) }
 		mayExpire := p.publish.Call+q.retention.least-s.h.Tolerance <= s.h.DrainedAt
 		mayBeRemoved := q.mayForget(p.publish.Call, model.Never) || q.mayDiscard(p.content.MessageBody)
 		return (len(p.copiesIn(q.name)) > 0 || mayExpire || mayBeRemoved) && slices.ContainsFunc(first, leadsHere)

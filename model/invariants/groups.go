@@ -157,9 +157,9 @@ func (m *seenMessage) oneSequence() *model.Violation {
 	}
 
 	for _, o := range m.sends {
-		for _, number := range sequencesOf(o, m.id) {
-			if number != m.sequence {
-				return wrong(number, o)
+		for _, sent := range model.Sent(o.Response) {
+			if sent.MessageID == m.id && sent.SequenceNumber != m.sequence {
+				return wrong(sent.SequenceNumber, o)
 			}
 		}
 	}
@@ -174,21 +174,6 @@ func (m *seenMessage) oneSequence() *model.Violation {
 		return m.violated(model.AtMostOnce, "sequence number %q does not have 20 digits", m.sequence)
 	}
 	return nil
-}
-
-// sequencesOf returns the sequence numbers that a send's response gives for a message.
-func sequencesOf(o *model.Operation, id string) (all []string) {
-	switch r := o.Response.(type) {
-	case *wire.SendMessageResponse:
-		all = append(all, r.SequenceNumber)
-	case *wire.SendMessageBatchResponse:
-		for i := range r.Successful {
-			if r.Successful[i].MessageID == id {
-				all = append(all, r.Successful[i].SequenceNumber)
-			}
-		}
-	}
-	return all
 }
 
 // sequenceOrder checks that a message's sequence number exceeds those of all earlier sends, including earlier entries of its batch.

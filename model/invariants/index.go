@@ -18,7 +18,6 @@ type index struct {
 	lastCall   int64          // when the last operation started
 	messages   []*seenMessage // in send order; messages that were moved or never sent come last
 	byID       map[idKey]*seenMessage
-	byBody     map[bodyKey][]*seenMessage
 	withID     map[string][]*seenMessage // across all queues
 	withBody   map[string][]*seenMessage // across all queues
 	sameBody   map[string][]*seenMessage // by body: every occurrence of a message, in any queue and with any ID
@@ -42,9 +41,6 @@ type index struct {
 
 // idKey identifies a message in a queue.
 type idKey struct{ queue, id string }
-
-// bodyKey identifies a send by its content. Workloads give every message a unique body.
-type bodyKey struct{ queue, body string }
 
 // dedupName is the key shared by FIFO sends that may be duplicates of each other.
 type dedupName struct{ queue, id string }
@@ -129,10 +125,9 @@ const (
 )
 
 func newIndex(h *model.History) *index {
-	s := &index{h: h, byID: map[idKey]*seenMessage{}, byBody: map[bodyKey][]*seenMessage{}, receipts: map[string]*receipt{},
-		byQueue: map[string]*queueIndex{}, byDedup: map[dedupName][]*seenMessage{},
-		attempts: map[attemptName][]*receipt{}, withID: map[string][]*seenMessage{}, withBody: map[string][]*seenMessage{},
-		published: map[string]*published{}}
+	s := &index{h: h, byID: map[idKey]*seenMessage{}, withID: map[string][]*seenMessage{}, withBody: map[string][]*seenMessage{},
+		byDedup: map[dedupName][]*seenMessage{}, receipts: map[string]*receipt{}, attempts: map[attemptName][]*receipt{},
+		byQueue: map[string]*queueIndex{}, published: map[string]*published{}}
 
 	for i := range h.Operations {
 		s.addToQueue(&h.Operations[i])

@@ -13,13 +13,14 @@ import (
 func (s *index) addContent(m *seenMessage, out *wire.NewMessage) {
 	known := slices.ContainsFunc(m.contents, func(c *wire.NewMessage) bool { return c.MessageBody == out.MessageBody })
 	m.contents = append(m.contents, out)
-	if known {
-		return
+	if !known {
+		s.withBody[out.MessageBody] = append(s.withBody[out.MessageBody], m)
 	}
+}
 
-	s.withBody[out.MessageBody] = append(s.withBody[out.MessageBody], m)
-	key := bodyKey{m.queue, out.MessageBody}
-	s.byBody[key] = append(s.byBody[key], m)
+// sentTo returns the messages that were sent to a queue with a body. Workloads give every message a unique body.
+func (s *index) sentTo(queue, body string) []*seenMessage {
+	return lists.Filter(s.withBody[body], func(m *seenMessage) bool { return m.queue == queue })
 }
 
 // closeContents resolves each message's content from its first receipt. An unreceived message is ambiguous if its sends differ.

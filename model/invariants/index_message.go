@@ -211,7 +211,7 @@ func (s *index) seenMessageOf(queue string, got *wire.Message, count int) *seenM
 	}
 
 	if len(s.withID[got.MessageID]) == 0 && s.redrivenFrom(queue, got) == nil {
-		for _, sent := range s.byBody[bodyKey{queue, got.Body}] {
+		for _, sent := range s.sentTo(queue, got.Body) {
 			if !sent.acked && sent.id == "" {
 				sent.id = got.MessageID
 				s.addID(sent)

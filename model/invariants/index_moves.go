@@ -54,16 +54,14 @@ func (s *index) mayMove(from, to string, tasks bool) bool {
 
 // mayChange reports whether messages may have moved from one queue to another through a move task, which changes their IDs.
 func (s *index) mayChange(from, to string) bool {
-	for _, r := range s.routes {
-		if r.receives > 0 || (r.from != from && !s.mayMove(from, r.from, true)) {
-			continue
-		}
-		if slices.ContainsFunc(s.ends(r), func(end string) bool { return end == to || s.mayMove(end, to, true) }) {
-			return true
-		}
-	}
-	return false
+	leadsThere := func(end string) bool { return s.reaches(end, to) }
+	return slices.ContainsFunc(s.routes, func(r route) bool {
+		return r.receives == 0 && s.reaches(from, r.from) && slices.ContainsFunc(s.ends(r), leadsThere)
+	})
 }
+
+// reaches reports whether a queue's messages may be in some queue, after any moves or none.
+func (s *index) reaches(from, to string) bool { return from == to || s.mayMove(from, to, true) }
 
 // ends returns the queues that a route may lead to.
 func (s *index) ends(r route) []string {

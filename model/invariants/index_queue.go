@@ -60,7 +60,7 @@ func (b *bounds) add(seconds string, isSet bool) {
 func (s *index) queue(name string) *queueIndex {
 	q := s.byQueue[name]
 	if q == nil {
-		q = &queueIndex{name: name, peeked: map[string]string{}}
+		q = &queueIndex{name: name, peeked: map[string]string{}, allows: map[[2]string]bool{}}
 		s.byQueue[name] = q
 		s.queues = append(s.queues, q)
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/model/spec"
 	"sqsd/wire"
 )
@@ -46,7 +47,7 @@ func (s *index) addPublish(o *model.Operation) {
 		e := &req.Entries[i]
 		p := s.published[e.MessageBody]
 		if p == nil {
-			p = &published{topic: req.Name, content: &e.NewMessage, entry: e, order: len(s.publishes), publish: *o}
+			p = &published{topic: req.Name, content: &e.NewMessage, entry: e, order: len(s.publishes), publish: *o, matched: map[wire.Filter]bool{}}
 			s.published[e.MessageBody] = p
 			s.publishes = append(s.publishes, p)
 		}
@@ -69,13 +70,12 @@ func (s *index) addSubscribe(o *model.Operation) {
 	}
 
 	queue := spec.QueueOf(req.Endpoint)
-	i := slices.IndexFunc(s.subscribers, func(b *subscriber) bool { return b.topic == req.Name && b.queue == queue })
-	if i < 0 {
-		i = len(s.subscribers)
-		s.subscribers = append(s.subscribers, &subscriber{topic: req.Name, queue: queue})
+	b := lists.Find(s.subscribers, func(b *subscriber) bool { return b.topic == req.Name && b.queue == queue })
+	if b == nil {
+		b = &subscriber{topic: req.Name, queue: queue}
+		s.subscribers = append(s.subscribers, b)
 	}
 
-	b := s.subscribers[i]
 	b.subscribes = append(b.subscribes, o)
 	b.addChange(o, req.Attributes)
 	if resp, ok := o.Response.(*wire.SubscribeResponse); ok {

@@ -24,7 +24,7 @@ func (s *index) origin(m *seenMessage, r *receipt) *model.Violation {
 	queue := r.op.Request.Resource().Key()
 	got := r.message
 	switch {
-	case m.send == nil && len(s.byBody[bodyKey{queue, got.Body}]) > 0:
+	case m.send == nil && len(s.sentTo(queue, got.Body)) > 0:
 		return nil // checkOneEffect reports a send that stored two messages
 	case m.send == nil:
 		return violated(model.Linearizable, queue, m.id, "delivered, but never sent")
@@ -56,7 +56,7 @@ func checkOneEffect(s *index, m *seenMessage) *model.Violation {
 	case m.acked && s.withID[m.id][0] != m:
 		return m.violated(model.AtMostOnce, "two sends were acknowledged with this message ID").By(s.withID[m.id][0].send.ID, m.send.ID)
 	case m.send == nil:
-		if sent := s.byBody[bodyKey{m.queue, m.receipts[0].message.Body}]; len(sent) == 1 {
+		if sent := s.sentTo(m.queue, m.receipts[0].message.Body); len(sent) == 1 {
 			return m.violated(model.AtMostOnce, "delivered with the body of message %q, which was sent only once", sent[0].id).
 				By(sent[0].send.ID, m.receipts[0].op.ID)
 		}

@@ -113,13 +113,7 @@ func (q *queueIndex) certain(attribute string, o *model.Operation) (value string
 
 // attributeIn returns the value that a request assigns to an attribute.
 func attributeIn(req wire.Request, name string) (value string, ok bool) {
-	switch r := req.(type) {
-	case *wire.CreateQueueRequest:
-		return r.Attributes.Get(name)
-	case *wire.SetQueueAttributesRequest:
-		return r.Attributes.Get(name)
-	}
-	return "", false
+	return model.QueueAttributes(req).Get(name)
 }
 
 // mayWrite reports whether a request may change a queue attribute. Creating or deleting the queue resets all attributes.

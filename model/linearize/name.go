@@ -16,12 +16,18 @@ import (
 // nameState is the porcupine state of a queue name: a register that is empty or holds a queue's attributes.
 type nameState struct {
 	exists     bool
-	attributes string // settable attributes, encoded by joinPairs; extensions depend on time, so only spec checks them
-	tags       string // encoded by joinPairs
+	attributes wire.Pairs // settable attributes; extensions depend on time, so only spec checks them
+	tags       wire.Pairs
 	wasDeleted bool
 	// deletedFrom and deletedBy bound the time of the latest deletion.
 	deletedFrom, deletedBy int64
 	earliest               int64 // lower bound on the time of the latest linearized change
+}
+
+func (s nameState) equal(other nameState) bool {
+	hasSameTimes := s.earliest == other.earliest && s.deletedFrom == other.deletedFrom && s.deletedBy == other.deletedBy
+	return hasSameTimes && s.exists == other.exists && s.wasDeleted == other.wasDeleted &&
+		slices.Equal(s.attributes, other.attributes) && slices.Equal(s.tags, other.tags)
 }
 
 // nameInput is an operation on a queue name.
@@ -36,7 +42,8 @@ type nameInput struct {
 
 // nameModel is nondeterministic, because an operation of unknown outcome may have had no effect.
 var nameModel = porcupine.NondeterministicModel{
-	Init: func() []any { return []any{nameState{}} },
+	Init:  func() []any { return []any{nameState{}} },
+	Equal: func(a, b any) bool { return a.(nameState).equal(b.(nameState)) },
 	Step: func(state, input, _ any) []any {
 		s := state.(nameState)
 		in := input.(nameInput)
@@ -96,10 +103,7 @@ func (s nameState) possibleStates(in *nameInput) []any {
 		after.edit(in)
 	}
 
-	if after == s {
-		return []any{s}
-	}
-	return []any{after, s}
+	return []any{after, s} // porcupine merges equal states
 }
 
 // step checks a response and advances the state.
@@ -129,7 +133,7 @@ func (s *nameState) step(in *nameInput) bool {
 		return s.exists == in.listed
 	case *wire.ListQueueTagsRequest:
 		got, ok := in.op.Response.(*wire.ListQueueTagsResponse)
-		return s.exists && ok && joinPairs(got.Tags) == s.tags
+		return s.exists && ok && slices.Equal(got.Tags, s.tags)
 	}
 	return s.exists && s.edit(in) == nil
 }
@@ -155,8 +159,7 @@ func (s *nameState) rejects(in *nameInput) bool {
 // differences compares a request with the queue in each way that may apply. The state has no extensions, so it does not show which settings
 // are in effect, and those of an import's request may or may not match.
 func (s *nameState) differences(r *wire.CreateQueueRequest) []string {
-	attributes := splitPairs(s.attributes)
-	tags := splitPairs(s.tags)
+	tags := s.tags
 	plain := *r
 	plain.Attributes = wire.WithoutExtensions(r.Attributes)
 	for _, name := range wire.SettingTags() {
@@ -165,8 +168,8 @@ func (s *nameState) differences(r *wire.CreateQueueRequest) []string {
 		}
 	}
 
-	return []string{plain.Difference(attributes, tags, false),
-		plain.Difference(attributes, spelledAs(tags, r.Tags), false), r.Difference(attributes, splitPairs(s.tags), false)}
+	return []string{plain.Difference(s.attributes, tags, false),
+		plain.Difference(s.attributes, spelledAs(tags, r.Tags), false), r.Difference(s.attributes, s.tags, false)}
 }
 
 // spelledAs returns a queue's tags, with the request's spelling of each setting that has the same value.
@@ -184,9 +187,8 @@ func spelledAs(tags, requested wire.Pairs) wire.Pairs {
 
 func (s *nameState) create(r *wire.CreateQueueRequest) {
 	s.exists = true
-	s.attributes = joinPairs(wire.MergeAttributes(wire.DefaultAttributes(wire.IsFIFO(r.QueueName)), wire.WithoutExtensions(r.Attributes)))
-	tags, _ := wire.MergeTags(nil, r.Tags)
-	s.tags = joinPairs(tags)
+	s.attributes = wire.MergeAttributes(wire.DefaultAttributes(wire.IsFIFO(r.QueueName)), wire.WithoutExtensions(r.Attributes))
+	s.tags, _ = wire.MergeTags(nil, r.Tags)
 }
 
 func (s *nameState) remove(in *nameInput) {
@@ -197,7 +199,7 @@ func (s *nameState) remove(in *nameInput) {
 
 func (s *nameState) set(attributes wire.Pairs) {
 	if s.exists {
-		s.attributes = joinPairs(wire.MergeAttributes(splitPairs(s.attributes), wire.WithoutExtensions(attributes)))
+		s.attributes = wire.MergeAttributes(s.attributes, wire.WithoutExtensions(attributes))
 	}
 }
 
@@ -212,34 +214,16 @@ func (s *nameState) shows(in *nameInput) bool {
 		return false
 	}
 
-	have := splitPairs(s.attributes)
 	for _, pair := range got.Attributes {
 		if pair.Name == wire.AttrPolicy && in.arn == "" {
 			continue
 		}
-		value, ok := have.Get(pair.Name)
+		value, ok := s.attributes.Get(pair.Name)
 		if (ok && value != pair.Value) || (!ok && slices.Contains(optionalAttributes, pair.Name)) {
 			return false
 		}
 	}
 	return true
-}
-
-// joinPairs encodes pairs as a string, so that states are comparable. splitPairs decodes it.
-func joinPairs(pairs wire.Pairs) string {
-	var b strings.Builder
-	for _, p := range pairs {
-		b.WriteString(p.Name + "\x00" + p.Value + "\x00")
-	}
-	return b.String()
-}
-
-func splitPairs(text string) (pairs wire.Pairs) {
-	parts := strings.Split(text, "\x00")
-	for i := 0; i+1 < len(parts); i += 2 {
-		pairs = append(pairs, wire.Pair{Name: parts[i], Value: parts[i+1]})
-	}
-	return pairs
 }
 
 // String describes the operation for the visualization.
@@ -258,7 +242,7 @@ func (in *nameInput) String() string {
 func (s *nameState) String() string {
 	switch {
 	case s.exists:
-		return "exists:" + describe.Pairs(splitPairs(s.attributes))
+		return "exists:" + describe.Pairs(s.attributes)
 	case s.wasDeleted:
 		return fmt.Sprintf("deleted between %s and %s", describe.Seconds(s.deletedFrom), describe.Seconds(s.deletedBy))
 	}
@@ -310,10 +294,7 @@ func concernsCatalog(o *model.Operation) bool {
 		return false // QueueDoesNotExist may refer to the handle's queue, an earlier one of the same name
 	}
 
-	if isEdit(o.Request) {
-		return true
-	}
-	return !o.Unknown && o.Err != nil && o.Err.Code == wire.QueueDoesNotExist
+	return isEdit(o.Request) || (!o.Unknown && o.Err != nil && o.Err.Code == wire.QueueDoesNotExist)
 }
 
 // listedName reports whether a listing includes a name; ok is false if the name is outside the range of the page.

@@ -20,8 +20,7 @@ func (s *nameState) edit(in *nameInput) *wire.Error {
 		return nil
 	}
 
-	attributes := splitPairs(s.attributes)
-	policy, _ := attributes.Get(wire.AttrPolicy)
+	policy, _ := s.attributes.Get(wire.AttrPolicy)
 	if in.addsID {
 		policy = spec.WithPolicyID(policy)
 	}
@@ -29,13 +28,13 @@ func (s *nameState) edit(in *nameInput) *wire.Error {
 	var err *wire.Error
 	switch r := in.op.Request.(type) {
 	case *wire.TagQueueRequest:
-		tags, err := wire.MergeTags(splitPairs(s.tags), r.Tags)
+		tags, err := wire.MergeTags(s.tags, r.Tags)
 		if err == nil {
-			s.tags = joinPairs(tags)
+			s.tags = tags
 		}
 		return err
 	case *wire.UntagQueueRequest:
-		s.tags = joinPairs(wire.RemoveTags(splitPairs(s.tags), r.TagKeys))
+		s.tags = wire.RemoveTags(s.tags, r.TagKeys)
 		return nil
 	case *wire.AddPermissionRequest:
 		policy, err = wire.AddStatement(policy, in.arn, r, false)

@@ -101,10 +101,8 @@ func (g *cluster) eachAtBarrier(a *model.Backup, f func(*Spec, *message)) {
 				f(s, &message{queue: q, id: c.MessageID, content: c.content, sentAt: c.Published})
 			}
 		}
-		for to := range a.Barrier {
-			for _, p := range s.moving(g.Spec(uint32(to)), a) {
-				f(s, p.message)
-			}
+		for _, p := range s.moving(a) {
+			f(s, p.message)
 		}
 	}
 }

@@ -127,12 +127,6 @@ func (s *Spec) hasLostRecipient(r *model.Repair, m *message) bool {
 
 // moveLinks returns the pairs of queues that a redrive policy or a move task in the log connects.
 func moveLinks(log []model.Commit) (links [][2]string) {
-	addPolicy := func(queue string, attributes wire.Pairs) {
-		if target := DeadLetterQueue(attributes); target != "" {
-			links = append(links, [2]string{queue, target})
-		}
-	}
-
 	queueOf := map[string]string{}       // by subscription ID
 	subscribers := map[string][]string{} // by dead-letter queue
 	addSubscriber := func(id string, attributes wire.Pairs) {
@@ -149,10 +143,10 @@ func moveLinks(log []model.Commit) (links [][2]string) {
 			}
 		case *wire.SetSubscriptionAttributesRequest:
 			addSubscriber(req.ID, req.Attributes)
-		case *wire.CreateQueueRequest:
-			addPolicy(req.QueueName, req.Attributes)
-		case *wire.SetQueueAttributesRequest:
-			addPolicy(req.Name, req.Attributes)
+		case *wire.CreateQueueRequest, *wire.SetQueueAttributesRequest:
+			if target := DeadLetterQueue(model.QueueAttributes(req)); target != "" {
+				links = append(links, [2]string{req.Resource().Name, target})
+			}
 		case *wire.StartMessageMoveTaskRequest:
 			targets := []string{req.Destination}
 			if req.Destination == "" { // other messages return along a queue's redrive policy

@@ -269,13 +269,19 @@ func unexplained(h *model.History, c *model.Commit, key string) *model.Violation
 
 // sentID returns the message ID in a send response, the first one in a receive response, or "".
 func sentID(resp wire.Response) string {
-	switch r := resp.(type) {
-	case *wire.SendMessageResponse:
+	if r, ok := resp.(*wire.SendMessageResponse); ok {
 		return r.MessageID
-	case *wire.ReceiveMessageResponse:
-		if len(r.Messages) > 0 {
-			return r.Messages[0].MessageID
-		}
+	}
+	if got := messagesIn(resp); len(got) > 0 {
+		return got[0].MessageID
 	}
 	return ""
+}
+
+// messagesIn returns the messages that a response delivers.
+func messagesIn(resp wire.Response) []wire.Message {
+	if r, ok := resp.(*wire.ReceiveMessageResponse); ok {
+		return r.Messages
+	}
+	return nil
 }

@@ -51,7 +51,7 @@ const (
 // Story returns everything that happened to a message, or to a queue if message is empty. Steps with a log position come first, followed
 // by the others in call order.
 func Story(h *model.History, queue, message string) []Step {
-	t := &storyBuilder{h: h, subject: newSubject(h, queue, message), included: map[int]bool{}}
+	t := &storyBuilder{h: h, subject: newSubject(h, queue, message)}
 	m := match(h)
 	replay(h, m, t)
 	t.addUnplaced(m)
@@ -71,10 +71,9 @@ func StepOfCommit(h *model.History, commit int) Step {
 
 // storyBuilder collects the steps of a story while shards are replayed.
 type storyBuilder struct {
-	h        *model.History
-	subject  *subject
-	steps    []Step
-	included map[int]bool // by index of History.Commits
+	h       *model.History
+	subject *subject
+	steps   []Step
 }
 
 // observe runs one step of a shard, and records it if it concerns or changes the subject. commit or operation may be -1.
@@ -110,9 +109,6 @@ func (t *storyBuilder) observe(r *shardReplay, commit, operation int, take func(
 func (t *storyBuilder) add(s Step, after int) {
 	s.after = after
 	t.steps = append(t.steps, s)
-	if s.Commit >= 0 {
-		t.included[s.Commit] = true
-	}
 }
 
 func newStep(h *model.History, commit, operation int) Step {
@@ -145,21 +141,22 @@ func (t *storyBuilder) isAbout(s *Step) bool {
 
 // addUnplaced adds the commands that the replay did not reach, and the operations without a position.
 func (t *storyBuilder) addUnplaced(m *matching) {
-	placed := map[int]bool{}
+	included := map[int]bool{} // by index of History.Commits
+	placed := map[int]bool{}   // by index of History.Operations
+	for _, s := range t.steps {
+		included[s.Commit] = true
+		placed[s.Operation] = true
+	}
+
 	for i := range t.h.Commits {
 		operation, owned := m.owner[i]
 		if !owned {
 			operation = -1
-		} else {
-			placed[operation] = true
 		}
-		if s := newStep(t.h, i, operation); !t.included[i] && t.isAbout(&s) {
+		placed[operation] = true
+		if s := newStep(t.h, i, operation); !included[i] && t.isAbout(&s) {
 			t.add(s, i)
 		}
-	}
-
-	for _, s := range t.steps {
-		placed[s.Operation] = true
 	}
 
 	for i := range t.h.Operations {

@@ -26,11 +26,9 @@ func newSubject(h *model.History, queue, message string) *subject {
 
 // learn collects the message's receipt handles from a response.
 func (s *subject) learn(resp wire.Response) {
-	if r, ok := resp.(*wire.ReceiveMessageResponse); ok && s.message != "" {
-		for i := range r.Messages {
-			if r.Messages[i].MessageID == s.message {
-				s.handles[r.Messages[i].ReceiptHandle] = true
-			}
+	for _, m := range messagesIn(resp) {
+		if s.message != "" && m.MessageID == s.message {
+			s.handles[m.ReceiptHandle] = true
 		}
 	}
 }
@@ -42,14 +40,10 @@ func (s *subject) isAbout(req wire.Request, resp wire.Response) bool {
 	}
 
 	switch r := req.(type) {
-	case *wire.SendMessageRequest:
-		return sentID(resp) == s.message
-	case *wire.SendMessageBatchRequest:
-		sent, ok := resp.(*wire.SendMessageBatchResponse)
-		return ok && slices.ContainsFunc(sent.Successful, func(e wire.SendMessageBatchResult) bool { return e.MessageID == s.message })
+	case *wire.SendMessageRequest, *wire.SendMessageBatchRequest:
+		return slices.ContainsFunc(model.Sent(resp), func(m wire.SendMessageResponse) bool { return m.MessageID == s.message })
 	case *wire.ReceiveMessageRequest:
-		got, ok := resp.(*wire.ReceiveMessageResponse)
-		return ok && slices.ContainsFunc(got.Messages, func(m wire.Message) bool { return m.MessageID == s.message })
+		return slices.ContainsFunc(messagesIn(resp), func(m wire.Message) bool { return m.MessageID == s.message })
 	case *wire.DeleteMessageRequest:
 		return s.handles[r.ReceiptHandle]
 	case *wire.ChangeMessageVisibilityRequest:

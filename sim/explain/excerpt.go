@@ -43,30 +43,28 @@ func (f *failure) excerpt(trace []byte) []TraceLine {
 	}
 
 	last, _ := slices.BinarySearch(subject, broke+linesAfter) // the number of subject lines up to the end of the excerpt
-	wanted := map[int]bool{}
-	for _, i := range subject[max(0, last-linesSubject):last] {
-		wanted[i] = true
-	}
+	subject = subject[max(0, last-linesSubject):last]
 
 	var picked []TraceLine
 	began := f.began()
 	shown := map[string]int{}
 	previous := -1
 	for i := range lines {
+		_, isSubject := slices.BinarySearch(subject, i)
 		near := i >= broke-linesBefore && i < broke+linesAfter
 		at, _ := timeOfLine(lines[i])
 		logged := at >= began && i < broke && !routine.Match(lines[i])
-		if !near && !logged && !wanted[i] {
+		if !near && !logged && !isSubject {
 			continue
 		}
 
 		_, text, _ := strings.Cut(strings.TrimSpace(string(lines[i])), " ")
 		shown[text]++
-		if shown[text] > maxRepeats && !wanted[i] {
+		if shown[text] > maxRepeats && !isSubject {
 			continue
 		}
 
-		picked = append(picked, TraceLine{Text: clip(string(lines[i]), 300), Subject: wanted[i], Gap: i != previous+1})
+		picked = append(picked, TraceLine{Text: clip(string(lines[i]), 300), Subject: isSubject, Gap: i != previous+1})
 		previous = i
 	}
 	return picked

@@ -23,7 +23,6 @@ type failure struct {
 	index     *index
 	words     words
 	steps     []step // the history of the message or queue, in chronological order
-	attribute string // the attribute with a wrong value, if any
 	homeQueue string // the queue that the message was sent to, or the queue that the page is about
 	broken    int    // index of the step that violated the guarantee; -1 if none did
 	brokenAt  time.Duration
@@ -81,13 +80,11 @@ func newFailure(report *world.Report, events []world.Event) *failure {
 	}
 	f.addUnservedEvidence()
 
-	first := map[int]time.Duration{} // the time of each client's first call
 	for i := range f.history.Operations {
 		o := &f.history.Operations[i]
 		f.byID[o.ID] = i
-		if _, seen := first[o.Client]; !seen {
-			first[o.Client] = time.Duration(o.Call)
-			f.drainers[o.Client] = f.index.phase(first[o.Client]) == "drain"
+		if _, seen := f.drainers[o.Client]; !seen { // its first call decides
+			f.drainers[o.Client] = f.index.phase(time.Duration(o.Call)) == "drain"
 		}
 	}
 

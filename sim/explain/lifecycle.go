@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"sqsd/model"
 	"sqsd/wire"
 )
 
@@ -89,14 +90,7 @@ func (f *failure) subject() string {
 
 // setsAttribute reports whether a request sets the attribute that has a wrong value in a response.
 func (f *failure) setsAttribute(req wire.Request) bool {
-	var given wire.Pairs
-	switch r := req.(type) {
-	case *wire.CreateQueueRequest:
-		given = r.Attributes
-	case *wire.SetQueueAttributesRequest:
-		given = r.Attributes
-	}
-	_, set := given.Get(f.attribute)
+	_, set := model.QueueAttributes(req).Get(f.violation.Attribute)
 	return set
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/model/lists"
 	"sqsd/sim/internal/inspect"
 )
 
@@ -35,7 +36,6 @@ func (f *failure) loadFacts() (facts []Fact) {
 	}
 
 	calls := map[string][]call{}
-	bytes := map[string]int{}
 	for _, c := range pending {
 		req := c.operation.Request
 		kind := req.Action()
@@ -48,14 +48,13 @@ func (f *failure) loadFacts() (facts []Fact) {
 		}
 
 		calls[kind] = append(calls[kind], c)
-		bytes[kind] += inspect.SentBytes(req)
 	}
 
 	kinds := slices.SortedFunc(maps.Keys(calls), func(a, b string) int { return cmp.Or(len(calls[b])-len(calls[a]), cmp.Compare(a, b)) })
 	for _, kind := range kinds[:min(len(kinds), mostLoads)] {
 		text := fmt.Sprintf("%d × %s, the oldest since %s", len(calls[kind]), kind, since(time.Duration(calls[kind][0].operation.Call)))
-		if bytes[kind] >= 1<<10 {
-			text += fmt.Sprintf(", %d KiB in all", bytes[kind]>>10)
+		if bytes := lists.Sum(calls[kind], func(c call) int { return inspect.SentBytes(c.operation.Request) }); bytes >= 1<<10 {
+			text += fmt.Sprintf(", %d KiB in all", bytes>>10)
 		}
 		facts = append(facts, Fact{"Pending", text})
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sqsd/model"
+	"sqsd/sim/internal/inspect"
 	"sqsd/sim/world"
 	"sqsd/wire"
 )
@@ -19,10 +20,8 @@ func replicated(at wire.Time) time.Duration { return time.Duration(at-world.Epoc
 
 // short abbreviates a message ID for the page.
 func short(id string) string {
-	if first, _, found := strings.Cut(id, "-"); found {
-		return first
-	}
-	return id
+	first, _, _ := strings.Cut(id, "-")
+	return first
 }
 
 func clip(text string, most int) string {
@@ -57,22 +56,12 @@ func (w *words) learn(h *model.History) {
 	}
 
 	named := func(resp wire.Response) {
-		switch r := resp.(type) {
-		case *wire.SendMessageResponse:
-			replace(r.MessageID, short)
-		case *wire.SendMessageBatchResponse:
-			for i := range r.Successful {
-				replace(r.Successful[i].MessageID, short)
-			}
-		case *wire.PublishResponse:
-			for i := range r.Messages {
-				replace(r.Messages[i].MessageID, short)
-			}
-		case *wire.ReceiveMessageResponse:
-			for i := range r.Messages {
-				replace(r.Messages[i].MessageID, short)
-				replace(r.Messages[i].ReceiptHandle, w.handle)
-			}
+		for _, m := range model.Sent(resp) {
+			replace(m.MessageID, short)
+		}
+		for _, m := range inspect.Received(resp) {
+			replace(m.MessageID, short)
+			replace(m.ReceiptHandle, w.handle)
 		}
 	}
 

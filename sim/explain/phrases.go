@@ -1,12 +1,14 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"sqsd/model"
 	"sqsd/model/spec"
+	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
 )
 
@@ -88,7 +90,7 @@ func (f *failure) what(s *step) string {
 // by names the delivery whose handle is used, and notes if the handle is stale.
 func (f *failure) by(s *step, handle string) string {
 	text := fmt.Sprintf("the handle of delivery %d", f.words.deliveries[handle].number)
-	if queue := queueOf(s.request()); queue != f.homeQueue {
+	if queue := s.request().Resource().Name; queue != f.homeQueue {
 		text += " in queue " + queue
 	}
 	if s.Before.Known && s.Before.Handle != "" && s.Before.Handle != handle {
@@ -178,8 +180,8 @@ func (f *failure) responseText(s *step) string {
 		text = clip(f.words.plain(s.ResponseText), 70)
 		if r, ok := resp.(*wire.GetQueueAttributesResponse); ok {
 			text = "counters " + counters(r.Attributes)
-			if value, ok := r.Attributes.Get(f.attribute); ok && f.attribute != "" {
-				text = f.attribute + " " + value + ", " + text
+			if value, ok := r.Attributes.Get(f.violation.Attribute); ok {
+				text = f.violation.Attribute + " " + value + ", " + text
 			}
 		}
 	}
@@ -229,14 +231,6 @@ func (f *failure) holder(s spec.State) string {
 	return fmt.Sprintf("delivery %d (%s)", d.number, d.client)
 }
 
-// queueOf returns the queue that a request names.
-func queueOf(req wire.Request) string {
-	if r, ok := req.(wire.QueueRequest); ok {
-		return r.Ref().Name
-	}
-	return ""
-}
-
 // triple formats a queue's counters for the table and the timeline.
 func triple(c spec.Counts) string {
 	return fmt.Sprintf("%d / %d / %d", c.Visible, c.InFlight, c.Delayed)
@@ -244,15 +238,8 @@ func triple(c spec.Counts) string {
 
 // counters formats the counters of a response as triple does.
 func counters(attributes wire.Pairs) string {
-	var all []string
-	for _, name := range []string{wire.AttrMessages, wire.AttrMessagesNotVisible, wire.AttrMessagesDelayed} {
-		value, ok := attributes.Get(name)
-		if !ok {
-			value = "?"
-		}
-		all = append(all, value)
-	}
-	return strings.Join(all, " / ")
+	value := func(name string) string { return cmp.Or(inspect.Attribute(attributes, name), "?") }
+	return fmt.Sprintf("%s / %s / %s", value(wire.AttrMessages), value(wire.AttrMessagesNotVisible), value(wire.AttrMessagesDelayed))
 }
 
 // codeOf returns an error's code without the service prefix.

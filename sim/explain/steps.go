@@ -115,8 +115,7 @@ func (f *failure) addEvidence() {
 // dropUnrelatedSteps removes the steps that cannot explain a wrong attribute: for a counter, those that change no counter; for other
 // attributes, those that set none.
 func (f *failure) dropUnrelatedSteps() {
-	f.attribute = f.violation.Attribute
-	if f.attribute == "" {
+	if f.violation.Attribute == "" {
 		return
 	}
 	f.steps = slices.DeleteFunc(f.steps, func(s step) bool {
@@ -127,7 +126,7 @@ func (f *failure) dropUnrelatedSteps() {
 		case *wire.CreateQueueRequest, *wire.DeleteQueueRequest, *wire.SetQueueAttributesRequest, *wire.PurgeQueueRequest:
 			return false
 		}
-		return !strings.HasPrefix(f.attribute, wire.AttrMessages) || s.Before.Counts == s.After.Counts
+		return !strings.HasPrefix(f.violation.Attribute, wire.AttrMessages) || s.Before.Counts == s.After.Counts
 	})
 }
 

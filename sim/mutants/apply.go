@@ -200,7 +200,7 @@ func functionsIn(dir string) (all []*function, err error) {
 			if d, ok := d.(*ast.FuncDecl); ok && d.Body != nil {
 				begin, end := positions.Position(d.Body.Lbrace).Offset+1, positions.Position(d.Body.Rbrace).Offset
 				all = append(all, &function{
-					name: functionName(d), file: file, begin: begin, body: file.text[begin:end], syntax: d.Body, hasResults: d.Type.Results != nil,
+					name: FunctionName(d), file: file, begin: begin, body: file.text[begin:end], syntax: d.Body, hasResults: d.Type.Results != nil,
 				})
 			}
 		}
@@ -208,8 +208,8 @@ func functionsIn(dir string) (all []*function, err error) {
 	return all, nil
 }
 
-// functionName returns Name or Receiver.Name, without a star or type parameters.
-func functionName(d *ast.FuncDecl) string {
+// FunctionName returns Name or Receiver.Name, without a star or type parameters.
+func FunctionName(d *ast.FuncDecl) string {
 	if d.Recv == nil {
 		return d.Name.Name
 	}

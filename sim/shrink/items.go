@@ -56,12 +56,10 @@ func clone(p *world.Plan) world.Plan { return keeping(p, func(int, item) bool { 
 // queues.
 func neededSteps(p *world.Plan, wanted func(it item) bool) map[int]bool {
 	needed := map[int]bool{}
-	creation := map[string]int{} // the number of the first creation step
-	for i := range p.Script.Steps {
-		step := &p.Script.Steps[i]
-		create, ok := step.Request.(*wire.CreateQueueRequest)
-		if _, known := creation[step.Request.Resource().Key()]; ok && !known {
-			creation[create.QueueName] = step.Number
+	created := map[string]bool{}
+	for _, step := range p.Script.Steps {
+		if create, ok := step.Request.(*wire.CreateQueueRequest); ok && !created[create.QueueName] {
+			created[create.QueueName] = true
 			needed[step.Number] = true
 		}
 	}

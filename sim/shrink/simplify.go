@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"sqsd/model/lists"
 	"sqsd/sim/world"
 )
 
@@ -97,10 +98,7 @@ func rounded(p *world.Plan, unit time.Duration) world.Plan {
 		*it.at = it.at.Round(unit)
 		if it.fault != nil {
 			it.fault.Duration = it.fault.Duration.Round(unit)
-			it.fault.Times = slices.Clone(it.fault.Times)
-			for i := range it.fault.Times {
-				it.fault.Times[i] = it.fault.Times[i].Round(unit)
-			}
+			it.fault.Times = lists.Map(it.fault.Times, func(t time.Duration) time.Duration { return t.Round(unit) })
 		}
 	}
 

@@ -8,6 +8,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"sqsd/sim/mutants"
 )
 
 // finder applies the mutation operators to one package.
@@ -31,11 +33,7 @@ func (f *finder) declaration(n ast.Node) bool {
 		ast.Inspect(n.Body, f.visitBody)
 		return false
 	case *ast.FuncDecl:
-		f.function = n.Name.Name
-		if n.Recv != nil {
-			receiver, _, _ := strings.Cut(types.ExprString(n.Recv.List[0].Type), "[")
-			f.function = strings.TrimPrefix(receiver, "*") + "." + f.function
-		}
+		f.function = mutants.FunctionName(n)
 		if n.Body != nil && !diagnosticFunction(f.function, n.Type.Results != nil) {
 			ast.Inspect(n.Body, f.visitBody)
 		}
