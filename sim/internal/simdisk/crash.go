@@ -1,12 +1,10 @@
 package simdisk
 
-import (
-	"sqsd/sim/internal/engine"
-)
+import "sqsd/sim/internal/engine"
 
 // Crash discards a random suffix of the unsynced writes of each volume.
 func (d *Disk) Crash() {
-	clear(d.snapshots)
+	d.dropSnapshots()
 	d.cache = cache{}
 	d.readers = readers{}
 	for _, v := range d.volumes() {

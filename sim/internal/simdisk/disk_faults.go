@@ -96,6 +96,7 @@ func (d *Disk) Fail(err error, repair time.Duration) {
 
 // Close releases the real stores of a run on Pebble.
 func (d *Disk) Close() {
+	d.dropSnapshots()
 	for _, v := range d.volumes() {
 		if v.mirror != nil {
 			v.mirror.close()

@@ -2,7 +2,6 @@ package simdisk
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -21,7 +20,6 @@ type pebbleMirror struct {
 	fs   vfs.FS
 	dir  int // number of the directory in use
 	db   realStore
-	open []disk.Snapshot // the snapshots that the node has not closed; a crash closes them
 }
 
 // realStore is a *pebbledisk.LogDB or a *pebbledisk.DB.
@@ -40,9 +38,7 @@ func newPebbleMirror(name string, role pebbledisk.Role) *pebbleMirror {
 
 // must ends the run if Pebble returns an error: this file system never fails.
 func (m *pebbleMirror) must(err error) {
-	if err != nil {
-		engine.Violate(model.NoSilentCorruption, "", "Pebble, %s: %v", m.name, err)
-	}
+	engine.NoError(err, model.NoSilentCorruption, "Pebble, %s", m.name)
 }
 
 func (m *pebbleMirror) openDir() {
@@ -57,32 +53,7 @@ func (m *pebbleMirror) openDir() {
 	m.must(err)
 }
 
-func (m *pebbleMirror) close() {
-	for _, s := range m.open {
-		m.must(s.Close())
-	}
-	m.open = nil
-	m.must(m.db.Close())
-}
-
-func (m *pebbleMirror) snapshot() disk.Snapshot {
-	s := &pebbleSnapshot{m.db.Snapshot(), m}
-	m.open = append(m.open, s.Snapshot)
-	return s
-}
-
-// pebbleSnapshot removes itself from the list of open snapshots when it is closed.
-type pebbleSnapshot struct {
-	disk.Snapshot
-	mirror *pebbleMirror
-}
-
-func (s *pebbleSnapshot) Close() error {
-	if i := slices.Index(s.mirror.open, s.Snapshot); i >= 0 {
-		s.mirror.open = slices.Delete(s.mirror.open, i, i+1)
-	}
-	return s.Snapshot.Close()
-}
+func (m *pebbleMirror) close() { m.must(m.db.Close()) }
 
 func (m *pebbleMirror) apply(b *disk.Batch) { m.must(m.db.Apply(b)) }
 
@@ -94,8 +65,7 @@ func (m *pebbleMirror) restart(survived *memdisk.Content, lost bool) {
 	}
 	m.openDir()
 
-	if !lost {
-		return
+	if lost {
+		m.apply(batchOf(survived))
 	}
-	m.apply(batchOf(survived))
 }

@@ -47,9 +47,7 @@ func newSegments(v *Volume) *segments {
 }
 
 func (s *segments) must(err error) {
-	if err != nil {
-		engine.Violate(model.Durable, "", "the %s failed although its files are intact: %v", s.volume.name, err)
-	}
+	engine.NoError(err, model.Durable, "the %s failed although its files are intact", s.volume.name)
 }
 
 // reset replaces the files with a new log that holds the volume's durable content.

@@ -130,7 +130,7 @@ func (s *Store) Snapshot() disk.Snapshot {
 	case v.bodies != nil:
 		return s.count(v.bodies.layer.Snapshot())
 	case v.mirror != nil:
-		return s.count(v.mirror.snapshot())
+		return s.count(v.mirror.db.Snapshot())
 	}
 	return s.count(s.volume.Visible.Clone())
 }

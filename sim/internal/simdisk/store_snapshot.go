@@ -44,5 +44,15 @@ func (c *countedSnapshot) Close() error {
 	return c.Snapshot.Close()
 }
 
+// dropSnapshots forgets the snapshots that a boot has left open. Pebble needs its own closed before the store.
+func (d *Disk) dropSnapshots() {
+	for c := range d.snapshots { // order: any
+		if v := c.store.volume; v.mirror != nil && v.bodies == nil {
+			v.mirror.must(c.Snapshot.Close())
+		}
+	}
+	clear(d.snapshots)
+}
+
 // OpenSnapshots returns how many snapshots the running node has not closed. Each keeps deleted data on a real disk.
 func (d *Disk) OpenSnapshots() int { return len(d.snapshots) }
