@@ -257,10 +257,7 @@ func (w *World) wasSteady(p, q *process, since time.Duration) bool {
 
 // lostBetween reports whether two machines have lost or delayed a frame of a group since an instant.
 func (c *causes) lostBetween(p, q *process, group int, since time.Duration) bool {
-	for _, f := range slices.Backward(c.shards[group].lost) {
-		if f.until >= since && ((f.from == p.id && f.to == q.id) || (f.from == q.id && f.to == p.id)) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.shards[group].lost, func(f lostFrame) bool {
+		return f.until >= since && ((f.from == p.id && f.to == q.id) || (f.from == q.id && f.to == p.id))
+	})
 }

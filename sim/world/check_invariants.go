@@ -160,6 +160,11 @@ func newRegistryInvariant[S comparable](w *World, origin string) *invariant[S] {
 	return inv
 }
 
+// enforceInRegistry checks an invariant on every new version of the node registry.
+func enforceInRegistry[S comparable](inv *invariant[S], broken func(subject S) string) {
+	enforce(inv, &inv.world.on.RegistryChanged, func(subject S, _ time.Duration, _ *controller.Registry) string { return broken(subject) })
+}
+
 // checkMemberInvariants checks that a node stays removed, empty or active until another command changes that.
 func checkMemberInvariants(w *World) {
 	removed := newRegistryInvariant[topology.NodeID](w, "it was removed")
@@ -189,9 +194,7 @@ func checkMemberInvariants(w *World) {
 
 	empty.probeNewGroups(probeGroupWhileEmpty)
 	for _, inv := range []*invariant[topology.NodeID]{removed, empty} {
-		enforce(inv, &w.on.RegistryChanged, func(id topology.NodeID, _ time.Duration, _ *controller.Registry) string {
-			return w.unlessRemoved(id)
-		})
+		enforceInRegistry(inv, w.unlessRemoved)
 		enforce(inv, &w.on.MembersChanged, func(id topology.NodeID, since time.Duration, e event.Members) string {
 			// A delayed request may still add a learner, which the controller removes again.
 			mustHaveArrived := w.plan.faultFree && w.Now() > since+w.plan.failover()
@@ -202,17 +205,12 @@ func checkMemberInvariants(w *World) {
 		})
 	}
 
-	enforce(active, &w.on.RegistryChanged, func(id topology.NodeID, _ time.Duration, _ *controller.Registry) string {
-		return w.unlessActive(id)
-	})
+	enforceInRegistry(active, w.unlessActive)
 
 	// A command fails if its node becomes active too early, so this invariant begins in the registry. A delayed undrain may arrive at any
 	// time.
-	enforce(leaving, &w.on.RegistryChanged, func(id topology.NodeID, _ time.Duration, r *controller.Registry) string {
-		if r.Is(id, controller.Active) {
-			return fmt.Sprintf("the node registry lists node %d as active", id)
-		}
-		return ""
+	enforceInRegistry(leaving, func(id topology.NodeID) string {
+		return unless(!w.seen.Registry.Latest.Is(id, controller.Active), "the node registry lists node %d as active", id)
 	})
 	w.on.RegistryChanged.Subscribe(func(r *controller.Registry) {
 		for _, n := range r.Nodes {
@@ -257,11 +255,8 @@ func checkFencing(w *World) {
 		}
 		return ""
 	})
-	enforce(lost, &w.on.RegistryChanged, func(id topology.NodeID, _ time.Duration, r *controller.Registry) string {
-		if !slices.Contains(r.Lost(), id) {
-			return fmt.Sprintf("the node registry no longer lists node %d as lost", id)
-		}
-		return ""
+	enforceInRegistry(lost, func(id topology.NodeID) string {
+		return unless(slices.Contains(w.seen.Registry.Latest.Lost(), id), "the node registry no longer lists node %d as lost", id)
 	})
 	enforce(fenced, &w.on.Opened, func(f fence, _ time.Duration, machine topology.NodeID) string {
 		if p := w.machine(machine); p.metadata.Node == f.survivor && !p.isAbandoned() && !slices.Contains(p.daemon.Peers.Lost(), f.lost) {

@@ -228,10 +228,8 @@ func forbidConcurrentChanges(w *World) {
 	w.on.ChangeRequested.Subscribe(func(e event.Change) { open[e.Replica]++ })
 	w.on.ChangeFinished.Subscribe(func(e event.Change) { open[e.Replica]-- })
 	forbid(w, &w.on.ChangeAccepted, model.Live, func(_ *World, e event.Change) string {
-		if open[e.Replica] > 1 {
-			return fmt.Sprintf("node %d has begun %d membership changes of %v at once", e.Machine, open[e.Replica], model.Shard(e.Shard))
-		}
-		return ""
+		begun := open[e.Replica]
+		return unless(begun <= 1, "node %d has begun %d membership changes of %v at once", e.Machine, begun, model.Shard(e.Shard))
 	})
 }
 

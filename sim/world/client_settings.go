@@ -131,6 +131,11 @@ func (c *client) allowPolicy() string {
 
 func arnOf(queue string) string { return wire.QueueARN(region, account, queue) }
 
+// redriveAtOnce returns a redrive policy that allows one receive.
+func redriveAtOnce(target string) string {
+	return wire.RedrivePolicy{TargetARN: arnOf(target), MaxReceiveCount: 1}.String()
+}
+
 func setAttribute(queue, name, value string) wire.Request {
 	return &wire.SetQueueAttributesRequest{QueueRef: refTo(queue), Attributes: wire.Pairs{{Name: name, Value: value}}}
 }

@@ -18,7 +18,7 @@ import (
 // Probes lists the coverage probes: rare situations that node reports through its Host, injected faults, and unusual responses. A
 // sweep reports the probes that no seed reached.
 var Probes = slices.Concat(probeNames(replica.Probes[:]), queue.Probes[:], probeNames(slices.Concat(
-	responseProbes, faultProbes(), check.Probes, slices.Sorted(maps.Keys(workloadProbes)),
+	responseProbes, lists.Map(faultKinds, (*faultKind).probe), check.Probes, slices.Sorted(maps.Keys(workloadProbes)),
 )), overlapProbes())
 
 func probeNames(probes []replica.Probe) []string {
@@ -45,10 +45,6 @@ const (
 	probePollServed    replica.Probe = "long poll: given messages"
 	probePollEmpty     replica.Probe = "long poll: empty"
 )
-
-func faultProbes() (probes []replica.Probe) {
-	return append(probes, lists.Map(faultKinds, (*faultKind).probe)...)
-}
 
 // probe counts a hit of a coverage probe.
 func (w *World) probe(name replica.Probe) { w.probes[name]++ }

@@ -121,8 +121,8 @@ var pairsByProbe = func() map[string]Pair {
 }()
 
 // overlapProbes returns the probes of the possible pairs.
-func overlapProbes() (probes []string) {
-	return append(probes, lists.Map(lists.Filter(Pairs(), func(p Pair) bool { return p.Impossible() == "" }), Pair.Probe)...)
+func overlapProbes() []string {
+	return lists.Map(lists.Filter(Pairs(), func(p Pair) bool { return p.Impossible() == "" }), Pair.Probe)
 }
 
 // overlaps returns the pairs of activities whose probes were hit.

@@ -152,8 +152,8 @@ type faults struct {
 }
 
 func newFaults(w *World) *faults {
-	f := &faults{world: w, plan: w.plan.faults, random: engine.NewRandom(w.plan.environment(), "faults")}
-	f.triggers.random = engine.NewRandom(w.plan.environment(), "ambushes")
+	f := &faults{world: w, plan: w.plan.faults, random: w.stream("faults")}
+	f.triggers.random = w.stream("ambushes")
 	if w.plan.Script != nil {
 		f.events = w.plan.Script.Faults
 	}
@@ -292,7 +292,7 @@ func (f *faults) victim(e FaultEvent) *process { return f.world.machine(e.Node) 
 // heal ends all faults of the selected nodes and of the links between them. No new fault starts afterwards.
 func (f *faults) heal(nodes func(i int) bool) {
 	w := f.world
-	r := engine.NewRandom(w.plan.environment(), "heal")
+	r := w.stream("heal")
 	f.stopped = true
 	f.wrongClock = nil
 	f.rolledBack = nil

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"sqsd/model/lists"
 	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
@@ -194,9 +195,7 @@ func (c *client) queueIn(shard int, names []string) string {
 		return copied
 	}
 
-	here := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-		return w.ownerOf(name) != shard
-	})
+	here := lists.Filter(names, func(name string) bool { return w.ownerOf(name) == shard })
 	if len(here) == 0 {
 		return c.queueName()
 	}

@@ -288,8 +288,7 @@ var faultLogDamage = &faultKind{
 		}
 
 		f.happens(e)
-		p.crash("log damaged")
-		f.restart(p, e.Duration)
+		p.crashFor(e.Duration, "log damaged")
 		p.disk.DamageLog(e.damage)
 		if p.disk.LogError() == nil {
 			p.loss = nil

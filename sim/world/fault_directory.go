@@ -188,9 +188,7 @@ func checkLegacyMetadata(p *process) {
 	}
 
 	c := &p.world.plan.cluster
-	if err := resolve(c.first()); err != nil {
-		engine.Violate(model.Durable, "", "node %d would reject its intact metadata after an upgrade: %v", p.id, err)
-	}
+	engine.NoError(resolve(c.first()), model.Durable, "node %d would reject its intact metadata after an upgrade", p.id)
 	if resolve(c.shards+1) == nil {
 		engine.Violate(model.NoSilentCorruption, "", "node %d would accept metadata with %d shards after an upgrade, but its data has %d",
 			p.id, c.shards+1, c.first())

@@ -202,9 +202,8 @@ func (d directory) KeepDiverged(shard topology.ShardID, _ uint64, write func(io.
 	if err := write(&file); err != nil {
 		return err
 	}
-	if _, err := readBackup(file.Bytes()); err != nil {
-		engine.Violate(model.NoSilentCorruption, "", "cannot read the saved replica of %v: %v", model.Shard(shard), err)
-	}
+	_, err := readBackup(file.Bytes())
+	engine.NoError(err, model.NoSilentCorruption, "cannot read the saved replica of %v", model.Shard(shard))
 	d.world.faults.divergence.saved = true
 	d.world.probe(probeDivergedSaved)
 	return nil

@@ -60,13 +60,8 @@ var faultBridge = &faultKind{
 var faultClog = &faultKind{
 	name: "clog", about: "a link delays all frames",
 	fields: []string{"to", "for"}, betweenNodes: true, disconnects: true,
-	draw: drawPeer,
-	inject: func(f *faults, e FaultEvent) {
-		if e.Peer != e.Node {
-			f.happens(e)
-		}
-		f.world.network.clog(int(e.Node)-1, int(e.Peer)-1, f.world.Now()+e.Duration)
-	},
+	draw:   drawPeer,
+	inject: impairing((*network).clog),
 }
 
 var faultFlap = &faultKind{
@@ -101,13 +96,8 @@ var faultFlap = &faultKind{
 var faultSlowLink = &faultKind{
 	name: "slow link", about: "a link is ten times slower",
 	fields: []string{"to", "for"}, betweenNodes: true, disconnects: true,
-	draw: drawPeer,
-	inject: func(f *faults, e FaultEvent) {
-		if e.Peer != e.Node {
-			f.happens(e)
-		}
-		f.world.network.slow(int(e.Node)-1, int(e.Peer)-1, f.world.Now()+e.Duration)
-	},
+	draw:   drawPeer,
+	inject: impairing((*network).slow),
 }
 
 // strangeVersion begins frames of a version that no node knows. strangeKind follows the version in frames of an unknown kind.
@@ -165,6 +155,16 @@ func (f *faults) side(e FaultEvent) []bool {
 		side[id-1] = true
 	}
 	return side
+}
+
+// impairing injects a fault of the link from the victim to its peer.
+func impairing(impair func(n *network, from, to int, until time.Duration)) func(*faults, FaultEvent) {
+	return func(f *faults, e FaultEvent) {
+		if e.Peer != e.Node {
+			f.happens(e)
+		}
+		impair(f.world.network, int(e.Node)-1, int(e.Peer)-1, f.world.Now()+e.Duration)
+	}
 }
 
 // dropping injects a partition in which a link drops frames depending on which of its ends are on the victim's side.

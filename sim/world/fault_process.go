@@ -21,8 +21,7 @@ var faultCrash = &faultKind{
 		if p.alive {
 			f.happens(e)
 		}
-		p.crash("fault")
-		f.restart(p, e.Duration)
+		p.crashFor(e.Duration, "fault")
 	},
 }
 
@@ -48,8 +47,7 @@ func (f *faults) end(p *process, boot uint64, e FaultEvent) {
 		case f.rolledBack != nil:
 			f.end(p, boot, e)
 		default:
-			p.crash("stopped")
-			f.restart(p, e.Duration)
+			p.crashFor(e.Duration, "stopped")
 		}
 	})
 }
@@ -94,8 +92,7 @@ var faultPowerLoss = &faultKind{
 		}
 
 		for i, p := range f.world.processes {
-			p.crash("power loss")
-			f.restart(p, e.Times[i])
+			p.crashFor(e.Times[i], "power loss")
 		}
 	},
 }
@@ -156,6 +153,12 @@ func (e *FaultEvent) checkTimes(want string) error {
 		return fmt.Errorf("want an odd number of times: %s", want)
 	}
 	return nil
+}
+
+// crashFor crashes a node, and restarts it after a while.
+func (p *process) crashFor(down time.Duration, why string) {
+	p.crash(why)
+	p.world.faults.restart(p, down)
 }
 
 // restart starts a node after a while, if it is still down.

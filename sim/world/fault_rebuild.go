@@ -85,7 +85,7 @@ func (p *process) search() daemon.Search {
 func (f *faults) rebuildBootstrapMembers(e FaultEvent) {
 	const partitionPercent, crashPercent = 30, 40
 	w := f.world
-	r := engine.NewRandom(w.plan.environment(), "rebuild")
+	r := w.stream("rebuild")
 	members := w.processes[:w.plan.cluster.nodes]
 	others := outgrowBootstrapMembers(w)
 	if others == nil {
@@ -130,8 +130,7 @@ func (f *faults) rebuildBootstrapMembers(e FaultEvent) {
 
 	if p := oneOf(r, members...); r.Chance(crashPercent) {
 		w.Until(w.Now()+r.Spread(300*time.Millisecond), nil)
-		p.crash("during its bootstrap")
-		f.restart(p, r.Spread(time.Second))
+		p.crashFor(r.Spread(time.Second), "during its bootstrap")
 	}
 
 	w.operator.awaitEnd(func() string {
@@ -180,8 +179,7 @@ func (f *faults) interrupt(nodes []*process, r engine.Random) {
 	for _, p := range nodes {
 		switch kind {
 		case faultCrash:
-			p.crash("while others are rebuilt")
-			f.restart(p, r.Duration(briefOutage/2, briefOutage))
+			p.crashFor(r.Duration(briefOutage/2, briefOutage), "while others are rebuilt")
 		case faultPause:
 			p.pause(r.Duration(briefOutage, longSilence))
 		}
@@ -237,8 +235,7 @@ func (b *bootstraps) noteID(p *process, id cluster.ID) {
 // awaitSecond waits until rebuilt machines that are partitioned bootstrap a cluster. They cannot tell their situation from a first
 // installation, which must not need an operator.
 func (b *bootstraps) awaitSecond() {
-	if w := b.world; !w.Until(w.Now()+longSilence+recoveryTime, func() bool { return b.second != cluster.ID{} }) {
-		engine.Violate(model.Live, "", "bootstrap members on empty disks did not bootstrap, although no cluster responded")
-	}
+	b.world.expectWithin(longSilence+recoveryTime, func() bool { return b.second != cluster.ID{} },
+		"bootstrap members on empty disks did not bootstrap, although no cluster responded")
 	b.second = cluster.ID{}
 }

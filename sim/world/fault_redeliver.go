@@ -35,8 +35,7 @@ var faultRedeliver = &faultKind{
 			happens()
 		}
 
-		p.crash("echo")
-		f.restart(p, e.Duration)
+		p.crashFor(e.Duration, "echo")
 
 		f.at(f.world.Now()+e.Duration+e.Delay, func() {
 			if p.boot != boot+1 || f.rolledBack != nil || p.metadata.Node != id {

@@ -95,8 +95,7 @@ func (f *faults) rollBack(e FaultEvent, c *diskCopy, tries int) {
 func (f *faults) startTwice(p *process, soon time.Duration) {
 	f.at(f.world.Now()+soon+20*time.Millisecond, func() {
 		if p.alive && p.failure == nil {
-			p.crash("stopped before its first handshake")
-			f.restart(p, 10*time.Millisecond)
+			p.crashFor(10*time.Millisecond, "stopped before its first handshake")
 		}
 	})
 }
@@ -137,11 +136,11 @@ func (p *process) isHealthy() bool {
 func (f *faults) allFollow() bool {
 	w := f.world
 	for g := range w.shards() {
-		id := w.seen.Leaders.Latest[g]
-		if id == 0 || !w.machine(id).leads(g) {
+		leader := w.leaderOf(g)
+		if leader == nil {
 			return false
 		}
-		term := w.machine(id).status(g).Term
+		term := leader.status(g).Term
 		if slices.ContainsFunc(w.cluster(), func(p *process) bool { return p.open && p.status(g).Term != term }) {
 			return false
 		}

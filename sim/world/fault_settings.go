@@ -108,8 +108,7 @@ func misconfiguration(name, what string, fixed mistakes) *faultKind {
 				p.settings.mistakes |= wrongSizeLimit // otherwise each node may run with its own values, and the model has only one set
 			}
 
-			p.crash("restarts with " + what)
-			f.restart(p, 0)
+			p.crashFor(0, "restarts with "+what)
 			f.at(f.world.Now()+e.Duration, func() { f.correctSettings(p) })
 		},
 	}
@@ -140,8 +139,7 @@ func (f *faults) correctSettings(p *process) {
 	}
 	p.settings.mistakes = 0
 	if p.alive {
-		p.crash("restarts with the right settings")
-		f.restart(p, 0)
+		p.crashFor(0, "restarts with the right settings")
 	}
 }
 
@@ -159,9 +157,7 @@ func checkOutvotedIsReady(e readiness) {
 	if e.err == nil || !p.open || !p.hasMistake(allMistakes) || p.hasMistake(noKeys) || !p.daemon.Settings.View().Confirmed {
 		return
 	}
-	if err := p.daemon.Settings.Ready(); err != nil {
-		engine.Violate(model.Live, "", "node %d blocks a rollout of its new settings: %v", p.id, err)
-	}
+	engine.NoError(p.daemon.Settings.Ready(), model.Live, "node %d blocks a rollout of its new settings", p.id)
 }
 
 // rightSettings returns the right settings. The simulator has no files, so keys and profiles are only names.

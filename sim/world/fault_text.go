@@ -125,17 +125,6 @@ func parseFault(words []string) (e FaultEvent, err error) {
 	return e, parseSettings(e.settings(), words)
 }
 
-// checkFaults rejects faults that are invalid in the plan.
-func checkFaults(events []FaultEvent, p *Plan) error {
-	for i := range events {
-		e := &events[i]
-		if err := e.check(p); err != nil {
-			return lineError{fmt.Errorf("%s %s at %v: %w", e.class(), e.Kind.word(), e.At, err), e.lineKey()}
-		}
-	}
-	return nil
-}
-
 // check rejects a fault that is invalid for the cluster.
 func (e *FaultEvent) check(p *Plan) error {
 	for _, id := range append([]topology.NodeID{e.Node, e.Peer}, e.Side...) {

@@ -116,7 +116,7 @@ func (h *hooks) startHolds() {
 	h.heldOps = map[*operation]bool{}
 	h.sites = map[callStack]site{}
 	h.timesHeld = map[site]int{}
-	h.provoking = engine.NewRandom(w.plan.environment(), "conflicts")
+	h.provoking = w.stream("conflicts")
 	h.nextHold = engine.Forever
 	if !w.plan.faultFree && slices.ContainsFunc(taskHolds, func(k hookKind) bool { return h.enabled[k.point] != nil }) {
 		h.nextHold = time.Second

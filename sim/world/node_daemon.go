@@ -139,8 +139,7 @@ func (p *process) stopAfterFailure() {
 		p.upgradeAfter(err)
 	case p.sawDeviceError && (errors.Is(err, disk.ErrIO) || errors.Is(err, disk.ErrNoSpace)),
 		p.hasVanished() && errors.Is(err, daemon.ErrFilesLost):
-		p.crash(err.Error())
-		w.faults.restart(p, p.disk.RepairTime)
+		p.crashFor(p.disk.RepairTime, err.Error())
 	case p.isRejectedJoin(err):
 		w.faults.correctSettings(p)
 	case errors.Is(err, errStart):
@@ -180,8 +179,7 @@ func (p *process) rejoin(reason error) {
 			engine.Violate(model.Live, "", "node %d cannot rejoin: %v", p.id, err)
 		}
 		p.after(0, func() {
-			p.crash("restarts to rejoin")
-			w.faults.restart(p, 10*time.Millisecond)
+			p.crashFor(10*time.Millisecond, "restarts to rejoin")
 		})
 	})
 }

@@ -63,7 +63,7 @@ type memberTask struct {
 
 func newOperator(w *World) *operator {
 	return &operator{
-		world: w, random: engine.NewRandom(w.plan.environment(), "operator"), scenarios: engine.NewRandom(w.plan.environment(), "drills"),
+		world: w, random: w.stream("operator"), scenarios: w.stream("drills"),
 		undrains: map[*process]int{}, undrainedAt: map[*process]time.Duration{}, failingQuery: map[*process]int{},
 	}
 }

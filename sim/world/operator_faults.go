@@ -5,7 +5,6 @@ import (
 
 	"sqsd/node/replica"
 	"sqsd/node/topology"
-	"sqsd/sim/internal/engine"
 )
 
 // Fault model of admin commands: in runs with admin scenarios, a command's own node, or any that it may ask, shuts down during the command.
@@ -20,7 +19,7 @@ const (
 func (o *operator) disturbCommands() {
 	const failingQueryPercent = 25
 	w := o.world
-	r := engine.NewRandom(w.plan.environment(), "command faults")
+	r := w.stream("command faults")
 	untilStop := r.IntN(20)
 	queries := oneOf(r, 0, 4)
 	o.began.Subscribe(func(at *process) {

@@ -216,7 +216,13 @@ func (s *Script) check(p *Plan) error {
 		}
 		earlier[step.Number] = true
 	}
-	return checkFaults(s.Faults, p)
+
+	for _, e := range s.Faults {
+		if err := e.check(p); err != nil {
+			return lineError{fmt.Errorf("%s %s at %v: %w", e.class(), e.Kind.word(), e.At, err), e.lineKey()}
+		}
+	}
+	return nil
 }
 
 func (s *Step) check(p *Plan, earlier map[int]bool) error {

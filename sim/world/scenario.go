@@ -32,11 +32,6 @@ func sendRequest(queue, body string) wire.Request {
 	return &wire.SendMessageRequest{QueueRef: refTo(queue), NewMessage: wire.NewMessage{MessageBody: body}}
 }
 
-// redriveAtOnce returns a redrive policy that allows one receive.
-func redriveAtOnce(target string) string {
-	return wire.RedrivePolicy{TargetARN: arnOf(target), MaxReceiveCount: 1}.String()
-}
-
 // cutPower crashes some machines.
 func cutPower(machines []*process) {
 	for _, p := range machines {

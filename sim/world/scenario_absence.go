@@ -70,7 +70,7 @@ func (t *failoverScenario) missWrites(leader *process, shard int) bool {
 	}
 
 	w := t.world
-	r := engine.NewRandom(w.plan.environment(), "absence")
+	r := w.stream("absence")
 
 	followers := slices.DeleteFunc(w.having(shard), func(p *process) bool { return p == leader })
 	a := &absenceScenario{failoverScenario: t, shard: shard, leader: leader, absent: oneOf(r, followers...), longestPause: slowCopy / 4}

@@ -80,9 +80,7 @@ func (a *absenceScenario) overflowDisk(r engine.Random) {
 			a.absent.id, a.fills, model.Shard(a.shard))
 	}
 
-	a.absent.diskLimit.capacity = 0
-	a.unthrottle()
-	a.awaitSnapshotResumed("the growth of its disk")
+	a.resumeSnapshot("the growth of its disk")
 	p.start()
 	if w.Until(w.Now()+settling, func() bool { return !w.seen.Members.Of[a.shard].Has(member) }) {
 		engine.Violate(model.Live, "", "node %d gave up its replica of %v after it had caught up", a.absent.id, model.Shard(a.shard))
@@ -99,11 +97,15 @@ func (a *absenceScenario) returnWithLowDisk() {
 	a.awaitCaughtUp("of its return with a low disk", catchingUp)
 }
 
-// awaitSnapshotResumed allows the follower the longest retransmission timeout and a failover to store chunks again.
-func (a *absenceScenario) awaitSnapshotResumed(after string) {
+// resumeSnapshot lifts the disk's limit and the throttle. It allows the follower the longest retransmission timeout and a failover to store
+// chunks again.
+func (a *absenceScenario) resumeSnapshot(after string) {
 	w := a.world
+	a.absent.diskLimit.capacity = 0
+	a.unthrottle()
+
 	before := a.chunks
-	if limit := 30*w.plan.cluster.tick + w.plan.failover(); !w.Until(w.Now()+limit, func() bool { return a.chunks > before }) {
+	if limit := retransmitTicks*w.plan.cluster.tick + w.plan.failover(); !w.Until(w.Now()+limit, func() bool { return a.chunks > before }) {
 		w.timeOutScenario("node %d receives no snapshot of %v, %v after %s", a.absent.id, model.Shard(a.shard), limit, after)
 	}
 	a.awaitCaughtUp("of "+after, catchingUp)

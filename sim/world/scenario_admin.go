@@ -33,7 +33,7 @@ func (o *operator) startScenarios() {
 		return
 	}
 
-	r := engine.NewRandom(w.plan.environment(), "drill steps")
+	r := w.stream("drill steps")
 	beginCondition := func(percent int, p *process) {
 		if !w.isFaultFree() && w.Now() >= w.faults.exclusiveUntil && r.Chance(percent) {
 			w.faults.begin(o.drawCondition(r, p.id))

@@ -6,7 +6,6 @@ import (
 
 	"sqsd/model"
 	"sqsd/node/codec"
-	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
 )
@@ -26,7 +25,7 @@ func runClockScenarios(w *World) {
 
 	runSoleVoterScenario(w)
 	log := w.scenarioLog()
-	r := engine.NewRandom(w.plan.environment(), "minority of clocks")
+	r := w.stream("minority of clocks")
 	if !w.plan.scenarios {
 		return
 	}

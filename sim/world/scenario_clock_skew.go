@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"sqsd/node/replica"
-	"sqsd/sim/internal/engine"
 )
 
 // Without NTP, all clocks drift apart by seconds. That is no fault, and excuses nothing: the cluster must keep serving, also if it restarts
@@ -17,7 +16,7 @@ const probeOrdinarySkew replica.Probe = "ordinary: all clocks are seconds apart"
 func (t *failoverScenario) skewAllClocks(leader *process) bool {
 	const scenarioPercent = 15
 	w := t.world
-	r := engine.NewRandom(w.plan.environment(), "ordinary skew")
+	r := w.stream("ordinary skew")
 	if !w.plan.scenarios || !r.Chance(scenarioPercent) {
 		return false
 	}
@@ -46,8 +45,7 @@ func (t *failoverScenario) skewAllClocks(leader *process) bool {
 // awaitWrites requires each waiting node to serve a write within a limit after t.faultAt.
 func (t *failoverScenario) awaitWrites(limit time.Duration) {
 	w := t.world
-	t.keepAsking()
-	if !w.Until(t.faultAt+limit, func() bool { return len(t.waiting) == 0 }) {
+	if !t.servesAllBy(t.faultAt + limit) {
 		w.timeOutScenario("node %d serves no write while the clocks are only seconds apart", t.waiting[0].id)
 	}
 	w.clients.awaitResponses()

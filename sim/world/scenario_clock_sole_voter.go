@@ -27,7 +27,7 @@ func runSoleVoterScenario(w *World) {
 		wrongAgainPercent          = 50
 	)
 
-	r := engine.NewRandom(w.plan.environment(), "sole voter")
+	r := w.stream("sole voter")
 	if !w.plan.scenarios {
 		return
 	}

@@ -8,7 +8,6 @@ import (
 	"sqsd/model/lists"
 	"sqsd/node/control/membership"
 	"sqsd/node/replica"
-	"sqsd/sim/internal/engine"
 )
 
 // During faults the operator tolerates the failure of most commands, so one that always failed would satisfy its postcondition. In a
@@ -20,7 +19,7 @@ const probeOneWilling replica.Probe = "scenario: all nodes but one are drained"
 
 func checkCommandsSucceed(w *World) {
 	const failedQueryPercent = 50
-	r := engine.NewRandom(w.plan.environment(), "commands at rest")
+	r := w.stream("commands at rest")
 	if !w.plan.scenarios {
 		return
 	}

@@ -18,7 +18,7 @@ func (t *failoverScenario) degrade(leader *process, shard int) bool {
 	const degradePercent = 30
 	const wrongClockPercent = 20
 	w := t.world
-	r := engine.NewRandom(w.plan.environment(), "degraded")
+	r := w.stream("degraded")
 	if !r.Chance(degradePercent) {
 		return w.plan.scenarios && r.Chance(wrongClockPercent) && t.bootWithWrongClock(leader, r)
 	}
@@ -38,8 +38,7 @@ func (t *failoverScenario) degrade(leader *process, shard int) bool {
 
 	w.Until(w.Now()+w.noticeTime()+w.plan.failover(), nil)
 	t.send(t.waiting[0])
-	t.keepAsking()
-	if !w.Until(w.Now()+2*w.plan.failover(), func() bool { return len(t.waiting) == 0 }) {
+	if !t.servesAllBy(w.Now() + 2*w.plan.failover()) {
 		w.timeOutScenario("%v serves no write through node %d, %v into the only fault (%s)", model.Shard(shard), t.waiting[0].id,
 			(w.Now() - e.At).Round(time.Millisecond), e.text())
 	}
@@ -66,8 +65,7 @@ func (t *failoverScenario) bootWithWrongClock(wrong *process, r engine.Random) b
 	w.Until(w.Now()+w.plan.electionRound(), nil)
 	late.start()
 
-	t.keepAsking()
-	if !w.Until(w.Now()+recoveryTime, func() bool { return len(t.waiting) == 0 }) {
+	if !t.servesAllBy(w.Now() + recoveryTime) {
 		engine.Violate(model.OneBadNode, "", "node %d serves no write, although only the clock of node %d is wrong", t.waiting[0].id, wrong.id)
 	}
 	w.clients.awaitResponses()
@@ -101,7 +99,7 @@ const probeOneLinkCut replica.Probe = "scenario: one link between voters is cut"
 func (t *failoverScenario) cutOneLink(voters []*process) bool {
 	const scenarioPercent = 25
 	w := t.world
-	r := engine.NewRandom(w.plan.environment(), "one link")
+	r := w.stream("one link")
 	if !w.plan.scenarios || !r.Chance(scenarioPercent) {
 		return false
 	}

@@ -6,7 +6,6 @@ import (
 
 	"sqsd/model"
 	"sqsd/model/lists"
-	"sqsd/sim/internal/engine"
 	"sqsd/wire"
 )
 
@@ -39,7 +38,7 @@ type failoverScenario struct {
 func (p *Plan) hasFailoverPhase() bool { return p.timesFailover && !p.faultFree && !p.hasLoad() }
 
 func failoverPhase(w *World) {
-	r := engine.NewRandom(w.plan.environment(), "failover")
+	r := w.stream("failover")
 	shard := r.IntN(w.shards())
 	idle := r.Chance(50)
 	voters := w.having(shard)
@@ -137,6 +136,12 @@ func (p *Plan) failoverLimit(kind *faultKind, idle bool, splitVotes int) time.Du
 		}
 	}
 	return limit
+}
+
+// servesAllBy keeps asking the waiting nodes, and reports whether each has served a write by a deadline.
+func (t *failoverScenario) servesAllBy(deadline time.Duration) bool {
+	t.keepAsking()
+	return t.world.Until(deadline, func() bool { return len(t.waiting) == 0 })
 }
 
 // keepAsking sends a write to each waiting node at every tick, without waiting for responses.

@@ -13,7 +13,6 @@ import (
 	"sqsd/node/topology"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
-	"sqsd/sim/internal/simdisk"
 )
 
 // If a quorum forgets committed entries, no guarantee holds for them, but the replica that still has them must not acknowledge the new
@@ -29,7 +28,7 @@ const (
 func (t *failoverScenario) forkLog(p *process, shard int) bool {
 	w := p.world
 	id := topology.ShardID(shard)
-	r := engine.NewRandom(w.plan.environment(), "fork")
+	r := w.stream("fork")
 	const truncatePercent, returnPercent, rejoinPercent, oneLeaderPercent = 40, 10, 12, 50
 	truncates := w.plan.cluster.checkpoint <= 1000 && w.plan.cluster.keep <= 3 && r.Chance(truncatePercent)
 	returns := truncates || r.Chance(returnPercent)
@@ -89,17 +88,12 @@ func (t *failoverScenario) forkLog(p *process, shard int) bool {
 // is no state to corrupt. With commitLags, its log shows the entries after common as uncommitted.
 func (p *process) rejoinForked(common replica.Status, commitLags bool) bool {
 	w := p.world
-	corruption := simdisk.NewCorruption(p.disk.State.Visible, 0, 1000)
-	if corruption == nil {
+	if !p.corruptState() {
 		return false
 	}
 	if commitLags {
 		p.forgetCommit(common)
 	}
-
-	corruption.Lasting = true
-	p.disk.State.Corruption = corruption
-	p.loss = &dataLoss{expected: disk.ErrCorrupt, abandoned: true}
 
 	p.start()
 	w.operator.awaitEnd(func() string {

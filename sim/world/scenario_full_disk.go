@@ -94,9 +94,7 @@ func (a *absenceScenario) fillDiskDuringSnapshot() {
 	}
 
 	p.fillDiskBriefly(r)
-	a.absent.diskLimit.capacity = 0
-	a.unthrottle()
-	a.awaitSnapshotResumed("a briefly full disk")
+	a.resumeSnapshot("a briefly full disk")
 	stop()
 
 	if !w.seen.Members.Of[a.shard].Has(member) {

@@ -54,7 +54,7 @@ type importScenario struct {
 }
 
 func newImportScenario(w *World) *importScenario {
-	r := engine.NewRandom(w.plan.environment(), "import trial")
+	r := w.stream("import trial")
 	t := &importScenario{importJob: importJob{world: w, prefix: fileQueue, began: w.Now()}, random: r}
 	t.lines = [][]byte{
 		backupLine("archive", backup.Header{Format: 1, ID: fileQueue, Account: account, Region: region}),

@@ -24,7 +24,7 @@ func degradeLinks(leader *process, shard int) bool {
 	)
 
 	w := leader.world
-	r := engine.NewRandom(w.plan.environment(), "degraded links")
+	r := w.stream("degraded links")
 	followers := slices.DeleteFunc(w.having(shard), func(p *process) bool { return p == leader })
 	switch {
 	case !w.plan.scenarios || w.plan.hasFarLinks() || w.plan.link.Bandwidth > 0:

@@ -26,7 +26,7 @@ func omitFlags(own *nodesettings.Local) {
 
 func runOmittedFlagsScenario(w *World) {
 	const percent = 25
-	if !w.plan.scenarios || w.plan.hasFailoverPhase() || !engine.NewRandom(w.plan.environment(), "omitted flags").Chance(percent) {
+	if !w.plan.scenarios || w.plan.hasFailoverPhase() || !w.stream("omitted flags").Chance(percent) {
 		return
 	}
 

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"sqsd/node/replica"
-	"sqsd/sim/internal/engine"
 )
 
 // A node must rejoin if its state is corrupt, or if its own data fills its disk and the cluster's data has shrunk ("Full disks" in
@@ -25,7 +24,7 @@ const (
 func forceRejoin(w *World) {
 	const scenarioPercent = 25
 	const fullDiskPercent = 60
-	r := engine.NewRandom(w.plan.environment(), "full disk")
+	r := w.stream("full disk")
 	switch p := oneOf(r, w.cluster()...); {
 	case !w.plan.scenarios || !r.Chance(scenarioPercent) || w.plan.cluster.moving > 0 || !w.operator.isRedundant() || p.quarantine != nil:
 	case r.Chance(fullDiskPercent) && p.messages() > 0:
@@ -33,7 +32,7 @@ func forceRejoin(w *World) {
 		w.deletion.of = p
 		w.injectUnscripted(FaultEvent{Kind: faultLowSpace, Node: p.id, Full: true, Duration: longest})
 		w.on.drained.Subscribe(func(struct{}) { awaitSpace(w, p) })
-	case p.loss == nil && w.disaster.strikes == 0 && p.corruptState():
+	case p.loss == nil && w.disaster.strikes == 0 && p.open && p.corruptState():
 		w.on.drained.Subscribe(func(struct{}) {
 			awaitRejoined(w)
 			w.probe(probeRejoinedCorrupt)

@@ -7,7 +7,6 @@ import (
 	"sqsd/model/lists"
 	"sqsd/node/replica"
 	"sqsd/node/topology"
-	"sqsd/sim/internal/engine"
 )
 
 // Some runs end with a rollout under writes that is driven only by the signal of Kubernetes or systemd. It must never stop a node before
@@ -40,7 +39,7 @@ func (t *failoverScenario) rollOut(shard int) bool {
 	w := t.world
 	placement := w.plan.cluster.placement
 	mayBeReplaced := placement.replicas > 0 && placement.replaceAfter < slowCopy
-	r := engine.NewRandom(w.plan.environment(), "rollout")
+	r := w.stream("rollout")
 	if !w.plan.scenarios || !r.Chance(scenarioPercent) || mayBeReplaced || !w.operator.isRedundant() {
 		return false
 	}

@@ -35,7 +35,7 @@ func runStaleFilesScenario(w *World) {
 		return
 	}
 
-	engine.NewRandom(w.plan.environment(), "stale files").Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	w.stream("stale files").Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 	stale, minority := nodes[0], nodes[:(len(nodes)-1)/2]
 	stale.editFiles(oldFiles)
 	if w.Until(w.Now()+time.Second, func() bool { return stale.daemon.Settings.View().IsQueueFileAgreed() }) {

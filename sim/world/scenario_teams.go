@@ -135,8 +135,7 @@ func (s *teamsScenario) failMessages(n int) {
 	s.pause()
 	op := s.accept(&wire.GetQueueAttributesRequest{QueueRef: refTo(s.deadLetters), AttributeNames: []string{"All"}})
 	if r, ok := op.Response.(*wire.GetQueueAttributesResponse); ok {
-		count, _ := r.Attributes.Get(wire.AttrMessages)
-		s.isInDoubt = s.isInDoubt || count != strconv.Itoa(n)
+		s.isInDoubt = s.isInDoubt || inspect.Attribute(r.Attributes, wire.AttrMessages) != strconv.Itoa(n)
 	}
 }
 

@@ -3,7 +3,6 @@ package world
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -200,9 +199,7 @@ func (t *timeline) count() int { return t.nodes[0].count("q") }
 
 func (n *timelineNode) count(queue string) int {
 	resp := n.call(&wire.GetQueueAttributesRequest{QueueRef: wire.QueueRef{Name: queue}}).Response
-	text, _ := resp.(*wire.GetQueueAttributesResponse).Attributes.Get(wire.AttrMessages)
-	count, _ := strconv.Atoi(text)
-	return count
+	return int(inspect.Number(resp.(*wire.GetQueueAttributesResponse).Attributes, wire.AttrMessages))
 }
 
 // checkKept counts the messages, which expire in the order of their sends. Clock errors below a minute are not compensated.

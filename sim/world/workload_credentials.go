@@ -100,7 +100,7 @@ func (e *credentialsEdit) start(w *World) {
 
 	e.files = map[*process]fileVersion{}
 	e.checked = map[*process]*nodesettings.View{}
-	r := engine.NewRandom(w.plan.environment(), "credentials edit")
+	r := w.stream("credentials edit")
 	for _, p := range w.processes {
 		for _, version := range []fileVersion{draftFile, finalFile} {
 			w.After(r.Duration(0, w.plan.Chaos), func() {
@@ -184,9 +184,7 @@ func awaitVotes(w *World) {
 				voters, _ := p.daemon.Members.Electorate()
 				return slices.Contains(voters, q.metadata.Node)
 			}
-			if !w.Until(deadline, counts) {
-				engine.Violate(model.Live, "", "node %d gives node %d no vote on settings, %v after all were ready", p.id, q.id, recoveryTime)
-			}
+			w.expectWithin(deadline-w.Now(), counts, "node %d gives node %d no vote on settings, %v after all were ready", p.id, q.id, recoveryTime)
 		}
 	}
 }

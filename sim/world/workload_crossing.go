@@ -117,14 +117,13 @@ func (c *client) crossShards() bool {
 
 // deadLetter returns the requests that make a new message a dead letter. If it is to be rejected, its target is deleted meanwhile.
 func (c *client) deadLetter(source, target string, rejected bool) []wire.Request {
-	policy := wire.RedrivePolicy{TargetARN: arnOf(target), MaxReceiveCount: 1}
 	receive := func() wire.Request {
 		return &wire.ReceiveMessageRequest{
 			QueueRef: refTo(source), MaxNumberOfMessages: wire.Int(10), VisibilityTimeout: wire.Int(0), WaitTimeSeconds: wire.Int(0),
 		}
 	}
 	requests := []wire.Request{
-		&wire.SetQueueAttributesRequest{QueueRef: refTo(source), Attributes: wire.Pairs{}.With(wire.AttrRedrivePolicy, policy.String())},
+		setAttribute(source, wire.AttrRedrivePolicy, redriveAtOnce(target)),
 		&wire.SendMessageRequest{QueueRef: refTo(source), NewMessage: c.newMessage(source)},
 		receive(),
 	}

@@ -150,7 +150,7 @@ func (d *disaster) strike(e FaultEvent) {
 		p := w.machine(machine)
 		d.ids = append(d.ids, p.metadata.Node)
 		d.lost = lists.AppendNew(d.lost, p)
-		if i > 0 || !e.State || !p.corruptState() {
+		if i > 0 || !e.State || !p.open || !p.corruptState() {
 			p.retire("lost in a disaster")
 		} else {
 			w.probe(probeCorruptInDisaster)
@@ -163,16 +163,19 @@ func (d *disaster) strike(e FaultEvent) {
 	d.respond()
 }
 
-// corruptState makes the whole state store of a running node unreadable, and reports whether that was possible.
+// corruptState makes the whole state store unreadable, and reports whether it has any content. A running node stops.
 func (p *process) corruptState() bool {
 	corruption := simdisk.NewCorruption(p.disk.State.Visible, 0, 1000)
-	if !p.open || corruption == nil {
+	if corruption == nil {
 		return false
 	}
+
 	corruption.Lasting = true
 	p.disk.State.Corruption = corruption
 	p.loss = &dataLoss{expected: disk.ErrCorrupt, abandoned: true}
-	p.takeOut()
+	if p.open {
+		p.takeOut()
+	}
 	return true
 }
 

@@ -212,7 +212,7 @@ func newShardRestore(since time.Duration) *shardRestore {
 }
 
 func newRestores(w *World) *restores {
-	r := &restores{world: w, random: engine.NewRandom(w.plan.environment(), "restores"), waits: map[topology.ShardID]*shardRestore{}}
+	r := &restores{world: w, random: w.stream("restores"), waits: map[topology.ShardID]*shardRestore{}}
 	w.on.Committed.Subscribe(r.follow)
 	w.on.Committed.Subscribe(r.followSubscriptions)
 	return r

@@ -92,11 +92,9 @@ func (v *verdicts) surveyWithin(d time.Duration) {
 
 // finish waits until a node reports only problems that need an operator.
 func (v *verdicts) finish() {
-	w := v.world
-	if w.plan.surveys == 0 {
-		return
+	if w := v.world; w.plan.surveys > 0 {
+		w.operator.awaitEnd(v.awaitSurvey)
 	}
-	w.operator.awaitEnd(v.awaitSurvey)
 }
 
 // awaitSurvey runs a survey to its end, and describes a problem that the simulator cannot account for.

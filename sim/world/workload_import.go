@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -299,8 +298,7 @@ func (i *importJob) copyBackup(original []byte) {
 			if _, listed := retentions[q.Name]; listed || isImported(q.Name) { // both shards list a queue during its cutover
 				return nil
 			}
-			seconds, _ := strconv.Atoi(inspect.Attribute(q.Attributes, wire.AttrMessageRetentionPeriod))
-			retentions[q.Name] = wire.Time(seconds) * 1000
+			retentions[q.Name] = inspect.Seconds(q.Attributes, wire.AttrMessageRetentionPeriod)
 			end.Queues++
 			return write("queue", i.copyQueue(*q))
 		},

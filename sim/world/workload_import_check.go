@@ -3,7 +3,6 @@ package world
 import (
 	"bytes"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -47,8 +46,7 @@ func readImport(file []byte) (model.Backup, error) {
 
 	delays := map[string]wire.Time{}
 	for _, q := range content.Queues {
-		seconds, _ := strconv.Atoi(inspect.Attribute(q.Attributes, wire.AttrDelaySeconds))
-		delays[q.Name] = wire.Time(seconds) * 1000
+		delays[q.Name] = inspect.Seconds(q.Attributes, wire.AttrDelaySeconds)
 	}
 
 	rest := content.Messages
@@ -277,7 +275,7 @@ func (i *importJob) checkMessages(want model.BackupQueue, a *model.Backup, now w
 	w := i.world
 	elsewhere := func(m model.BackupMessage) bool { return m.Queue != want.Name }
 	got := slices.DeleteFunc(slices.Clone(a.Messages), elsewhere)
-	seconds, _ := strconv.Atoi(inspect.Attribute(want.Attributes, wire.AttrMessageRetentionPeriod))
+	period := inspect.Seconds(want.Attributes, wire.AttrMessageRetentionPeriod)
 	began := Epoch + wire.Time(i.began.Milliseconds())
 
 	for _, m := range i.content.Messages {
@@ -294,7 +292,7 @@ func (i *importJob) checkMessages(want model.BackupQueue, a *model.Backup, now w
 		case elsewhere(m):
 		case at == 0, at > 0 && mayHaveWaited:
 			got = slices.Delete(got, at, at+1)
-		case start+wire.Time(seconds)*1000 > now+wire.Time(w.faults.tolerance().Milliseconds()):
+		case start+period > now+wire.Time(w.faults.tolerance().Milliseconds()):
 			engine.Violate(model.Durable, want.Name, "imported message %s is missing from %s, or out of order", m.ID, a.Name)
 		}
 	}

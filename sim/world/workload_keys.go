@@ -87,7 +87,7 @@ func (l *keyRotation) checkDocument(p *process, u queue.Users) {
 
 func newKeyRotation(w *World) *keyRotation {
 	l := &keyRotation{
-		world: w, random: engine.NewRandom(w.plan.environment(), "keys"), applied: make([]keyPut, groupIDs),
+		world: w, random: w.stream("keys"), applied: make([]keyPut, groupIDs),
 		documents: map[uint64]string{0: ""}, wasValid: []uint64{0},
 	}
 

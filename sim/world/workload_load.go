@@ -225,8 +225,7 @@ func (b *burst) resources(c *client) (all []wire.Request) {
 	var redrive wire.Pairs
 	for _, name := range b.consumed()[1:] {
 		create(name, nil)
-		policy := wire.RedrivePolicy{TargetARN: arnOf(name), MaxReceiveCount: 1}
-		redrive = redrive.With(wire.AttrRedrivePolicy, policy.String())
+		redrive = redrive.With(wire.AttrRedrivePolicy, redriveAtOnce(name))
 	}
 	create(b.heavy[0], redrive)
 	create(b.light[0], nil)

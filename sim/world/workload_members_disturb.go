@@ -8,7 +8,6 @@ import (
 	"sqsd/model/lists"
 	"sqsd/node/replica"
 	"sqsd/node/topology"
-	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
 )
 
@@ -192,7 +191,7 @@ func crashDuringRebalance(f *faults, on *events) {
 	w := f.world
 	done := false
 	c := &w.plan.cluster.placement
-	r := engine.NewRandom(w.plan.environment(), "crash during a rebalance")
+	r := w.stream("crash during a rebalance")
 	on.MembersChanged.Subscribe(func(e event.Members) {
 		voters := e.After.Voters
 		switch {

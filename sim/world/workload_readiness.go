@@ -51,7 +51,7 @@ func newBalancer(w *World) *balancer {
 }
 
 func (b *balancer) start() {
-	r := engine.NewRandom(b.world.plan.environment(), "health checks")
+	r := b.world.stream("health checks")
 	for _, p := range b.world.processes {
 		b.world.After(r.Duration(0, checkEvery), func() { b.check(p) })
 	}

@@ -32,7 +32,7 @@ type readings struct {
 }
 
 func newReadings(w *World) *readings {
-	s := &readings{world: w, random: engine.NewRandom(w.plan.environment(), "readings")}
+	s := &readings{world: w, random: w.stream("readings")}
 	w.on.reporting.Subscribe(func(r *Report) { r.History.Readings = s.all })
 	return s
 }

@@ -41,7 +41,7 @@ var repairWorkload = workload{
 func repairPhase(w *World) {
 	w.Until(w.Now()+recoveryTime, func() bool { return w.backups.running == 0 }) // the barrier of one in progress would straddle this instant
 
-	r := engine.NewRandom(w.plan.environment(), "repairs")
+	r := w.stream("repairs")
 	for range offline.Repairs {
 		if sound := w.sound(); len(sound) > 0 && !membersChanged(w) { // a repair rejects a log in which members change
 			checkRepair(w, oneOf(r, sound...), r)
@@ -280,7 +280,7 @@ func checkNothingDestroyed(config replica.Config, log disk.Reader, old *holed, r
 // checkBusyRepairs repairs copies of states that were saved during the chaos, especially those with several messages in transfer. The
 // repair phase rarely sees one.
 func checkBusyRepairs(w *World) {
-	r := engine.NewRandom(w.plan.environment(), "busy repairs")
+	r := w.stream("busy repairs")
 	left := 2 * offline.Repairs
 	saved := false
 	next := r.Duration(0, w.plan.Chaos)

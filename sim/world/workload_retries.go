@@ -32,11 +32,7 @@ const mostAttempts = 4
 
 // withAttempt labels a send with the step's call and attempt number, and pads it to the step's size. Other requests are unchanged.
 func (s *Step) withAttempt(req wire.Request) wire.Request {
-	said := wire.Attempt{Call: uint64(s.Number) + 1, Number: 1}
-	if s.Attempt > 0 {
-		said = wire.Attempt{Call: uint64(s.Of) + 1, Number: uint8(s.Attempt)}
-	}
-	said.Via = uint32(s.Number) + 1
+	said := wire.Attempt{Call: uint64(s.call()) + 1, Number: uint8(max(1, s.Attempt)), Via: uint32(s.Number) + 1}
 	if s.Replay {
 		said.Via = uint32(s.Of) + 1
 	}
@@ -58,10 +54,7 @@ func (c *client) nextAttempt(op *operation) (next Step, ok bool) {
 	)
 
 	sends := op.Request.By().Attempt != wire.Attempt{}
-	next = Step{Request: op.step.Request, Size: op.step.Size, Attempt: max(1, op.step.Attempt), Of: op.step.Of}
-	if op.step.Attempt == 0 {
-		next.Of = op.ID
-	}
+	next = Step{Request: op.step.Request, Size: op.step.Size, Attempt: max(1, op.step.Attempt), Of: op.step.call()}
 
 	switch {
 	case !sends || c.world.disturbsSolo(op.Request):
@@ -138,12 +131,12 @@ func (op *operation) findFirst(at *model.Position) {
 	}
 }
 
-// call identifies the send that an operation is an attempt of.
-func (op *operation) call() int {
-	if op.step.Attempt > 0 {
-		return op.step.Of
+// call identifies the send that a step is an attempt of.
+func (s *Step) call() int {
+	if s.Attempt > 0 {
+		return s.Of
 	}
-	return op.step.Number
+	return s.Number
 }
 
 // mayBeRetry reports whether a node must allow for an earlier attempt of the operation.
@@ -155,7 +148,7 @@ func (op *operation) mayBeRetry() bool {
 // senderOf returns the latest operation that has sent what a command sends, if there is exactly one call that did.
 func (c *clients) senderOf(cmd wire.Request) (sender *operation) {
 	for _, op := range c.sends[firstBody(cmd)] {
-		if sender != nil && sender.call() != op.call() {
+		if sender != nil && sender.step.call() != op.step.call() {
 			return nil
 		}
 		if !op.neverArrived && op.submits > 0 {
@@ -167,7 +160,7 @@ func (c *clients) senderOf(cmd wire.Request) (sender *operation) {
 
 // isNeedlessRetry reports whether a script retries a send that has succeeded in this run. No SDK does that.
 func (c *clients) isNeedlessRetry(s Step) bool {
-	succeeded := func(op *operation) bool { return op.call() == s.Of && op.ended && !op.Unknown && op.Err == nil }
+	succeeded := func(op *operation) bool { return op.step.call() == s.Of && op.ended && !op.Unknown && op.Err == nil }
 	return s.isRetry() && !c.repeats(s.Of) && slices.ContainsFunc(c.sends[firstBody(s.Request)], succeeded)
 }
 
@@ -220,9 +213,9 @@ func (r *retryCheck) checkStoredOnce(e event.Command) {
 	}
 
 	r.checkLabelled(c)
-	first, again := r.stored[op.call()]
+	first, again := r.stored[op.step.call()]
 	now := storedSend{c.At, w.Now(), c.Request.By().Attempt, again}
-	r.stored[op.call()] = now
+	r.stored[op.step.call()] = now
 	if !again || !r.isInWindow(op, first) {
 		return
 	}
@@ -241,7 +234,7 @@ func (r *retryCheck) checkStoredOnce(e event.Command) {
 // isInWindow reports whether an operation is a retry that has come early enough.
 func (r *retryCheck) isInWindow(retry *operation, first storedSend) bool {
 	w := r.world
-	return !w.clients.repeats(retry.call()) && w.Now()-first.since <= retryWindow-w.faults.tolerance()
+	return !w.clients.repeats(retry.step.call()) && w.Now()-first.since <= retryWindow-w.faults.tolerance()
 }
 
 // missedRetry is a retry that its shard has treated as a new send.
@@ -280,7 +273,7 @@ func (r *retryCheck) checkRejectedRetry(e event.Response) {
 	}
 
 	op := w.task.op
-	switch first, stored := r.stored[op.call()]; {
+	switch first, stored := r.stored[op.step.call()]; {
 	case !stored, first.since >= e.Since(), !r.isInWindow(op, first):
 	case op.ended, first.attempt.Number == 0, op.step.Attempt <= int(first.attempt.Number): // attempts may be out of order
 	case w.seen.Tenures.LeaderEntry(first.at.Shard, 0, "", model.Span{From: op.Call, To: int64(w.Now())}) < first.at.Entry():

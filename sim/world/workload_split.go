@@ -64,9 +64,7 @@ func newSplits(w *World) *splits {
 	s.cutovers = cutovers{world: w, copying: make([]string, c.shards), done: make([]uint64, c.shards), copied: map[copiedKey]bool{}}
 
 	s.acknowledged = newRegistryInvariant[int](w, "sqsd shards succeeded")
-	enforce(s.acknowledged, &w.on.RegistryChanged, func(count int, _ time.Duration, _ *controller.Registry) string {
-		return s.unlessAimed(count)
-	})
+	enforceInRegistry(s.acknowledged, s.unlessAimed)
 
 	w.on.RegistryChanged.Subscribe(s.noteRegistry)
 	w.on.Committed.Subscribe(s.cutovers.note)
@@ -75,7 +73,7 @@ func newSplits(w *World) *splits {
 	w.on.Applied.Subscribe(s.noteCommand)
 	w.on.Advanced.Subscribe(s.checkFrozen)
 
-	if r := engine.NewRandom(w.plan.environment(), "detours"); c.later > 0 && w.plan.scenarios && !w.plan.faultFree && !w.plan.hasLoad() {
+	if r := w.stream("detours"); c.later > 0 && w.plan.scenarios && !w.plan.faultFree && !w.plan.hasLoad() {
 		s.slowDetour = r.Duration(c.callTimeout/20, c.callTimeout/3)
 		w.on.Advanced.Subscribe(func(e event.Progress) {
 			if e.Status.Leading {
@@ -295,7 +293,7 @@ func (s *splits) seeCutover(leader topology.NodeID) {
 // that late, but the isolation of seeCutover rarely ends at the right moment.
 func repeatCutovers(w *World) {
 	const repeatPercent = 15
-	if !w.plan.scenarios || w.plan.Profile == Recovery || !engine.NewRandom(w.plan.environment(), "repeated cutovers").Chance(repeatPercent) {
+	if !w.plan.scenarios || w.plan.Profile == Recovery || !w.stream("repeated cutovers").Chance(repeatPercent) {
 		return
 	}
 

@@ -79,8 +79,7 @@ func (f *faults) replaceBinary(p *process, format codec.Format, down time.Durati
 	}
 	p.settings.format = format
 	if p.alive {
-		p.crash("binary replaced")
-		f.restart(p, down)
+		p.crashFor(down, "binary replaced")
 	}
 }
 
@@ -120,9 +119,8 @@ func (p *process) upgradeAfter(err error) {
 		p.world.probe(probeOldBinaryStops)
 	}
 
-	p.crash(err.Error())
+	p.crashFor(10*time.Millisecond, err.Error())
 	p.settings.format = codec.NewestFormat
-	p.world.faults.restart(p, 10*time.Millisecond)
 }
 
 // allNewest replaces the remaining old binaries. A fault-free run does so by a rolling upgrade.

@@ -52,7 +52,7 @@ type outboxStep struct {
 
 func checkFanOut(env *env, log *Log, leaders *Leaders) *FanOut {
 	f := &FanOut{
-		env: env, log: log, leaders: leaders, arrived: map[route]uint64{}, outboxes: byReplica[outboxRecord]{},
+		env: env, log: log, leaders: leaders, arrived: map[route]uint64{},
 		responded: map[string]publish{}, fullAt: map[topology.ShardID]time.Duration{}, pendingAt: map[topology.ShardID]time.Duration{},
 		deadLetterARNs: map[string][]string{}, outrunAt: map[topology.ShardID]time.Duration{}, overflowed: map[string][]string{},
 	}

@@ -46,7 +46,7 @@ type cursor struct {
 }
 
 func checkLog(env *env, findings *Findings) *Log {
-	l := &Log{env: env, findings: findings, origins: map[origin]model.Position{}, cursors: byReplica[cursor]{}}
+	l := &Log{env: env, findings: findings, origins: map[origin]model.Position{}}
 	env.on.ReplicaOpening.Subscribe(l.cursors.reset)
 	env.on.Applying.Subscribe(l.checkTerm)
 	env.on.Applied.Subscribe(l.checkCommand)

@@ -48,9 +48,7 @@ func (r *Registry) check(e event.Command) {
 	isFirstInControlGroup := e.Shard == topology.ControlShard && r.records[e.Shard] == 0
 	r.records[e.Shard] = has.Version
 	now, err := controller.DecodeRegistry(has)
-	if err != nil {
-		engine.Violate(model.NoSilentCorruption, "", "cannot read the node registry: %v", err)
-	}
+	engine.NoError(err, model.NoSilentCorruption, "cannot read the node registry")
 
 	switch {
 	case r.log.WasRecovered() && r.env.IsRecovering() && e.Shard == 0 && r.records[topology.ControlShard] > 0:

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"sqsd/model/lists"
 	"sqsd/node/replica"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/event"
@@ -128,8 +129,8 @@ func (s *Sizes) WasAtTwiceLimit(queue string, since time.Duration) bool {
 // DeadLetterQueues returns the dead-letter queues that a leader may have seen a queue use since an instant.
 func (s *Sizes) DeadLetterQueues(queue string, since time.Duration) (names []string) {
 	for _, size := range s.since(queue, since) {
-		if size.deadLetterQueue != "" && !slices.Contains(names, size.deadLetterQueue) {
-			names = append(names, size.deadLetterQueue)
+		if size.deadLetterQueue != "" {
+			names = lists.AppendNew(names, size.deadLetterQueue)
 		}
 	}
 	return names

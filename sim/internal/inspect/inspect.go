@@ -3,6 +3,7 @@ package inspect
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/go-json-experiment/json"
@@ -100,6 +101,15 @@ func Attribute(pairs wire.Pairs, name string) string {
 	}
 	return ""
 }
+
+// Number returns the value of a numeric attribute, or 0 if it is absent.
+func Number(pairs wire.Pairs, name string) int64 {
+	n, _ := strconv.ParseInt(Attribute(pairs, name), 10, 64)
+	return n
+}
+
+// Seconds returns the value of an attribute that counts seconds, in queue time.
+func Seconds(pairs wire.Pairs, name string) wire.Time { return wire.Time(Number(pairs, name)) * 1000 }
 
 // DeletedHandles returns the receipt handles of a delete, or nil for other requests.
 func DeletedHandles(req wire.Request) (handles []string) {

@@ -10,7 +10,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 
 	"sqsd/model"
@@ -347,12 +346,11 @@ func endOverdueTimeout(queue string, m wire.PeekedMessage, now wire.Time) wire.P
 // hasCurrentDelay reports whether a FIFO queue's DelaySeconds hides a message, as it may after a repair (docs/reference/recovery-rules.md).
 // The delay starts when the message enters the queue, which is later than the SentTimestamp of a dead letter or an imported message.
 func (c *checkpointRepair) hasCurrentDelay(q queue.BackupQueue, m wire.PeekedMessage) bool {
-	text, _ := q.Attributes.Get(wire.AttrDelaySeconds)
-	seconds, _ := strconv.ParseInt(text, 10, 64)
+	delay := inspect.Seconds(q.Attributes, wire.AttrDelaySeconds)
 	return wire.IsFIFO(q.Name) && m.State == wire.Delayed && slices.ContainsFunc(c.messages, func(r memdisk.Record) bool {
 		enqueued, _ := binary.Varint(r.Value[1:]) // it follows the record's format
 		return bytes.HasSuffix(r.Key, position(m)) && bytes.Contains(r.Value, rawID(m.Message.MessageID)) &&
-			m.Until == wire.Time(enqueued+1000*seconds)
+			m.Until == wire.Time(enqueued)+delay
 	})
 }
 

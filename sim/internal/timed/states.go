@@ -2,7 +2,6 @@ package timed
 
 import (
 	"slices"
-	"strconv"
 
 	"sqsd/model"
 	"sqsd/model/lists"
@@ -177,10 +176,10 @@ func (v view) rateIntervals() (all []end) {
 }
 
 func (v view) expiries() (all []end) {
-	period := number(v.attributes, wire.AttrMessageRetentionPeriod) * second
+	period := inspect.Seconds(v.attributes, wire.AttrMessageRetentionPeriod)
 	for _, m := range v.messages {
-		start := max(number(m.Message.Attributes, "SentTimestamp"), number(m.Message.Attributes, wire.AttrRetentionStart))
-		all = append(all, end{start + period, func() *call { return v.touch(m.Message.ReceiptHandle) }})
+		start := max(inspect.Number(m.Message.Attributes, "SentTimestamp"), inspect.Number(m.Message.Attributes, wire.AttrRetentionStart))
+		all = append(all, end{wire.Time(start) + period, func() *call { return v.touch(m.Message.ReceiptHandle) }})
 	}
 	return all
 }
@@ -270,9 +269,4 @@ func (c *client) issuer(handle string) *call {
 		return c.deliveries[i].by
 	}
 	return nil
-}
-
-func number(attributes wire.Pairs, name string) wire.Time {
-	n, _ := strconv.ParseInt(inspect.Attribute(attributes, name), 10, 64) // 0 if the queue is missing
-	return wire.Time(n)
 }

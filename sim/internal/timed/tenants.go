@@ -1,7 +1,6 @@
 package timed
 
 import (
-	"fmt"
 	"slices"
 
 	"sqsd/model/invariants"
@@ -125,8 +124,7 @@ func (c *tenantScenario) changeShare() {
 }
 
 func (c *tenantScenario) sendFor(tenant string) {
-	c.serial++
-	message := wire.NewMessage{MessageBody: fmt.Sprint("job ", c.serial), MessageGroupID: tenant}
+	message := wire.NewMessage{MessageBody: c.unique("job "), MessageGroupID: tenant}
 	c.next(&wire.SendMessageRequest{QueueRef: c.ref(), NewMessage: message})
 }
 
