@@ -7,7 +7,6 @@ import (
 
 	"sqsd/model/lists"
 	"sqsd/wire"
-	"sqsd/wire/diff"
 )
 
 // Violation reports that a guarantee does not hold. [Violation.Error] formats it for the user.
@@ -95,9 +94,6 @@ func NewViolation(by Checker, p Guarantee, queue, message, words string, values 
 		case OperationID:
 			v.By(int(x))
 		case error:
-			if ofNode, ok := errors.AsType[*diff.Mismatch](x); ok {
-				v.Mismatch = (*Mismatch)(ofNode)
-			}
 			errors.As(x, &v.Mismatch)
 		}
 	}

@@ -202,12 +202,10 @@ func (f *failure) client(id int) string {
 
 // who returns the name of a step's actor.
 func (f *failure) who(s *step) string {
-	switch s.request().(type) {
-	case *model.Tick, *model.Release, *model.Accept, *model.Settle, *model.Copy, *model.Freeze, *model.Ingest, *model.Cutover,
-		*model.Split, *model.Rollback, *model.Recover, *model.ResetImport, *model.Evict:
+	switch {
+	case model.IsInternal(s.request()):
 		return "cluster"
-	}
-	if s.operation == nil {
+	case s.operation == nil:
 		return "unknown client"
 	}
 	return f.client(s.operation.Client)
