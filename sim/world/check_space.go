@@ -151,8 +151,7 @@ func checkAcceptedSend(w *World, op *model.Operation, result replica.Result, was
 	leader := w.byNode(result.At.Proposer)
 	if d := leader.disk; d.Space() == replica.SpaceFull && time.Duration(op.Call) > d.LowSince {
 		engine.Violate(model.NoSilentCorruption, op.Request.Resource().Key(),
-			"operation %d was accepted although the disk of the leader, node %d, is full",
-			op.ID, leader.id)
+			"operation %d was accepted although the disk of the leader, node %d, is full", model.OperationID(op.ID), leader.id)
 	}
 
 	hadSpace := func(id topology.NodeID) bool {

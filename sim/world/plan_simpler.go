@@ -120,7 +120,9 @@ func (p *Plan) laterShards(n int) {
 
 	for i := range p.Script.Faults {
 		e := &p.Script.Faults[i]
-		e.Count = min(e.Count, c.shards)
+		if e.Kind == faultAddShards {
+			e.Count = min(e.Count, c.shards)
+		}
 		if e.Shard != topology.ControlShard {
 			e.Shard = min(e.Shard, topology.ShardID(c.shards-1))
 		}
@@ -161,7 +163,7 @@ func (p *Plan) onlyNodes(stay ...topology.NodeID) {
 
 // onlyNodes renumbers the nodes of a fault. It returns false if the fault no longer applies.
 func (e *FaultEvent) onlyNodes(number func(topology.NodeID) topology.NodeID, stay []topology.NodeID) bool {
-	if e.Kind.everyone {
+	if e.Kind == faultPowerLoss {
 		var times []time.Duration
 		for i, d := range e.Times {
 			if slices.Contains(stay, topology.NodeID(i+1)) {
@@ -169,6 +171,8 @@ func (e *FaultEvent) onlyNodes(number func(topology.NodeID) topology.NodeID, sta
 			}
 		}
 		e.Times = times
+	}
+	if e.Kind.everyone {
 		return true
 	}
 
@@ -231,7 +235,7 @@ func (p *Plan) noSpares() {
 
 	for i := range p.Script.Faults {
 		e := &p.Script.Faults[i]
-		if e.Kind.everyone && len(e.Times) > nodes {
+		if e.Kind == faultPowerLoss && len(e.Times) > nodes {
 			e.Times = e.Times[:nodes:nodes]
 		}
 		e.Side = slices.DeleteFunc(slices.Clone(e.Side), func(id topology.NodeID) bool { return int(id) > nodes })
