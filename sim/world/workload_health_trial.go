@@ -205,7 +205,8 @@ func (t *trials) check(key failingRequests, op *operation) {
 		}
 
 		isPromised := key.entry == nil && since < call && a.covers(key.shard, call) && t.isBinding(a)
-		lacksQuorum := isPromised && w.causes.find(key.shard, op.inquiry(call, w.Now())) == ExcuseNoQuorum
+		isBackpressure := saysPendingCopies.matches(op.unavailable) // the shard's leader waits for another shard
+		lacksQuorum := isPromised && !isBackpressure && w.causes.find(key.shard, op.inquiry(call, w.Now())) == ExcuseNoQuorum
 		switch {
 		case lacksQuorum && a.stopped != nil:
 			engine.Violate(model.Live, "", "node %d called it safe to stop nodes %v, but %v has not served since: operation %d failed with %q",
