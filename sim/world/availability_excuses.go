@@ -192,6 +192,7 @@ func (a *availability) count(excuse Excuse, failed bool) bool {
 func (a *availability) countRequest(op *operation, q inquiry, excuse Excuse, failed bool) {
 	if a.count(excuse, failed) {
 		a.excused++
+		op.excused = true
 		return
 	}
 	a.judged++

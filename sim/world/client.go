@@ -194,7 +194,7 @@ func (c *client) pause() {
 	case c.latest != nil && c.latest.neverArrived && c.latest.node == nil: // it backs off while the load balancer has no node
 		think += c.random.Duration(0, checkEvery)
 	case c.isBusy() && c.random.Chance(hurryPercent):
-		think /= 4
+		think /= 5
 	case c.readsCounters:
 	case c.world.isPiling() && c.world.isBeforeIdle(), c.world.plan.idle.expiring && (c.world.isBeforeIdle() || c.world.isAfterIdle()):
 		think /= 4

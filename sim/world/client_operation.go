@@ -44,6 +44,7 @@ type operation struct {
 	unavailable    *wire.Error       // the ServiceUnavailable that the client received; the call may still take effect
 	abandoned      bool              // the node abandoned it and must release any messages it receives
 	outsideCluster bool              // a fenced sole voter executed it
+	excused        bool              // it would have been allowed to fail
 }
 
 // hops holds the network delays of a request, its response and a client disconnect.

@@ -196,9 +196,11 @@ func (w *World) isCalm() bool {
 	return !w.faults.stopped && w.plan.faults.burstLeft(w.Now()-2*overhang)+w.plan.faults.burstLeft(w.Now()) == 0
 }
 
-// isBusy reports whether a client sends faster than usual. It does so in a calm period, where availability is checked, unless its requests
-// fail.
-func (c *client) isBusy() bool { return c.latest != nil && !c.latest.Unknown && c.world.isCalm() }
+// isBusy reports whether a client sends faster than usual. It does so in a calm period, as long as its requests succeed and have no excuse,
+// because only such requests check availability.
+func (c *client) isBusy() bool {
+	return c.latest != nil && !c.latest.Unknown && !c.latest.excused && c.world.isCalm()
+}
 
 // skipsPoll drops most long polls of a calm period, which would otherwise block most clients for all of it.
 func (c *client) skipsPoll(req wire.Request) bool {
