@@ -187,7 +187,8 @@ func (a *absenceScenario) others() []*process {
 func (a *absenceScenario) returnForSnapshot() bool {
 	w := a.world
 	left := uint64(len(w.seen.Log.Terms[a.shard]))
-	if total, _ := a.leader.member(a.shard).replica.Total(); !a.miss(3*backlogMessages) || total.Bytes > 3*backlogMessages*backlogBody/2 {
+	size := backlogOf(a.leader.member(a.shard).replica).size(mostOverhead) // the run's queues may keep deleted messages
+	if !a.miss(3*backlogMessages) || size > 2*backlogMessages*backlogBody {
 		a.absent.start()
 		return false
 	}
