@@ -69,6 +69,7 @@ type divergence struct {
 
 	noticedIn  uint64 // the node's boot when it last noticed
 	last       uint64 // the replica's last index at that time
+	firstTerm  uint64 // the first term in which it could still propose; a crash may have cut its log of an earlier one
 	sent       uint64 // its applied index when it last sent a snapshot without having noticed
 	spread     bool   // another replica has installed that snapshot, so the two can outvote a correct one
 	forked     bool   // see forkLog
@@ -120,8 +121,9 @@ func (d *divergence) isOver() bool {
 	s := p.status(int(d.shard))
 	if s.Diverged && p.boot == d.noticedIn {
 		if log := w.seen.Log.Commands[d.shard]; len(log) > 0 {
-			if at := log[len(log)-1].At; at.Proposer == uint64(p.metadata.Node) && at.Index > d.last+1 {
-				engine.Violate(model.NoSilentCorruption, "", "node %d proposed %v after it knew that its replica had diverged", p.id, at)
+			at := log[len(log)-1].At
+			if at.Proposer == uint64(p.metadata.Node) && at.Index > d.last+1 && w.seen.Log.Terms[d.shard][at.Index] >= d.firstTerm {
+				engine.Violate(model.NoSilentCorruption, "", "node %d proposed %v after it knew that its replica had diverged", p.id, at.Location())
 			}
 		}
 	}
@@ -190,6 +192,10 @@ func (f *faults) followDivergence(e event.Probe) {
 		s := p.member(shard).replica.BasicStatus()
 		d.noticedIn = p.boot
 		d.last = s.Last
+		d.firstTerm = s.Term
+		if s.Leader != s.Member.Node() {
+			d.firstTerm++
+		}
 		d.outvoted = lists.AppendNew(d.outvoted, s.Member)
 	}
 }
