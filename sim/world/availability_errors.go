@@ -56,7 +56,10 @@ func isDefinite(err *wire.Error) bool {
 
 // isByDesign reports whether a 503 enforces a limit or a pending upgrade, which a healthy cluster does too.
 func isByDesign(err *wire.Error) bool {
-	limits := []phrase{saysSizeLimit, saysDeadLetterLimit, saysSubscriberLimit, saysQuota, saysThrottledCopy, saysChangingFilters, saysUpgrade}
+	limits := []phrase{
+		saysSizeLimit, saysDeadLetterLimit, saysSubscriberLimit, saysQuota, saysPendingCopies, saysThrottledCopy, saysChangingFilters,
+		saysUpgrade,
+	}
 	return slices.ContainsFunc(limits, func(p phrase) bool { return p.matches(err) })
 }
 

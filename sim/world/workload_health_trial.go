@@ -166,6 +166,9 @@ func (t *trials) noteRequest(op *operation) {
 	w := t.world
 	call := time.Duration(op.Call)
 	shards := w.oracle.shardsOf(op, op.inquiry(call, w.Now()))
+	if op.isCommitted() { // during a split, too, it is known which shard has served
+		shards = []int{int(op.At.Shard)}
+	}
 	if op.node == nil || len(shards) != 1 {
 		return
 	}
@@ -205,8 +208,7 @@ func (t *trials) check(key failingRequests, op *operation) {
 		}
 
 		isPromised := key.entry == nil && since < call && a.covers(key.shard, call) && t.isBinding(a)
-		isBackpressure := saysPendingCopies.matches(op.unavailable) // the shard's leader waits for another shard
-		lacksQuorum := isPromised && !isBackpressure && w.causes.find(key.shard, op.inquiry(call, w.Now())) == ExcuseNoQuorum
+		lacksQuorum := isPromised && w.causes.find(key.shard, op.inquiry(call, w.Now())) == ExcuseNoQuorum
 		switch {
 		case lacksQuorum && a.stopped != nil:
 			engine.Violate(model.Live, "", "node %d called it safe to stop nodes %v, but %v has not served since: operation %d failed with %q",
