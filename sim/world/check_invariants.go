@@ -157,6 +157,7 @@ func (p *process) hadSpace(since time.Duration) bool {
 func newRegistryInvariant[S comparable](w *World, origin string) *invariant[S] {
 	inv := newInvariant[S](w, model.Durable, origin)
 	w.on.RolledBack.Subscribe(func(event.Rollback) { inv.endAll() })
+	w.on.RegistryReset.Subscribe(func(struct{}) { inv.endAll() })
 	return inv
 }
 

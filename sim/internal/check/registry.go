@@ -53,9 +53,10 @@ func (r *Registry) check(e event.Command) {
 	switch {
 	case r.log.WasRecovered() && r.env.IsRecovering() && e.Shard == 0 && r.records[topology.ControlShard] > 0:
 		return // the recovered shard 0 has an old copy, which the control group's supersedes
-	case r.log.WasRecovered() && r.env.IsRecovering(): // the recovery may roll it back
-		r.Latest = &controller.Registry{}
 	case isFirstInControlGroup && r.env.IsRecovering() && r.HasControlGroup(): // it completes a move that only the lost nodes have recorded
+		r.Latest = &controller.Registry{}
+		r.env.on.RegistryReset.Publish(struct{}{})
+	case r.log.WasRecovered() && r.env.IsRecovering(): // the recovery may roll it back
 		r.Latest = &controller.Registry{}
 	case r.HasControlGroup() != (e.Shard == topology.ControlShard):
 		engine.Violate(model.NoSilentCorruption, "", "%v stored version %d of the node registry, but is not its home",

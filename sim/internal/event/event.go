@@ -50,6 +50,7 @@ type Bus struct {
 	GroupAdvanced   Feed[Progress]
 	MembersChanged  Feed[Members]
 	RegistryChanged Feed[*controller.Registry]
+	RegistryReset   Feed[struct{}] // a recovery continues from an older version, before it has rolled back any group
 
 	// Membership.
 	ChangeRequested Feed[Change]
