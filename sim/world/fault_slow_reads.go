@@ -27,7 +27,7 @@ const slowestRead = 3 * time.Second
 
 var faultSlowReads = &faultKind{
 	name: "slow reads", about: "the node's background reads are slow",
-	fields: []string{"late", "for"},
+	fields: []string{"late", "for"}, ownDraw: true,
 	draw: func(f *faults, e *FaultEvent) {
 		e.Delay = oneOf(f.random, 100*time.Millisecond, time.Second, slowestRead)
 		e.Duration += 2 * e.Delay
@@ -43,7 +43,7 @@ var faultSlowReads = &faultKind{
 
 // drawSlowReads makes a fifth of the faults slow reads, in some runs. A node that misses a few entries then needs a snapshot.
 func (p *Plan) drawSlowReads(r engine.Random) {
-	const runPercent = 20
+	const runPercent = 25
 	if others := p.faults.totalWeight(); others > 0 && !p.faultFree && p.Profile != Lite && r.Chance(runPercent) {
 		p.faults.weights[faultSlowReads.number()] = 1 + others/4
 		p.cluster.keep = min(p.cluster.keep, 3)
