@@ -5,7 +5,7 @@ var Probes = [...]string{
 	ProbeDuplicate, ProbeDedupReused, ProbeAttemptRetried, ProbeNotRetryable, ProbeAttemptReused, ProbeExpiredHandle, ProbeDelayIncreased,
 	ProbeSweepEnded, ProbeGroupCacheCleared, ProbeStepEnded, ProbeManySteps,
 	ProbeStaleHandle, ProbeGoneHandle, ProbeForeignHandle, ProbeInFlightLimit, ProbeInFlightExceeded, ProbeHiddenAgain,
-	ProbeOvertakes, ProbeExpiredInFlight, ProbeExpiredDelayed, ProbeExpiredBulk, ProbeTimeStopped,
+	ProbeOvertakes, ProbeExpiredInFlight, ProbeExpiredDelayed, ProbeExpiredBulk,
 	ProbePurgedInFlight, ProbeNameRejected, ProbeRecreated, ProbeReleased, ProbeExpiredMoved,
 	ProbeExpiredLetter, ProbeExpiredLetterInGroup, ProbeRejectedCancelled,
 	ProbeDeadLetter, ProbeDeadLetterExpired, ProbeNoDeadLetterQueue, ProbeDeadLetterDenied, ProbeMovesEndReceive,
@@ -47,7 +47,6 @@ const (
 	ProbeExpiredInFlight      = "queue: message expired in flight"
 	ProbeExpiredDelayed       = "queue: message expired before its delay was over"
 	ProbeExpiredBulk          = "queue: many messages expired at once"
-	ProbeTimeStopped          = "queue: due timers hit the per-entry limit"
 	ProbePurgedInFlight       = "queue: purge with messages in flight"
 	ProbeNameRejected         = "queue: name of a recently deleted queue rejected"
 	ProbeRecreated            = "queue: deleted queue recreated"

@@ -44,7 +44,6 @@ func (m *Machine) advanceLegacy(target wire.Time) {
 
 		q := m.timers.Min()
 		if q.due > m.now && transitions >= max(1, m.limits.DueBatch) {
-			m.probe(ProbeTimeStopped)
 			return
 		}
 

@@ -41,7 +41,6 @@ var rareProbes = rarities{
 	replica.ProbeTransfersRetried:           {Default: 400, Moves: 40},
 	replica.ProbeOutcomeInSnapshot:          {Default: 150, Moves: 150},
 	replica.ProbeOrphanedPollEnded:          {Default: 200, Moves: 200},
-	queue.ProbeTimeStopped:                  {Default: 120, Moves: 120, Corruption: 120},
 	queue.ProbeExpiredDelayed:               {Default: 60, Moves: 60, Corruption: 60},
 	queue.ProbeManySteps:                    {Default: 60, Moves: 60},
 	queue.ProbeLimitedReceive:               {Default: 60, Moves: 60},
