@@ -208,7 +208,7 @@ func (c *causes) mustHaveYielded(p *process, from, to time.Duration) bool {
 	}
 
 	return !slices.ContainsFunc(c.all, func(f *cause) bool {
-		return f.overlaps(s.from, to) && f.kind() != lagging && (f.at != p || !f.isStall())
+		return f.overlaps(s.from, to) && f.kind() != lagging && f.kind() != controlPlane && (f.at != p || !f.isStall())
 	})
 }
 
