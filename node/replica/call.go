@@ -174,7 +174,12 @@ func (s *service) receiveForward(from topology.NodeID, f forwardFrame) error {
 		s.decline(q)
 		return nil
 	}
-	s.accept(q)
+
+	if s.supports(q.base().format) {
+		s.accept(q)
+	} else { // the sender has applied an upgrade before this leader, whose disk may be slower than its quorum's
+		s.decline(q)
+	}
 	return nil
 }
 

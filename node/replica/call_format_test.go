@@ -84,6 +84,28 @@ func TestSenderIsTheUserOnceTheFormatAllowsIt(t *testing.T) {
 	}
 }
 
+func TestSendWaitsForALeaderThatAppliesTheUpgradeLast(t *testing.T) {
+	w := newConfiguredWorld(t, 3, func(c *Config) { c.Format = codec.FormatUserIDs - 1 })
+	follower := w.replicas[1]
+	w.do(follower, &wire.CreateQueueRequest{QueueName: "q"})
+	w.run(agreeTime)
+
+	follower.applied.Format++ // as if it had applied the upgrade first
+	send := sendTo("q", "m")
+	send.Caller = wire.Caller{Identity: "AKIASHOP", UserID: "shop"}
+	call := submit(follower, send)
+	w.settle()
+	if call.ended {
+		t.Fatalf("got %+v before the leader's upgrade", call.res)
+	}
+
+	follower.applied.Format--
+	w.upgrade(1, 2, 3)
+	if w.run(agreeTime); !call.ended || call.res.Err != nil {
+		t.Errorf("got %+v", call.res)
+	}
+}
+
 func TestNonMemberLearnsOfUpgradeBeforeItRejectsRequest(t *testing.T) {
 	w := newWorld(t, 3)
 	outside := w.openNonMember()
