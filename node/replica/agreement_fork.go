@@ -84,10 +84,19 @@ func (r *Replica) rejectsForkedDeletion(m *raftpb.Message) bool {
 
 	// A recovery gives up entries on purpose. The message's term may be lower than this replica's: even a deposed leader's history is
 	// committed, and a removed member cannot force an election.
-	if leader.Epoch == r.machine.Epoch() && r.contradicts(&leader) {
+	if leader.Epoch == r.machine.Epoch() && (r.contradicts(&leader) || r.endsWithOtherLeader(&leader.History)) {
 		r.markForked(&raftpb.Message{From: m.From, To: new(uint64(r.member)), Term: new(max(m.GetTerm(), r.raft.BasicStatus().GetTerm()))})
 	}
 	return r.failed != nil || r.divergence.Forked()
+}
+
+// endsWithOtherLeader reports whether a history has another leader for the term of this log's last entry. The stored commit index lags, so
+// that entry may have been acknowledged although it is not applied.
+func (r *Replica) endsWithOtherLeader(history *store.History) bool {
+	last := r.log.Written()
+	term, _ := r.log.Term(last) // leaderOfEntry returns 0 if it fails
+	ours, theirs := r.leaderOfEntry(last, term), history.Leader(term)
+	return ours != 0 && theirs != 0 && ours != theirs
 }
 
 // MarkSaved allows the deletion of a forked replica, once it has been saved.
