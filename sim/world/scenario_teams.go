@@ -220,9 +220,13 @@ func (s *teamsScenario) overflowSubscriber() {
 	s.accept(s.creation(subscriber))
 	s.limit(subscriber, 2*tinyMessage)
 	s.createTopic(topic, subscriber, wire.Pairs{{Name: wire.AttrRedrivePolicy, Value: subscriptionRedrive(overflow)}})
+
+	const lateCopy = 250 * time.Millisecond
+	var slowest time.Duration // a Publish waits for its copy
 	publish := func() {
 		s.pause()
-		s.accept(s.publish(topic))
+		op := s.accept(s.publish(topic))
+		slowest = max(slowest, time.Duration(op.Return-op.Call))
 	}
 	wantStopped := func(after time.Duration) {
 		s.world.Until(s.world.Now()+after, nil)
@@ -240,6 +244,7 @@ func (s *teamsScenario) overflowSubscriber() {
 	s.limit(overflow, tinyMessage)
 	publish()
 	publish()
+	s.isInDoubt = s.isInDoubt || slowest >= lateCopy // late copies enter the full subscriber, and leave the dead-letter queue empty
 	wantStopped(measurementLag)
 
 	for range 4 {
