@@ -210,8 +210,8 @@ func checkMemberInvariants(w *World) {
 
 	// A command fails if its node becomes active too early, so this invariant begins in the registry. A delayed undrain may arrive at any
 	// time.
-	enforceInRegistry(leaving, func(id topology.NodeID) string {
-		return unless(!w.seen.Registry.Latest.Is(id, controller.Active), "the node registry lists node %d as active", id)
+	enforce(leaving, &w.on.RegistryChanged, func(id topology.NodeID, _ time.Duration, r *controller.Registry) string {
+		return unless(!r.Is(id, controller.Active), "the node registry lists node %d as active", id)
 	})
 	w.on.RegistryChanged.Subscribe(func(r *controller.Registry) {
 		for _, n := range r.Nodes {
