@@ -27,6 +27,7 @@
 // # Files
 //
 //	history.go      client operations and committed commands
+//	requests.go     what several kinds of requests and responses have in common
 //	commands.go     log commands that do not come from clients: ticks, transfers and shard splits
 //	recovery.go     rollbacks, and the commands of recoveries and imports
 //	rejection.go    requests rejected by a limit, and the states that leaders may have seen
