@@ -57,7 +57,7 @@ func (r *Replica) acknowledgeCompared(m *raftpb.Message) {
 
 func endOfAppend(m *raftpb.Message) uint64 { return m.GetIndex() + uint64(len(m.Entries)) }
 
-// rejectsForkedSnapshot reports whether a received snapshot must not be installed, because it lacks this replica's last applied entry.
+// rejectsForkedSnapshot reports whether a received snapshot must not be installed, because its log has forked from this replica's.
 func (r *Replica) rejectsForkedSnapshot(in *incomingSnapshot, m *raftpb.Message) bool {
 	snapshot := store.NewState(r.env.Disk.State, r.cfg.Shard, in.generation)
 	if r.contradicts(&store.Lineage{Term: in.Term, Index: in.Index, History: r.historyOf(snapshot)}) {
@@ -84,19 +84,10 @@ func (r *Replica) rejectsForkedDeletion(m *raftpb.Message) bool {
 
 	// A recovery gives up entries on purpose. The message's term may be lower than this replica's: even a deposed leader's history is
 	// committed, and a removed member cannot force an election.
-	if leader.Epoch == r.machine.Epoch() && (r.contradicts(&leader) || r.endsWithOtherLeader(&leader.History)) {
+	if leader.Epoch == r.machine.Epoch() && r.contradicts(&leader) {
 		r.markForked(&raftpb.Message{From: m.From, To: new(uint64(r.member)), Term: new(max(m.GetTerm(), r.raft.BasicStatus().GetTerm()))})
 	}
 	return r.failed != nil || r.divergence.Forked()
-}
-
-// endsWithOtherLeader reports whether a history has another leader for the term of this log's last entry. The stored commit index lags, so
-// that entry may have been acknowledged although it is not applied.
-func (r *Replica) endsWithOtherLeader(history *store.History) bool {
-	last := r.log.Written()
-	term, _ := r.log.Term(last) // leaderOfEntry returns 0 if it fails
-	ours, theirs := r.leaderOfEntry(last, term), history.Leader(term)
-	return ours != 0 && theirs != 0 && ours != theirs
 }
 
 // MarkSaved allows the deletion of a forked replica, once it has been saved.
@@ -119,9 +110,21 @@ func (r *Replica) attachHistory(m *raftpb.Message) {
 	m.ProtoReflect().SetUnknown(protowire.AppendBytes(protowire.AppendTag(nil, historyField, protowire.BytesType), encoded))
 }
 
-// contradicts reports whether this replica's state and another one cannot be from the same log.
+// contradicts reports whether this replica and another one's state cannot be from the same log.
 func (r *Replica) contradicts(other *store.Lineage) bool {
-	return r.Lineage().Contradicts(other) && r.failed == nil
+	return (r.Lineage().Contradicts(other) || r.endsWithOtherLeader(&other.History)) && r.failed == nil
+}
+
+// endsWithOtherLeader reports whether a history has another leader for a term of this log's unapplied entries. The commit index lags, so
+// those may have been acknowledged. The latest entry that can be compared decides, since one leader's entries follow one log.
+func (r *Replica) endsWithOtherLeader(history *store.History) bool {
+	for index := r.log.Written(); index > r.applied.Index; index-- {
+		term, _ := r.log.Term(index) // leaderOfEntry returns 0 if it fails
+		if ours, theirs := r.leaderOfEntry(index, term), history.Leader(term); ours != 0 && theirs != 0 {
+			return ours != theirs
+		}
+	}
+	return false
 }
 
 // historyOf reads a state's history. An error stops the replica.
@@ -141,9 +144,9 @@ func (r *Replica) markForked(m *raftpb.Message) {
 	r.env.Host.Warnf(r.cfg.Shard, "the leader, node %d, lacks entries that this replica has committed, so a node has run on an older "+
 		"copy of its data; this replica will be saved as a backup and rebuilt", topology.MemberID(m.GetFrom()).Node())
 
-	// The stored commit index lags, so all entries from before the start may have been acknowledged. No client waits for them any more, and
-	// committing them puts them into the backup.
-	end := min(r.lastAtOpen, r.log.Written())
+	// The commit index lags, so all entries may have been acknowledged. Committing them puts them into the backup. They complete no call;
+	// see resolveEntry.
+	end := r.log.Written()
 	r.step(&raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), From: m.From, To: m.To, Term: m.Term, Commit: &end})
 	r.divergence.MarkForked()
 	r.reportDiverged()
@@ -176,21 +179,19 @@ func (r *Replica) contradictsApplied(m *raftpb.Message) bool {
 // hasOtherLeader reports whether an append and this log have entries of different leaders in one term. Raft matches logs by their terms, so
 // it would take those entries for the same.
 func (r *Replica) hasOtherLeader(m *raftpb.Message) bool {
-	differs := func(index, term, theirs uint64) bool {
-		if theirs == 0 {
-			return false
+	for index := min(endOfAppend(m), r.log.Last()); index > m.GetIndex(); index-- {
+		e := m.Entries[index-m.GetIndex()-1]
+		if ours, theirs := r.leaderOfEntry(index, e.GetTerm()), r.proposerBoot(e); ours != 0 && theirs != 0 {
+			return ours != theirs
 		}
-		ours := r.leaderOfEntry(index, term)
-		return ours != 0 && ours != theirs
 	}
 
-	if last := min(endOfAppend(m), r.log.Last()); last > m.GetIndex() {
-		e := m.Entries[last-m.GetIndex()-1]
-		if differs(last, e.GetTerm(), r.proposerBoot(e)) {
-			return true
-		}
+	theirs := varintField(m, previousLeaderField)
+	if theirs == 0 {
+		return false
 	}
-	return differs(m.GetIndex(), m.GetLogTerm(), varintField(m, previousLeaderField))
+	ours := r.leaderOfEntry(m.GetIndex(), m.GetLogTerm())
+	return ours != 0 && ours != theirs
 }
 
 // probesEarlierTerm reports whether m is an append that looks for the point at which a follower's log joins that of an earlier term.
@@ -208,10 +209,16 @@ func (r *Replica) leaderOfEntry(index, term uint64) uint64 {
 		return 0
 	}
 
-	if own, err := r.log.Entries(index, index+1, 0); err == nil && own[0].GetTerm() == term && r.proposerBoot(own[0]) != 0 {
-		return r.proposerBoot(own[0])
+	for ; ; index-- { // raft's own entries name no leader
+		own, err := r.log.Entries(index, index+1, 0)
+		if err != nil || own[0].GetTerm() != term {
+			break
+		}
+		if boot := r.proposerBoot(own[0]); boot != 0 {
+			return boot
+		}
 	}
-	history := r.historyOf(r.state) // the entry is raft's own, or the log begins after it
+	history := r.historyOf(r.state) // the log may begin after the term's commands
 	return history.Leader(term)
 }
 

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/raft/v3/raftpb"
+
 	"sqsd/node/codec"
 	"sqsd/node/disk"
 	"sqsd/node/disk/pebbledisk"
@@ -241,6 +243,65 @@ func TestForkIsNoticedWhereTwoLeadersOfATermEndAtTheSameIndex(t *testing.T) {
 
 	w.reconnect()
 	wantForgottenSends(t, w.replicas[0])
+}
+
+// forgetCommit restarts node 1 as if it had not learned that any entry of its last term is committed. Its log ends without a command.
+func (w *world) forgetCommit() *Replica {
+	r := w.replicas[0]
+	term, commit := r.applied.Term, r.applied.Index
+	for own := term; own == term; own, _ = r.log.Term(commit) {
+		commit--
+	}
+
+	var b disk.Batch
+	r.log.Append(&b, []*raftpb.Entry{{Index: new(r.log.Last() + 1), Term: &term}})
+	r.log.SetHardState(&b, &raftpb.HardState{Term: &term, Vote: r.log.HardState().Vote, Commit: &commit})
+	if err := r.env.Disk.Log.Apply(&b); err != nil {
+		w.t.Fatal(err)
+	}
+	return w.restartOn(1, disk.Disk{Log: r.env.Disk.Log, State: openTestStore(w.t, pebbledisk.State)})
+}
+
+func TestForkOfUncommittedEntriesIsSavedWhole(t *testing.T) {
+	for _, by := range []string{"append", "snapshot", "removal"} {
+		t.Run(by, func(t *testing.T) {
+			w := forkedWorld(t, 2*forgottenSends, by == "snapshot", true)
+			if by == "removal" {
+				w.changeMembers(RemoveMember, 1)
+			}
+			r := w.forgetCommit()
+			r.lastAtOpen = r.applied.Index // the entries have arrived since its start
+
+			w.reconnect()
+			w.run(3 * time.Second)
+			wantForgottenSends(t, r)
+		})
+	}
+}
+
+func TestForkedLeaderAcknowledgesNoProposal(t *testing.T) {
+	w := newWorld(t, 3)
+	w.run(2 * time.Second) // for the format upgrade
+	r := w.leader()
+	w.do(r, &wire.CreateQueueRequest{QueueName: "q"})
+	older := copyDisk(t, w.replicas[1])
+	w.isolate(3)
+	for range forgottenSends - 1 {
+		w.do(r, sendTo("q", "forgotten"))
+	}
+
+	w.isolate(1)
+	w.restartOn(2, older)
+	w.elect(w.replicas[2])
+	send := submit(r, sendTo("q", "saved, but not stored"))
+	w.settle()
+
+	w.lose = func(p packet) bool { return p.from+p.to == 1+2 } // node 1 would expose the older disk
+	w.run(time.Second)
+	wantForgottenSends(t, r)
+	if !send.ended || send.res.Err == nil {
+		t.Errorf("the send has ended: %t, with %+v", send.ended, send.res)
+	}
 }
 
 func wantForgottenSends(t *testing.T, r *Replica) {

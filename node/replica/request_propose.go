@@ -383,6 +383,8 @@ func (s *service) resolveEntry(term uint64, h *store.EntryHeader) []pending {
 	p := &s.proposer
 	switch {
 	case len(p.inFlight) == 0:
+	case s.r.divergence.Forked() && !s.r.lead.leading: // it applies its entries only to be saved
+		s.failProposalsOfOldMember()
 	case p.inFlight[0].term == term && h != nil && h.Proposer == s.r.cfg.Node && h.Boot == s.r.boot:
 		own := p.inFlight[0].commands
 		s.pacer.NoteCommit(p.inFlight[0].proposed, s.r.elapsed())

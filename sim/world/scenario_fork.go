@@ -56,7 +56,7 @@ func (t *failoverScenario) forkLog(p *process, shard int) bool {
 	}
 
 	var forgedBoot uint64
-	if keepsLog && !r.Chance(oneLeaderPercent) {
+	if (truncates || keepsLog) && !r.Chance(oneLeaderPercent) {
 		forgedBoot = p.forgeOtherLeader(common)
 	}
 	if forgedBoot == 0 {
@@ -122,11 +122,12 @@ func (p *process) commitEmptyEntries(s replica.Status, end uint64) {
 }
 
 // forgeOtherLeader attributes the last entry of a stopped leader's term to another process, as if a forgotten vote had elected two leaders
-// that wrote equally many entries. It returns that process's boot, or 0 if the log lacks such an entry.
+// that wrote equally many entries. It returns that process's boot, or 0 unless the log alone has such an entry.
 func (p *process) forgeOtherLeader(s replica.Status) (boot uint64) {
 	all := commandsIn(p.disk.Log.Durable(), s.Shard)
 	nextTerm := slices.IndexFunc(p.world.seen.Log.Terms[s.Shard], func(term uint64) bool { return term > s.Term })
-	if len(all) == 0 || all[len(all)-1].GetIndex() != uint64(nextTerm-1) {
+	stored, _ := nodestore.NewReadOnlyState(p.disk.State.Durable(), s.Shard, p.generation(s.Shard)).LoadApplied(codec.NextFormat)
+	if len(all) == 0 || all[len(all)-1].GetIndex() != uint64(nextTerm-1) || stored.Index >= uint64(nextTerm-1) {
 		return 0
 	}
 
