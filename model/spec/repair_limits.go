@@ -79,7 +79,7 @@ func isReported(r *model.Repair, name string) bool {
 
 // mayBeLeftOver reports whether a removed message may survive in a reported queue that is not ambiguous. A dead letter may, because its
 // position can differ in the replay. So may a message that expired after the checkpoint, because the replay can be behind with its expiry.
-// In a FIFO queue, the replay cannot tell whether the consumers of a group had made an undelete fail.
+// Nor can the replay tell whether an undelete had failed, for the consumers of a FIFO group or for an outdated position.
 func (g *cluster) mayBeLeftOver(r *model.Repair, log []model.Commit, got *model.BackupMessage) bool {
 	if !isReported(r, got.Queue) {
 		return false
@@ -91,18 +91,20 @@ func (g *cluster) mayBeLeftOver(r *model.Repair, log []model.Commit, got *model.
 			return true
 		}
 	}
-	return got.DeadLetterOf != "" || (wire.IsFIFO(got.Queue) && hasFailedUndelete(log, got.ID))
+	return got.DeadLetterOf != "" || replaysFailedUndelete(r, log, got)
 }
 
-// hasFailedUndelete reports whether the log has an undelete of a message that was rejected, alone or with its request.
-func hasFailedUndelete(log []model.Commit, id string) bool {
+// replaysFailedUndelete reports whether a repair has replayed an undelete that named a message, but had not restored it.
+func replaysFailedUndelete(r *model.Repair, log []model.Commit, m *model.BackupMessage) bool {
 	return slices.ContainsFunc(log, func(c model.Commit) bool {
 		req, isUndelete := c.Request.(*wire.UndeleteRequest)
-		if !isUndelete || !slices.ContainsFunc(req.Messages, func(ref wire.MessageRef) bool { return ref.ID == id }) {
+		if !isUndelete || req.Resource().Name != m.Queue || c.At.Index <= r.Checkpoints[c.At.Shard].Index {
 			return false
 		}
+
+		isNamed := slices.ContainsFunc(req.Messages, func(ref wire.MessageRef) bool { return ref.ID == m.ID })
 		got, isServed := c.Response.(*wire.BatchResponse)
-		return !isServed || slices.ContainsFunc(got.Failed, func(e wire.BatchResultError) bool { return e.ID == id })
+		return isNamed && !(isServed && slices.ContainsFunc(got.Successful, func(e wire.BatchResultEntry) bool { return e.ID == m.ID }))
 	})
 }
 

@@ -70,9 +70,9 @@ func (m *Machine) undelete(q *queue, req *wire.UndeleteRequest) Result {
 			"Pause the FIFO queue first, so that its consumers get the messages in order: run sqsd queue pause %s.", q.name))
 	}
 
+	m.replay.noteUndelete(req)
 	resp := &wire.BatchResponse{}
 	for _, ref := range req.Messages {
-		m.replay.noteUndelete(ref)
 		k, position, found := m.findKept(q, ref)
 		if !found {
 			m.replay.noteMissedUndelete(q)
@@ -92,25 +92,10 @@ func (m *Machine) undelete(q *queue, req *wire.UndeleteRequest) Result {
 // other messages are in flight than in the original run. A duplicate is better than losing an undelete that had succeeded.
 func (m *Machine) guardsOrder(q *queue) bool { return q.isFIFO && !m.replay.isCorrupt(q) }
 
-// maxPositionShift bounds how far a repair's replay looks for a kept message. In a corrupt queue, the replay can have more or fewer
-// deletes in a burst than the original run had.
-const maxPositionShift = 4 * positionsPerMilli
-
 // findKept reads a kept message.
 func (m *Machine) findKept(q *queue, ref wire.MessageRef) (k keptMessage, position uint64, found bool) {
-	found = m.get(q.keptKey(nil, ref.Position), &k) && k.id.String() == ref.ID
-	if found || !m.replay.isCorrupt(q) {
-		return k, ref.Position, found
-	}
-
-	lo := q.keptKey(nil, ref.Position-min(ref.Position, maxPositionShift))
-	m.each(lo, q.keptKey(nil, ref.Position+maxPositionShift), func(key, value []byte) (more bool, err error) {
-		k = keptMessage{}
-		err = m.coder.Read(string(value), &k)
-		position = keys.LastNumber(key)
-		found = err == nil && k.id.String() == ref.ID
-		return !found, err
-	})
+	position = m.replay.keptPosition(q, ref)
+	found = m.get(q.keptKey(nil, position), &k) && k.id.String() == ref.ID
 	return k, position, found
 }
 

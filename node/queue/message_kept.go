@@ -167,6 +167,7 @@ func (m *Machine) keep(q *queue, s *state, by *wire.Caller) {
 	position := max(firstPositionAt(m.now), q.kept.last+1)
 	q.kept.add(position, k.size(), q.keepsFor)
 	m.put(q.keptKey(m.key[:0], position), &k)
+	m.replay.noteKept(q, &k.message, position)
 }
 
 // dropSpans deletes the spans that match, and returns the number of their messages.

@@ -251,6 +251,36 @@ func TestReplayReportsAnUndeleteOfALostMessage(t *testing.T) {
 	}
 }
 
+// In the original run, this delete had a stale handle, and a later one took effect.
+func TestReplayUndeletesAMessageThatItHasDeletedAtAnotherTime(t *testing.T) {
+	s := newKeepingShard(t, standardQueue, "1h")
+	replay := Replay{Corrupt: []Corruption{{Queue: s.q.Name, Lost: 1}}}
+	replay.Watch(s.Machine)
+	s.consumeBodies("a")
+
+	undelete := s.undeleting(s.peekKept(0, 0))
+	undelete.Messages[0].Position = firstPositionAt(s.clock)
+	s.wantUndeleted(undelete, 1, 0)
+	s.wantBatch("a")
+}
+
+func TestReplayIgnoresARetriedDeleteOfAnUndeletedMessage(t *testing.T) {
+	s := newKeepingShard(t, standardQueue, "1h")
+	s.sendBodies("a")
+	retry := &wire.DeleteMessageRequest{QueueRef: s.q, ReceiptHandle: s.receive(1, 30)[0]}
+	s.must(retry)
+	undelete := s.undeleting(s.peekKept(0, 0))
+	s.wantUndeleted(undelete, 1, 0)
+
+	replay := Replay{Corrupt: []Corruption{{Queue: s.q.Name, Lost: 1}}}
+	at := Stamp{Time: s.clock, Limits: DefaultLimits(), Format: byte(s.format)}
+	replay.QuarantineEntry(s.Machine, at, []wire.Request{undelete}, func(string) bool { return false })
+	replay.Note(s.Machine, at, retry)
+	if erased, err := replay.ApplyMissedDeletes(&s.disk); erased || err != nil || len(replay.deletes) != 1 {
+		t.Errorf("erased: %t, of %d missed deletes, error %v", erased, len(replay.deletes), err)
+	}
+}
+
 // In the original run, the group was idle: the receive took a message that the corruption has since destroyed.
 func TestReplayUndeletesIntoABusyGroupOfACorruptQueue(t *testing.T) {
 	s := newKeepingShard(t, fifoQueue, "1h")

@@ -35,6 +35,12 @@ type Replay struct {
 	deletes []replayedDelete     // deletes that had no effect in the replay
 	shifted map[uint64]uint64    // maps a queue's nonce to the first ordinal that a doubtful entry assigned
 	undone  map[string]wire.Time // maps a message ID to the time of its latest delete that the log undeletes
+	kept    map[queuedID]uint64  // the positions at which the replay has kept the messages of corrupt queues
+}
+
+type queuedID struct {
+	nonce uint64 // of the queue
+	id    string
 }
 
 type replayedEntry struct {
@@ -92,15 +98,36 @@ func (r *Replay) isCorrupt(q *queue) bool {
 	return r != nil && slices.ContainsFunc(r.Corrupt, func(d Corruption) bool { return d.Queue == q.name })
 }
 
-// noteUndelete records an undelete, whether or not the replay has kept its message.
-func (r *Replay) noteUndelete(ref wire.MessageRef) {
+// noteKept records the position of a kept message. In a corrupt queue, another delete can take effect than in the original run.
+func (r *Replay) noteKept(q *queue, kept *message, position uint64) {
+	if !r.isCorrupt(q) {
+		return
+	}
+	if r.kept == nil {
+		r.kept = map[queuedID]uint64{}
+	}
+	r.kept[queuedID{q.nonce, kept.id.String()}] = position
+}
+
+// keptPosition returns the position of the message that an undelete names.
+func (r *Replay) keptPosition(q *queue, ref wire.MessageRef) uint64 {
+	if r == nil {
+		return ref.Position
+	}
+	return cmp.Or(r.kept[queuedID{q.nonce, ref.ID}], ref.Position)
+}
+
+// noteUndelete records an undelete, whether or not the replay has kept its messages.
+func (r *Replay) noteUndelete(req *wire.UndeleteRequest) {
 	if r == nil {
 		return
 	}
 	if r.undone == nil {
 		r.undone = map[string]wire.Time{}
 	}
-	r.undone[ref.ID] = max(r.undone[ref.ID], timeOfPosition(ref.Position))
+	for _, ref := range req.Messages {
+		r.undone[ref.ID] = max(r.undone[ref.ID], timeOfPosition(ref.Position))
+	}
 }
 
 // isUndone reports whether an undelete has outdated the handle of a delete. The delete may be a retry that follows the undelete.
