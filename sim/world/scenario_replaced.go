@@ -33,7 +33,10 @@ func outliveMachines(w *World) bool {
 	for _, dead := range nodes[survivors:] {
 		crashForOutage(dead)
 		w.operator.awaitEnd(func() string {
-			hasReplica := func(group int) bool { return w.seen.Members.Of[group].IsMember(dead.metadata.Node) }
+			hasReplica := func(group int) bool { // a voter that has yet to learn of the removal needs the larger quorum
+				counts := func(p *process) bool { return p.open && p.status(group).Members.IsMember(dead.metadata.Node) }
+				return slices.ContainsFunc(w.having(group), counts)
+			}
 			return unless(!slices.ContainsFunc(w.groups(), hasReplica), "node %d is down and still has a replica", dead.id)
 		})
 	}
