@@ -10,6 +10,7 @@ import (
 
 	"sqsd/model"
 	"sqsd/node/replica"
+	"sqsd/sim/internal/check"
 	"sqsd/sim/internal/engine"
 	"sqsd/sim/internal/inspect"
 	"sqsd/wire"
@@ -221,7 +222,6 @@ func (s *teamsScenario) overflowSubscriber() {
 	s.limit(subscriber, 2*tinyMessage)
 	s.createTopic(topic, subscriber, wire.Pairs{{Name: wire.AttrRedrivePolicy, Value: subscriptionRedrive(overflow)}})
 
-	const lateCopy = 250 * time.Millisecond
 	var slowest time.Duration // a Publish waits for its copy
 	publish := func() {
 		s.pause()
@@ -244,8 +244,9 @@ func (s *teamsScenario) overflowSubscriber() {
 	s.limit(overflow, tinyMessage)
 	publish()
 	publish()
-	s.isInDoubt = s.isInDoubt || slowest >= lateCopy // late copies enter the full subscriber, and leave the dead-letter queue empty
-	wantStopped(measurementLag)
+	if slowest < check.LateCopy { // late copies enter the full subscriber, and leave the dead-letter queue empty
+		wantStopped(measurementLag)
+	}
 
 	for range 4 {
 		s.consume(subscriber)

@@ -23,6 +23,9 @@ const (
 	ProbeJudgedAgain      replica.Probe = "publish: leader judges a resent copy differently"
 )
 
+// LateCopy is the delay from which a copy enters even a full queue.
+const LateCopy = 250 * time.Millisecond
+
 // refusals checks that a size limit rejects a copy only if replicas have reported its queue as full. The specification checks each decision
 // in both directions, but has only bounds on the size of a queue whose messages differ in size.
 type refusals struct {
@@ -71,7 +74,6 @@ func (r *refusals) noteCommitted(e event.Command) {
 }
 
 func (r *refusals) check(t *queue.Transfer, why queue.Cause, at model.Position) {
-	const lateMillis = 250
 	wasFull := r.sizes.WasAtLimit(t.Target, time.Duration(at.Time-r.env.Epoch)*time.Millisecond-r.env.ClockError())
 	wasFull = wasFull && !r.sizes.hasStayedBelowLimit(t.Target, r.published[t.MessageID()])
 	if !wasFull && (why == queue.Full || (t.IsRefused() && !r.env.EnforcesPolicies)) {
@@ -80,6 +82,7 @@ func (r *refusals) check(t *queue.Transfer, why queue.Cause, at model.Position) 
 	}
 
 	isAccepted := why == queue.NoCause
+	isLate := time.Duration(at.Time-t.Sent())*time.Millisecond >= LateCopy
 	isDeadLetter := t.Drops() && r.redirected[t.MessageID()] && r.fanOut.isDeadLetterTarget(t.Source, t.Target)
 	if !isAccepted && !t.Drops() {
 		r.redirected[t.MessageID()] = true
@@ -87,8 +90,8 @@ func (r *refusals) check(t *queue.Transfer, why queue.Cause, at model.Position) 
 
 	r.probeIf(why == queue.Full, ProbeRefusedCopy)
 	r.probeIf(why == queue.Denied, ProbeDeniedCopy)
-	r.probeIf(isAccepted && wasFull && at.Time-t.Sent() >= lateMillis, ProbeLateCopy)
-	r.probeIf(isAccepted && wasFull && at.Time-t.Sent() < lateMillis && t.Drops(), ProbeStoredOverflow)
+	r.probeIf(isAccepted && wasFull && isLate, ProbeLateCopy)
+	r.probeIf(isAccepted && wasFull && !isLate && t.Drops(), ProbeStoredOverflow)
 	r.probeIf(isAccepted && r.env.EnforcesPolicies, ProbeAllowedCopy)
 	r.probeIf(!isAccepted && isDeadLetter, ProbeRefusedTwice)
 	r.probeIf(t.IsRefused() && at.Shard != r.env.Sharding.First(t.Target), ProbeRefusedForwarded)

@@ -53,8 +53,8 @@ func (r *Registry) check(e event.Command) {
 	switch {
 	case r.log.WasRecovered() && r.env.IsRecovering() && e.Shard == 0 && r.records[topology.ControlShard] > 0:
 		return // the recovered shard 0 has an old copy, which the control group's supersedes
-	case isFirstInControlGroup && r.env.IsRecovering() && r.HasControlGroup(): // it completes a move that only the lost nodes have recorded
-		r.Latest = &controller.Registry{}
+	case isFirstInControlGroup && r.env.IsRecovering() && r.HasControlGroup() && now.Version <= r.Latest.Version:
+		r.Latest = &controller.Registry{} // it completes a move that only the lost nodes have recorded
 		r.env.on.RegistryReset.Publish(struct{}{})
 	case r.log.WasRecovered() && r.env.IsRecovering(): // the recovery may roll it back
 		r.Latest = &controller.Registry{}
