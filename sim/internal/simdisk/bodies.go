@@ -30,6 +30,7 @@ type linkedBodies struct {
 	layer   *steplog.Bodies
 	slack   int
 	hasWork bool
+	linker  steplog.Linker
 }
 
 // rawStore is the store below the layer.
@@ -100,10 +101,12 @@ func (c currentLog) segments() *segments { return c.bodies.volume.disk.Log.segme
 func (c currentLog) Find(key []byte) (steplog.Place, bool) { return c.segments().log.Find(key) }
 func (c currentLog) Salts() []uint64                       { return c.segments().log.Salts() }
 func (c currentLog) Unlinked(salt uint64)                  { c.segments().log.Unlinked(salt) }
+func (c currentLog) SetLinker(to steplog.Linker)           { c.bodies.linker = to }
 
-func (c currentLog) RequestLinks(to steplog.Linker) {
+func (c currentLog) RequestLinks() {
 	c.segments().files.onLink = c.bodies.link
-	c.segments().log.RequestLinks(to)
+	c.segments().log.SetLinker(c.bodies.linker)
+	c.segments().log.RequestLinks()
 }
 
 func (l *linkedBodies) link(name string, n *inode) error {

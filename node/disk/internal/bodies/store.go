@@ -21,7 +21,8 @@ type Backend interface {
 
 // Log has the methods of [seglog.Log] that concern links.
 type Log interface {
-	RequestLinks(to seglog.Linker)
+	SetLinker(to seglog.Linker)
+	RequestLinks()
 	Find(key []byte) (p seglog.Place, ok bool)
 	Salts() []uint64
 	Unlinked(salt uint64)
@@ -88,6 +89,10 @@ func Open(o Options) (*Store, error) {
 	})
 	if err := cmp.Or(invalid, err); err != nil {
 		return nil, err
+	}
+
+	if o.Log != nil {
+		o.Log.SetLinker(linker{s})
 	}
 	return s, nil
 }

@@ -63,6 +63,7 @@ func newNode(t *testing.T, fs vfs.FS, maxReferences int) *node {
 	n := &node{t: t, fs: fs, free: 1 << 30, backend: backend{memdisk.New()}}
 	n.must(errors.Join(fs.MkdirAll("log", 0o755), fs.MkdirAll("state", 0o755)))
 	n.open(seglog.Create, maxReferences)
+	n.log.RequestLinks() // so that even the first body is linked
 	return n
 }
 
@@ -73,7 +74,6 @@ func (n *node) open(openLog func(seglog.Options) (*seglog.Log, error), maxRefere
 
 	n.Store, err = Open(Options{Directory{n.fs, "state"}, n.backend, n.log, maxReferences, 0, func() { n.hasWork = true }})
 	n.must(err)
-	n.log.RequestLinks(linker{n.Store}) // so that even the first body is linked
 }
 
 func (n *node) must(err error) {
@@ -242,6 +242,23 @@ func TestCopiedDirectoryTakesMoreBodies(t *testing.T) {
 	n.send(20, 500)
 	n.settle()
 	n.expect(n, 0, 500, 1)
+}
+
+func TestDroppingAnInheritedFileWakesTheReclaimer(t *testing.T) {
+	n := newNode(t, vfs.NewMem(), 1000)
+	n.send(0, 1)
+	n.open(seglog.Open, 1000)
+	n.hasWork = true
+	n.settle()
+
+	for range 2 * segmentBytes / bodyBytes { // these entries are not applied, and request no links
+		var entry disk.Batch
+		entry.Set(keyOf(0), bodyOf(1))
+		n.must(errors.Join(n.log.Apply(&entry), n.log.Step()))
+	}
+	if !n.hasWork {
+		t.Error("the log has dropped a linked file without a call to the reclaimer")
+	}
 }
 
 func TestBodiesDoNotMoveWhileASnapshotKeepsTheirFiles(t *testing.T) {

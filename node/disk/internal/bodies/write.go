@@ -115,7 +115,7 @@ func (s *Store) locate(origin *disk.Origin) (r reference, ok bool) {
 		return r, false
 	}
 
-	s.opts.Log.RequestLinks(linker{s})
+	s.opts.Log.RequestLinks()
 	entry, ok := s.opts.Log.Find(origin.LogKey)
 	preceding := entry.Length - origin.Following - origin.Bytes
 	f, isLinked := s.files.Get(entry.Salt)

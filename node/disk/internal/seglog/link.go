@@ -36,12 +36,18 @@ const (
 
 func (s *segment) mayBeLinked() bool { return s.link == linked || s.link == perhapsLinked }
 
+// SetLinker must precede RequestLinks. Even without a request, the linker learns when the log drops what an earlier process has linked.
+func (l *Log) SetLinker(to Linker) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.linker = to
+}
+
 // RequestLinks asks for links to the head and its successor. The writer makes them, because a link may wait for the disk.
-func (l *Log) RequestLinks(to Linker) {
+func (l *Log) RequestLinks() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.format = codec.FormatLinkedBodies
-	l.linker = to
 	l.linkThrough = l.head().number + 1
 }
 

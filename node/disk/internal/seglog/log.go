@@ -73,7 +73,7 @@ type Log struct {
 	err      error
 
 	format      codec.Format // of new frames
-	linker      Linker       // nil before the first request
+	linker      Linker       // nil if no store links to the log
 	linkThrough uint64       // the number of the last segment for which a link was requested
 }
 
