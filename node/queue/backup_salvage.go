@@ -54,13 +54,19 @@ type Source struct {
 	Since wire.Time
 	// Lost reports whether Shard lost records of a queue or topic; the empty key means transfers. Their messages are salvaged despite Since.
 	Lost func(key string) bool
+	// Undeleted has the IDs of the messages that the source has undeleted from Since on. They keep their earlier times.
+	Undeleted map[string]bool
 }
 
 func (s *Source) wants(key string, added wire.Time) bool { return added >= s.Since || s.Lost(key) }
 
+func (s *Source) wantsMessage(queueName string, r *message) bool {
+	return s.wants(queueName, r.enqueued) || s.Undeleted[r.id.String()]
+}
+
 // AddOrphan adds one message.
 func (r *Salvage) AddOrphan(from Source, s Orphan) {
-	if from.wants(s.queue, s.record.enqueued) {
+	if from.wantsMessage(s.queue, &s.record) {
 		r.add(from, s)
 	}
 }
@@ -88,7 +94,7 @@ func (r *Salvage) AddCopy(from Source, other *Machine) {
 	})
 
 	other.eachOrphanedTransfer(func(s Orphan) {
-		if from.wants(s.queue, s.record.enqueued) || from.Lost("") {
+		if from.wantsMessage(s.queue, &s.record) || from.Lost("") {
 			r.add(from, s)
 		}
 	})
@@ -97,9 +103,8 @@ func (r *Salvage) AddCopy(from Source, other *Machine) {
 }
 
 func (r *Salvage) addStored(from Source, other *Machine, q *queue) {
-	deleted := from.keptBefore(q.name) // if the other copy has one of these, it has been undeleted there
 	other.eachMessage(q, 0, func(at *stored, record *message) bool {
-		if !from.wants(q.name, at.enqueued) && !deleted[record.id] {
+		if !from.wantsMessage(q.name, record) {
 			return true
 		}
 
@@ -114,24 +119,6 @@ func (r *Salvage) addStored(from Source, other *Machine, q *queue) {
 		r.messages[q.name] = append(r.messages[q.name], salvaged{keys.At(uint64(at.enqueued), ordinal), record.digest(), from.Number, load})
 		return true
 	})
-}
-
-// keptBefore returns the messages that a queue of s.Shard keeps, and that were deleted by s.Since.
-func (s *Source) keptBefore(queueName string) map[messageID]bool {
-	m := s.Shard
-	q, exists := m.names.Get(queueName)
-	if !exists {
-		return nil
-	}
-
-	ids := map[messageID]bool{}
-	m.each(q.keptKey(nil, 0), keys.Prefix(nil, q.keyspace, keys.Kept+1), func(_, value []byte) (more bool, err error) {
-		var k keptMessage
-		err = m.coder.Read(string(value), &k)
-		ids[k.id] = k.at <= s.Since
-		return k.at <= s.Since, err
-	})
-	return ids
 }
 
 func (r *Salvage) copyDefinition(from Source, q *queue) {

@@ -162,7 +162,7 @@ func (e *Exported) salvage() (err error) {
 	for _, s := range e.Shards {
 		if s.Machine != nil {
 			lost := s.newest.losses(s.Machine)
-			s.salvageStates(r, lost)
+			err = cmp.Or(err, s.salvageStates(r, lost))
 			from := queue.Source{Number: s.newest.remnant.number, Shard: s.Machine, Lost: lost}
 			s.newest.EachUnproven(s.Machine, e.Machines(), func(orphan queue.Orphan) { r.AddOrphan(from, orphan) })
 			err = cmp.Or(err, s.salvageEntries(r, lost))
@@ -177,7 +177,7 @@ func (e *Exported) salvage() (err error) {
 	return err
 }
 
-func (s *Shard) salvageStates(r *queue.Salvage, lost func(string) bool) {
+func (s *Shard) salvageStates(r *queue.Salvage, lost func(string) bool) (err error) {
 	for _, v := range s.views {
 		from := queue.Source{Number: v.remnant.number, Shard: s.Machine, Lost: lost}
 		if v != s.newest {
@@ -186,6 +186,11 @@ func (s *Shard) salvageStates(r *queue.Salvage, lost func(string) bool) {
 			newest, _ := s.newest.state.History()
 			if own.HasOtherLeader(&newest) && from.Since == endOfTime {
 				from.Since = 0
+			}
+			if from.Since > 0 {
+				if from.Undeleted, err = undeletedIn(v.history.after(s.newest.history)); err != nil {
+					return err
+				}
 			}
 			r.AddCopy(from, v.machine)
 		} else if s.Err != nil {
@@ -196,6 +201,28 @@ func (s *Shard) salvageStates(r *queue.Salvage, lost func(string) bool) {
 			r.AddOrphan(from, orphan)
 		}
 	}
+	return nil
+}
+
+// undeletedIn returns the IDs of the messages that some readable entries undelete.
+func undeletedIn(entries history) (map[string]bool, error) {
+	ids := map[string]bool{}
+	for _, e := range entries {
+		stored, err := e.read()
+		if err != nil {
+			return nil, err
+		}
+
+		_, commands := decode(stored, e.log.cfg.Format)
+		for _, cmd := range commands {
+			if undelete, ok := cmd.(*wire.UndeleteRequest); ok {
+				for _, ref := range undelete.Messages {
+					ids[ref.ID] = true
+				}
+			}
+		}
+	}
+	return ids, nil
 }
 
 // salvageEntries salvages the entries that no state has applied, and from the others what the states have lost since.

@@ -134,6 +134,13 @@ func TestExportSalvagesUndeletesOfForkedReplica(t *testing.T) {
 	wantBodies(t, export(t, withoutEntries(t, newer), withoutEntries(t, older)), "restored", "a", "b")
 }
 
+func TestExportSalvagesUndeletesThatTheNewerForkNoLongerKeeps(t *testing.T) {
+	common := continued(t, saved(t), 1_000_001, (*workload).keepTwo)
+	older := continued(t, common, 1_020_000, (*workload).undeleteFirst)
+	newer := continued(t, common, 9_000_000, func(w *workload) { w.sendAll("q", "a", "b") })
+	wantBodies(t, export(t, withoutEntries(t, newer), withoutEntries(t, older)), "restored", "a", "b")
+}
+
 func TestExportRecreatesFIFOQueueAfterLogGap(t *testing.T) {
 	d := continued(t, saved(t), 1_000_001, func(w *workload) {
 		w.create("q.fifo")
