@@ -82,7 +82,7 @@ func (d *Daemon) serve(groups []replica.Status) (isLastResort bool, reason error
 	informed := d.isInformed(all, control) // read first, so that the other facts include what the node was told
 	v := d.Members.LatestView()
 	n := verdict.Node{
-		Groups: groups, WasReady: d.health.started.Load(), Stopping: d.health.stopping.Load(), Left: d.Members.HasLeft(all),
+		Groups: groups, WasReady: d.health.started.Load(), Stopping: d.health.stopping.Load(), Left: d.Members.HasLeft(),
 		Joining: d.Members.IsJoining(all), Informed: informed, Partitioned: d.Members.IsPartitioned(),
 		MayBeAhead: !d.Members.MajorityIsUpgraded(), Unconfirmed: cmp.Or(d.Settings.Ready(), d.checkTime()),
 		Tied: len(d.Settings.View().Tied()) > 0,

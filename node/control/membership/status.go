@@ -22,7 +22,7 @@ type ClusterStatus struct {
 	// Replicas is how many voters each shard should have. It is 0 without a node registry.
 	Replicas int `json:"replicas,omitzero"`
 	Waiting  int `json:"waiting"` // shards that this node has not joined yet
-	Removed  int `json:"removed"` // shards that this node was removed from
+	Removed  int `json:"removed"` // all shards once this node has left the cluster, and otherwise 0
 	// MissingNodes is how many nodes must join before the shards can be fully replicated.
 	MissingNodes int `json:"missingNodes,omitzero"`
 	// Missing are the bootstrap members that this new node must connect to before it takes part in raft.
@@ -86,7 +86,6 @@ func (r *Reconciler) mayBeControlMember() bool {
 // buildStatus builds the status from the local replicas and from views of all shards, which may be nil.
 func (r *Reconciler) buildStatus(all []replica.Status, views []controller.ShardView) ClusterStatus {
 	now := ClusterStatus{Cluster: r.cfg.Cluster(), Node: r.cfg.Self, Shards: len(all), Missing: r.cfg.Missing()}
-	informed := r.IsInformed() // as in HasLeft
 	l := r.localWith(r.known())
 	addresses := l.Known
 	rec := l.Registry
@@ -125,7 +124,7 @@ func (r *Reconciler) buildStatus(all []replica.Status, views []controller.ShardV
 	}
 
 	// A group may still need a removed node: one that has returned with its old disk, or from which a shard was recovered.
-	if recorded && r.HasLeft(all) && !slices.ContainsFunc(all, host.IsMember) && !r.mayBeControlMember() {
+	if r.HasLeft() && !slices.ContainsFunc(all, host.IsMember) && !r.mayBeControlMember() {
 		now.Removed = len(all)
 	}
 
@@ -135,9 +134,6 @@ func (r *Reconciler) buildStatus(all []replica.Status, views []controller.ShardV
 		case recorded:
 			continue
 		case status.Removed:
-			if informed {
-				now.Removed++
-			}
 			v.Leader = 0
 		case len(v.Voters) == 0:
 			now.Waiting++
@@ -178,15 +174,9 @@ func (r *Reconciler) hasRegistry(all []replica.Status) bool {
 	return r.known().Version > 0 || slices.ContainsFunc(all, controller.HasRegistry)
 }
 
-// HasLeft reports whether this node knows that it was removed from the cluster. all are the local replicas.
-func (r *Reconciler) HasLeft(all []replica.Status) bool {
-	// A node that missed the format upgrade learns of the registry only from a peer, and may have lost its replicas to a rebalance.
-	informed := r.IsInformed() // read first: the registry arrives before this becomes true
-	if r.hasRegistry(all) {
-		return r.known().Is(r.cfg.Self, controller.Removed)
-	}
-	return informed && !slices.ContainsFunc(all, func(s replica.Status) bool { return !s.Removed })
-}
+// HasLeft reports whether this node knows that it was removed from the cluster. Only the registry can tell: a rebalance also takes
+// replicas away, and a node that lacks the registry does not know of all shards.
+func (r *Reconciler) HasLeft() bool { return r.known().Is(r.cfg.Self, controller.Removed) }
 
 // IsJoining reports whether this node is new and some shards still lack replicas. Until they have them, losing another node can stop them.
 func (r *Reconciler) IsJoining(all []replica.Status) bool {

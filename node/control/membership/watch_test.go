@@ -58,13 +58,12 @@ func TestRunningNodeForgetsARemovedPeer(t *testing.T) {
 	})
 }
 
-func TestNodeWithoutReplicasAsksAPeerBeforeItReportsItsRemoval(t *testing.T) {
-	r, all := newWorld(t, 1).reconcilers[3], []replica.Status{{Removed: true}}
-	for _, informed := range []bool{false, true} {
-		r.gossip.informed.Store(informed)
-		if left, removed := r.HasLeft(all), r.LocalStatus(all).Removed > 0; left != informed || removed != informed {
-			t.Errorf("informed: %t; HasLeft = %t, and the status reports a removal: %t", informed, left, removed)
-		}
+// The peer that it has asked may lack the registry too.
+func TestNodeWithoutRegistryTakesNoRebalanceForItsRemoval(t *testing.T) {
+	r := newWorld(t, 1).reconcilers[3]
+	r.gossip.informed.Store(true)
+	if left, removed := r.HasLeft(), r.LocalStatus([]replica.Status{{Removed: true}}).Removed; left || removed > 0 {
+		t.Errorf("HasLeft = %t, and the status reports a removal from %d shards", left, removed)
 	}
 }
 

@@ -153,9 +153,7 @@ func (o *Server) Status(ctx context.Context) (now Status, err error) {
 	now.TargetShards = standing.TargetShards
 	now.LeaderZones = o.node.Settings.View().LeaderZones
 	now.Quotas = len(o.node.Meter.Totals())
-	if standing.Removed == len(own) {
-		now.Removed = standing.Removed
-	}
+	now.Removed = standing.Removed
 	if some {
 		now.Unknown = missing.Shards
 	}
