@@ -306,15 +306,15 @@ func checkBusyRepairs(w *World) {
 			config := p.repairConfig()
 			config.Shard = e.Shard
 			checkBusyRepair(p, config, r)
-			offline.CheckExportOfCopies(config, p.disk.Log.Visible, p.disk.State.Durable(), eventStream(w, "export of copies"))
+			offline.CheckExportOfCopies(config, p.disk.Log.Visible, p.disk.State.Durable(), instantStream(w, "export of copies"))
 		}
 		saved = false
 	})
 }
 
-// eventStream returns a random stream for the current event.
-func eventStream(w *World, name string) engine.Random {
-	return engine.NewNumberedRandom(w.plan.environment(), name, int(w.Events()))
+// instantStream returns a random stream for the current instant. The event's number would differ between a seed and its plan.
+func instantStream(w *World, name string) engine.Random {
+	return engine.NewNumberedRandom(w.plan.environment(), name, int(w.Now()))
 }
 
 func offlineRun(w *World, shard topology.ShardID) offline.Run {
@@ -345,7 +345,7 @@ func checkBusyRepair(p *process, config replica.Config, r engine.Random) {
 		return // it is installing a snapshot
 	}
 
-	offline.CheckCheckpoint(offlineRun(p.world, shard), config, open, r, eventStream(p.world, "interrupted moves"))
+	offline.CheckCheckpoint(offlineRun(p.world, shard), config, open, r, instantStream(p.world, "interrupted moves"))
 	if meta.Index == meta.FirstApplied().Index {
 		return // a repair ignores the state if it has the whole log
 	}
