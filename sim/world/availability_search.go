@@ -288,13 +288,17 @@ func (s *search) isBypassed(f *cause) bool {
 }
 
 // isAvoidable reports whether the load balancer has had time to drop an entry node with a fault, and has a node that is not partitioned. A
-// blocked link makes a node unready only while its other end leads.
+// blocked link makes a node unready only while its other end leads, and a node that restarts must notice it anew.
 func (s *search) isAvoidable(f *cause) bool {
 	w := s.world
 	isNew := func(l leadership) bool {
 		return f.peer != nil && (l.at == f.at || l.at == f.peer) && s.from < l.from+deferralNoticed+balancerNotices
 	}
-	if !s.balanced || f.kind() == slow || s.from < f.from+partitionNoticed+balancerNotices || slices.ContainsFunc(s.record.leaders, isNew) {
+	began := f.from
+	if f.peer != nil {
+		began = max(began, s.entry.startedAt)
+	}
+	if !s.balanced || f.kind() == slow || s.from < began+partitionNoticed+balancerNotices || slices.ContainsFunc(s.record.leaders, isNew) {
 		return false
 	}
 
