@@ -265,7 +265,8 @@ func (p *process) wiped() {
 func (f *faults) awaitLossesNoticed() {
 	w := f.world
 	serving := func(p *process) bool { return p.loss != nil && p.loss.mustBeNoticed && !p.loss.noticed }
-	if !w.Until(w.Now()+recoveryTime, func() bool { return !slices.ContainsFunc(w.processes, serving) }) {
+	limit := max(w.Now(), f.stallsEnd) + recoveryTime // a node whose disk hangs cannot finish its start
+	if !w.Until(limit, func() bool { return !slices.ContainsFunc(w.processes, serving) }) {
 		p := lists.Find(w.processes, serving)
 		engine.Violate(model.NoSilentCorruption, "", "node %d kept running without detecting its data loss: %v", p.id, p.loss.expected)
 	}
