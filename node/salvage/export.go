@@ -181,14 +181,10 @@ func (s *Shard) salvageStates(r *queue.Salvage, lost func(string) bool) (err err
 	for _, v := range s.views {
 		from := queue.Source{Number: v.remnant.number, Shard: s.Machine, Lost: lost}
 		if v != s.newest {
-			from.Since = v.history.divergesAt(s.newest.history)
-			own, _ := v.state.History() // unreadable records prove nothing
-			newest, _ := s.newest.state.History()
-			if own.HasOtherLeader(&newest) && from.Since == endOfTime {
-				from.Since = 0
-			}
+			undisputed := s.newest.undisputedBy(v)
+			from.Since = v.history.divergesAt(undisputed)
 			if from.Since > 0 {
-				if from.Undeleted, err = undeletedIn(v.history.after(s.newest.history)); err != nil {
+				if from.Undeleted, err = undeletedIn(v.history.after(undisputed)); err != nil {
 					return err
 				}
 			}

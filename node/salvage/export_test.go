@@ -141,6 +141,25 @@ func TestExportSalvagesUndeletesThatTheNewerForkNoLongerKeeps(t *testing.T) {
 	wantBodies(t, export(t, withoutEntries(t, newer), withoutEntries(t, older)), "restored", "a", "b")
 }
 
+// The newer copy has lost its own entry at the index of "x", so only the leaders show that the logs differ there.
+func TestExportSalvagesEntriesOfAnotherLeaderOfTheSameTerm(t *testing.T) {
+	common := saved(t)
+	older := continued(t, common, 1_020_000, func(w *workload) {
+		w.sendAll("q", "x")
+		w.now++
+		w.sendAll("q", "y")
+	})
+
+	var state disk.Store
+	newer := continued(t, common, 1_030_000, func(w *workload) {
+		w.sendAll("q", "truncated", "b", "c")
+		w.r.Save()
+		state = w.state
+	})
+	newer.State = state
+	wantBodies(t, export(t, withoutEntries(t, newer, "truncated"), withoutEntries(t, older)), "x", "y", "truncated", "b", "c")
+}
+
 func TestExportRecreatesFIFOQueueAfterLogGap(t *testing.T) {
 	d := continued(t, saved(t), 1_000_001, func(w *workload) {
 		w.create("q.fifo")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"sqsd/node/codec"
 	"sqsd/node/disk"
@@ -185,6 +186,15 @@ func (r *remnant) shortfall(h history, applied uint64) error {
 		return checkLogReaches(r.entries, applied)
 	}
 	return r.err
+}
+
+// undisputedBy returns the view's history before the first term that had another leader in the other view. From there on, the position of
+// an entry does not identify it.
+func (v *view) undisputedBy(other *view) history {
+	own, _ := v.state.History() // unreadable records prove nothing
+	theirs, _ := other.state.History()
+	term := own.DisputedTerm(&theirs)
+	return slices.DeleteFunc(slices.Clone(v.history), func(e entry) bool { return term != 0 && e.term >= term })
 }
 
 // isEmpty reports whether the view has found no trace of a saved state.

@@ -31,7 +31,7 @@ func (l *Lineage) Code(c *codec.Coder) {
 func (l *Lineage) Contradicts(intact *Lineage) bool {
 	endsInSkippedTerm := l.Term < intact.Term && intact.History.skips(l.Term)
 	return intact.History.Excludes(l.Term, l.Index) || l.History.Excludes(intact.Term, intact.Index) ||
-		intact.History.HasOtherLeader(&l.History) || endsInSkippedTerm
+		intact.History.DisputedTerm(&l.History) != 0 || endsInSkippedTerm
 }
 
 // Remembers reports whether the history still has every term from the given one on. Otherwise Contradicts can miss a fork in that term.

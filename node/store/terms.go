@@ -95,12 +95,17 @@ func (h *History) skips(term uint64) bool {
 	return h.starts[term%rememberedTerms].term < term && slices.ContainsFunc(h.starts[:], isEarlier)
 }
 
-// HasOtherLeader reports whether two histories have the entries of different leaders in one term, which a forgotten vote allows. A
+// DisputedTerm returns the first term in which two histories have the entries of different leaders, or 0. A forgotten vote allows that. A
 // leader without commands shows only in where its term starts.
-func (h *History) HasOtherLeader(other *History) (differs bool) {
-	conflict := func(a, b termFact) bool { return a.term == b.term && a != b }
-	for i := range rememberedTerms {
-		differs = differs || conflict(h.leaders[i], other.leaders[i]) || conflict(h.starts[i], other.starts[i])
+func (h *History) DisputedTerm(other *History) (first uint64) {
+	compare := func(a, b termFact) {
+		if a.term == b.term && a != b && (first == 0 || a.term < first) {
+			first = a.term
+		}
 	}
-	return differs
+	for i := range rememberedTerms {
+		compare(h.leaders[i], other.leaders[i])
+		compare(h.starts[i], other.starts[i])
+	}
+	return first
 }
