@@ -29,6 +29,7 @@ type keptMessage struct {
 type keeping struct {
 	kept      []*keptMessage // in order of deletion
 	keptFloor uint64         // the highest position seen, which no later delete may use
+	hasKept   bool           // at any time
 }
 
 func (q *queueState) keepsFor() wire.Time {
@@ -44,6 +45,7 @@ func (s *Spec) keep(m *message, by *wire.Caller) {
 	}
 
 	address, _ := by.Address.MarshalText()
+	q.hasKept = true
 	q.kept = append(q.kept, &keptMessage{message: m, period: q.keepsFor(), floor: q.keptFloor, details: wire.Pairs{
 		{Name: wire.AttrDeletedAt, Value: strconv.FormatInt(int64(s.now), 10)}, {Name: wire.AttrDeletedBy, Value: by.UserID},
 		{Name: wire.AttrDeletedWith, Value: by.Identity}, {Name: wire.AttrDeletedFrom, Value: string(address)},

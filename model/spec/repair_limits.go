@@ -79,7 +79,8 @@ func isReported(r *model.Repair, name string) bool {
 
 // mayBeLeftOver reports whether a removed message may survive in a reported queue that is not ambiguous. A dead letter may, because its
 // position can differ in the replay. So may a message that expired after the checkpoint, because the replay can be behind with its expiry.
-// Nor can the replay tell whether an undelete had failed, for the consumers of a FIFO group or for an outdated position.
+// Nor can the replay tell whether an undelete had failed, for the consumers of a FIFO group or for an outdated position, or whether one
+// before the checkpoint had outdated the handle of a delete.
 func (g *cluster) mayBeLeftOver(r *model.Repair, log []model.Commit, got *model.BackupMessage) bool {
 	if !isReported(r, got.Queue) {
 		return false
@@ -87,7 +88,13 @@ func (g *cluster) mayBeLeftOver(r *model.Repair, log []model.Commit, got *model.
 
 	for _, s := range g.specs { // order: any match gives the same result
 		m := s.ids[got.ID]
-		if m != nil && m.fate == expired && m.queue.name == got.Queue && m.fateAt >= checkpointTime(r, log, s.shard) {
+		if m == nil || m.queue.name != got.Queue {
+			continue
+		}
+
+		checkpoint := checkpointTime(r, log, s.shard)
+		mayLookUndeleted := m.fate == deleted && (m.queue.hasKept || m.queue.keepsFor() > 0) && m.receives > 0 && m.firstAt <= checkpoint
+		if (m.fate == expired || mayLookUndeleted) && m.fateAt >= checkpoint {
 			return true
 		}
 	}

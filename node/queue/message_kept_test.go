@@ -269,13 +269,10 @@ func TestReplayIgnoresARetriedDeleteOfAnUndeletedMessage(t *testing.T) {
 	s.sendBodies("a")
 	retry := &wire.DeleteMessageRequest{QueueRef: s.q, ReceiptHandle: s.receive(1, 30)[0]}
 	s.must(retry)
-	undelete := s.undeleting(s.peekKept(0, 0))
-	s.wantUndeleted(undelete, 1, 0)
+	s.wantUndeleted(s.undeleting(s.peekKept(0, 0)), 1, 0)
 
 	replay := Replay{Corrupt: []Corruption{{Queue: s.q.Name, Lost: 1}}}
-	at := Stamp{Time: s.clock, Limits: DefaultLimits(), Format: byte(s.format)}
-	replay.QuarantineEntry(s.Machine, at, []wire.Request{undelete}, func(string) bool { return false })
-	replay.Note(s.Machine, at, retry)
+	replay.Note(s.Machine, Stamp{Seed: [16]byte{1}}, retry) // another entry than that of the receive
 	if erased, err := replay.ApplyMissedDeletes(&s.disk); erased || err != nil || len(replay.deletes) != 1 {
 		t.Errorf("erased: %t, of %d missed deletes, error %v", erased, len(replay.deletes), err)
 	}

@@ -48,14 +48,10 @@ func (r *Replay) Apply(m *Machine, cmd wire.Request) {
 }
 
 // QuarantineEntry quarantines what an entry from before the checkpoint has added to the given queues, whose records of it may be lost.
-// It also notes the entry's undeletes, because the replay may have a retry of their deletes.
 func (r *Replay) QuarantineEntry(m *Machine, at Stamp, commands []wire.Request, lost func(queueName string) bool) {
 	x := extractor{wants: lost}
 	x.beginEntry(at)
 	for i, cmd := range commands {
-		if undelete, ok := cmd.(*wire.UndeleteRequest); ok {
-			r.noteUndelete(undelete)
-		}
 		for _, s := range x.extract(m, i+1, cmd) {
 			r.Quarantine(s)
 		}

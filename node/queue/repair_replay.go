@@ -130,8 +130,12 @@ func (r *Replay) noteUndelete(req *wire.UndeleteRequest) {
 	}
 }
 
-// isUndone reports whether an undelete has outdated the handle of a delete. The delete may be a retry that follows the undelete.
-func (r *Replay) isUndone(d replayedDelete, id string) bool {
+// isUndone reports whether an undelete may have outdated the handle of a delete, which can be a retry that follows the undelete. The replay
+// does not see the undeletes before the checkpoint, so it prefers a duplicate in any queue that keeps or has kept messages.
+func (r *Replay) isUndone(q *queue, d replayedDelete, id string) bool {
+	if d.issued == 0 {
+		return q.keepsFor > 0 || q.kept.last > 0
+	}
 	deletedAt, found := r.undone[id]
 	return found && d.issued <= deletedAt
 }
@@ -318,7 +322,7 @@ func (r *Replay) ApplyMissedDeletes(store Store) (found bool, err error) {
 		if q == nil || r.mayBeRenumbered(q, d.ordinal) || !m.exists(q, d.ordinal) {
 			continue
 		}
-		if stored := m.readMessage(q, d.ordinal); stored.source == "" && !r.isUndone(d, stored.id.String()) {
+		if stored := m.readMessage(q, d.ordinal); stored.source == "" && !r.isUndone(q, d, stored.id.String()) {
 			m.store.Delete(keys.Numbered(nil, q.keyspace, keys.Message, d.ordinal))
 			found = true
 		}
