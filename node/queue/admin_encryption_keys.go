@@ -29,7 +29,7 @@ type KeyScan struct {
 }
 
 // scanPart is a range of a queue's records. Messages move from each to the next, so a search in this order misses none that moves between
-// two steps.
+// two steps. Only an undelete moves one back, for the next search to find.
 type scanPart int
 
 const (

@@ -125,7 +125,7 @@ func (m *Machine) restoreKept(q *queue, position uint64, k *keptMessage) {
 	s.messages--
 	s.bytes -= k.size()
 	m.store.Delete(q.keptKey(m.key[:0], position))
-	m.trimSpan(q, s, position)
+	m.trimSpan(q, s)
 	m.probe(ProbeUndeleted)
 
 	// In a FIFO queue it needs a token, or a longer delay could hide it while its successors stay visible.
@@ -133,13 +133,17 @@ func (m *Machine) restoreKept(q *queue, position uint64, k *keptMessage) {
 	m.emit(q, k.ordinal, Event{Kind: Undeleted, ID: k.id.String(), Body: k.body})
 }
 
-// trimSpan excludes a position that has become free from its span if it can, so that peeks do not step over the tombstones of an undelete.
-func (m *Machine) trimSpan(q *queue, s *span, freed uint64) {
+// trimSpan lets a span begin at its first remaining message, so that peeks and later undeletes do not step over the same tombstones again.
+func (m *Machine) trimSpan(q *queue, s *span) {
 	if s.messages == 0 {
 		m.dropSpans(q, func(other *span) bool { return other.messages == 0 })
-	} else if !m.hasKeys(q.keptKey(nil, s.first), q.keptKey(nil, freed)) {
-		s.first = freed + 1
+		return
 	}
+
+	m.each(q.keptKey(nil, s.first), q.keptKey(nil, s.last+1), func(key, _ []byte) (more bool, err error) {
+		s.first = keys.LastNumber(key)
+		return false, nil
+	})
 }
 
 // KeptWork estimates the work of a command that moves records between a queue and its kept messages: the bytes that it copies, and the

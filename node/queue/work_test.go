@@ -143,6 +143,15 @@ var dimensions = []struct {
 			s.must(s.undeleting(s.peekKept(0, 0)))
 		}
 	}},
+	{"messages undeleted before the oldest", onStandard, func(s *workShard, n int) {
+		s.tag(wire.KeepDeletedTag, "14d")
+		s.delete(s.inFlight(n, s.plain)...)
+		s.tag(wire.KeepDeletedTag, "off")
+		for range n/10 - 2 {
+			s.must(s.undeleting(s.peekKept(0, 0)[1:]))
+		}
+		s.must(s.undeleting(s.peekKept(0, 0)[:1]))
+	}},
 	{"deduplication IDs of deleted messages", onFIFO, func(s *workShard, n int) { s.delete(s.inFlight(n, s.plain)...) }},
 	{"deleted messages of the stuck group", onStandard, func(s *workShard, n int) {
 		s.delete(s.inFlight(n, s.inGroup("stuck"))...)
