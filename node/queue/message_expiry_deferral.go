@@ -89,11 +89,11 @@ func (m *Machine) setDeferral(r ExpiryDeferral) {
 	})
 }
 
-// FirstExpiry returns a lower bound on the time at which the shard's next message expires, if it has any. It visits every queue.
+// FirstExpiry returns a lower bound on the time at which the shard's next stored or kept message expires, if any. It visits every queue.
 func (m *Machine) FirstExpiry() (wire.Time, bool) {
 	first := never
 	m.names.Scan(func(_ string, q *queue) bool {
-		first = min(first, q.firstExpiry(&m.deferral))
+		first = min(first, q.firstExpiry(&m.deferral), q.kept.nextExpiry(&m.deferral))
 		if q.scheduled.messages > 0 {
 			first = min(first, m.deferral.expiry(q, q.nextEndOfDelay()))
 		}
