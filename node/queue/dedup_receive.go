@@ -153,7 +153,7 @@ func (m *Machine) IsRetry(req *wire.ReceiveMessageRequest) bool {
 func Reduced(req *wire.ReceiveMessageRequest, n int, format codec.Format) *wire.ReceiveMessageRequest {
 	reduced := *req
 	reduced.MaxNumberOfMessages = wire.Int(int32(n))
-	if req.ReceiveRequestAttemptID != "" && wire.IsFIFO(req.Name) && format >= codec.FormatExactReceiveRetries {
+	if req.IsRetryable() && format >= codec.FormatExactReceiveRetries {
 		reduced.OriginalMax = parametersOf(req).maxMessages
 	}
 	return &reduced

@@ -167,6 +167,15 @@ type ReleaseCommand struct {
 	Handles   []string
 }
 
+// Release returns the command that undoes a receive.
+func Release(req *wire.ReceiveMessageRequest, got *wire.ReceiveMessageResponse) *ReleaseCommand {
+	cmd := &ReleaseCommand{QueueName: req.Name}
+	for i := range got.Messages {
+		cmd.Handles = append(cmd.Handles, got.Messages[i].ReceiptHandle)
+	}
+	return cmd
+}
+
 // Action names the command in traces.
 func (*ReleaseCommand) Action() string { return "Release" }
 

@@ -13,17 +13,13 @@ func (s *service) release(req wire.Request, res Result) {
 		return
 	}
 	receive := req.(*wire.ReceiveMessageRequest)
-	if wire.IsFIFO(receive.Name) && receive.ReceiveRequestAttemptID != "" {
+	if receive.IsRetryable() {
 		s.r.probe(ProbeKeptForRetry)
 		return
 	}
 
 	s.r.probe(ProbeMessagesReleased)
-	cmd := &queue.ReleaseCommand{QueueName: receive.Name}
-	for _, m := range got.Messages {
-		cmd.Handles = append(cmd.Handles, m.ReceiptHandle)
-	}
-	s.submitRelease(cmd, releaseAttempts)
+	s.submitRelease(queue.Release(receive, got), releaseAttempts)
 }
 
 // releaseAttempts lets a release outlast a failover. The command is idempotent.

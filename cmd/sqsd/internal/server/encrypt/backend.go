@@ -27,11 +27,12 @@ func (b *Backend) Do(ctx context.Context, req wire.Request) (wire.Response, *wir
 	resp, err := b.Backend.Do(ctx, b.Keys.Encrypt(req))
 	switch got := resp.(type) {
 	case *wire.ReceiveMessageResponse:
-		if err := b.leaveToPeers(ctx, got, req.Resource().Name); err != nil {
+		receive := req.(*wire.ReceiveMessageRequest)
+		if err := b.leaveToPeers(ctx, receive, got); err != nil {
 			return nil, err
 		}
 		waiting, err := b.Keys.decrypt(got, req.Resource().Name)
-		b.postpone(context.WithoutCancel(ctx), req.(*wire.ReceiveMessageRequest), waiting)
+		b.postpone(context.WithoutCancel(ctx), receive, waiting)
 		if err != nil {
 			return nil, err
 		}
