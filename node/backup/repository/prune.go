@@ -1,6 +1,7 @@
 package repository
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -29,7 +30,7 @@ func (r Retention) unwanted(points []string) (names []string) {
 }
 
 // expired returns which of some points to delete. The newest point of each server stays: after a server has lost its disk, its empty
-// successor continues the schedule.
+// successor continues the schedule. A point that cannot be read may be such a one, so it stays too, unless it is corrupt.
 func (l *Listing) expired(r Retention, points []string) []string {
 	unwanted := r.unwanted(points)
 	if len(unwanted) == 0 {
@@ -37,13 +38,22 @@ func (l *Listing) expired(r Retention, points []string) []string {
 	}
 
 	newest := map[backup.Server]string{}
+	var spared []string
 	for _, name := range l.Points {
-		if p, err := l.Point(name); err == nil {
+		switch p, err := l.Point(name); {
+		case err == nil:
 			newest[p.Header.Server()] = name
+		case !l.isCorrupt(name, err):
+			spared = append(spared, name)
 		}
 	}
-	spared := slices.Sorted(maps.Values(newest))
+	spared = append(spared, slices.Sorted(maps.Values(newest))...)
 	return slices.DeleteFunc(unwanted, func(name string) bool { return slices.Contains(spared, name) })
+}
+
+// isCorrupt reports whether an error of [Listing.Point] is due to the file's content, so that no retry and no newer release can read it.
+func (l *Listing) isCorrupt(name string, err error) bool {
+	return l.sizes[name] < int64(len(Magic)) || errors.Is(err, errNotAPoint) || errors.Is(err, errChecksum)
 }
 
 func hourOf(point string) string { return point[len("00000001-"):len("00000001-20060102T15")] }

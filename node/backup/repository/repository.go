@@ -70,7 +70,10 @@ func (p *Point) encode() ([]byte, error) {
 	return fmt.Appendf(text, "\n%x\n", sha256.Sum256(text)), err
 }
 
-var errNotAPoint = errors.New("the file is not a restore point")
+var (
+	errNotAPoint = errors.New("the file is not a restore point")
+	errChecksum  = errors.New("the restore point is corrupt: its checksum does not match")
+)
 
 // ParsePoint decodes the file of a point.
 func ParsePoint(file []byte) (*Point, error) {
@@ -81,7 +84,7 @@ func ParsePoint(file []byte) (*Point, error) {
 
 	text, sum, _ := bytes.Cut(file, []byte("\n"))
 	if fmt.Sprintf("%x", sha256.Sum256(bytes.TrimSpace(text))) != string(bytes.TrimSpace(sum)) {
-		return nil, errors.New("the restore point is corrupt: its checksum does not match")
+		return nil, errChecksum
 	}
 
 	if err := json.Unmarshal(text, &p); p.Format != format {

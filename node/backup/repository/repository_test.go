@@ -347,6 +347,36 @@ func TestUnreadableFileStopsPruningUnlessItIsAFullBackup(t *testing.T) {
 	}
 }
 
+func TestPruneDeletesAnUnreadablePointOnlyIfItIsCorrupt(t *testing.T) {
+	s := newShard(t, "plain")
+	last := s.add().Name
+	s.header.Cluster = cluster.ID{2}
+	s.add()
+	with := func(file []byte) Memory {
+		dir := maps.Clone(s.dir)
+		dir[last] = file
+		return dir
+	}
+	newer, err := (&Point{Format: format + 1}).encode()
+	must(t, err)
+
+	for name, c := range map[string]struct {
+		dir   Storage
+		stays bool
+	}{
+		"I/O error":    {denying{with(s.dir[last]), last}, true},
+		"newer format": {with(newer), true},
+		"truncated":    {with(s.dir[last][:50]), false},
+		"zeroed":       {with(make([]byte, 50)), false},
+		"empty":        {with(nil), false},
+	} {
+		_, err := Prune(c.dir, Retention{Last: 1})
+		if files, _ := c.dir.List(); (files[last] > 0) != c.stays || (err != nil) != c.stays {
+			t.Errorf("%s: got the files %v: %v", name, files, err)
+		}
+	}
+}
+
 func TestClusterIDCheckFallsBackToOlderRestorePoints(t *testing.T) {
 	anonymous := readGolden(t)[goldenPoint]
 	for name, change := range map[string]func(dir Memory, older, newest string){
