@@ -37,11 +37,25 @@ func (m Move) arns(text string) string {
 	})
 }
 
-// Policy rewrites the text of a policy.
+// Policy rewrites the text of a policy, unless a namespace is unknown.
 func (m Move) Policy(text string) string {
+	if m.From.IsZero() || m.To.IsZero() {
+		return text
+	}
+
 	service := func(ns queue.Namespace) string { return strconv.Quote("sns." + ns.Region + ".amazonaws.com") }
 	values := strings.NewReplacer(strconv.Quote(m.From.Account), strconv.Quote(m.To.Account), service(m.From), service(m.To))
 	return values.Replace(m.arns(text))
+}
+
+// Check fails if a policy has a restriction that loses its effect although it is rewritten. An example is a Deny for the region eu-*,
+// imported into us-east-1. ofQueue is set for the policy of a queue or topic.
+func (m Move) Check(policy string, ofQueue bool) error {
+	if policy == "" || m.From == m.To {
+		return nil
+	}
+	from, to := iam.Account{ID: m.From.Account, Region: m.From.Region}, iam.Account{ID: m.To.Account, Region: m.To.Region}
+	return to.CheckMoved(m.Policy(policy), from, policy, ofQueue)
 }
 
 func (r *restorer) move() Move {
@@ -65,19 +79,9 @@ func (r *restorer) withClusterARNs(attributes wire.Pairs) (all wire.Pairs) {
 	return all
 }
 
-// checkRestrictions fails if a policy had its apparent effect in the backup, and loses it although it is rewritten. An example is a Deny
-// for the region eu-*, imported into us-east-1.
 func (r *restorer) checkRestrictions(attributes wire.Pairs) error {
-	flaw := func(ns queue.Namespace, policy string) error {
-		return iam.Account{ID: ns.Account, Region: ns.Region}.StoredPolicy(policy).Warning
-	}
-
-	move := r.move()
 	policy, _ := attributes.Get(wire.AttrPolicy)
-	if policy == "" || move.From == move.To || flaw(move.From, policy) != nil {
-		return nil
-	}
-	return flaw(move.To, move.Policy(policy))
+	return r.move().Check(policy, true)
 }
 
 func (r *restorer) reviewRestrictions(of wire.Resource, unguarded error) {

@@ -1,9 +1,11 @@
 package backup
 
 import (
+	"bytes"
 	"testing"
 
 	"sqsd/node/queue"
+	"sqsd/wire"
 )
 
 func TestMoveRewritesOnlyTheOldAccountAndRegion(t *testing.T) {
@@ -20,6 +22,34 @@ func TestMoveRewritesOnlyTheOldAccountAndRegion(t *testing.T) {
 	} {
 		if got := move.Policy(text); got != want {
 			t.Errorf("%s becomes %s, want %s", text, got, want)
+		}
+	}
+}
+
+func TestImportStopsForEachRestrictionThatTheMoveDisables(t *testing.T) {
+	arn := func(region string) string { return `"` + wire.QueueARN(region, wire.DefaultAccount, jobs) + `"` }
+	deny := func(resources string) string {
+		return `{"Effect":"Deny","Principal":"*","Action":"sqs:*","Resource":[` + resources + `]}`
+	}
+	const misspelled = `{"Effect":"Allow","Principal":"*","Action":"sqs:SendMesage"}`
+	const unknown = `{"Effect":"Allow","Principal":"*","Action":"sqs:SendMessage","Comment":"x"}`
+
+	for statements, isProblem := range map[string]bool{
+		deny(arn("r*")):                          true,
+		misspelled + "," + deny(arn("r*")):       true,
+		unknown + "," + deny(arn("r*")):          true,
+		deny(arn("other") + "," + arn("r*")):     true,
+		misspelled + "," + deny(arn("r")):        false,
+		deny(arn("other")):                       false,
+		deny(arn("r*") + "," + arn("us-east-1")): false,
+	} {
+		source := newTestCluster(t, 2)
+		source.fill(jobs, 0, pairs(wire.AttrPolicy, `{"Statement":[`+statements+`]}`)...)
+		target := newTestCluster(t, 2).cluster()
+		target.Region = "us-east-1"
+		got, err := Restore(t.Context(), target, Selection{DryRun: true}, bytes.NewReader(source.backup(Options{}, 0, 1)))
+		if err != nil || (got.Problems != nil) != isProblem {
+			t.Errorf("%s: got %q, %v", statements, got.Problems, err)
 		}
 	}
 }

@@ -6,7 +6,10 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/go-json-experiment/json"
 
 	"sqsd/wire"
 )
@@ -36,19 +39,61 @@ func (a Account) findForeign(d *wire.Policy, p *Policy, ofQueue bool) error {
 func (a Account) checkLocal(lists [][]wire.PolicyWord) error {
 	for _, list := range lists {
 		for _, word := range list {
-			local := a.localize(string(word))
-			if slices.ContainsFunc(list, func(w wire.PolicyWord) bool { return a.namesLocally(string(w), local) }) {
-				continue
+			if err := a.checkName(word, list); err != nil {
+				return err
 			}
-
-			why := "belongs to another account or region"
-			if plainRole(string(word)) != string(word) {
-				why = "names a role's path or session"
-			}
-			return fmt.Errorf("%s %s, so it never matches: write %s", wire.Clip(string(word)), why, wire.Clip(local))
 		}
 	}
 	return nil
+}
+
+// checkName fails if a name is foreign, and its list lacks its local counterpart.
+func (a Account) checkName(word wire.PolicyWord, list []wire.PolicyWord) error {
+	local := a.localize(string(word))
+	if slices.ContainsFunc(list, func(w wire.PolicyWord) bool { return a.namesLocally(string(w), local) }) {
+		return nil
+	}
+
+	why := "belongs to another account or region"
+	if plainRole(string(word)) != string(word) {
+		why = "names a role's path or session"
+	}
+	return fmt.Errorf("%s %s, so it never matches: write %s", wire.Clip(string(word)), why, wire.Clip(local))
+}
+
+// CheckMoved fails if a name in a restriction never matches, although it could in the policy's original account. text is original with
+// some names replaced. An empty account or region of from stands for any. ofQueue is set for a resource-based policy.
+func (a Account) CheckMoved(text string, from Account, original string, ofQueue bool) error {
+	before := from.checkNames(original, ofQueue)
+	for i, err := range a.checkNames(text, ofQueue) {
+		if err != nil && (i >= len(before) || before[i] == nil) {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkNames returns the result of checkName for each name in the restrictions of a stored policy, in order.
+func (a Account) checkNames(text string, ofQueue bool) (results []error) {
+	_, statements, _ := splitPolicy(text) // a policy that cannot be parsed denies everything
+	for i, raw := range statements {
+		var c wire.PolicyStatement
+		var s statement
+		if json.Unmarshal(raw, &c) != nil || s.setActions(&c, ofQueue) != nil || len(s.actions) == 0 {
+			continue
+		}
+
+		for _, list := range namesIn(restrictions(&c)) {
+			for _, word := range list {
+				err := a.checkName(word, list)
+				if err != nil {
+					err = fmt.Errorf("statement %s: %w", cmp.Or(c.Sid, strconv.Itoa(i+1)), err)
+				}
+				results = append(results, err)
+			}
+		}
+	}
+	return results
 }
 
 // updateRestrictions moves a Deny, or the exceptions of an Allow, from a former account and region to the current ones, so that a change of
