@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -81,5 +82,46 @@ func TestUserImportContinuesWhileAShardIsUnreachable(t *testing.T) {
 	node.Close()
 	if code == 0 || !slices.Equal(changes, []string{"ImportUsers", "ImportQuotas", "ImportRoles"}) {
 		t.Errorf("exit code %d after the changes %v: %s", code, changes, &out)
+	}
+}
+
+func TestUserImportLeavesOutNewEntriesWhoseDenyWouldNotMatch(t *testing.T) {
+	const namespace = `"namespace": {"account": "000000000000", "region": "eu-west-1"},`
+	for _, c := range []struct {
+		namespace, region, name string
+		isLeftOut               bool
+	}{
+		{namespace, "eu-*", "shop", true},
+		{namespace, "eu-*", "existing", false},
+		{namespace, "eu-west-1", "shop", false},
+		{namespace, "ap-south-1", "shop", false}, // it never matched
+		{"", "eu-west-1", "shop", true},          // a file of 0.8.0
+		{"", "us-east-1", "shop", false},
+	} {
+		deny := `{"Statement":{"Effect":"Deny","Action":"sqs:*","Resource":"arn:aws:sqs:` + c.region + `:000000000000:payroll"}}`
+		policies, _ := json.Marshal([]users.Policy{{Name: "no-payroll", Text: deny}})
+		entries := func(name string) string {
+			return fmt.Sprintf(`"users": [{"name": %q, "policies": %s}], "roles": [{"name": %[1]q, "policies": %[2]s}]`, name, policies)
+		}
+		file := filepath.Join(t.TempDir(), "users.json")
+		if err := os.WriteFile(file, []byte("{"+c.namespace+entries(c.name)+"}"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+
+		sent := 0
+		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			var change users.Change
+			if json.UnmarshalRead(r.Body, &change) == nil {
+				sent += len(change.Users) + len(change.Roles)
+			}
+			io.WriteString(w, `{"namespace": {"account": "000000000000", "region": "us-east-1"},`+entries("existing")+"}")
+		}))
+
+		var out strings.Builder
+		code := Run(t.Context(), []string{"user", "import", file, "--admin", node.URL}, &out, &out)
+		node.Close()
+		if (code != 0) != c.isLeftOut || sent != map[bool]int{false: 2}[c.isLeftOut] {
+			t.Errorf("%+v: exit code %d after sending %d entries: %s", c, code, sent, &out)
+		}
 	}
 }

@@ -17,7 +17,6 @@ import (
 	"sqsd/cmd/sqsd/internal/server/admin"
 	"sqsd/cmd/sqsd/internal/server/auth/users"
 	"sqsd/node/backup"
-	"sqsd/node/queue"
 )
 
 func (s *session) importUsers() *cobra.Command {
@@ -47,7 +46,6 @@ deleted. If the cluster therefore differs from the file, the command names the d
 				return err
 			}
 
-			saved.moveTo(now.Namespace)
 			plan := planImport(&saved, &now)
 			if dryRun {
 				plan.print(cmd.OutOrStdout())
@@ -96,41 +94,44 @@ func (f *userFile) read(name string, in io.Reader) error {
 	return nil
 }
 
-// moveTo rewrites the policies of a file from another account or region, as sqsd import does for those of queues.
-func (f *userFile) moveTo(ns queue.Namespace) {
-	if f.Namespace.IsZero() || ns.IsZero() {
-		return
-	}
-
-	move := func(policies []users.Policy) {
-		for i := range policies {
-			policies[i].Text = backup.Move{From: f.Namespace, To: ns}.Policy(policies[i].Text)
-		}
-	}
-	for _, u := range f.All {
-		move(u.Policies)
-	}
-	for _, r := range f.Roles {
-		move(r.Policies)
-	}
-}
-
 // importPlan says what an import does with each entry of a file.
 type importPlan struct {
 	lines   []string
 	leftOut []string // the entries that the cluster will not have as the file does
 }
 
+// planImport also changes saved into what the import sends.
 func planImport(saved *userFile, current *admin.Users) *importPlan {
 	p := &importPlan{}
 	for _, field := range saved.ignored {
 		p.leftOut = append(p.leftOut, fmt.Sprintf("the field %q", field))
 	}
 
+	p.move(&saved.Users, current)
 	p.addRoles(&saved.Users, current)
 	p.addQuotas(saved.Quotas, current.Quotas)
 	p.addUsers(saved.All, current.All)
 	return p
+}
+
+// move rewrites the policies of a file from another account or region, as sqsd import does for those of queues. It removes the new users
+// and roles that would gain access. A file of release 0.8.0 does not say where it is from, so its policies are only checked.
+func (p *importPlan) move(saved, current *admin.Users) {
+	move := backup.Move{From: saved.Namespace, To: current.Namespace}
+	existing := entryNames(current)
+	isLeftOut := func(entry string, policies []users.Policy) bool {
+		for i, policy := range policies {
+			if err := move.Check(policy.Text, false); err != nil && !slices.Contains(existing, entry) {
+				p.leaveOut(entry, fmt.Sprintf("not imported, because its policy %s would lose its effect here: %v", policy.Name, err))
+				return true
+			}
+			policies[i].Text = move.Policy(policy.Text)
+		}
+		return false
+	}
+
+	saved.All = slices.DeleteFunc(saved.All, func(u *users.User) bool { return isLeftOut("user "+u.Name, u.Policies) })
+	saved.Roles = slices.DeleteFunc(saved.Roles, func(r *users.Role) bool { return isLeftOut("role "+r.Name, r.Policies) })
 }
 
 func (p *importPlan) add(entry, outcome string) { p.lines = append(p.lines, entry+": "+outcome) }
