@@ -122,3 +122,20 @@ func TestInterruptedExtractLeavesNoFile(t *testing.T) {
 		t.Errorf("exited with %d and left %v: %s", code, left, &said)
 	}
 }
+
+func TestExtractDoesNotReplaceALaterBackup(t *testing.T) {
+	_, points, _ := twoPoints(t)
+	var extracted strings.Builder
+	Run(t.Context(), []string{"backups", "extract", points[0], "-"}, &extracted, io.Discard)
+
+	for year, want := range map[string]int{"2025": 0, "2026": 0, "2027": exitFailed} {
+		file := filepath.Join(t.TempDir(), "backup.jsonl")
+		if err := os.WriteFile(file, []byte(strings.Replace(extracted.String(), `"made":"2026`, `"made":"`+year, 1)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var said strings.Builder
+		if code := Run(t.Context(), []string{"backups", "extract", points[0], file}, &said, &said); code != want {
+			t.Errorf("over a backup of %s: exited with %d: %s", year, code, &said)
+		}
+	}
+}

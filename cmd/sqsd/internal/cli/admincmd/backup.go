@@ -57,7 +57,7 @@ For periodic backups use --incremental, which writes only what a directory does 
 
 			out := newOutput(cmd, args[0])
 			shown := newProgress(cmd.ErrOrStderr(), "backed up")
-			got, found, err := saveBackup(out, func() (io.ReadCloser, error) {
+			got, found, err := saveBackup(out, true, func() (io.ReadCloser, error) {
 				resp, err := s.admin.Request(cmd.Context(), http.MethodGet, "/archive?"+query.Encode(), nil)
 				if err != nil {
 					return nil, err

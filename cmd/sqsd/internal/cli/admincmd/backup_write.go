@@ -26,8 +26,9 @@ func writeBackup(out output, write func(io.Writer) error) error {
 }
 
 // saveBackup verifies the backup that open returns, and writes it to out. It replaces only a backup that the new one supersedes, because
-// any other file may be the last copy of its data.
-func saveBackup(out output, open func() (io.ReadCloser, error)) (got backup.Summary, found contents, err error) {
+// any other file may be the last copy of its data. isLive means that the backup is being made now, so that it is the later one whatever
+// the clocks say.
+func saveBackup(out output, isLive bool, open func() (io.ReadCloser, error)) (got backup.Summary, found contents, err error) {
 	var old *backup.Header
 	out.MayReplace = func(file io.Reader) error {
 		header, err := backupfile.ReadHeader(file)
@@ -41,7 +42,7 @@ func saveBackup(out output, open func() (io.ReadCloser, error)) (got backup.Summ
 	v := found.visitor()
 	v.Header = func(h backup.Header) error {
 		found.QueuesOnly = h.QueuesOnly
-		return checkSupersedes(h, old)
+		return checkSupersedes(h, old, isLive)
 	}
 
 	err = writeBackup(out, func(w io.Writer) error {
@@ -69,11 +70,13 @@ type notSuperseded string
 func (why notSuperseded) Error() string { return string(why) }
 
 // checkSupersedes compares the header of a new backup with that of the file which it would replace, if there is one.
-func checkSupersedes(h backup.Header, old *backup.Header) error {
+func checkSupersedes(h backup.Header, old *backup.Header, isLive bool) error {
 	switch {
 	case old == nil:
 	case old.Server() != h.Server():
 		return notSuperseded("it is a backup of another server or cluster")
+	case !isLive && old.Made.After(h.Made):
+		return notSuperseded("it is a later backup")
 	case h.QueuesOnly && !old.QueuesOnly:
 		return notSuperseded("it has messages, which the new backup omits")
 	}

@@ -58,7 +58,7 @@ func (s *session) backups() *cobra.Command {
 		Long: "Writes a restore point as a single backup file, compressed with gzip if FILE ends in .gz.\n\n" + outputHelp + "\n\n" + replaceHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return readPoint(cmd, args[0], func(in io.Reader) error {
-				_, _, err := saveBackup(newOutput(cmd, args[1]), func() (io.ReadCloser, error) { return io.NopCloser(in), nil })
+				_, _, err := saveBackup(newOutput(cmd, args[1]), false, func() (io.ReadCloser, error) { return io.NopCloser(in), nil })
 				return err
 			})
 		},
