@@ -69,6 +69,9 @@ func isAllow(statement jsontext.Value) bool {
 	return json.Unmarshal(statement, &s) == nil && s.Effect == "Allow" && !mayDeny(statement)
 }
 
+// MayDeny reports whether a policy may have a Deny, even if it is invalid.
+func MayDeny(text string) bool { return mayDeny(jsontext.Value(text)) }
+
 // mayDeny reports whether a value has, at any depth and in any case, a member named Deny or an Effect other than Allow. It finds a Deny
 // below a misspelled element, such as "Statements".
 func mayDeny(value jsontext.Value) bool {

@@ -43,7 +43,7 @@ func (s *session) exportQueues() *cobra.Command {
 				return err
 			}
 
-			list, err := provision.Export(ctx, server, server.account, append(queues, topics...), warn, server.omitDenied(omit))
+			list, err := provision.Export(ctx, server, server.account, append(queues, topics...), omit, warn, server.omitDenied(omit))
 			if err != nil {
 				return err
 			}
@@ -53,7 +53,7 @@ func (s *session) exportQueues() *cobra.Command {
 				return err
 			}
 			if _, err := queuefile.Parse("export", content, server.account, queuefile.Options{}); err != nil {
-				cmdkit.Warn(cmd, fmt.Sprintf("the list cannot be applied as one file; export it in parts, by PREFIX: %v", err))
+				cmdkit.Warn(cmd, fmt.Sprintf("the list cannot be applied as it is; if it is too large, export it in parts, by PREFIX: %v", err))
 			}
 
 			return s.output.Print(cmd, list, func(w io.Writer) { fmt.Fprint(w, content) })

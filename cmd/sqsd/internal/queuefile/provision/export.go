@@ -23,7 +23,8 @@ var derivedAttributes = []string{
 	"TopicArn",
 }
 
-// portable returns the attributes and tags that sqsd accepts and that are not at their default. It explains the others to warn.
+// portable returns the attributes and tags that sqsd accepts and that are not at their default. It explains the others to warn. It also
+// keeps an invalid policy that may deny something, so that the list fails instead of widening access.
 func portable(d *queuefile.Definition, warn func(string)) *queuefile.Definition {
 	kept := &queuefile.Definition{ID: d.ID}
 	var defaults wire.Pairs
@@ -35,9 +36,13 @@ func portable(d *queuefile.Definition, warn func(string)) *queuefile.Definition 
 		if isImplied(d, p, defaults) {
 			continue
 		}
-		if value, err := d.Canonical(p.Name, p.Value); err != nil {
+		switch value, err := d.Canonical(p.Name, p.Value); {
+		case err != nil && p.Name == wire.AttrPolicy && iam.MayDeny(p.Value):
+			warn(fmt.Sprintf("edit the Policy of %s before you apply the list: %s", d.ID, err.Text))
+			kept.Attributes = append(kept.Attributes, p)
+		case err != nil:
 			warn(fmt.Sprintf("omitting %s of %s: %s", p.Name, d.ID, err.Text))
-		} else if value != "" {
+		case value != "":
 			kept.Attributes = append(kept.Attributes, wire.Pair{Name: p.Name, Value: value})
 		}
 	}
@@ -86,19 +91,22 @@ type exporter struct {
 	account  iam.Account
 	parsed   *iam.Cache
 	warn     func(string)
+	omit     func(string)
 	queues   []*queuefile.Definition
 	topics   []*entry
 	policies map[string]string   // of the queues that have been read, by name
 	grants   map[string][]string // the topic ARNs that the list will allow, by queue name
 }
 
-// Export returns the queue list for some queues, followed by topics, each followed by its subscriptions. It calls warn for whatever the
-// list does not reproduce. failed returns nil to omit what cannot be read, or the error that ends Export.
+// Export returns the queue list for some queues, followed by topics, each followed by its subscriptions. It calls omit for a queue or
+// subscription that sqsd would reject, and warn for whatever else the list does not reproduce. failed returns nil to omit what cannot be
+// read, or the error that ends Export.
 func Export(
-	ctx context.Context, server Server, account iam.Account, ids []queuefile.ID, warn func(string), failed func(queuefile.ID, error) error,
+	ctx context.Context, server Server, account iam.Account, ids []queuefile.ID, omit, warn func(string),
+	failed func(queuefile.ID, error) error,
 ) (List, error) {
 	e := &exporter{
-		server: server, account: account, parsed: iam.NewCache(account), warn: warn,
+		server: server, account: account, parsed: iam.NewCache(account), warn: warn, omit: omit,
 		policies: map[string]string{}, grants: map[string][]string{},
 	}
 	err := inorder.Each(ids, server.AtOnce(), func(id queuefile.ID) func() error {
@@ -154,7 +162,7 @@ func (e *exporter) settings(d *queuefile.Definition) *queuefile.Definition {
 
 func (e *exporter) addQueue(q *queuefile.Definition) {
 	if !wire.IsQueueName(q.Queue) {
-		e.warn(fmt.Sprintf("omitting queue %q: SQS does not allow that name", q.Queue))
+		e.omit(fmt.Sprintf("omitting queue %q: SQS does not allow that name", q.Queue))
 		return
 	}
 	if q.Get(wire.AttrFIFOQueue) == "true" && !wire.IsFIFO(q.Queue) {
@@ -215,7 +223,7 @@ func (e *exporter) addSubscription(ctx context.Context, topic *entry, s *queuefi
 	}
 
 	if err != nil {
-		e.warn(fmt.Sprintf("omitting the %s, which sqsd would reject: %v", s.ID, err))
+		e.omit(fmt.Sprintf("omitting the %s, which sqsd would reject: %v", s.ID, err))
 		return
 	}
 

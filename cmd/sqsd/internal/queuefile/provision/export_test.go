@@ -39,9 +39,10 @@ func TestExportWarnsOfOmittedResourcesAndSettings(t *testing.T) {
 	for _, d := range server.all {
 		ids = append(ids, d.ID)
 	}
-	var warnings []string
+	var omitted, warnings []string
+	omit := func(text string) { omitted = append(omitted, text) }
 	warn := func(text string) { warnings = append(warnings, text) }
-	list, err := Export(t.Context(), server, iam.Account{ID: "1", Region: "r"}, ids, warn, nil)
+	list, err := Export(t.Context(), server, iam.Account{ID: "1", Region: "r"}, ids, omit, warn, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +50,10 @@ func TestExportWarnsOfOmittedResourcesAndSettings(t *testing.T) {
 	if got, err := list.YAML(); got != want || err != nil {
 		t.Errorf("got\n%s%v", got, err)
 	}
-	named := []string{"tag aws:cloudformation", "not.valid", "RedrivePolicy", "ArchivePolicy", "subscription of a", "does not exist"}
+	if named := []string{"not.valid", "subscription of a"}; !slices.EqualFunc(omitted, named, strings.Contains) {
+		t.Errorf("omitted %q, want %q", omitted, named)
+	}
+	named := []string{"tag aws:cloudformation", "RedrivePolicy", "ArchivePolicy", "does not exist"}
 	if !slices.EqualFunc(warnings, named, strings.Contains) {
 		t.Errorf("got %q, want warnings about %q", warnings, named)
 	}
@@ -61,7 +65,7 @@ func TestExportWarnsOfManagedSSEBesideAKMSKey(t *testing.T) {
 		q.Attributes = q.Attributes.With(wire.AttrManagedSSE, managed)
 		var warnings []string
 		server, warn := foreignServer{all: []*queuefile.Definition{q}}, func(text string) { warnings = append(warnings, text) }
-		list, err := Export(t.Context(), server, iam.Account{ID: "1", Region: "r"}, []queuefile.ID{q.ID}, warn, nil)
+		list, err := Export(t.Context(), server, iam.Account{ID: "1", Region: "r"}, []queuefile.ID{q.ID}, nil, warn, nil)
 		if err != nil || !slices.EqualFunc(warnings, want, strings.Contains) {
 			t.Fatalf("managed SSE %s: got the warnings %q (%v), want %q", managed, warnings, err, want)
 		}
@@ -88,5 +92,17 @@ func TestExportWritesOnlyTagsThatAFileMayHave(t *testing.T) {
 	kept := portable(q, func(text string) { warning = text })
 	if !slices.Equal(kept.Tags, wire.Pairs{{Name: wire.SizeLimitTag, Value: "1572864"}}) || !strings.Contains(warning, "sqsd:max-inflight") {
 		t.Errorf("the tags are %v, and the warning is %q", kept.Tags, warning)
+	}
+}
+
+func TestExportKeepsAnOversizedPolicyThatRestrictsAccess(t *testing.T) {
+	for effect, isKept := range map[string]bool{"Allow": false, "Deny": true} {
+		statement := `{"Effect":"` + effect + `","Principal":"*","Action":"*"}`
+		policy := `{"Id":"` + strings.Repeat("x", wire.MaxPolicyBytes) + `","Statement":` + statement + `}`
+		warning := ""
+		kept := portable(setting(queuefile.ID{Queue: "q"}, wire.AttrPolicy, policy), func(text string) { warning = text })
+		if (kept.Get(wire.AttrPolicy) == policy) != isKept || !strings.Contains(warning, wire.AttrPolicy) {
+			t.Errorf("%s: kept %d attributes, with the warning %.200q", effect, len(kept.Attributes), warning)
+		}
 	}
 }
