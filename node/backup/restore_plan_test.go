@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"sqsd/node/codec"
 	"sqsd/node/queue"
 	"sqsd/node/topology"
 	"sqsd/wire"
@@ -139,6 +140,37 @@ func TestReplaceKeepsQueuesThatSurvivedASplit(t *testing.T) {
 		_, err := c.tryRestore(before.backup(Options{}, 0, 1), Selection{Shards: []topology.ShardID{lost}, Replace: true})
 		if isNewShard := lost == 2; (err != nil) != isNewShard || !strings.Contains(c.content(0, 2), "last copy") {
 			t.Errorf("shard %d lost: got %v, and the shards have %.900s", lost, err, c.content(0, 2))
+		}
+	}
+}
+
+func TestPlanFailsOnlyForWhatTheDataFormatRejects(t *testing.T) {
+	subscribe := func(c *testCluster, attributes ...wire.Pair) {
+		req := &wire.SubscribeRequest{TopicRef: wire.TopicRef{Name: "news"}, Protocol: "sqs", Principal: "arn:aws:iam::000000000000:user/shop"}
+		req.Endpoint, req.Attributes = wire.QueueARN("r", wire.DefaultAccount, jobs), attributes
+		c.do(&wire.CreateTopicRequest{Name: "news"})
+		c.do(req)
+	}
+
+	for rejected, store := range map[string]func(c *testCluster){
+		"": func(c *testCluster) { subscribe(c) },
+		"queue kept": func(c *testCluster) {
+			c.do(&wire.CreateQueueRequest{QueueName: "kept", Tags: pairs(wire.KeepDeletedTag, "1h")})
+		},
+		"topic news": func(c *testCluster) {
+			subscribe(c, pairs(wire.AttrFilterPolicy, `{"k":[{"prefix":{"equals-ignore-case":"a"}}]}`)...)
+		},
+	} {
+		source, target := newTestCluster(t, 2), newTestCluster(t, 2)
+		source.fill(jobs, 1)
+		store(source)
+		file := source.backup(Options{}, 0, 1)
+		newTestCluster(t, 2, allLost...).restore(file, Selection{DryRun: true})
+
+		target.format = codec.ServedFormat
+		_, err := target.tryRestore(file, Selection{DryRun: true})
+		if (err != nil) != (rejected != "") || !strings.Contains(fmt.Sprint(err), rejected) {
+			t.Errorf("got %v, want an error about %q", err, rejected)
 		}
 	}
 }
