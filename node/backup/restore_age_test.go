@@ -105,3 +105,13 @@ func TestRestoreKeepsARetentionPeriodThatAClockStepHasRestarted(t *testing.T) {
 		t.Errorf("got %+v and %s", got.Counts, restored.content(0))
 	}
 }
+
+// An export of a stopped server, or a backup during a hold, is much newer than its messages.
+func TestLongExpiredMessagesAreAProblemEvenInANewBackup(t *testing.T) {
+	for age, isProblem := range map[time.Duration]bool{4*day + time.Hour: false, 5*day + time.Hour: true} {
+		file, _ := agedBackup(t, age, "345600")
+		if got := newTestCluster(t, 2).restore(file, Selection{DryRun: true}); (got.Problems != nil) != isProblem || got.Expired != 2 {
+			t.Errorf("age %v: got %+v", age, got)
+		}
+	}
+}

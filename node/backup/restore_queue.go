@@ -40,6 +40,8 @@ type target struct {
 	firstSent  wire.Time       // the SentTimestamp of its first message in the backup
 	sample     map[string]bool // see sampleQueue
 	duplicates bool            // one of the new messages is in the sample
+
+	longExpired bool // a message has expired more than recentBackup ago
 }
 
 // isRestored reports whether the queue gets its definition and its stored messages. Others get at most messages that were on their way.

@@ -85,13 +85,15 @@ func (t fileScenario) importOverlappingBackup() {
 	}
 }
 
-// importExpiredMessages plans imports that leave out a message. That is a partial result, and a problem unless the backup is recent.
+// importExpiredMessages plans imports that leave out a message. That is a partial result, and a problem unless both the backup and the
+// expiry are recent.
 func (t fileScenario) importExpiredMessages() {
-	expired := queue.BackupMessage{ID: importedID(3), Sent: t.ago(5 * day)}
-	for _, age := range []time.Duration{time.Hour, 2 * day} {
-		plan := t.restore(backup.Selection{DryRun: true}, t.header("expired", age), queue.BackupQueue{Name: "old"}, expired)
-		if stops := len(plan.Problems) > 0; stops != (age > day) || !plan.Partial {
-			engine.Violate(model.Durable, "", "an import that leaves out a message of a backup from %v ago reports %s", age, inspect.JSON(plan))
+	const retention = 4 * day
+	for _, c := range []struct{ age, overdue time.Duration }{{time.Hour, time.Minute}, {2 * day, time.Minute}, {time.Hour, 2 * day}} {
+		expired := queue.BackupMessage{ID: importedID(3), Sent: t.ago(retention + c.overdue)}
+		plan := t.restore(backup.Selection{DryRun: true}, t.header("expired", c.age), queue.BackupQueue{Name: "old"}, expired)
+		if stops := len(plan.Problems) > 0; stops != (max(c.age, c.overdue) > day) || !plan.Partial {
+			engine.Violate(model.Durable, "", "an import that leaves out a message (%+v) reports %s", c, inspect.JSON(plan))
 		}
 	}
 }
