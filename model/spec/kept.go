@@ -199,6 +199,7 @@ func (s *Spec) isGroupTaken(m *message) bool {
 func (s *Spec) revive(m *message) {
 	s.ids[m.id] = m
 	m.receives, m.firstAt = 0, 0
+	m.undeletedAt = s.now
 	m.returned = m.queue.fifo != nil
 	m.deliverFirst = false
 	m.oldHandleUse = ""
