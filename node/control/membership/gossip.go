@@ -2,6 +2,7 @@ package membership
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -42,6 +43,7 @@ func (r *Reconciler) Gossip(ctx context.Context) {
 		reached := r.reached().IDs()
 		isComplete := len(reached) == len(r.cfg.Network.Known())
 		period = learnPause
+		r.keepReportsOf(reached) // a peer that returns may have restarted
 		if isComplete {
 			r.gossip.worse.Store(0)
 		}
@@ -57,11 +59,15 @@ func (r *Reconciler) Gossip(ctx context.Context) {
 			r.survey(ctx)
 		case isComplete:
 			period = gossipEvery
-			r.mu.Lock()
-			clear(r.reports) // nothing keeps them recent
-			r.mu.Unlock()
+			r.keepReportsOf(nil) // nothing keeps them recent
 		}
 	}
+}
+
+func (r *Reconciler) keepReportsOf(peers []topology.NodeID) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	maps.DeleteFunc(r.reports, func(id topology.NodeID, _ *survey.Report) bool { return !slices.Contains(peers, id) })
 }
 
 func (r *Reconciler) forwardsOnly() bool {
