@@ -119,7 +119,7 @@ var reasons = [...]reasonInfo{
 	ReasonDisconnected:      {uncertain, notAvailable("the client disconnected")},
 	ReasonNodeStopped:       {uncertain, notAvailable("this node has stopped")},
 	ReasonSnapshotInstalled: {uncertain, notAvailable("the outcome is unknown because the replica was restored from a snapshot")},
-	ReasonReplicaRemoved:    {uncertain, notAvailable("the outcome is unknown because the replica is leaving its shard")},
+	ReasonReplicaRemoved:    {uncertain, notAvailable("the outcome is unknown because the replica was removed from its shard")},
 	ReasonMissingKey: {uncertain,
 		notAvailable("this node lacks the cluster's encryption key %s: give it the --encryption-keys file of its peers")},
 	ReasonUndecryptable:      {uncertain, "Message %s cannot be decrypted: %v."},
