@@ -143,21 +143,26 @@ func TestExportSalvagesUndeletesThatTheNewerForkNoLongerKeeps(t *testing.T) {
 
 // The newer copy has lost its own entry at the index of "x", so only the leaders show that the logs differ there.
 func TestExportSalvagesEntriesOfAnotherLeaderOfTheSameTerm(t *testing.T) {
-	common := saved(t)
-	older := continued(t, common, 1_020_000, func(w *workload) {
-		w.sendAll("q", "x")
-		w.now++
-		w.sendAll("q", "y")
-	})
+	for _, bodies := range [][]string{{"x"}, {"x", "y"}} {
+		common := saved(t)
+		older := continued(t, common, 1_020_000, func(w *workload) {
+			for _, body := range bodies {
+				w.now++
+				w.sendAll("q", body)
+			}
+		})
 
-	var state disk.Store
-	newer := continued(t, common, 1_030_000, func(w *workload) {
-		w.sendAll("q", "truncated", "b", "c")
-		w.r.Save()
-		state = w.state
-	})
-	newer.State = state
-	wantBodies(t, export(t, withoutEntries(t, newer, "truncated"), withoutEntries(t, older)), "x", "y", "truncated", "b", "c")
+		var state disk.Store
+		newer := continued(t, common, 1_030_000, func(w *workload) {
+			w.sendAll("q", "truncated", "b", "c")
+			w.r.Save()
+			state = w.state
+		})
+		newer.State = state
+
+		got := export(t, withoutEntries(t, newer, "truncated"), withoutEntries(t, older))
+		wantBodies(t, got, append(bodies, "truncated", "b", "c")...)
+	}
 }
 
 func TestExportRecreatesFIFOQueueAfterLogGap(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 // entry describes a position in a shard's log.
 type entry struct {
 	index, term uint64
-	// The other fields are zero if the entry itself is not readable, as for a checkpoint's position.
+	// The other fields are zero if the entry itself is not readable, except that a checkpoint knows its leader.
 	log  *remnant
 	sum  uint32    // of the data, because nodes that have lost their votes can reuse a term
 	time wire.Time // 0 for raft's own entries
@@ -168,7 +168,8 @@ func (r *remnant) successor(at entry, isOwn bool) (next entry, ok bool) {
 	if r.err != nil && next.term > at.term && next.time > 0 {
 		return next, false
 	}
-	return next, isOwn || r.entries.contains(at)
+	hasOtherLeader := next.term == at.term && at.boot != 0 && next.boot != 0 && next.boot != at.boot
+	return next, isOwn || (r.entries.contains(at) && !hasOtherLeader)
 }
 
 // extend continues the history of one of r's states as far as the logs of all replicas reach without a gap.

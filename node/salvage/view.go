@@ -38,7 +38,8 @@ func (r *remnant) views(all []*remnant) ([]*view, error) {
 
 	var h history
 	if err == nil {
-		at := entry{index: applied.Index, term: applied.Term}
+		terms, _ := store.NewReadOnlyState(r.State, r.cfg.Shard, generation).History() // unreadable records prove nothing
+		at := entry{index: applied.Index, term: applied.Term, boot: terms.Leader(applied.Term)}
 		if same := r.entries.from(at.index); len(same) > 0 && same[0].index == at.index && same[0].term == at.term {
 			at = same[0]
 		}
