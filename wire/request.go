@@ -179,7 +179,7 @@ type ReceiveMessageRequest struct {
 	OriginalMax uint32 `json:"-"`
 }
 
-// IsRetryable reports whether a repetition of the request returns the same messages. They must then stay in flight if the response is lost.
+// IsRetryable reports whether a repetition of the request returns the same messages.
 func (r *ReceiveMessageRequest) IsRetryable() bool { return IsFIFO(r.Name) && r.ReceiveRequestAttemptID != "" }
 
 // DeleteMessageRequest deletes the message identified by a receipt handle.

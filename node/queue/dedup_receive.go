@@ -5,6 +5,7 @@ import (
 
 	"sqsd/node/codec"
 	"sqsd/node/queue/internal/keys"
+	"sqsd/node/queue/internal/set"
 	"sqsd/wire"
 )
 
@@ -140,6 +141,17 @@ func (m *Machine) rememberAttempt(q *queue, req *wire.ReceiveMessageRequest, bef
 		}
 		return a
 	})
+}
+
+// forgetAttempt deletes the attempt of a receive that is being undone. Its client may have got an error instead of the message, and the
+// SDK's retry must then be a new receive.
+func (m *Machine) forgetAttempt(q *queue, s *state) {
+	if s.attempt == 0 || m.format < codec.FormatExactReceiveRetries {
+		return
+	}
+	if e := (dedupRecord{at: s.last, number: s.attempt}); m.get(set.Key(nil, q.keyspace, &e), &e) && e.class == keys.Attempt {
+		m.removeDedupRecord(q, e)
+	}
 }
 
 // IsRetry reports whether a receive retries an earlier attempt, in which case its response does not depend on which messages are

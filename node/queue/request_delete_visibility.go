@@ -207,6 +207,7 @@ func (m *Machine) undoReceive(q *queue, s *state, backoff wire.Time, byConsumer 
 	m.probe(ProbeReleased)
 	m.emit(q, s.ordinal, Event{Kind: Released, Backoff: backoff, ByConsumer: byConsumer})
 	g := m.detach(q, s)
+	m.forgetAttempt(q, s)
 
 	s.receives--
 	if s.receives == 0 {

@@ -101,7 +101,7 @@ func (c *cluster) admit(ctx context.Context, req wire.Request) (err *wire.Error)
 }
 
 // leaveToPeers undoes a receive if it has a message that only other nodes can decrypt, so that it does not count towards dead-lettering.
-// A retryable receive stays in effect, for its retry at another node. This node then takes no more messages until it has the key.
+// This node then takes no more messages until it has the key.
 func (b *Backend) leaveToPeers(ctx context.Context, req *wire.ReceiveMessageRequest, got *wire.ReceiveMessageResponse) *wire.Error {
 	r := b.Keys.ring.Load()
 	for i := range got.Messages {
@@ -111,10 +111,7 @@ func (b *Backend) leaveToPeers(ctx context.Context, req *wire.ReceiveMessageRequ
 		}
 
 		r.cluster.Configure(func(own *settings.Local) { own.NeededKey = id })
-		if !req.IsRetryable() {
-			release := queue.Release(req, got)
-			_, _ = b.Backend.Do(context.WithoutCancel(ctx), release) // if it fails, the visibility timeout returns the messages
-		}
+		_, _ = b.Backend.Do(context.WithoutCancel(ctx), queue.Release(req, got)) // if it fails, the visibility timeout returns the messages
 		return wire.ReasonMissingKey.Err(id)
 	}
 	return nil
