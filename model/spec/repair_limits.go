@@ -93,7 +93,7 @@ func (g *cluster) mayBeLeftOver(r *model.Repair, log []model.Commit, got *model.
 		}
 
 		checkpoint := checkpointTime(r, log, s.shard)
-		mayLookUndeleted := m.fate == deleted && (m.queue.hasKept || m.queue.keepsFor() > 0) && m.receives > 0 && m.firstAt <= checkpoint
+		mayLookUndeleted := m.fate == deleted && (m.queue.hasKept || m.queue.keepsFor() > 0) && m.current != nil && m.current.at <= checkpoint
 		if (m.fate == expired || mayLookUndeleted) && m.fateAt >= checkpoint {
 			return true
 		}
