@@ -72,7 +72,7 @@ func (r *Replica) logDeferral(next *queue.ExpiryDeferral) {
 		r.env.Host.Warnf(r.cfg.Shard, "messages are past their retention period, and are kept until a majority of the nodes confirms the time")
 	default:
 		r.env.Host.Warnf(r.cfg.Shard, "overdue messages are kept for up to %v: "+
-			"check the clock; --hold-expiry gives more time to consume them, back them up or raise their retention",
+			"check the clock; --hold-expiry gives more time to consume, undelete or back them up, or to raise their retention",
 			r.remainingHold(*next).Round(time.Second))
 	}
 }

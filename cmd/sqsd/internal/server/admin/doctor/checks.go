@@ -153,7 +153,7 @@ var checks = slices.Concat([]check{
 	{"no majority of the clocks has confirmed a node's time", "start the nodes that are down, and correct the wrong clocks", false,
 		nodes(func(r *admin.Report) string { return when(r.MinorityTime, "messages can expire late") })},
 	{"expiry is on hold, and overdue messages are deleted when the hold ends",
-		"check the clock; then consume them, back them up or raise their retention: --hold-expiry gives more time", false, heldExpiry},
+		"check the clock; then consume, undelete or back them up, or raise their retention: --hold-expiry gives more time", false, heldExpiry},
 	{"receives have recently failed to decrypt messages",
 		"add the missing key to the --encryption-keys file on all nodes; if it is lost, or the messages are corrupt, " +
 			"delete them: see \"Missing keys\" in docs/operate/encryption.md", false, undecryptable},
