@@ -368,8 +368,14 @@ func (s *teamsScenario) do(req wire.Request) *operation {
 	return op
 }
 
+// hasNewLeader is a tolerance: the node of a new leader may have been idle too, so a limit lags by one more measurement.
+func (s *teamsScenario) hasNewLeader() bool {
+	return s.elections > 0 && s.world.seen.Leaders.Elections > s.elections
+}
+
 func (s *teamsScenario) accept(req wire.Request) *operation {
 	op := s.do(req)
+	s.isInDoubt = s.isInDoubt || (saysDeadLetterLimit.matches(op.unavailable) && s.hasNewLeader()) // it has no allowance for a replay yet
 	if !op.Succeeded() && !s.isInDoubt {
 		s.world.findings.Tolerable(model.Live, req.Resource().Key(), "%s, operation %d, was rejected below every limit: %q", req.Action(),
 			model.OperationID(op.ID), op.unavailable.Text)
@@ -380,11 +386,7 @@ func (s *teamsScenario) accept(req wire.Request) *operation {
 
 func (s *teamsScenario) reject(req wire.Request, want phrase) {
 	op := s.do(req)
-
-	// A tolerance: the node of a new leader may have been idle too, so the limit lags by one more measurement.
-	hasNewLeader := s.elections > 0 && s.world.seen.Leaders.Elections > s.elections
-	s.isInDoubt = s.isInDoubt || (op.Succeeded() && hasNewLeader)
-
+	s.isInDoubt = s.isInDoubt || (op.Succeeded() && s.hasNewLeader())
 	if !want.matches(op.unavailable) && !s.isInDoubt {
 		engine.Violate(model.NoSilentCorruption, req.Resource().Key(), "%s, operation %d, was not rejected with %q", req.Action(),
 			model.OperationID(op.ID), string(want))
