@@ -110,40 +110,42 @@ func parseStep(line string) (s Step, err error) {
 		return s, fmt.Errorf("step #%d: %q: %w, or %s", s.Number, called, err, loadBalancer)
 	}
 
-	action := word()
-	if action == "loses" {
-		if s.Loses, err = parseLosses(word()); err != nil {
-			return s, fmt.Errorf("step #%d: %w", s.Number, err)
-		}
-		action = word()
+	action, err := s.parseOptions(word)
+	if err == nil {
+		s.Request, err = parseRequest(action, line)
 	}
-
-	for _, o := range s.options() {
-		if action != o.name {
-			continue
-		}
-		if err := o.parse(word()); err != nil {
-			return s, fmt.Errorf("step #%d: %w", s.Number, err)
-		}
-		action = word()
-	}
-
-	s.Replay = action == "replays"
-	if s.Replay {
-		action = word()
-	}
-	if action == "attempt" {
-		said := strings.Join([]string{word(), word(), word()}, " ")
-		if _, err := fmt.Sscanf(said, "%d of #%d", &s.Attempt, &s.Of); err != nil || s.Attempt < 1 || s.Attempt > mostAttempts || s.Of < 0 {
-			return s, fmt.Errorf("step #%d: attempt %s: want a number up to %d, and a step such as 2 of #12", s.Number, said, mostAttempts)
-		}
-		action = word()
-	}
-
-	if s.Request, err = parseRequest(action, line); err != nil {
+	if err != nil {
 		return s, fmt.Errorf("step #%d: %w", s.Number, err)
 	}
 	return s, nil
+}
+
+// parseOptions reads a step's options, in any order, and returns the word that follows them.
+func (s *Step) parseOptions(word func() string) (next string, err error) {
+	options := s.options()
+	for err == nil {
+		next = word()
+		switch i := slices.IndexFunc(options, func(o setting) bool { return o.name == next }); {
+		case i >= 0:
+			err = options[i].parse(word())
+		case next == "loses":
+			s.Loses, err = parseLosses(word())
+		case next == "replays":
+			s.Replay = true
+		case next == "attempt":
+			err = s.parseAttempt(strings.Join([]string{word(), word(), word()}, " "))
+		default:
+			return next, nil
+		}
+	}
+	return "", err
+}
+
+func (s *Step) parseAttempt(text string) error {
+	if _, err := fmt.Sscanf(text, "%d of #%d", &s.Attempt, &s.Of); err != nil || s.Attempt < 1 || s.Attempt > mostAttempts || s.Of < 0 {
+		return fmt.Errorf("attempt %s: want a number up to %d, and a step such as 2 of #12", text, mostAttempts)
+	}
+	return nil
 }
 
 func parseLosses(text string) (ways Loss, err error) {
@@ -244,6 +246,8 @@ func checkReferences(req wire.Request, earlier map[int]bool) (err error) {
 	mapHandles(req, func(text string) (string, bool) {
 		if step, ok := parseReference(text); ok && !earlier[step] {
 			err = fmt.Errorf("%s refers to no earlier step", text)
+		} else if !ok && strings.HasPrefix(text, "#") {
+			err = fmt.Errorf("%s: want a step and one of its results, such as #12/1", text)
 		}
 		return text, true
 	})

@@ -136,6 +136,7 @@ func TestParsePlanExplainsErrors(t *testing.T) {
 		{"timeout 1.2s", "timeout 0s", `timeout "0s": want 1ns to 24h`},
 		{"attempt 2 of #1", "attempt 5 of #1", "want a number up to 4"},
 		{"attempt 2 of #1", "attempt 2 in #1", "a step such as 2 of #12"},
+		{`"#3/1"`, `"#3"`, "#3: want a step and one of its results"},
 		{`"#3/1"`, `"#12/1"`, "#12/1 refers to no earlier step"},
 		{"SetQueueAttributes", "SetQueue", `unknown action or option "SetQueue"`},
 		{`"MessageBody":"m-1-1"`, `"Body":"m-1-1"`, `"Body"`},
@@ -190,4 +191,12 @@ func FuzzPlanText(f *testing.F) {
 			t.Errorf("%s\nis read and written as\n%s", written, again.Text(""))
 		}
 	})
+}
+
+func TestStepOptionsMayComeInAnyOrder(t *testing.T) {
+	const request = `SendMessage {"QueueUrl":"q0","MessageBody":"m"}`
+	step, err := parseStep("#2 client 0 -> n1 attempt 2 of #1 size 100 slow 1s timeout 300ms loses response " + request)
+	if want := "#2 client 0 -> n1 loses response timeout 300ms slow 1s size 100 attempt 2 of #1 " + request; err != nil || step.text() != want {
+		t.Errorf("got %q, %v; want %q", step.text(), err, want)
+	}
 }
