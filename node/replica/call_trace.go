@@ -70,7 +70,7 @@ func (s *service) traceStage(c *Call, stage stage) {
 	if f, ok := c.holder.(*sentCall); ok {
 		text = fmt.Sprintf("is forwarded to node %d, the leader of term %d", f.to, f.term)
 	} else if stage == stageParked {
-		text += fmt.Sprintf(" (known leader: %d, is a member: %t, needs a newer format: %t)", s.r.lead.leader, !s.r.isOutside(),
+		text += fmt.Sprintf(" (known leader: %d, is a member: %t, awaits the shard's format: %t)", s.r.lead.leader, !s.r.isOutside(),
 			s.awaitsFormat(c))
 	}
 

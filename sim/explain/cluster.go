@@ -56,8 +56,8 @@ func (s *clusterState) take(e *world.Event) {
 	case world.EventFault:
 		s.faults = append(s.faults, e)
 	case world.EventPhase:
-		if e.Text == "heal" {
-			s.faults = nil
+		if e.Text == "heal" { // a sync that hangs already is not cut short
+			s.faults = slices.DeleteFunc(s.faults, func(fault *world.Event) bool { return fault.Text != "hang" })
 		}
 	}
 }
