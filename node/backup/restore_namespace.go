@@ -14,8 +14,8 @@ import (
 // IDs. Each statement then means in the cluster what it meant in the backup. A Deny would otherwise match nobody.
 type Move struct{ From, To queue.Namespace }
 
-// arnPrefix matches an ARN up to its resource. Its groups are the part before the region, the region and the account.
-var arnPrefix = regexp.MustCompile(`(arn:[^:"]*:[^:"]*):([^:"]*):([^:"]*):`)
+// arnPrefix matches an ARN up to its account, which a policy may omit. Its groups are the start, the region, a colon and the account.
+var arnPrefix = regexp.MustCompile(`(arn:[^:"]*:[^:"]*):([^:"]*)(:?)([^:"]*)`)
 
 // arns rewrites the ARNs of the old account and region in a text. An empty part or a wildcard stays.
 func (m Move) arns(text string) string {
@@ -29,11 +29,11 @@ func (m Move) arns(text string) string {
 	return arnPrefix.ReplaceAllStringFunc(text, func(arn string) string {
 		parts := arnPrefix.FindStringSubmatch(arn)
 		region, isOwnRegion := move(parts[2], m.From.Region, m.To.Region)
-		account, isOwnAccount := move(parts[3], m.From.Account, m.To.Account)
+		account, isOwnAccount := move(parts[4], m.From.Account, m.To.Account)
 		if !isOwnRegion || !isOwnAccount {
 			return arn
 		}
-		return parts[1] + ":" + region + ":" + account + ":"
+		return parts[1] + ":" + region + parts[3] + account
 	})
 }
 

@@ -26,7 +26,7 @@ func (a Account) findForeign(d *wire.Policy, p *Policy, ofQueue bool) error {
 
 		lists := namesIn(restrictions(&d.Statement[i]))
 		if isIdle {
-			lists = append(lists, d.Statement[i].Resource)
+			lists = append(lists, nameList{words: d.Statement[i].Resource})
 		}
 		if err := a.checkLocal(lists); err != nil {
 			return fmt.Errorf("statement %s: %w", s.name, err)
@@ -36,9 +36,9 @@ func (a Account) findForeign(d *wire.Policy, p *Policy, ofQueue bool) error {
 }
 
 // checkLocal reports the first foreign name whose list lacks its local counterpart.
-func (a Account) checkLocal(lists [][]wire.PolicyWord) error {
+func (a Account) checkLocal(lists []nameList) error {
 	for _, list := range lists {
-		for _, word := range list {
+		for _, word := range list.words {
 			if err := a.checkName(word, list); err != nil {
 				return err
 			}
@@ -48,9 +48,9 @@ func (a Account) checkLocal(lists [][]wire.PolicyWord) error {
 }
 
 // checkName fails if a name is foreign, and its list lacks its local counterpart.
-func (a Account) checkName(word wire.PolicyWord, list []wire.PolicyWord) error {
-	local := a.localize(string(word))
-	if slices.ContainsFunc(list, func(w wire.PolicyWord) bool { return a.namesLocally(string(w), local) }) {
+func (a Account) checkName(word wire.PolicyWord, list nameList) error {
+	local := a.localizeIn(list, string(word))
+	if a.namesLocally(list, local) {
 		return nil
 	}
 
@@ -84,7 +84,7 @@ func (a Account) checkNames(text string, ofQueue bool) (results []error) {
 		}
 
 		for _, list := range namesIn(restrictions(&c)) {
-			for _, word := range list {
+			for _, word := range list.words {
 				err := a.checkName(word, list)
 				if err != nil {
 					err = fmt.Errorf("statement %s: %w", cmp.Or(c.Sid, strconv.Itoa(i+1)), err)
@@ -104,12 +104,12 @@ func (a Account) updateRestrictions(c *wire.PolicyStatement) (warning error) {
 	}
 
 	for _, list := range namesIn(c) {
-		for i, word := range list {
+		for i, word := range list.words {
 			if !a.wasLocal(string(word)) {
 				continue
 			}
-			if local := wire.PolicyWord(a.localize(string(word))); !slices.Contains(list, local) {
-				list[i] = local
+			if local := wire.PolicyWord(a.localizeIn(list, string(word))); !slices.Contains(list.words, local) {
+				list.words[i] = local
 				warning = cmp.Or(warning, fmt.Errorf("%s has a former account or region, so it would not match after a restore: write %s",
 					wire.Clip(string(word)), wire.Clip(string(local))))
 			}
@@ -133,39 +133,60 @@ func (s *statement) coversAnything() bool {
 	return len(s.actions) > 0 && (q.not || len(q.names[wire.QueueKind])+len(q.names[wire.TopicKind]) > 0)
 }
 
+// nameList is the value of an element or of a condition key.
+type nameList struct {
+	words  []wire.PolicyWord
+	isText bool // a String operator compares them, so a * can span several parts of an ARN
+}
+
 // namesIn returns the lists of a statement that can name an account or a region.
-func namesIn(c *wire.PolicyStatement) [][]wire.PolicyWord {
-	lists := [][]wire.PolicyWord{c.Resource, c.NotResource}
+func namesIn(c *wire.PolicyStatement) []nameList {
+	lists := []nameList{{words: c.Resource}, {words: c.NotResource}}
 	if principals := cmp.Or(c.Principal, c.NotPrincipal); principals != nil {
-		lists = append(lists, (*principals)["AWS"])
+		lists = append(lists, nameList{words: (*principals)["AWS"]})
 	}
 	for _, operator := range slices.Sorted(maps.Keys(c.Condition)) {
 		for _, key := range slices.Sorted(maps.Keys(c.Condition[operator])) {
-			lists = append(lists, c.Condition[operator][key])
+			lists = append(lists, nameList{c.Condition[operator][key], strings.Contains(operator, "String")})
 		}
 	}
 	return lists
 }
 
-// namesLocally reports whether a pattern includes the local counterpart of some value.
-func (a Account) namesLocally(pattern, local string) bool {
-	return like(wire.RootARN(pattern), wire.RootARN(local)) && a.localize(pattern) == pattern
+// namesLocally reports whether a list includes the local counterpart of some value.
+func (a Account) namesLocally(list nameList, local string) bool {
+	return slices.ContainsFunc(plain(list.words), func(pattern string) bool {
+		return like(wire.RootARN(pattern), wire.RootARN(local)) && a.localizeIn(list, pattern) == pattern
+	})
+}
+
+// localizeIn is localize for a word of a list. It keeps a text such as arn:aws:sns:*:news, whose parts have no known position.
+func (a Account) localizeIn(list nameList, word string) string {
+	if list.isText && strings.Count(word, ":") < 5 && strings.Contains(strings.TrimRight(word, "*"), "*") {
+		return word
+	}
+	return a.localize(word)
 }
 
 // localize moves an account ID, or the ARN of a queue, topic or principal, to this account. It returns any other text unchanged.
+// As in setResources, an ARN may lack its last parts, and its service may be a pattern.
 func (a Account) localize(word string) string {
 	if wire.IsAccount(word) {
 		return cmp.Or(a.ID, word)
 	}
 
 	part := strings.SplitN(plainRole(word), ":", 6)
-	if len(part) < 6 || part[0] != "arn" || !slices.Contains([]string{"sqs", "sns", "iam"}, part[2]) {
+	if len(part) < 3 || part[0] != "arn" || !(like(part[2], "sqs") || like(part[2], "sns") || like(part[2], "iam")) {
 		return word
 	}
 	for i, own := range [...]string{1: "aws", 3: a.Region, 4: a.ID} {
-		if own != "" && part[i] != "" && !like(part[i], own) {
-			part[i] = own
+		if i >= len(part) || own == "" || part[i] == "" || like(part[i], own) {
+			continue
 		}
+		if i == len(part)-1 && strings.HasSuffix(part[i], "*") {
+			own += ":*" // a final * also covers the missing parts
+		}
+		part[i] = own
 	}
 	return strings.Join(part, ":")
 }
