@@ -61,6 +61,31 @@ func TestAdminCommandsNameTheFormThatWorks(t *testing.T) {
 	}
 }
 
+const usEast = `{"account": "000000000000", "region": "us-east-1"}`
+
+func TestUserImportChangesNothingUnlessTheClusterHasOneNamespace(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "users.json")
+	if err := os.WriteFile(file, []byte(`{"users": [{"name": "shop"}]}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	for _, namespaces := range []string{"", usEast + `, {"account": "000000000000", "region": "eu-west-1"}`} {
+		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method != http.MethodGet {
+				t.Errorf("[%s]: got %s %s", namespaces, r.Method, r.URL)
+			}
+			io.WriteString(w, `{"namespaces": [`+namespaces+`]}`)
+		}))
+
+		var out strings.Builder
+		code := Run(t.Context(), []string{"user", "import", file, "--admin", node.URL}, &out, &out)
+		node.Close()
+		if code == 0 || !strings.Contains(out.String(), "account and region") {
+			t.Errorf("[%s]: exit code %d: %s", namespaces, code, &out)
+		}
+	}
+}
+
 func TestUserImportContinuesWhileAShardIsUnreachable(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "users.json")
 	const export = `{"users": [{"name": "shop"}], "quotas": [{"prefix": "shop-", "maxQueues": 5}], "issuers": [{"name": "cluster"}]}`
@@ -74,7 +99,7 @@ func TestUserImportContinuesWhileAShardIsUnreachable(t *testing.T) {
 		if json.UnmarshalRead(r.Body, &c) == nil {
 			changes = append(changes, c.Do)
 		}
-		io.WriteString(w, `{"behind": [3]}`)
+		io.WriteString(w, `{"behind": [3], "namespaces": [`+usEast+`]}`)
 	}))
 
 	var out strings.Builder
@@ -114,7 +139,11 @@ func TestUserImportLeavesOutNewEntriesWhoseDenyWouldNotMatch(t *testing.T) {
 			if json.UnmarshalRead(r.Body, &change) == nil {
 				sent += len(change.Users) + len(change.Roles)
 			}
-			io.WriteString(w, `{"namespace": {"account": "000000000000", "region": "us-east-1"},`+entries("existing")+"}")
+			if r.URL.Path == "/status" {
+				io.WriteString(w, `{"namespaces": [`+usEast+`]}`)
+				return
+			}
+			io.WriteString(w, "{"+entries("existing")+"}") // without a namespace, as in 0.8.0
 		}))
 
 		var out strings.Builder

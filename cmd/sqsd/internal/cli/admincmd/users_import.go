@@ -17,6 +17,7 @@ import (
 	"sqsd/cmd/sqsd/internal/server/admin"
 	"sqsd/cmd/sqsd/internal/server/auth/users"
 	"sqsd/node/backup"
+	"sqsd/node/queue"
 )
 
 func (s *session) importUsers() *cobra.Command {
@@ -45,8 +46,12 @@ deleted. If the cluster therefore differs from the file, the command names the d
 			if err := s.admin.GetJSON(cmd.Context(), "/users", &now); err != nil {
 				return err
 			}
+			namespace, err := s.clusterNamespace(cmd)
+			if err != nil {
+				return err
+			}
 
-			plan := planImport(&saved, &now)
+			plan := planImport(&saved, &now, namespace)
 			if dryRun {
 				plan.print(cmd.OutOrStdout())
 				isSkipped := func(r *users.Role) bool { return isOtherIssuer(r.Issuer, &saved.Users, &now) }
@@ -58,7 +63,7 @@ deleted. If the cluster therefore differs from the file, the command names the d
 			}
 
 			plan.print(cmd.ErrOrStderr()) // scripts may parse standard output
-			err := s.changeUsers(cmd, users.Change{Do: "ImportUsers", Users: saved.All})
+			err = s.changeUsers(cmd, users.Change{Do: "ImportUsers", Users: saved.All})
 			if _, isStored := errors.AsType[notInForce](err); err == nil || isStored {
 				err = errors.Join(err, s.importQuotas(cmd, saved.Quotas), s.importRoles(cmd, &saved.Users))
 			}
@@ -73,6 +78,18 @@ deleted. If the cluster therefore differs from the file, the command names the d
 
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show which users would be added, and change nothing")
 	return cmd
+}
+
+// clusterNamespace returns the cluster's account and region. It uses the status, because /users lacks them in release 0.8.0.
+func (s *session) clusterNamespace(cmd *cobra.Command) (queue.Namespace, error) {
+	var now admin.Status
+	if err := s.admin.GetJSON(cmd.Context(), "/status", &now); err != nil {
+		return queue.Namespace{}, err
+	}
+	if len(now.Namespaces) != 1 {
+		return queue.Namespace{}, errors.New("the cluster's account and region are unknown or changing: run sqsd doctor, and try again")
+	}
+	return now.Namespaces[0], nil
 }
 
 func (f *userFile) read(name string, in io.Reader) error {
@@ -101,13 +118,13 @@ type importPlan struct {
 }
 
 // planImport also changes saved into what the import sends.
-func planImport(saved *userFile, current *admin.Users) *importPlan {
+func planImport(saved *userFile, current *admin.Users, namespace queue.Namespace) *importPlan {
 	p := &importPlan{}
 	for _, field := range saved.ignored {
 		p.leftOut = append(p.leftOut, fmt.Sprintf("the field %q", field))
 	}
 
-	p.move(&saved.Users, current)
+	p.move(&saved.Users, current, namespace)
 	p.addRoles(&saved.Users, current)
 	p.addQuotas(saved.Quotas, current.Quotas)
 	p.addUsers(saved.All, current.All)
@@ -116,8 +133,8 @@ func planImport(saved *userFile, current *admin.Users) *importPlan {
 
 // move rewrites the policies of a file from another account or region, as sqsd import does for those of queues. It removes the new users
 // and roles that would gain access. A file of release 0.8.0 does not say where it is from, so its policies are only checked.
-func (p *importPlan) move(saved, current *admin.Users) {
-	move := backup.Move{From: saved.Namespace, To: current.Namespace}
+func (p *importPlan) move(saved, current *admin.Users, to queue.Namespace) {
+	move := backup.Move{From: saved.Namespace, To: to}
 	existing := entryNames(current)
 	isLeftOut := func(entry string, policies []users.Policy) bool {
 		for i, policy := range policies {
