@@ -152,5 +152,8 @@ func TestUserImportLeavesOutNewEntriesWhoseDenyWouldNotMatch(t *testing.T) {
 		if (code != 0) != c.isLeftOut || sent != map[bool]int{false: 2}[c.isLeftOut] {
 			t.Errorf("%+v: exit code %d after sending %d entries: %s", c, code, sent, &out)
 		}
+		if c.isLeftOut && !strings.HasSuffix(out.String(), "correct it in the file\n") {
+			t.Errorf("%+v: wrong remedy: %s", c, &out)
+		}
 	}
 }

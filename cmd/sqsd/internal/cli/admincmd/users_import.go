@@ -27,6 +27,9 @@ func (s *session) importUsers() *cobra.Command {
 		Long: `Adds the users, roles and quotas in a file written by sqsd user export. Existing ones are not changed, and nothing is
 deleted. If the cluster therefore differs from the file, the command names the differences, imports the rest, and exits with 1.
 
+Policies are rewritten for the cluster's account and region. A new user or role with a Deny that would lose its effect here is
+skipped: correct its policy in the file, and import the file again.
+
 ` + inputHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var saved userFile
@@ -113,8 +116,9 @@ func (f *userFile) read(name string, in io.Reader) error {
 
 // importPlan says what an import does with each entry of a file.
 type importPlan struct {
-	lines   []string
-	leftOut []string // the entries that the cluster will not have as the file does
+	lines    []string
+	leftOut  []string // the entries that the cluster will not have as the file does
+	remedies []string // for leftOut; equal ones are adjacent
 }
 
 // planImport also changes saved into what the import sends.
@@ -122,6 +126,7 @@ func planImport(saved *userFile, current *admin.Users, namespace queue.Namespace
 	p := &importPlan{}
 	for _, field := range saved.ignored {
 		p.leftOut = append(p.leftOut, fmt.Sprintf("the field %q", field))
+		p.remedies = append(p.remedies, "correct or remove an unknown field")
 	}
 
 	p.move(&saved.Users, current, namespace)
@@ -140,6 +145,7 @@ func (p *importPlan) move(saved, current *admin.Users, to queue.Namespace) {
 		for i, policy := range policies {
 			if err := move.Check(policy.Text, false); err != nil && !slices.Contains(existing, entry) {
 				p.leaveOut(entry, fmt.Sprintf("not imported, because its policy %s would lose its effect here: %v", policy.Name, err))
+				p.remedies = append(p.remedies, "if a policy would lose its effect, correct it in the file")
 				return true
 			}
 			policies[i].Text = move.Policy(policy.Text)
@@ -166,6 +172,7 @@ func (p *importPlan) keep(entry string, differences ...string) {
 		return
 	}
 	p.leaveOut(entry, outcome+"; not imported: "+strings.Join(differences, ", "))
+	p.remedies = append(p.remedies, "to replace an existing entry, remove it first")
 }
 
 func (p *importPlan) addUsers(saved, current []*users.User) {
@@ -196,8 +203,8 @@ func (p *importPlan) checkComplete(tense string) error {
 	if len(p.leftOut) == 0 {
 		return nil
 	}
-	return fmt.Errorf("the file %s imported except for %s: to replace an existing entry, remove it first",
-		tense, text.Escape(strings.Join(p.leftOut, ", ")))
+	return fmt.Errorf("the file %s imported except for %s: %s",
+		tense, text.Escape(strings.Join(p.leftOut, ", ")), strings.Join(slices.Compact(slices.Clone(p.remedies)), "; "))
 }
 
 // notImported lists what a file says about an existing user, and the cluster does not.
