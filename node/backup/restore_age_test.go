@@ -73,7 +73,7 @@ func TestImportWarnsOfFIFOOrderUnlessTheQueueWaits(t *testing.T) {
 }
 
 func TestShorterRetentionOfExistingQueueIsAProblemIfItDropsMessages(t *testing.T) {
-	for age, isProblem := range map[time.Duration]bool{3 * day: false, 5 * day: true, 15 * day: false} {
+	for age, isProblem := range map[time.Duration]bool{3 * day: false, 5 * day: true, 14*day + time.Hour: false} {
 		file, _ := agedBackup(t, age, "1209600")
 		c := newTestCluster(t, 2)
 		c.fill(jobs, 0)
