@@ -344,7 +344,11 @@ func (f *healthFacts) defects() (all []defect) {
 	}
 
 	wanted := w.replicationFactor()
-	if wanted == 0 && len(registry.Lost()) > 0 {
+	switch {
+	case len(registry.Lost()) == 0:
+	case registry.ActiveNodes() == 1 && registry.ReplicationFactor() == 1:
+		wanted = 1 // a tolerance: a sole survivor's mistaken --replicas counts until the controller records its correction
+	case wanted == 0:
 		wanted = 2 // at least; how many more depends on the removals before the recovery
 	}
 
