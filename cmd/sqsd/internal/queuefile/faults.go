@@ -131,9 +131,14 @@ func (r *reader) removeSkipped(f *File) {
 	f.Queues = slices.DeleteFunc(f.Queues, isSkipped)
 	f.Topics = slices.DeleteFunc(f.Topics, isSkipped)
 	f.Subscriptions = slices.DeleteFunc(f.Subscriptions, isSkipped)
+	f.SkippedGrants = map[string][]string{}
 	for queue, topics := range f.Grants {
 		f.Grants[queue] = slices.DeleteFunc(topics, func(topic string) bool {
-			return r.skipped[ID{Topic: topic}] || r.skipped[ID{Topic: topic, Queue: queue}]
+			skipped := r.skipped[ID{Topic: topic}] || r.skipped[ID{Topic: topic, Queue: queue}]
+			if skipped {
+				f.SkippedGrants[queue] = append(f.SkippedGrants[queue], topic)
+			}
+			return skipped
 		})
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"sqsd/cmd/sqsd/internal/copies"
 	"sqsd/cmd/sqsd/internal/queuefile"
 	"sqsd/node/access/iam"
 	"sqsd/wire"
@@ -145,7 +146,7 @@ func applyToFakeServer(t *testing.T, content string, existing ...*queuefile.Defi
 
 	file, err := queuefile.Parse("queues.yaml", content, testAccount, queuefile.Options{SkipInvalid: true})
 	if err == nil {
-		err = Apply(t.Context(), file, s, s, Options{})
+		err = Apply(t.Context(), file, s, s, Options{Rules: copies.Rules{Policies: iam.NewCache(testAccount)}})
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -235,6 +236,20 @@ func TestOmittedMaxReceivesKeepsTheStoredCount(t *testing.T) {
 		s := applyToFakeServer(t, "- {name: jobs, "+c.keys+"}", setting(id, wire.AttrRedrivePolicy, c.stored))
 		if got := s.stored[id].Get(wire.AttrRedrivePolicy); got != c.want {
 			t.Errorf("%s: %q became %s, want %s", c.keys, c.stored, got, c.want)
+		}
+	}
+}
+
+func TestSkippedSubscriptionKeepsItsGrantButGetsNone(t *testing.T) {
+	const list = `[{name: audit, attributes: {Policy: {Statement: [{Effect: Deny, Principal: "*", Action: "sqs:PurgeQueue"}]}}},
+		{name: failed, tags: {"sqsd:max-inflight": "5"}}, {topic: news, subscriptions: [{queue: audit, deadLetters: failed}]}]`
+	id := queuefile.ID{Queue: "audit"}
+	arn := func(topic string) string { return wire.TopicARN(testAccount.Region, testAccount.ID, topic) }
+	for granted, want := range map[string]string{"news": arn("news"), "undeclared": ""} {
+		policy, _ := wire.GrantTopics("", wire.QueueARN(testAccount.Region, testAccount.ID, id.Queue), []string{arn(granted)})
+		s := applyToFakeServer(t, list, setting(id, wire.AttrPolicy, policy), &queuefile.Definition{ID: queuefile.ID{Topic: "news"}})
+		if got := s.stored[id].Get(wire.AttrPolicy); strings.Join(wire.GrantedTopics(got), " ") != want || !strings.Contains(got, "Deny") {
+			t.Errorf("the policy that allowed %s became %s", granted, got)
 		}
 	}
 }
