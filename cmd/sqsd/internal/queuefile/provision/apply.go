@@ -57,7 +57,7 @@ type applier struct {
 	report Reporter
 
 	state    map[queuefile.ID]*queuefile.Definition // what the server has, or would have after a dry run
-	created  map[queuefile.ID]bool
+	created  map[queuefile.ID]bool                  // includes the topics that wait for [applier.createTopic]
 	skipped  map[queuefile.ID]bool
 	withheld map[queuefile.ID]bool                  // grants
 	updated  map[queuefile.ID]bool                  // in a way that may make subscriptions refuse copies
@@ -90,6 +90,9 @@ func Apply(ctx context.Context, file *queuefile.File, server Server, report Repo
 		return err
 	}
 	if err := a.grant(ctx); err != nil { // before the subscriptions, so that no copy is refused in between
+		return err
+	}
+	if err := a.each(ctx, file.Topics, server.AtOnce(), (*applier).createTopic); err != nil {
 		return err
 	}
 	if err := a.each(ctx, file.Subscriptions, server.AtOnce(), (*applier).ensure); err != nil {
@@ -129,14 +132,26 @@ func (a *applier) checkNeeds(d *queuefile.Definition) error {
 	return nil
 }
 
-// lacksSubscription reports whether a subscription of a topic is skipped, or will be.
-func (a *applier) lacksSubscription(topic *queuefile.Definition) bool {
-	return topic.LacksSubscription || slices.ContainsFunc(a.subscriptions[topic.Topic], func(s *queuefile.Definition) bool {
-		return a.checkNeeds(s) != nil
-	})
+// skipIncomplete skips a new topic if one of its subscriptions is skipped, or will be. It reports whether it has.
+func (a *applier) skipIncomplete(topic *queuefile.Definition) bool {
+	isSkipped := func(s *queuefile.Definition) bool { return a.checkNeeds(s) != nil }
+	if !topic.LacksSubscription && !slices.ContainsFunc(a.subscriptions[topic.Topic], isSkipped) {
+		return false
+	}
+	a.skipped[topic.ID] = true
+	a.report.Warn(fmt.Sprintf("skipping new %s, because it would accept messages that a skipped subscription never gets", topic.ID))
+	return true
 }
 
-// ensure creates or updates a queue, topic or subscription.
+// createTopic creates a topic that [applier.ensure] has found missing. It follows the grants, because a rejected one skips subscriptions.
+func (a *applier) createTopic(ctx context.Context, topic *queuefile.Definition) error {
+	if !a.created[topic.ID] || a.skipIncomplete(topic) {
+		return nil
+	}
+	return a.create(ctx, new(*topic))
+}
+
+// ensure creates or updates a queue or subscription, or updates a topic.
 func (a *applier) ensure(ctx context.Context, declared *queuefile.Definition) error {
 	current, err := a.server.Get(ctx, declared.ID, declared.IsQueue() || len(declared.Tags) > 0)
 	if err != nil {
@@ -160,14 +175,16 @@ func (a *applier) ensure(ctx context.Context, declared *queuefile.Definition) er
 			a.Withhold("subscription", wanted.ID)
 			return nil
 		}
-		if wanted.IsTopic() && a.lacksSubscription(wanted) {
-			a.skipped[wanted.ID] = true
-			a.report.Warn(fmt.Sprintf("skipping new %s, because it would accept messages that a skipped subscription never gets", wanted.ID))
+		if wanted.IsTopic() && a.skipIncomplete(wanted) { // already now, so that it gets no grants
 			return nil
 		}
 		if wanted.IsTopic() && a.needsProtectedGrant(wanted.Topic) {
 			a.skipped[wanted.ID] = true
 			a.Withhold("topic", wanted.ID)
+			return nil
+		}
+		if wanted.IsTopic() {
+			a.created[wanted.ID] = true
 			return nil
 		}
 		return a.create(ctx, wanted)

@@ -163,9 +163,26 @@ func TestRejectedQueueSkipsWhatNeedsIt(t *testing.T) {
 }
 
 func TestRejectedGrantSkipsTheSubscription(t *testing.T) {
-	s := applyToFakeServer(t, "- {topic: news, subscriptions: [locked]}")
+	s := applyToFakeServer(t, "- {topic: news, subscriptions: [locked]}", &queuefile.Definition{ID: queuefile.ID{Topic: "news"}})
 	if got := strings.Join(s.failed, ", "); got != "queue locked, subscription of locked to news" {
 		t.Errorf("skipped %s", got)
+	}
+}
+
+// stoppingReporter ends at the first failure.
+type stoppingReporter struct{ *fakeServer }
+
+func (stoppingReporter) Failed(_ *queuefile.Definition, err error) error { return err }
+
+func TestApplyThatStopsAtAGrantCreatesNoTopic(t *testing.T) {
+	const list = "[{topic: news, subscriptions: [mail, locked]}, {topic: orders, subscriptions: [mail]}]"
+	file, err := queuefile.Parse("queues.yaml", list, testAccount, queuefile.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &fakeServer{stored: map[queuefile.ID]*queuefile.Definition{}}
+	if err := Apply(t.Context(), file, s, stoppingReporter{s}, Options{}); err == nil || len(s.stored) != len(file.Queues) {
+		t.Errorf("created %v: %v", s.stored, err)
 	}
 }
 
@@ -205,6 +222,7 @@ func TestSkippedSubscriptionSkipsOnlyANewTopic(t *testing.T) {
 	for _, content := range []string{
 		`[{name: mail, tags: {"sqsd:max-inflight": "5"}}, {topic: news, subscriptions: [mail]}]`,
 		"[{topic: news, subscriptions: [refused]}]",
+		"[{topic: news, subscriptions: [mail, locked]}]",
 		"[{topic: news, subscriptions: [{queu: mail}]}]",
 		resources + ", Properties: {Subscription: [{Protocol: sqs, Endpoint: !ImportValue Mail}]}}}",
 		resources + "}, S: {Type: AWS::SNS::Subscription, Properties: {TopicArn: !Ref news, Protocol: sqs, Endpoint: !ImportValue Mail}}}",
