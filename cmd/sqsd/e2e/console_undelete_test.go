@@ -125,6 +125,17 @@ func TestLargeConsoleUndeleteOutlastsItsRequest(t *testing.T) {
 	g.sees("undeleted?name=q&run=other", nil, http.StatusNotFound, "does not know this undelete")
 }
 
+func TestConsoleUndeleteOfAnIncompletePreviewLeadsToTheRest(t *testing.T) {
+	p, g, _ := startWithLostOrders(t, "q", 2)
+	form := g.restoreForm("q", "order", "2 messages are")
+	form.Set("previewed-more", "true")
+	loseOrders(t, p.client(), p.client(), "q", 3) // as if the preview had not reached them
+
+	result := g.sees("undelete?name=q", form, http.StatusOK, "later messages may still be deleted")
+	consumeAll(t, p.client(), "q") // the restored ones must not be selected again
+	g.shows(linkIn(t, result, "Preview the remaining messages"), "3 messages are selected")
+}
+
 func TestConsolePausesAFIFOQueueAndReportsRefusals(t *testing.T) {
 	p, g, _ := startWithLostOrders(t, "q.fifo", 2)
 	p.users(t, "queue send q.fifo later --group g --deduplication-id later")

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"net/http"
 	"strconv"
 	"time"
@@ -95,5 +96,10 @@ func (v *visit) previewedRun(typed keptFilter) (run undeleteRun, err *wire.Error
 		return run, err
 	}
 	s.Period, err = triage.ParsePeriod(run.Filter.Since, run.Filter.Until, v.cfg.Now())
+
+	run.More = v.PostFormValue("previewed-more") == "true"
+	if run.More { // the filter must also select what the preview did not reach
+		run.Filter.Until = cmp.Or(typed.Until, triage.FormatTime(v.cfg.Now()))
+	}
 	return run, err
 }

@@ -20,6 +20,7 @@ const maxRestores = 4
 type undeleteRun struct {
 	triage.Progress
 	Count   int         // of the previewed messages
+	More    bool        // the preview ran out of time, so the run restores only the first matches
 	Filter  keptFilter  // selects those that are still kept, and none that has been restored and deleted again
 	Failure *wire.Error // why it has stopped early
 }
