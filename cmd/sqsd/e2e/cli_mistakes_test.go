@@ -30,6 +30,18 @@ func TestCLIValidatesAccountAndResourceTypeOfURLsAndARNs(t *testing.T) {
 	run("queue show arn:aws:sqs:jobs", 1, "is not the name, URL or ARN of a queue")
 }
 
+func TestRegionOfAQueueARNMattersOnlyWithAuthentication(t *testing.T) {
+	signed, _ := startTeam(t)
+	for p, code := range map[*process]int{startReady(t, 1): exitOK, signed: exitFailed} {
+		run := p.terminal(t, "admin")
+		run("queue create regional", exitOK)
+		for _, line := range []string{"queue send %s m", "queue create other --dead-letter-queue %s"} {
+			run(fmt.Sprintf(line, wire.QueueARN("eu-west-1", wire.DefaultAccount, "regional")), code)
+			run(fmt.Sprintf(line, wire.QueueARN("us-east-1", wire.DefaultAccount, "regional")), exitOK)
+		}
+	}
+}
+
 func TestAPIErrorNamesTheFlag(t *testing.T) {
 	run := startWithTopics(t).terminal(t, "any")
 	run("queue create q.fifo", 0)

@@ -59,6 +59,19 @@ func TestLocalCLINeedsNoCredentialsCAOrEndpoint(t *testing.T) {
 	}
 }
 
+func TestLocalCLIRejectsAnARNOfAnotherRegion(t *testing.T) {
+	startLockedDown(t)
+	runCurrent(t, "queue", "create", "jobs")
+	runCurrent(t, "topic", "create", "news")
+	for _, line := range []string{"queue purge arn:aws:sqs:%s:000000000000:jobs", "topic delete arn:aws:sns:%s:000000000000:news"} {
+		code, said := try(t, strings.Fields(fmt.Sprintf(line+" --yes", "us-east-1"))...)
+		if code != exitFailed || !strings.Contains(said, "eu-west-1") {
+			t.Fatalf("%s: exit code %d: %s", line, code, said)
+		}
+		runCurrent(t, strings.Fields(fmt.Sprintf(line+" --yes", "eu-west-1"))...)
+	}
+}
+
 func TestAuditLogNamesTheUserOfTheAdminSocket(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux reports the user")

@@ -206,7 +206,8 @@ func (s *session) openNode(ctx context.Context, settings aws.Config, node adminc
 	s.Endpoint = endpoint.URL
 	s.snsEndpoint = endpoint.URL
 
-	settings.Region = cmp.Or(s.region, endpoint.Region, settings.Region)
+	s.nodeRegion = endpoint.Region
+	settings.Region = cmp.Or(s.nodeRegion, s.region, settings.Region)
 	client, base := s.admin.SocketAPI() // base is not in settings, where a variable for one service would override it
 	settings.HTTPClient = client
 	settings.Credentials = placeholderKey

@@ -50,9 +50,13 @@ func (s *session) resolveArguments(cmd *cobra.Command, args []string) (err error
 	return err
 }
 
-// confirmReferences rejects a queue URL of another server, which would otherwise select this server's queue of the same name.
+// confirmReferences rejects a queue URL or ARN of another server, which would otherwise select this server's queue of the same name.
 func (s *session) confirmReferences(ctx context.Context) error {
 	for _, ref := range s.references {
+		if err := s.confirmRegion(ctx, ref); err != nil {
+			return fmt.Errorf("%s: %w", ref.ARN, err)
+		}
+
 		endpoint := ref.Endpoint()
 		mayBeWebhook := s.forTopics && ref.Account == "" && !queueURLShape.MatchString(ref.URL) // see checkSubscriber
 		if endpoint == "" || mayBeWebhook || s.hasIssued(ctx, ref) {
@@ -64,6 +68,27 @@ func (s *session) confirmReferences(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// confirmRegion checks that the server serves the region of a queue's ARN, which requests do not carry as they do a topic's. Only a
+// server without authentication accepts a signature for another region than its own.
+func (s *session) confirmRegion(ctx context.Context, ref cmdkit.Reference) error {
+	region, _, _, isQueueARN := wire.ParseARN(ref.ARN)
+	if !isQueueARN || region == s.sqs.Options().Region {
+		return nil
+	}
+	if s.nodeRegion != "" { // the socket checks no signatures
+		return fmt.Errorf("the queue is in the region %s, but the server's region is %s", region, s.nodeRegion)
+	}
+
+	_, err := s.sqs.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: &ref.Name}, func(o *sqs.Options) { o.Region = region })
+	switch {
+	case hasCode(err, wire.InvalidSignature.Query()):
+		return fmt.Errorf("the server rejects a request for the region %s: %w", region, s.explain(err))
+	case isClientFault(err), s.forWorker: // a worker may start before its server
+		return nil
+	}
+	return s.explain(err)
 }
 
 // confirmHost checks the host of a queue URL. One that is down may be a node of this cluster or another server, so a flag must decide.

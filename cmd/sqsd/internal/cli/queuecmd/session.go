@@ -23,8 +23,9 @@ type session struct {
 	namesAdmin bool // the user has named an admin endpoint or a data directory
 	sqs        *sqs.Client
 	bundler    bundler
-	keyless    bool // no credentials were found
-	viaSocket  bool // SQS and SNS requests use the admin socket
+	keyless    bool   // no credentials were found
+	viaSocket  bool   // SQS and SNS requests use the admin socket
+	nodeRegion string // that of the node behind the socket, unless it has no authentication and serves every region
 	role       webIdentity
 	// inspectsAsAdmin is set if messages are inspected through the admin API, which shows them regardless of policies.
 	inspectsAsAdmin bool
