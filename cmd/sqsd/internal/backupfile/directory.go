@@ -80,7 +80,9 @@ func (d Directory) Prune(keep repository.Retention) (done repository.Pruned, err
 		return done, err
 	}
 	if err := repository.VerifyRetained(d, keep); err != nil {
-		return done, fmt.Errorf("%w; nothing was pruned: run sqsd backups verify, and delete the restore points that are broken", err)
+		return done, fmt.Errorf("%w; nothing was pruned: run sqsd backups verify, and delete the restore points that are corrupt or "+
+			"lack data. Keep one that is unreadable or has a newer format, because it may be a server's last: "+
+			"make it readable, or use a newer sqsd", err)
 	}
 
 	err = d.withoutReaders(func() (err error) {

@@ -2,10 +2,13 @@ package backupfile
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
+	"strings"
 	"testing"
 
 	"sqsd/cmd/internal/system"
@@ -33,6 +36,20 @@ func TestActiveReaderBlocksPruning(t *testing.T) {
 		if during, after := d.View(t.Context(), prune), prune(); during != ErrBeingRead || after != nil {
 			t.Errorf("with the lock file %s, during a read: %v; after it: %v", lockFile, during, after)
 		}
+	}
+}
+
+func TestPruneDoesNotAdviseDeletingAPointThatItSpares(t *testing.T) {
+	d := Directory(t.TempDir())
+	newer := repository.Magic + "999}"
+	err := errors.Join(
+		d.Write("00000001-20260101T000000Z.point", fmt.Appendf(nil, "%s\n%x\n", newer, sha256.Sum256([]byte(newer)))),
+		d.Write("00000002-20260101T010000Z.point", nil), d.Write("00000003-20260101T020000Z.point", nil))
+	if err == nil {
+		_, err = d.Prune(repository.Retention{Last: 1})
+	}
+	if got := fmt.Sprint(err); !strings.Contains(got, "format 999") || !strings.Contains(got, "Keep one that") {
+		t.Errorf("got %v", err)
 	}
 }
 
