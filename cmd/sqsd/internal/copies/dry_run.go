@@ -123,7 +123,7 @@ func (v *Verdict) offer(to route, e *wire.PublishEntry) (accepted bool) {
 	size := uint64(wire.ContentSize(&e.NewMessage))
 	accepted = true
 	for _, p := range to.Problems {
-		if p.DeadLetter != to.deadLetter || (p.When == IfLarge && size <= p.Limit) {
+		if p.DeadLetter != to.deadLetter || p.When == IfFull || (p.When == IfLarge && size <= p.Limit) {
 			continue
 		}
 		if p.When == IfLarge {

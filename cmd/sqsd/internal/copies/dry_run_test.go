@@ -89,3 +89,28 @@ func TestDryRunFailsIfTheMessageIsTooLargeForTheTopic(t *testing.T) {
 		}
 	}
 }
+
+func TestSizeLimitIsARiskOnlyInFormat9(t *testing.T) {
+	req := &wire.PublishRequest{Entries: []wire.PublishEntry{{NewMessage: wire.NewMessage{MessageBody: "m"}}}}
+	queues := map[string]*queue.Status{"limited": {SizeLimit: "100"}, "unlimited": {}}
+	for _, c := range []struct {
+		format                 codec.Format
+		queue, deadLetterQueue string
+		risks                  int
+	}{
+		{codec.Format9, "limited", "", 1},
+		{codec.Format9, "limited", "unlimited", 0},
+		{codec.Format9, "unlimited", "limited", 1},
+		{codec.Format10, "limited", "", 0},
+	} {
+		status := queue.TopicStatus{Format: c.format, Subscriptions: []queue.SubscriptionStatus{{Queue: c.queue}}}
+		status.Subscriptions[0].DeadLetterQueue = c.deadLetterQueue
+		topic := Rules{}.Describe(status, func(name string) (*queue.Status, bool) { return queues[name], false })
+		if got := topic.Subscriptions[0].Problems; len(got) != c.risks || (c.risks > 0 && got[0].When != IfFull) {
+			t.Errorf("%+v: got the problems %v", c, got)
+		}
+		if got, err := topic.DryRun(t.Context(), req, nil); err != nil || got[0].Outcome != Delivered {
+			t.Errorf("%+v: the dry run gives %+v, %v", c, got, err)
+		}
+	}
+}

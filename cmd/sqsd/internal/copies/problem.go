@@ -34,6 +34,7 @@ const (
 	Always     When = "always"
 	IfEnforced When = "if-enforced" // under --access enforce
 	IfLarge    When = "if-large"    // the message exceeds the limit, before codec.FormatLargeCopies
+	IfFull     When = "if-full"     // the queue reaches the limit and the copy is dropped, before codec.FormatKeptOverflow
 	StopsTopic When = "stops-topic" // the queue has reached twice the limit, so the topic rejects the message
 	Past       When = "past"        // it has happened, and may be resolved
 )
@@ -99,6 +100,8 @@ func (p *Problem) predicate() string {
 		return cause + ", so it refuses every copy under --access enforce"
 	case p.When == IfLarge:
 		return fmt.Sprintf("refuses messages above its MaximumMessageSize of %d bytes until data format 10", p.Limit)
+	case p.When == IfFull:
+		return fmt.Sprintf("drops copies at its size limit of %d bytes until data format 10", p.Limit)
 	case p.When == StopsTopic:
 		return fmt.Sprintf("has reached twice its size limit of %d bytes, so the topic rejects messages", p.Limit)
 	case p.Cause == queue.Full:
@@ -132,6 +135,8 @@ func (r route) remedy(p Problem) string {
 		return fmt.Sprintf("run sqsd queue set %s MaximumMessageSize=%d", r.queue(), cmp.Or(r.topic.MaximumSize, wire.MaxMessageBytes))
 	case cause == queue.TooManyAttributes:
 		return "publish fewer attributes, or switch to envelopes with " + subscribe + " --raw=false"
+	case p.When == IfFull: // any other limit leaves the risk
+		return "finish the format upgrade, or remove the limit with sqsd queue set " + r.queue() + " --max-bytes off"
 	case p.When == StopsTopic && r.deadLetter:
 		return "redrive its messages, or " + limit
 	case p.When == StopsTopic:

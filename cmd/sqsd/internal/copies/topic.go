@@ -201,6 +201,8 @@ func (r Rules) problems(to route, find Lookup) (all []Problem) {
 	size := quota.Size{Entry: quota.Entry{Limit: limit}, Bytes: q.Bytes}
 	if size.IsFull() {
 		all = append(all, to.problem(queue.Full, Always, limit))
+	} else if limit > 0 && !to.topic.KeepsOverflow() && (to.deadLetter || to.DeadLetterQueue == "") {
+		all = append(all, to.problem(queue.Full, IfFull, limit))
 	}
 	if size.IsOverfull() && to.topic.KeepsOverflow() {
 		all = append(all, to.problem(queue.Full, StopsTopic, limit))

@@ -304,6 +304,7 @@ var checks = slices.Concat([]check{
 	{"a queue refuses every message of a topic", refusalAdvice, false, refusals(copies.Always)},
 	{"a queue will refuse every message of a topic once policies are enforced", refusalAdvice, false, refusals(copies.IfEnforced)},
 	{"a queue refuses the largest messages of a topic", refusalAdvice, false, refusals(copies.IfLarge)},
+	{"a subscription will drop copies once a queue reaches its size limit", refusalAdvice, false, refusals(copies.IfFull)},
 	{"messages in a paused queue will expire during the pause, or soon", "run sqsd queue resume, or raise MessageRetentionPeriod", false,
 		pausedQueues(true)},
 }, inactiveTags(), []check{

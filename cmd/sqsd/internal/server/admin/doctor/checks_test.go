@@ -279,6 +279,7 @@ func TestEachCheckDetectsOnlyItsOwnProblem(t *testing.T) {
 	for problem, condition := range map[string]copies.When{
 		"a queue will refuse every message of a topic once policies are enforced": copies.IfEnforced,
 		"a queue refuses the largest messages of a topic":                         copies.IfLarge,
+		"a subscription will drop copies once a queue reaches its size limit":     copies.IfFull,
 		"a topic rejects messages because of a subscriber's size limit":           copies.StopsTopic,
 	} {
 		spoil[problem] = func(f *Facts, _ *admin.Report, _ *admin.Queue) {
