@@ -38,6 +38,9 @@ func (s *session) extendedAttributes(ctx context.Context, name string) (map[stri
 func (s *session) withExtensions(ctx context.Context, name string, names ...types.QueueAttributeName) (map[string]string, error) {
 	for format := codec.NewestFormat; format >= codec.ServedFormat && !s.lacksExtensions.Load(); format-- {
 		attributes, err := s.attributes(ctx, name, append(extensionAttributes(format), names...)...)
+		if err == nil {
+			s.formatsBehind.Store(int32(codec.NewestFormat - format))
+		}
 		// Servers differ in the code with which they reject an unknown name.
 		if !isClientFault(err) || isMissing(err) || hasCode(err, wire.AccessDenied.Query(), wire.RequestThrottled.Query()) {
 			return attributes, err
@@ -88,7 +91,7 @@ func (s *session) checkNewTags(cmd *cobra.Command, queue string, tags map[string
 }
 
 // checkTags reports those of a queue's tags that look like settings, but have no effect. Other servers store them like any tag, which
-// is an error only for a setting's own flag.
+// is an error only for a setting's own flag. A setting that is too new for an sqsd server is always an error.
 func (s *session) checkTags(cmd *cobra.Command, queue string, tags map[string]string) (failed error) {
 	read := sync.OnceValues(func() (map[string]string, error) { return s.extendedAttributes(cmd.Context(), queue) })
 	for _, tag := range slices.Sorted(maps.Keys(tags)) {
@@ -102,9 +105,12 @@ func (s *session) checkTags(cmd *cobra.Command, queue string, tags map[string]st
 		}
 
 		attributes, err := read()
+		isTooNew := codec.Format(setting.Since) > codec.NewestFormat-codec.Format(s.formatsBehind.Load())
 		switch fault := value.TagFault(queue, tag, tags[tag], attributes[tag]); {
 		case err != nil || fault == "": // the caller may not be allowed to read the attributes
 			continue
+		case isTooNew:
+			err = fmt.Errorf("%s runs an older release: upgrade all nodes, then set the tag again", s.server(s.Endpoint))
 		case s.lacksExtensions.Load():
 			err = s.errUnsupported("apply it")
 		default:
@@ -112,7 +118,7 @@ func (s *session) checkTags(cmd *cobra.Command, queue string, tags map[string]st
 		}
 
 		err = fmt.Errorf("queue %s has the tag %s, but it has no effect: %w", queue, tag, err)
-		if failed == nil && cmd.Flags().Changed(setting.Flag()) {
+		if failed == nil && (isTooNew || cmd.Flags().Changed(setting.Flag())) {
 			failed = err
 		} else {
 			cmdkit.Warn(cmd, err.Error())

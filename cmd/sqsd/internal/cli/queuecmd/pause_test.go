@@ -153,6 +153,15 @@ func TestCommandsWorkWithAServerThatLacksTheExtensions(t *testing.T) {
 	s.wantSaid(t, false, "queue set jobs --retry-backoff 5s", "cannot apply it: it is not sqsd")
 }
 
+func TestSettingThatIsTooNewForTheServerFails(t *testing.T) {
+	s := startFileServer(t)
+	s.rejectAttribute(t, wire.KeepDeletedTag)
+	succeeded(0, os.WriteFile(s.file, []byte("- {name: jobs, tags: {'sqsd:keep-deleted': 1h}}"), 0o600))
+	s.wantSaid(t, false, "queue apply FILE", "runs an older release: upgrade all nodes")
+	s.wantSaid(t, false, "queue set jobs --keep-deleted 1h", "runs an older release: upgrade all nodes")
+	s.wantSaid(t, true, "queue set jobs --retry-backoff 5s", "!no effect")
+}
+
 func TestUnsupportedPauseChangesNothing(t *testing.T) {
 	s := startFileServer(t)
 	s.wantSaid(t, true, "queue create jobs", "jobs")

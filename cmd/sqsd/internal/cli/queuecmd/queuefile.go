@@ -91,22 +91,23 @@ func (s *session) applyFile(cmd *cobra.Command, name, accountID string, options 
 	}
 
 	report.warnOfPolicies(file)
+	var ignored error
 	if !a.dryRun {
-		s.warnOfIgnoredTags(cmd, file)
+		ignored = s.checkFileTags(cmd, file)
 	}
 
 	for _, t := range file.Triggers { // not on standard output, which is empty if nothing has changed
 		fmt.Fprintf(cmd.ErrOrStderr(), "To trigger function %s, run:\n  %s\n", text.Escape(t.Function), t.Command(s.Endpoint))
 	}
 	if report.skipped > 0 {
-		return errors.New(report.summary(a.dryRun))
+		return errors.Join(errors.New(report.summary(a.dryRun)), ignored)
 	}
 	fmt.Fprintln(cmd.ErrOrStderr(), report.summary(a.dryRun))
-	return nil
+	return ignored
 }
 
-// warnOfIgnoredTags checks each setting in the first queue that turns it on, which stands for the others.
-func (s *session) warnOfIgnoredTags(cmd *cobra.Command, file *queuefile.File) {
+// checkFileTags checks each setting in the first queue that turns it on, which stands for the others.
+func (s *session) checkFileTags(cmd *cobra.Command, file *queuefile.File) (failed error) {
 	checked := map[string]bool{}
 	for _, q := range file.Queues {
 		tags := map[string]string{}
@@ -117,8 +118,9 @@ func (s *session) warnOfIgnoredTags(cmd *cobra.Command, file *queuefile.File) {
 				tags[tag.Name] = tag.Value
 			}
 		}
-		_ = s.checkNewTags(cmd, q.Queue, tags) // it only warns
+		failed = errors.Join(failed, s.checkNewTags(cmd, q.Queue, tags))
 	}
+	return failed
 }
 
 // exampleURL matches the example with which sqsd rejects a malformed queue URL.

@@ -31,6 +31,8 @@ type session struct {
 	inspectsAsAdmin bool
 	// lacksExtensions is set once extendedAttributes has found that the server rejects them.
 	lacksExtensions atomic.Bool
+	// formatsBehind counts the newest data formats whose attributes extendedAttributes had to omit, because sqsd runs an older release.
+	formatsBehind atomic.Int32
 
 	isPartial     bool // the command has left a part of its job undone
 	references    cmdkit.References
