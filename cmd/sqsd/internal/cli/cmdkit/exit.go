@@ -4,10 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"sqsd/cmd/internal/text"
+	"sqsd/wire"
 )
 
 // ExitStatus is the error of a command that has already printed its findings and only needs to set the exit code.
@@ -29,6 +31,10 @@ var ErrInterrupted = errors.New("interrupted")
 func Report(cmd *cobra.Command, stderr io.Writer, err error, failed ExitStatus) ExitStatus {
 	if status, ok := errors.AsType[ExitStatus](err); ok || err == nil {
 		return status
+	}
+	// Only its text identifies a reason, and a command may continue the sentence.
+	if strings.Contains(err.Error(), strings.TrimSuffix(wire.ReasonNeedsUpgrade.Err().Text, ".")) {
+		err = fmt.Errorf("%w\nA node with --max-format postpones the upgrade too: run sqsd doctor", err)
 	}
 	fmt.Fprintf(text.EscapingWriter(stderr), "%s: %v\n", cmd.CommandPath(), err)
 	return failed
