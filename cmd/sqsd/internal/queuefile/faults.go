@@ -22,6 +22,12 @@ func (r *reader) skip(err error, what string, ids ...ID) {
 // someSubscription stands for a subscription that cannot be read, and whose queue may thus be unknown.
 func someSubscription(topic string) ID { return ID{Topic: topic, Queue: "*"} }
 
+// MaySkipSubscription reports whether the file may declare a subscription that it skips. An unreadable one may also lack its topic.
+func (f *File) MaySkipSubscription(topic, queue string) bool {
+	ids := []ID{{Topic: topic}, {Topic: topic, Queue: queue}, someSubscription(topic), someSubscription("")}
+	return slices.ContainsFunc(ids, func(id ID) bool { return f.Skipped[id] })
+}
+
 // skipUnresolved is like skip for an unresolved value. It returns any other error.
 func (r *reader) skipUnresolved(err error, what string, ids ...ID) error {
 	if !tree.IsUnresolved(err) {
@@ -131,14 +137,9 @@ func (r *reader) removeSkipped(f *File) {
 	f.Queues = slices.DeleteFunc(f.Queues, isSkipped)
 	f.Topics = slices.DeleteFunc(f.Topics, isSkipped)
 	f.Subscriptions = slices.DeleteFunc(f.Subscriptions, isSkipped)
-	f.SkippedGrants = map[string][]string{}
 	for queue, topics := range f.Grants {
 		f.Grants[queue] = slices.DeleteFunc(topics, func(topic string) bool {
-			skipped := r.skipped[ID{Topic: topic}] || r.skipped[ID{Topic: topic, Queue: queue}]
-			if skipped {
-				f.SkippedGrants[queue] = append(f.SkippedGrants[queue], topic)
-			}
-			return skipped
+			return r.skipped[ID{Topic: topic}] || r.skipped[ID{Topic: topic, Queue: queue}]
 		})
 	}
 }

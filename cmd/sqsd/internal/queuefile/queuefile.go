@@ -20,10 +20,8 @@ type File struct {
 	// Queues, Topics and Subscriptions are validated. A dead-letter queue precedes its source queues, unless they form a cycle.
 	Queues, Topics, Subscriptions []*Definition
 	// Grants lists, by queue name, the topics that the queue's policy must allow.
-	Grants map[string][]string
-	// SkippedGrants lists those that are missing from Grants because the topic or the subscription is skipped.
-	SkippedGrants map[string][]string
-	Triggers      []Trigger
+	Grants   map[string][]string
+	Triggers []Trigger
 	// Faults describe the declarations that are missing from the result, with file names and line numbers.
 	Faults []string
 	// Skipped holds the entries among those whose names are known.

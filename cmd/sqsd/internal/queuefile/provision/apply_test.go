@@ -258,6 +258,17 @@ func TestOmittedMaxReceivesKeepsTheStoredCount(t *testing.T) {
 	}
 }
 
+func TestUnreadableSubscriptionKeepsItsGrant(t *testing.T) {
+	const list = `[{name: audit, attributes: {Policy: {Statement: [{Effect: Deny, Principal: "*", Action: "sqs:PurgeQueue"}]}}},
+		{topic: news, subscriptions: [{queue: audit, filter: 5}]}]`
+	id, topic := queuefile.ID{Queue: "audit"}, wire.TopicARN(testAccount.Region, testAccount.ID, "news")
+	policy, _ := wire.GrantTopics("", wire.QueueARN(testAccount.Region, testAccount.ID, id.Queue), []string{topic})
+	s := applyToFakeServer(t, list, setting(id, wire.AttrPolicy, policy), &queuefile.Definition{ID: queuefile.ID{Topic: "news"}})
+	if got := s.stored[id].Get(wire.AttrPolicy); strings.Join(wire.GrantedTopics(got), " ") != topic || !strings.Contains(got, "Deny") {
+		t.Errorf("the policy became %s", got)
+	}
+}
+
 func TestSkippedSubscriptionKeepsItsGrantButGetsNone(t *testing.T) {
 	const list = `[{name: audit, attributes: {Policy: {Statement: [{Effect: Deny, Principal: "*", Action: "sqs:PurgeQueue"}]}}},
 		{name: failed, tags: {"sqsd:max-inflight": "5"}}, {topic: news, subscriptions: [{queue: audit, deadLetters: failed}]}]`

@@ -21,7 +21,7 @@ func (a *applier) granted(queueName, policy string) (_ string, added []string, o
 		if a.skipped[queuefile.ID{Topic: topic}] || a.withheld[queuefile.ID{Topic: topic, Queue: queueName}] {
 			continue
 		}
-		wider, err := copies.Grant(policy, a.queueARN(queueName), a.topicARN(topic))
+		wider, err := copies.Grant(policy, a.queueARN(queueName), wire.TopicARN(a.file.Account.Region, a.file.Account.ID, topic))
 		obstacle = cmp.Or(obstacle, err)
 		if wider != policy {
 			policy = wider
@@ -44,16 +44,15 @@ func (a *applier) needsProtectedGrant(topic string) bool {
 }
 
 // withGrants returns a copy of a definition. If that will replace a queue's policy, the copy includes the grants, so that they never lapse.
-// Otherwise [applier.grant] adds them. A skipped subscription may be live, so it keeps the access that it has.
+// Otherwise [applier.grant] adds them. A skipped subscription may be live, so it keeps its grant.
 func (a *applier) withGrants(declared, current *queuefile.Definition) *queuefile.Definition {
 	wanted := *declared
 	if policy, given := wanted.Attributes.Get(wire.AttrPolicy); given && wanted.IsQueue() && current != nil &&
 		!agrees(current, current.Get(wire.AttrPolicy), wire.Pair{Name: wire.AttrPolicy, Value: policy}) {
 		policy, _, _ = a.granted(wanted.Queue, policy)
-		old, arn := current.Get(wire.AttrPolicy), a.queueARN(wanted.Queue)
-		for _, topic := range a.file.SkippedGrants[wanted.Queue] {
-			if wider, err := copies.Grant(old, arn, a.topicARN(topic)); err == nil && wider == old { // it allows the topic
-				policy, _ = copies.Grant(policy, arn, a.topicARN(topic))
+		for _, arn := range wire.GrantedTopics(current.Get(wire.AttrPolicy)) {
+			if _, _, topic, _ := wire.ParseTopicARN(arn); a.file.MaySkipSubscription(topic, wanted.Queue) {
+				policy, _ = copies.Grant(policy, a.queueARN(wanted.Queue), arn)
 			}
 		}
 		wanted.Attributes = wanted.Attributes.With(wire.AttrPolicy, policy)
