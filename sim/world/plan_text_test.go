@@ -196,7 +196,8 @@ func FuzzPlanText(f *testing.F) {
 func TestStepOptionsMayComeInAnyOrder(t *testing.T) {
 	const request = `SendMessage {"QueueUrl":"q0","MessageBody":"m"}`
 	step, err := parseStep("#2 client 0 -> n1 attempt 2 of #1 size 100 slow 1s timeout 300ms loses response " + request)
-	if want := "#2 client 0 -> n1 loses response timeout 300ms slow 1s size 100 attempt 2 of #1 " + request; err != nil || step.text() != want {
+	want := "#2 client 0 -> n1 loses response timeout 300ms slow 1s size 100 attempt 2 of #1 " + request
+	if err != nil || step.text() != want {
 		t.Errorf("got %q, %v; want %q", step.text(), err, want)
 	}
 }

@@ -197,8 +197,8 @@ func (s *teamsScenario) reachDeadLetterLimit() {
 // replayDeadLetter holds a message of the full dead-letter queue. The source may then grow by that message and the limit, and no further.
 func (s *teamsScenario) replayDeadLetter() {
 	op := s.accept(&wire.ReceiveMessageRequest{QueueRef: refTo(s.deadLetters), VisibilityTimeout: wire.Int(60)})
-	s.isInDoubt = s.isInDoubt || len(inspect.Received(op.Response)) == 0
 	s.pause()
+	s.isInDoubt = s.isInDoubt || len(inspect.Received(op.Response)) == 0 || s.hasNewLeader()
 	for range 3 {
 		s.accept(s.send(failingQueue, s.large))
 	}
@@ -375,7 +375,6 @@ func (s *teamsScenario) hasNewLeader() bool {
 
 func (s *teamsScenario) accept(req wire.Request) *operation {
 	op := s.do(req)
-	s.isInDoubt = s.isInDoubt || (saysDeadLetterLimit.matches(op.unavailable) && s.hasNewLeader()) // it has no allowance for a replay yet
 	if !op.Succeeded() && !s.isInDoubt {
 		s.world.findings.Tolerable(model.Live, req.Resource().Key(), "%s, operation %d, was rejected below every limit: %q", req.Action(),
 			model.OperationID(op.ID), op.unavailable.Text)

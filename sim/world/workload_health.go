@@ -346,7 +346,7 @@ func (f *healthFacts) defects() (all []defect) {
 	wanted := w.replicationFactor()
 	switch {
 	case len(registry.Lost()) == 0:
-	case registry.ActiveNodes() == 1 && registry.ReplicationFactor() == 1:
+	case registry.ActiveNodes() == 1 && registry.ReplicationFactor() == 1 && f.changedAt >= f.from-calmTime:
 		wanted = 1 // a tolerance: a sole survivor's mistaken --replicas counts until the controller records its correction
 	case wanted == 0:
 		wanted = 2 // at least; how many more depends on the removals before the recovery
