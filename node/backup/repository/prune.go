@@ -117,7 +117,7 @@ func Prune(s Storage, r Retention) (Pruned, error) {
 	for _, name := range slices.Concat(l.Pinned, l.matching(pointName)) {
 		p, err := l.Point(name)
 		if err != nil {
-			return Pruned{}, fmt.Errorf("%w; nothing is pruned until that file is readable or deleted", err)
+			return Pruned{}, fmt.Errorf("%w; nothing is pruned until that file is readable, or deleted if it is corrupt", err)
 		}
 		maps.Copy(needed, p.Packs)
 	}
