@@ -91,3 +91,10 @@ func TestOnlyAnIdenticalReceiveIsARetry(t *testing.T) {
 		t.Errorf("the identical retry got %+v, want %+v", again, first)
 	}
 }
+
+func TestReducedReceiveFitsTheFormatOfItsShard(t *testing.T) {
+	req := &wire.ReceiveMessageRequest{QueueRef: wire.QueueRef{Name: "q.fifo"}, MaxNumberOfMessages: wire.Int(5), ReceiveRequestAttemptID: "a"}
+	if needed := codec.Format(MinFormat(Reduced(req, 1, codec.Format9))); needed > codec.Format9 {
+		t.Errorf("a receive for a shard in format 9 needs format %d", needed)
+	}
+}

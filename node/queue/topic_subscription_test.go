@@ -140,3 +140,20 @@ func TestSubscriptionKeepsThePrincipalThatCreatedIt(t *testing.T) {
 		}
 	})
 }
+
+func TestFilterChangeDependsOnTheFormatThatSetThePolicy(t *testing.T) {
+	for format, want := range map[codec.Format]bool{codec.FormatTopics: true, codec.FormatSelectedFilterRules: false} {
+		s := &subscription{filterRules: format, SubscriptionChange: wire.SubscriptionChange{
+			Attributes: wire.Pairs{
+				{Name: wire.AttrFilterPolicy, Value: `{"a":{"b":[1],"c":[2]}}`}, {Name: wire.AttrFilterPolicyScope, Value: "MessageBody"},
+			},
+		}}
+		m, err := Open(newMemoryStore(), new(fanOutCluster).config(0))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if m.derive(s); strings.Contains(s.filterChange, "same element") != want {
+			t.Errorf("format %d: got %q", format, s.filterChange)
+		}
+	}
+}

@@ -29,3 +29,12 @@ func TestEntryBehindSkippedEntryIsSkipped(t *testing.T) {
 		t.Errorf("ran: %t, error %v, and the clock is at %d", ran, err, m.Now())
 	}
 }
+
+// A repair must look for skipped entries in exactly these formats.
+func TestOnlyEntriesBeforeFormat7MayStopTheClock(t *testing.T) {
+	for format := codec.OldestFormat; format <= codec.NewestFormat; format++ {
+		if h := (EntryHeader{Format: format}); h.MayStopClock() != (format <= codec.Format6) {
+			t.Errorf("format %d: got %t", format, h.MayStopClock())
+		}
+	}
+}
