@@ -128,18 +128,22 @@ func (r *Registry) replacedVoter(v ShardView, now *ClusterView) topology.NodeID 
 // majority of the nodes can give up fault tolerance.
 func (r *Registry) ReplicationFactor() (wanted int) {
 	const safeReplicas = 3
-	votes := 0
 	for _, n := range r.Nodes {
-		if n.State == Active && !n.Replaced && n.Replicas > 0 {
+		if n.State == Active && !n.Replaced {
 			wanted = max(wanted, n.Replicas)
-			votes++
 		}
 	}
 
-	if votes > 0 && votes < topology.Quorum(r.ActiveNodes()) {
-		wanted = max(wanted, safeReplicas)
+	if 0 < wanted && wanted < safeReplicas && !r.isFactorSetByMajority() {
+		return safeReplicas
 	}
 	return cmp.Or(wanted, math.MaxInt)
+}
+
+// isFactorSetByMajority counts machines, so that a node that keeps losing its disk gains no votes from its former IDs.
+func (r *Registry) isFactorSetByMajority() bool {
+	machines := slices.DeleteFunc(slices.Clone(r.Nodes), func(n Node) bool { return !n.isInService() || r.hasSuccessor(n) })
+	return topology.HasQuorum(machines, func(n Node) bool { return n.Replicas > 0 })
 }
 
 // ActiveNodes counts the active nodes that have started, and have not been replaced.
