@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -86,8 +87,15 @@ func admitsAnyOwner(subject string) bool {
 	return slices.ContainsFunc(ownerPrefixes, endsBeforeOwner) || wildcardOwner.MatchString(subject) || partialOwner.MatchString(subject)
 }
 
+// minBareSeconds is the shortest session on AWS. A smaller number without a unit may mean minutes or hours.
+const minBareSeconds = 900
+
 // parseSession reads the length of a session.
 func parseSession(text string) (time.Duration, error) {
+	if seconds, err := strconv.Atoi(strings.TrimSpace(text)); err == nil && seconds < minBareSeconds {
+		return 0, fmt.Errorf("the length of a session is %q, but must have a unit, as in 2h, or be at least %d seconds", text, minBareSeconds)
+	}
+
 	session, err := value.Duration(text)
 	if err != nil {
 		return 0, fmt.Errorf("the length of a session is %q: %w", text, err)
@@ -150,8 +158,9 @@ func (d *draft) checkSubjects(c *Change, r *Role, trust roles.Trust) error {
 	isPublic := found && slices.Contains(publicIssuers, d.Issuers[at].URL)
 	for _, subject := range trust.Subjects {
 		isStored := trust.Issuer == r.Issuer && slices.Contains(r.Subjects, subject)
+		hasOpenStart := isPublic && strings.IndexAny(subject, "*?") == 0 // elsewhere it may be an address, such as *@example.org
 		switch {
-		case !admitsAnyOwner(subject):
+		case !admitsAnyOwner(subject) && !hasOpenStart:
 		case isPublic && !isStored:
 			return fmt.Errorf("subject %q would admit strangers, because anybody can get tokens from %s: "+
 				"end the owner's name before the first wildcard, as in repo:acme/*", subject, d.Issuers[at].URL)
@@ -212,12 +221,16 @@ func (d *draft) setIssuer(c *Change) error {
 		c.warn("the sessions from issuer %s's previous keys continue: if those were leaked, run sqsd role revoke", before.Name)
 	}
 
-	for _, r := range d.Roles {
-		if isAnother && r.Issuer == c.Issuer.Name {
-			c.endSessions(r)
-		}
-	}
 	d.Issuers[at] = c.Issuer
+	for _, r := range d.Roles {
+		if !isAnother || r.Issuer != c.Issuer.Name {
+			continue
+		}
+		if err := d.checkSubjects(c, &Role{Role: roles.Role{Name: r.Name}}, r.Trust); err != nil { // they are new to this party
+			return fmt.Errorf("role %s: %w", r.Name, err)
+		}
+		c.endSessions(r)
+	}
 	return nil
 }
 
@@ -279,5 +292,5 @@ func (d *draft) importRole(c *Change, r *Role) error {
 		return nil
 	}
 	d.Roles = slices.Insert(d.Roles, at, r)
-	return nil
+	return d.checkSubjects(c, r, r.Trust) // it only warns of stored subjects
 }
