@@ -77,7 +77,7 @@ func TestConsoleExplainsAnInvalidRangeAndKeepsIt(t *testing.T) {
 		page := g.sees(c.path+"?name=q&find=order&since="+c.since+"&until="+c.until, nil, http.StatusBadRequest, c.why)
 		wantParts(t, page, `name="since" value="`+c.since+`"`, `name="until" value="`+c.until+`"`, `name="find" value="order"`)
 	}
-	g.sees("undelete?name=q", formOf(t, "what=preview"), http.StatusBadRequest, "Select the messages to restore")
+	g.sees("undelete?name=q", formOf(t, "preview="), http.StatusBadRequest, "Select the messages to restore")
 }
 
 func TestConsoleRestoresOnlyAConfirmedPreview(t *testing.T) {
