@@ -227,7 +227,7 @@ func (r *repair) maybeCommit(q *queue) {
 	}
 }
 
-// adoptOrphans creates a queue for each keyspace that has messages but no catalog record.
+// adoptOrphans creates a queue for each keyspace that has stored or kept messages, but no catalog record.
 func (r *repair) adoptOrphans() {
 	taken := map[uint64]bool{r.split.arriving.keyspace: true}
 	r.scanAll(func(q *queue) bool {
@@ -241,18 +241,31 @@ func (r *repair) adoptOrphans() {
 		}
 
 		old := &queue{catalog: catalog{keyspace: number}, counts: counts{next: math.MaxUint64}}
-		first, ok := r.storedFrom(old, 0)
+		m, ok := r.anyMessage(old)
 		if !ok {
 			r.removeMessages(old)
 			continue
 		}
 
-		m := r.readMessage(old, first.ordinal)
 		q := r.createRecovered(number, m.dedup != "")
 		q.keyspace = number
 		r.rebuild(q)
 		r.losses[len(r.losses)-1].Found = true
 	}
+}
+
+// anyMessage returns a stored message, or else a kept one, which the log may undelete.
+func (r *repair) anyMessage(q *queue) (m message, found bool) {
+	if first, ok := r.storedFrom(q, 0); ok {
+		return r.readMessage(q, first.ordinal), true
+	}
+
+	var k keptMessage
+	r.each(q.keptKey(nil, 0), keys.Prefix(nil, q.keyspace, keys.Kept+1), func(_, value []byte) (more bool, err error) {
+		found = true
+		return false, r.coder.Read(string(value), &k)
+	})
+	return k.message, found
 }
 
 // createRecovered creates the queue for an orphaned keyspace, under an unused name that maps to this shard.

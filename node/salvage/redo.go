@@ -48,6 +48,8 @@ func (r *redo) apply(machine *queue.Machine, at queue.Stamp, cmd wire.Request) {
 			return r.SkipsDelete(machine, c.Resource().Name, e.ReceiptHandle)
 		})
 		cmd = &certain
+	case *wire.UndeleteRequest:
+		r.undeleteInRecovered(machine, *c)
 	case *wire.PurgeQueueRequest:
 		if isRecreated { // the purge may originally have been rejected, because of an earlier purge whose record is lost
 			return
@@ -61,6 +63,16 @@ func (r *redo) apply(machine *queue.Machine, at queue.Stamp, cmd wire.Request) {
 	}
 
 	r.Apply(machine, cmd)
+}
+
+// undeleteInRecovered repeats an undelete in the queues whose names are lost. It names messages by ID, so it hits no others.
+func (r *redo) undeleteInRecovered(machine *queue.Machine, req wire.UndeleteRequest) {
+	for _, d := range r.Corrupt {
+		if d.Found {
+			req.QueueRef = wire.QueueRef{Name: d.Queue}
+			machine.Apply(&req, false)
+		}
+	}
 }
 
 // acceptsIn returns the value of [queue.Replay.EachAccept] for the logs of some nodes. It ignores errors, which the shard's own replay

@@ -505,6 +505,25 @@ func TestRepairKeepsMessagesAfterRetentionWasRaised(t *testing.T) {
 	}
 }
 
+func TestRepairUndeletesInAQueueWhoseNameIsLost(t *testing.T) {
+	w, c, log, corrupt := corruptAfter(t, func(w *workload) {
+		w.create("q")
+		w.keepTwo()
+	}, func(_, value string) bool { return strings.Contains(value, wire.KeepDeletedTag) }, (*workload).undeleteFirst)
+
+	repaired := newStore()
+	affected, _, err := Rebuild(c, log, corrupt, repaired, discard{})
+	i := slices.IndexFunc(affected, func(d queue.Corruption) bool { return d.Found })
+	if err != nil || i < 0 {
+		t.Fatalf("no queue was recovered: %+v, %v", affected, err)
+	}
+
+	w.open(c, disk.Disk{Log: log, State: repaired}, w.now)
+	if got := w.receive(affected[i].Queue, true); !slices.Equal(got, []string{"restored"}) {
+		t.Errorf("received %q from %s, want the undeleted message", got, affected[i].Queue)
+	}
+}
+
 func TestRepairKeepsImportIntoLostQueue(t *testing.T) {
 	const name = "was-empty"
 	imported, err := (&queue.BackupMessage{Queue: name, ID: "00000000-0000-4000-8000-000000000001", Sent: 1_000_000, Body: "m"}).Transfer()
