@@ -74,7 +74,8 @@ func (m *Machine) storedCatalog() (queues, topics []storedQueue) {
 		return m.onDemand.queues, m.onDemand.topics
 	}
 	var c catalogName
-	all := make([]storedQueue, 0, m.count(CatalogBounds())) // growing would allocate five times as much
+	count := m.count(keys.InShard(nil, keys.Queue), keys.InShard(nil, keys.Queue+1))
+	all := make([]storedQueue, 0, count) // growing would allocate five times as much
 	m.eachShardKey(keys.Queue, func(key, value []byte) error {
 		record := string(value)
 		err := m.coder.Read(record, &c)

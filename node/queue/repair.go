@@ -103,9 +103,14 @@ func Repair(store Store, config Config, commit func()) ([]Corruption, error) {
 	return r.losses, r.err
 }
 
-// CatalogBounds returns the range of the keys that hold the queues' names and attributes.
-func CatalogBounds() (lo, hi []byte) {
-	return keys.InShard(nil, keys.Queue), keys.InShard(nil, keys.Queue+1)
+// ScanUncounted reads the records whose loss Repair may not notice, because nothing counts them: those of queues and of move tasks.
+func ScanUncounted(store Store) error {
+	for _, class := range []byte{keys.Progress, keys.Task, keys.Queue} {
+		if err := store.Scan(keys.InShard(nil, class), keys.InShard(nil, class+1), func(_, _ []byte) bool { return true }); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Examine returns the queues that Repair would rebuild. It writes to the store's batch, which the caller must discard.

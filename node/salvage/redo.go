@@ -94,11 +94,11 @@ func acceptsIn(copies []Copy, newest codec.Format) func(uint32, func(*queue.Acce
 }
 
 // noteLostNames completes the report for a state with unreadable keys. If they are queue records, or belong to no known queue, a queue
-// may be lost without a trace, and with it the messages that the log sends to it.
+// may be lost without a trace, and with it the messages that the log sends to it. So may a move task, without which the replay can
+// move other messages.
 func (r *redo) noteLostNames(from CorruptStore, shard topology.ShardID, generation uint64) {
 	gaps := from.Gaps()
-	lo, hi := queue.CatalogBounds()
-	err := store.NewReadOnlyState(from, shard, generation).Scan(lo, hi, func(_, _ []byte) bool { return true })
+	err := queue.ScanUncounted(store.NewReadOnlyState(from, shard, generation))
 	if (len(r.Corrupt) == 0 || err != nil || from.Gaps() > gaps) && !slices.ContainsFunc(r.Corrupt, queue.Corruption.MayHaveLostName) {
 		r.Corrupt = append(r.Corrupt, queue.Corruption{Lost: queue.Unknown})
 	}
