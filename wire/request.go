@@ -180,7 +180,9 @@ type ReceiveMessageRequest struct {
 }
 
 // IsRetryable reports whether a repetition of the request returns the same messages.
-func (r *ReceiveMessageRequest) IsRetryable() bool { return IsFIFO(r.Name) && r.ReceiveRequestAttemptID != "" }
+func (r *ReceiveMessageRequest) IsRetryable() bool {
+	return IsFIFO(r.Name) && r.ReceiveRequestAttemptID != ""
+}
 
 // DeleteMessageRequest deletes the message identified by a receipt handle.
 type DeleteMessageRequest struct {

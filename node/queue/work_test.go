@@ -147,7 +147,7 @@ var dimensions = []struct {
 		s.tag(wire.KeepDeletedTag, "14d")
 		s.delete(s.inFlight(n, s.plain)...)
 		s.tag(wire.KeepDeletedTag, "off")
-		for range n/10 - 2 {
+		for range (n - 20) / 9 {
 			s.must(s.undeleting(s.peekKept(0, 0)[1:]))
 		}
 		s.must(s.undeleting(s.peekKept(0, 0)[:1]))
