@@ -288,7 +288,7 @@ func (s *search) isBypassed(f *cause) bool {
 }
 
 // isAvoidable reports whether the load balancer has had time to drop an entry node with a fault, and has a node that is not partitioned. A
-// blocked link makes a node unready only while its other end leads, and a node that restarts must notice it anew.
+// blocked link makes a node unready only while its other end leads, and a node that restarts must notice it again.
 func (s *search) isAvoidable(f *cause) bool {
 	w := s.world
 	isNew := func(l leadership) bool {
