@@ -26,7 +26,7 @@ type service struct {
 	// forwards has the calls that await the response of a leader on another node.
 	forwards forwardTable
 	// notices are the leader's sync notices for entries that this follower may commit by itself, in order of arrival. There are at most
-	// pipeline.MaxDepth. commitNoticed removes those that are applied, or from another term.
+	// pipeline.MaxDepth. commitNoticed removes those that are applied or from another term, and all once the node has left the shard.
 	notices []syncNotice
 	// credits tracks the forwarded responses that are still charged to a leader's response window, at both ends.
 	credits credit.Ledger

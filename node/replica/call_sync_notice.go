@@ -169,7 +169,9 @@ func (s *service) commitNoticed() {
 	}
 
 	status := s.r.raft.BasicStatus()
-	s.notices = slices.DeleteFunc(s.notices, func(n syncNotice) bool { return n.term != status.GetTerm() || n.index <= s.r.applied.Index })
+	s.notices = slices.DeleteFunc(s.notices, func(n syncNotice) bool {
+		return n.term != status.GetTerm() || n.index <= s.r.applied.Index || s.r.isOutside()
+	})
 	if status.Lead == raft.None || s.r.rejoining {
 		return
 	}

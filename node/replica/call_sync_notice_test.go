@@ -253,6 +253,23 @@ func TestNoticeDoesNotCommitAnEarlierLeadersEntries(t *testing.T) {
 	}
 }
 
+func TestRemovedReplicaDropsALateNotice(t *testing.T) {
+	w, leader := newQueueWorld(t, func(*Config) {})
+	removed := w.replicas[2]
+	notice := &syncNotice{term: leader.lead.term, index: leader.log.Last(), boot: removed.boot}
+	w.changeMembers(RemoveMember, removed.member)
+	w.run(3 * removed.electionTimeout())
+	if removed.applied.Index != 0 {
+		t.Fatal("the removed replica has not been deleted")
+	}
+
+	removed.Deliver(leader.cfg.Node, newFrame(frameSyncNotice, notice))
+	w.settle()
+	if len(removed.service.notices) != 0 {
+		t.Errorf("it keeps the notices %+v", removed.service.notices)
+	}
+}
+
 func TestAbandonedReceiveIsReleasedDespiteANotice(t *testing.T) {
 	w, leader := newQueueWorld(t, func(*Config) {})
 	follower := w.replicas[1]
