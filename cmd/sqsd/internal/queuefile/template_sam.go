@@ -43,7 +43,7 @@ func (t *template) expandSAM(id tree.Key, resource *tree.Value) {
 	switch resource.Get("Type").Text() {
 	case "AWS::Serverless::Function":
 		events := resource.Get("Properties", "Events")
-		t.skip(events.Err(), "the events of "+id.Name)
+		t.skip(events.Err(), "the events of "+id.Name, someSubscription(""))
 		for name, event := range events.Fields() {
 			t.events[name] = true
 			var subscriptions []ID

@@ -342,3 +342,7 @@ func (a *applier) errExcluded(target *queuefile.Definition, source string) error
 func (a *applier) queueARN(name string) string {
 	return wire.QueueARN(a.file.Account.Region, a.file.Account.ID, name)
 }
+
+func (a *applier) topicARN(name string) string {
+	return wire.TopicARN(a.file.Account.Region, a.file.Account.ID, name)
+}

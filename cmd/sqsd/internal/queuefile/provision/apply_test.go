@@ -274,11 +274,15 @@ func TestSkippedSubscriptionKeepsItsGrantButGetsNone(t *testing.T) {
 		{name: failed, tags: {"sqsd:max-inflight": "5"}}, {topic: news, subscriptions: [{queue: audit, deadLetters: failed}]}]`
 	id := queuefile.ID{Queue: "audit"}
 	arn := func(topic string) string { return wire.TopicARN(testAccount.Region, testAccount.ID, topic) }
-	for granted, want := range map[string]string{"news": arn("news"), "undeclared": ""} {
-		policy, _ := wire.GrantTopics("", wire.QueueARN(testAccount.Region, testAccount.ID, id.Queue), []string{arn(granted)})
+	grant := func(topic string) string {
+		policy, _ := wire.GrantTopics("", wire.QueueARN(testAccount.Region, testAccount.ID, id.Queue), []string{arn(topic)})
+		return policy
+	}
+	const own = `{"Statement": [{"Effect": "Allow", "Principal": {"Service": "sns.amazonaws.com"}, "Action": "sqs:*", "Resource": "*"}]}`
+	for policy, want := range map[string]string{grant("news"): arn("news"), own: arn("news"), grant("undeclared"): ""} {
 		s := applyToFakeServer(t, list, setting(id, wire.AttrPolicy, policy), &queuefile.Definition{ID: queuefile.ID{Topic: "news"}})
 		if got := s.stored[id].Get(wire.AttrPolicy); strings.Join(wire.GrantedTopics(got), " ") != want || !strings.Contains(got, "Deny") {
-			t.Errorf("the policy that allowed %s became %s", granted, got)
+			t.Errorf("the policy %s became %s", policy, got)
 		}
 	}
 }

@@ -21,7 +21,7 @@ func (a *applier) granted(queueName, policy string) (_ string, added []string, o
 		if a.skipped[queuefile.ID{Topic: topic}] || a.withheld[queuefile.ID{Topic: topic, Queue: queueName}] {
 			continue
 		}
-		wider, err := copies.Grant(policy, a.queueARN(queueName), wire.TopicARN(a.file.Account.Region, a.file.Account.ID, topic))
+		wider, err := copies.Grant(policy, a.queueARN(queueName), a.topicARN(topic))
 		obstacle = cmp.Or(obstacle, err)
 		if wider != policy {
 			policy = wider
@@ -44,20 +44,38 @@ func (a *applier) needsProtectedGrant(topic string) bool {
 }
 
 // withGrants returns a copy of a definition. If that will replace a queue's policy, the copy includes the grants, so that they never lapse.
-// Otherwise [applier.grant] adds them. A skipped subscription may be live, so it keeps its grant.
+// Otherwise [applier.grant] adds them. A skipped subscription may be live, so it keeps the access that it has.
 func (a *applier) withGrants(declared, current *queuefile.Definition) *queuefile.Definition {
 	wanted := *declared
 	if policy, given := wanted.Attributes.Get(wire.AttrPolicy); given && wanted.IsQueue() && current != nil &&
 		!agrees(current, current.Get(wire.AttrPolicy), wire.Pair{Name: wire.AttrPolicy, Value: policy}) {
 		policy, _, _ = a.granted(wanted.Queue, policy)
-		for _, arn := range wire.GrantedTopics(current.Get(wire.AttrPolicy)) {
-			if _, _, topic, _ := wire.ParseTopicARN(arn); a.file.MaySkipSubscription(topic, wanted.Queue) {
-				policy, _ = copies.Grant(policy, a.queueARN(wanted.Queue), arn)
-			}
+		for _, arn := range a.skippedSenders(wanted.Queue, current.Get(wire.AttrPolicy)) {
+			policy, _ = copies.Grant(policy, a.queueARN(wanted.Queue), arn)
 		}
 		wanted.Attributes = wanted.Attributes.With(wire.AttrPolicy, policy)
 	}
 	return &wanted
+}
+
+// skippedSenders returns the ARNs of the topics that a queue's policy allows, and whose subscriptions the file may skip.
+func (a *applier) skippedSenders(queue, policy string) (arns []string) {
+	for _, arn := range wire.GrantedTopics(policy) {
+		if _, _, topic, _ := wire.ParseTopicARN(arn); a.file.MaySkipSubscription(topic, queue) {
+			arns = append(arns, arn)
+		}
+	}
+
+	for id := range a.file.Skipped { // the user's own statements may allow a topic too
+		if id.Queue != queue || id.Topic == "" {
+			continue
+		}
+		if wider, err := copies.Grant(policy, a.queueARN(queue), a.topicARN(id.Topic)); err == nil && wider == policy {
+			arns = append(arns, a.topicARN(id.Topic))
+		}
+	}
+	slices.Sort(arns)
+	return arns
 }
 
 // findMissingGrants returns the queues whose policies lack grants, and the topics for each. It withholds the protected grants.
