@@ -38,6 +38,17 @@ func TestQueueFileWarnsOfUnsupportedPolicies(t *testing.T) {
 	}
 }
 
+func TestQueueFileOfAnotherAccountIsAFault(t *testing.T) {
+	file := &queuefile.File{Account: iam.Account{ID: wire.DefaultAccount}, Queues: []*queuefile.Definition{{ID: queuefile.ID{Queue: "jobs"}}}}
+	loader := queueFileLoader{file: file, logger: slog.New(slog.DiscardHandler)}
+	if loader.checkAccount(iam.Account{ID: "111122223333"}) {
+		t.Fatal("the file may be applied")
+	}
+	if faults := loader.faults(); len(faults) != 1 || loader.checkAutoCreate("jobs") == nil {
+		t.Errorf("the faults are %q, and the check of auto-creation returns %v", faults, loader.checkAutoCreate("jobs"))
+	}
+}
+
 // revokingBackend fails the first write of attributes, and sets another client's policy in its place.
 type revokingBackend struct {
 	wire.Backend
