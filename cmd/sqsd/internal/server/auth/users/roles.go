@@ -92,13 +92,13 @@ const minBareSeconds = 900
 
 // parseSession reads the length of a session.
 func parseSession(text string) (time.Duration, error) {
-	if seconds, err := strconv.Atoi(strings.TrimSpace(text)); err == nil && seconds < minBareSeconds {
-		return 0, fmt.Errorf("the length of a session is %q, but must have a unit, as in 2h, or be at least %d seconds", text, minBareSeconds)
-	}
-
 	session, err := value.Duration(text)
 	if err != nil {
 		return 0, fmt.Errorf("the length of a session is %q: %w", text, err)
+	}
+
+	if seconds, err := strconv.ParseFloat(value.Unquote(text), 64); err == nil && seconds < minBareSeconds {
+		return 0, fmt.Errorf("the length of a session is %q, but must have a unit, as in 2h, or be at least %d seconds", text, minBareSeconds)
 	}
 	if session < time.Second || session > maxSession {
 		return 0, fmt.Errorf("the length of a session is %q, but must be from 1s up to 12h", text)

@@ -32,6 +32,7 @@ func TestSessionLengthIsADurationOrSeconds(t *testing.T) {
 	for text, want := range map[string]string{
 		"3600": "1h0m0s", "900": "15m0s", "43200": "12h0m0s", "90s": "1m30s", "2 hours": "2h0m0s",
 		"3.600": "ambiguous", "soon": "a duration is", "43201": "up to 12h", "13h": "up to 12h", "0s": "from 1s", "12": "must have a unit",
+		"1.5": "must have a unit", `"12"`: "must have a unit",
 	} {
 		if got := fmt.Sprint(parseSession(text)); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %s", text, got, want)
