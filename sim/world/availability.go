@@ -28,6 +28,7 @@ func checkAvailability(w *World) {
 
 	w.on.ended.Subscribe(a.checkRequest)
 	checkOverload(a)
+	a.allowDelaySteps()
 	w.on.commandEnded.Subscribe(a.checkCommand)
 	w.on.finished.Subscribe(func(func(*model.Violation)) { a.checkElections() })
 

@@ -3,7 +3,11 @@ package world
 import (
 	"time"
 
+	"sqsd/model/lists"
 	"sqsd/node/replica"
+	"sqsd/sim/internal/event"
+	"sqsd/sim/internal/simdisk"
+	"sqsd/wire"
 )
 
 // Many plans have tiny limits, so that small runs reach the code that handles a full entry, chunk or batch of timers. Ordinary traffic then
@@ -37,6 +41,33 @@ func (p *Plan) pollLimit() time.Duration {
 		return p.promptness()
 	}
 	return 5 * p.promptness()
+}
+
+// allowDelaySteps extends a long poll's limit for the changes of FIFO delays ahead of it in its shard, for at most three. Each change
+// applies the delay to up to 256 messages at once, and promptness covers only one such step.
+func (a *availability) allowDelaySteps() {
+	const most, messages = 3, 256
+	w := a.world
+	step := messages * simdisk.Work{Reads: 2, Writes: 3}.Cost() * time.Duration(1+w.plan.disk.busy)
+	changedAt := map[int][]time.Duration{} // by shard
+
+	w.on.Committed.Subscribe(func(e event.Command) {
+		if set, ok := e.Request.(*wire.SetQueueAttributesRequest); ok && wire.IsFIFO(set.Name) {
+			if _, hasDelay := set.Attributes.Get(wire.AttrDelaySeconds); hasDelay {
+				changedAt[int(e.Shard)] = appendBounded(changedAt[int(e.Shard)], w.Now(), most)
+			}
+		}
+	})
+
+	w.on.ended.Subscribe(func(op *operation) {
+		if len(changedAt) == 0 {
+			return
+		}
+		since := max(time.Duration(op.Call), w.Now()-w.plan.pollLimit()) - step
+		for _, shard := range a.shardsOf(op, op.inquiry(since, w.Now())) {
+			op.HeldUp += int64(step) * int64(lists.Count(changedAt[shard], func(at time.Duration) bool { return at > since }))
+		}
+	})
 }
 
 // isSlowedByLimits reports whether a request of a run that is not timed was only late, or was shed after waiting for tiny entries.
