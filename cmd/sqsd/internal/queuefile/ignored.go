@@ -73,10 +73,15 @@ func (t *template) skipMisplaced(root *tree.Value, skipped ...string) {
 
 	root.Walk(func(key tree.Key, v *tree.Value, _ bool) bool {
 		if !placed[key] && isMessagingResource(v) {
-			t.skip(key.Errorf("it is not directly under Resources; check its indentation"), "resource "+key.Name)
+			var hidden []ID
+			if strings.HasPrefix(v.Literal("Type"), "AWS::SNS::") {
+				hidden = append(hidden, someSubscription(""))
+			}
+			t.skip(key.Errorf("it is not directly under Resources; check its indentation"), "resource "+key.Name, hidden...)
 		}
 		if !t.events[key] && v.Literal("Type") == "SNS" && v.Peek("Properties") != nil {
-			t.skip(key.Errorf("it is not directly under the Events in a function's Properties; check its indentation"), "event "+key.Name)
+			err := key.Errorf("it is not directly under the Events in a function's Properties; check its indentation")
+			t.skip(err, "event "+key.Name, someSubscription(""))
 		}
 		return !slices.Contains(skipped, key.Name) && !strings.HasPrefix(key.Name, "Fn::")
 	})

@@ -46,18 +46,18 @@ func (t *template) expandSAM(id tree.Key, resource *tree.Value) {
 		t.skip(events.Err(), "the events of "+id.Name, someSubscription(""))
 		for name, event := range events.Fields() {
 			t.events[name] = true
-			var subscriptions []ID
 			err := event.Get("Type").Err()
+			topic := ""
 			if event.Get("Type").Text() == "SNS" || event.Get("Properties").Peek("SqsSubscription") != nil {
 				err = t.expandSNSEvent(id, name, resource, event)
-				subscriptions = append(subscriptions, someSubscription(lastPart(event.Get("Properties", "Topic").Text())))
+				topic = lastPart(event.Get("Properties", "Topic").Text())
 			} else if strings.EqualFold(event.Get("Type").Text(), "SQS") {
 				t.deferTrigger(func() {
 					t.addMapping(name.Pos, resource, id.NewString(id.Name), event.Get("Properties", "Queue"), event.Get("Properties"), mappingKeys)
 					warnAboutUnread(event, "event "+name.Name, "Properties")
 				})
 			}
-			t.skip(err, "event "+name.Name+" of "+id.Name, subscriptions...)
+			t.skip(err, "event "+name.Name+" of "+id.Name, someSubscription(topic))
 		}
 	case "AWS::Serverless::Connector":
 		t.links = append(t.links, func() { t.readConnector(id, resource, resource, t.connected(resource.Get("Properties", "Source"))) })
@@ -147,6 +147,7 @@ func (t *template) readConnector(id tree.Key, owner, connector, source *tree.Val
 				err = t.refer(id.Pos, wire.Queue(queue))
 			}
 		}
+		err = t.skipUnresolved(err, "connector "+id.Name, someSubscription(lastPart(source.Text())))
 		t.skip(err, "connector "+id.Name)
 	}
 }

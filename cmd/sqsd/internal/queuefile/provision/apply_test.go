@@ -2,6 +2,7 @@ package provision
 
 import (
 	"context"
+	"fmt"
 	"io/fs"
 	"strings"
 	"testing"
@@ -283,6 +284,37 @@ func TestSkippedSubscriptionKeepsItsGrantButGetsNone(t *testing.T) {
 		s := applyToFakeServer(t, list, setting(id, wire.AttrPolicy, policy), &queuefile.Definition{ID: queuefile.ID{Topic: "news"}})
 		if got := s.stored[id].Get(wire.AttrPolicy); strings.Join(wire.GrantedTopics(got), " ") != want || !strings.Contains(got, "Deny") {
 			t.Errorf("the policy %s became %s", policy, got)
+		}
+	}
+}
+
+func TestUnreadableSubscriptionKeepsItsAccess(t *testing.T) {
+	const template = `{Transform: AWS::Serverless-2016-10-31, Resources: {%s,
+		News: {Type: AWS::SNS::Topic, Properties: {TopicName: news}}, Audit: {Type: AWS::SQS::Queue, Properties: {QueueName: audit}},
+		Rules: {Type: AWS::SQS::QueuePolicy, Properties: {Queues: [{Ref: Audit}],
+			PolicyDocument: {Statement: [{Effect: Deny, Principal: "*", Action: "sqs:PurgeQueue"}]}}}}}`
+	const (
+		unknown  = `{"Fn::ImportValue": elsewhere}`
+		function = `Worker: {Type: AWS::Serverless::Function, Properties: `
+		event    = `Topic: {Ref: News}, SqsSubscription: {QueueArn: {"Fn::GetAtt": [Audit, Arn]}}`
+		own      = `{"Statement": [{"Effect": "Allow", "Principal": {"Service": "sns.amazonaws.com"}, "Action": "sqs:*", "Resource": "*"}]}`
+	)
+	id := queuefile.ID{Queue: "audit"}
+	news := wire.TopicARN(testAccount.Region, testAccount.ID, "news")
+	grant, _ := wire.GrantTopics("", wire.QueueARN(testAccount.Region, testAccount.ID, id.Queue), []string{news})
+
+	for _, c := range []struct{ name, resource, policy string }{
+		{"filter", function + `{Events: {E: {Type: SNS, Properties: {` + event + `, FilterPolicy: ` + unknown + `}}}}}`, own},
+		{"events", function + `{Events: ` + unknown + `}}`, grant},
+		{"event", function + `{Events: {E: ` + unknown + `}}}`, grant},
+		{"misplaced event", function + `{E: {Type: SNS, Properties: {` + event + `}}}}`, grant},
+		{"misplaced subscription", function + `{S: {Type: AWS::SNS::Subscription, Properties: {}}}}`, grant},
+		{"connector", `C: {Type: AWS::Serverless::Connector, Properties: {Source: {Type: AWS::SNS::Topic, Arn: ` + unknown + `},
+			Destination: {Id: Audit}, Permissions: [Write]}}`, grant},
+	} {
+		s := applyToFakeServer(t, fmt.Sprintf(template, c.resource), setting(id, wire.AttrPolicy, c.policy))
+		if got := s.stored[id].Get(wire.AttrPolicy); strings.Join(wire.GrantedTopics(got), " ") != news || !strings.Contains(got, "Deny") {
+			t.Errorf("%s: the policy became %s", c.name, got)
 		}
 	}
 }

@@ -67,7 +67,7 @@ func (a *applier) skippedSenders(queue, policy string) (arns []string) {
 	}
 
 	for id := range a.file.Skipped { // the user's own statements may allow a topic too
-		if id.Queue != queue || id.Topic == "" {
+		if id.Topic == "" || !a.file.MaySkipSubscription(id.Topic, queue) {
 			continue
 		}
 		if wider, err := copies.Grant(policy, a.queueARN(queue), a.topicARN(id.Topic)); err == nil && wider == policy {
@@ -75,7 +75,7 @@ func (a *applier) skippedSenders(queue, policy string) (arns []string) {
 		}
 	}
 	slices.Sort(arns)
-	return arns
+	return slices.Compact(arns)
 }
 
 // findMissingGrants returns the queues whose policies lack grants, and the topics for each. It withholds the protected grants.
