@@ -32,8 +32,8 @@ type Operation struct {
 	ResponseLost bool `json:"-"`
 	// EndedByShutdown means that a stopping node responded to a receive without messages, and without asking a shard.
 	EndedByShutdown bool `json:"-"`
-	// HeldUp is how long the test itself has delayed the log of the operation's shard just before the response, in ns. It adds to
-	// [History.MaxPollLatency].
+	// HeldUp is how long the test, or changes of FIFO delays, have held up the operation's shard just before the response, in ns.
+	// It adds to [History.MaxPollLatency].
 	HeldUp int64 `json:"-"`
 	// Released is set for a receive if the log has undone any of its deliveries, because the response was lost or a consumer asked for it.
 	Released *Released `json:"-"`

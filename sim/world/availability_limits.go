@@ -46,13 +46,14 @@ func (p *Plan) pollLimit() time.Duration {
 // allowDelaySteps extends a long poll's limit for the changes of FIFO delays ahead of it in its shard, for at most three. Each change
 // applies the delay to up to 256 messages at once, and promptness covers only one such step.
 func (a *availability) allowDelaySteps() {
-	const most, messages = 3, 256
+	const most, maxStep = 3, 256
 	w := a.world
+	messages := time.Duration(min(maxStep, w.plan.cluster.limits.DueBatch))
 	step := messages * simdisk.Work{Reads: 2, Writes: 3}.Cost() * time.Duration(1+w.plan.disk.busy)
 	changedAt := map[int][]time.Duration{} // by shard
 
 	w.on.Committed.Subscribe(func(e event.Command) {
-		if set, ok := e.Request.(*wire.SetQueueAttributesRequest); ok && wire.IsFIFO(set.Name) {
+		if set, ok := e.Request.(*wire.SetQueueAttributesRequest); ok && wire.IsFIFO(set.Name) && e.Result.Err == nil {
 			if _, hasDelay := set.Attributes.Get(wire.AttrDelaySeconds); hasDelay {
 				changedAt[int(e.Shard)] = appendBounded(changedAt[int(e.Shard)], w.Now(), most)
 			}
@@ -65,7 +66,8 @@ func (a *availability) allowDelaySteps() {
 		}
 		since := max(time.Duration(op.Call), w.Now()-w.plan.pollLimit()) - step
 		for _, shard := range a.shardsOf(op, op.inquiry(since, w.Now())) {
-			op.HeldUp += int64(step) * int64(lists.Count(changedAt[shard], func(at time.Duration) bool { return at > since }))
+			changes := lists.Count(changedAt[shard], func(at time.Duration) bool { return at > since })
+			op.HeldUp += int64(step) * int64(max(0, changes-1))
 		}
 	})
 }

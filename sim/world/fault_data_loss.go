@@ -129,6 +129,7 @@ func (p *process) restore(c *diskCopy) {
 	p.files = directoryFaults{}
 	p.disk.Log.Restore(c.log)
 	p.disk.State.Restore(c.state)
+	p.world.on.DiskReplaced.Publish(p.id)
 }
 
 func minority(nodes int) int { return (nodes - 1) / 2 }

@@ -25,6 +25,8 @@ type Bus struct {
 	Wiped   Feed[topology.NodeID] // its data is gone, and it continues under a new ID
 	Healed  Feed[topology.NodeID] // all its faults must end now
 
+	DiskReplaced Feed[topology.NodeID] // a machine has got an empty disk, or an earlier copy of its own
+
 	// Replicas. One that a recovery has fenced reports neither entries nor commands.
 	ReplicaOpening    Feed[Replica] // precedes all other events of the replica in this boot
 	ReplicaOpened     Feed[Progress]
