@@ -29,7 +29,7 @@ func (r *Replica) peerConditions(p topology.NodeID) leadership.Conditions {
 	pong := r.env.Clocks.Clock(p)
 	change := r.changes.pending
 	s := &r.succession
-	return leadership.Drained.If(pong.Drained) | leadership.Slow.If(r.cfg.Fitness.IsSlow(p)) |
+	return leadership.Drained.If(pong.Drained) | leadership.LowDisk.If(pong.LowOnDisk) | leadership.Slow.If(r.cfg.Fitness.IsSlow(p)) |
 		leadership.Unstable.If(r.cfg.Fitness.IsUnstable(p) || !r.respondsToPings(p)) | // a full disk may end the pongs before one reports it
 		leadership.Behind.If(!r.caughtUp(p) || pong.At == 0 || pong.Exited) | leadership.Removing.If(change != nil && change.removes == p) |
 		leadership.Declined.If(r.clock.ticks < s.EligibleAt[p]) | leadership.Predecessor.If(r.elapsed() < s.KeptUntil[p])

@@ -11,7 +11,7 @@ import (
 // Conditions is a set of reasons against a replica's leadership.
 type Conditions uint16
 
-// The conditions. The first three are also the ranks, in order. A leader knows the first seven of its peers.
+// The conditions. The first three are also the ranks, in order. A leader knows the first seven of its peers, and LowDisk.
 const (
 	Unstable    Conditions = 1 << iota // it has failed repeatedly as a leader, or does not respond to pings
 	Slow                               // it stalls, or is much slower than its peers
@@ -89,8 +89,8 @@ type Facts struct {
 }
 
 // Decide returns the target of the leadership transfer that should start now, or 0. The reason is the leader's conditions that call for a
-// successor; it is empty if the leader is fit. A leader that may stay yields only to a better rank or to a fit voter that is better
-// placed, so leadership is stable.
+// successor; it is empty if the leader is fit. A leader that may stay yields only to a better rank, to a fit voter that is better
+// placed, or to unblock sends, so leadership is stable.
 func Decide(f Facts) (to topology.NodeID, reason Conditions) {
 	reason = f.Own & (Leaves | Avoids | Slow | Unstable)
 	var best Peer
@@ -107,7 +107,7 @@ func Decide(f Facts) (to topology.NodeID, reason Conditions) {
 	case !f.Ready, f.Now-f.Since < f.pause():
 	case reason == 0 && f.SendsSnapshot: // the next leader might have to start over
 	case best.Any(Predecessor) && !reason.Any(LowDisk): // a return would undo its transfer
-	case f.improves(best):
+	case f.improves(best), f.unblocksSends(best):
 		to = best.ID
 	}
 	return to, reason
@@ -120,11 +120,16 @@ func (f *Facts) isBetterPlaced(p Peer) bool {
 
 func (f *Facts) improves(p Peer) bool { return p.rank() == 0 || p.rank() < f.Own.rank() }
 
+// unblocksSends reports whether p would accept the sends that the leader must reject. That matters more than a drain of p.
+func (f *Facts) unblocksSends(p Peer) bool { return f.BlocksSends && !p.Any(LowDisk) }
+
 // prefers reports whether p is a better successor than q.
 func (f *Facts) prefers(p, q Peer) bool {
 	switch i, j := slices.Index(f.Tried, p.ID), slices.Index(f.Tried, q.ID); {
 	case f.improves(p) != f.improves(q):
 		return f.improves(p)
+	case f.unblocksSends(p) != f.unblocksSends(q):
+		return f.unblocksSends(p)
 	case i != j: // the target of a failed transfer may be unreachable
 		return i < j
 	case p.rank() != q.rank():

@@ -87,6 +87,8 @@ var decisions = []struct {
 	{"the backoff is bounded", 0, 0, 0, with{failed(24, 2, 2, 2, 2)}, 2},
 	{"a full leader does not back off (231a1d58)", LowDisk, 0, 0, with{full, failed(2, 2, 3)}, 2},
 	{"a full leader serves deletes between transfers (29ce243a)", LowDisk, 0, 0, with{full, failed(1, 3)}, 0},
+	{"a full leader yields to a drained voter with space", LowDisk, Drained, Drained | LowDisk, with{full}, 2},
+	{"a full leader does not yield to a voter without space", LowDisk, Behind, Drained | LowDisk, with{full}, 0},
 	{"a full leader does not wait after a decline", LowDisk, 0, Declined, with{full, failed(0, 3), rejected}, 2},
 	{"leadership enters the zones at the preferred voter", 0, 0, 0, with{outside(1)}, 2},
 	{"leadership enters the zones without the preferred voter", 0, Behind, 0, with{outside(1)}, 3},
