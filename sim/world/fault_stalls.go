@@ -275,9 +275,10 @@ func (w *World) majorityTrip(p *process) time.Duration {
 	return upperMedian(append(trips, 0))
 }
 
-// usualTrip returns the majorityTrip that most of a machine's peers do not exceed.
+// usualTrip returns the majorityTrip that most of a machine's peers do not exceed. Peers that do not vote with it may report to it too.
 func (w *World) usualTrip(p *process) time.Duration {
-	return upperMedian(lists.Map(w.fellowVoters(p), w.majorityTrip))
+	others := lists.Filter(w.cluster(), func(q *process) bool { return q != p && q.alive && len(w.fellowVoters(q)) > 0 })
+	return min(upperMedian(lists.Map(w.fellowVoters(p), w.majorityTrip)), upperMedian(lists.Map(others, w.majorityTrip)))
 }
 
 func upperMedian(trips []time.Duration) time.Duration {
