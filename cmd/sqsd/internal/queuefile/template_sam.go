@@ -147,7 +147,7 @@ func (t *template) readConnector(id tree.Key, owner, connector, source *tree.Val
 				err = t.refer(id.Pos, wire.Queue(queue))
 			}
 		}
-		err = t.skipUnresolved(err, "connector "+id.Name, someSubscription(lastPart(source.Text())))
+		err = t.skipUnresolved(err, "connector "+id.Name, someSubscription("")) // its grant is unknown
 		t.skip(err, "connector "+id.Name)
 	}
 }

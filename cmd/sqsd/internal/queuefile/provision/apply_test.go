@@ -318,3 +318,13 @@ func TestUnreadableSubscriptionKeepsItsAccess(t *testing.T) {
 		}
 	}
 }
+
+func TestUnresolvedConnectorSkipsNoTopic(t *testing.T) {
+	s := applyToFakeServer(t, `{Transform: AWS::Serverless-2016-10-31, Resources: {
+		News: {Type: AWS::SNS::Topic, Properties: {TopicName: news}},
+		C: {Type: AWS::Serverless::Connector, Properties: {Source: {Id: News}, Permissions: [Write],
+			Destination: {Type: AWS::SQS::Queue, Arn: {"Fn::ImportValue": elsewhere}}}}}}`)
+	if s.stored[queuefile.ID{Topic: "news"}] == nil {
+		t.Errorf("skipped %v", s.failed)
+	}
+}
