@@ -27,3 +27,13 @@ func TestFormerIDsDoNotVoteOnTheReplicationFactor(t *testing.T) {
 		t.Errorf("one machine of three has set the factor to %d", got)
 	}
 }
+
+func TestReplacedNodesDoNotVoteOnTheReplicationFactor(t *testing.T) {
+	r := Registry{Nodes: []Node{
+		{ID: 1, State: Active, Started: true, Self: Self{Address: "a", Replicas: 1}},
+		{ID: 2, State: Active, Started: true, Replaced: true, Self: Self{Address: "b"}},
+	}}
+	if got := r.ReplicationFactor(); got != 1 {
+		t.Errorf("the factor is %d, want 1", got)
+	}
+}
