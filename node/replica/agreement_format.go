@@ -39,7 +39,7 @@ const (
 	namespaceField protowire.Number = 1002
 	// neededField is 1 in the heartbeats of a leader that cannot reach a quorum with free disk space.
 	neededField protowire.Number = 1003
-	// fullField is 1 in the heartbeat responses of a node whose disk is full.
+	// fullField is 1 in the heartbeat and append responses of a node whose disk is full. A new leader serves before its first heartbeat.
 	fullField protowire.Number = 1004
 	// Releases up to 0.8.0 use 1005.
 
@@ -92,7 +92,7 @@ func (r *Replica) appendFields(frame []byte, m *raftpb.Message) []byte {
 		}
 	}
 
-	if m.GetType() == raftpb.MsgHeartbeatResp && r.space == SpaceFull {
+	if r.space == SpaceFull && (m.GetType() == raftpb.MsgHeartbeatResp || m.GetType() == raftpb.MsgAppResp) {
 		frame = appendVarintField(frame, fullField, 1)
 	}
 	return frame

@@ -150,8 +150,8 @@ func (r *Replica) noteReports(from topology.NodeID, m *raftpb.Message) {
 		r.notePositions(m)
 	}
 
-	if m.GetType() == raftpb.MsgHeartbeatResp {
-		r.peer(from).reportFull(varintField(m, fullField) != 0)
+	if isFull := varintField(m, fullField) != 0; isFull || m.GetType() == raftpb.MsgHeartbeatResp {
+		r.peer(from).reportFull(isFull)
 	}
 }
 

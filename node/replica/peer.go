@@ -14,7 +14,7 @@ type peerState struct {
 	heard     time.Duration // when the peer's last frame arrived; 0 if never
 	runningAt time.Duration // when the peer's last pong arrived, however late; 0 if there was none, or the peer is shutting down
 	responded bool          // the peer has responded to a ping since Open, so both sides have exchanged startStates
-	full      bool          // the peer's latest heartbeat response reported a full disk
+	full      bool          // the peer has reported a full disk, and no heartbeat response has denied it since
 
 	// Identity; see peer_rollback.go.
 	incarnation uint64            // the latest incarnation accepted since Open; 0 if none
