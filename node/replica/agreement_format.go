@@ -37,7 +37,7 @@ const (
 	quiesceField protowire.Number = 1001
 	// namespaceField is in heartbeat responses: the sender's configured queue.Namespace, if it differs from the shard's.
 	namespaceField protowire.Number = 1002
-	// neededField is 1 in the heartbeats of a leader that cannot reach a quorum with free disk space.
+	// neededField is 1 in the heartbeats of a leader that cannot commit without the voters whose disks are full.
 	neededField protowire.Number = 1003
 	// fullField is 1 in the heartbeat and append responses of a node whose disk is full. A new leader serves before its first heartbeat.
 	fullField protowire.Number = 1004
@@ -76,7 +76,7 @@ func (r *Replica) appendFields(frame []byte, m *raftpb.Message) []byte {
 	if m.GetType() == raftpb.MsgHeartbeat && r.isQuiesced() && r.members.Has(topology.MemberID(m.GetTo())) {
 		frame = appendVarintField(frame, quiesceField, 1)
 	}
-	if m.GetType() == raftpb.MsgHeartbeat && !r.quorumHasSpace() {
+	if m.GetType() == raftpb.MsgHeartbeat && r.needsFullVoters() {
 		frame = appendVarintField(frame, neededField, 1)
 	}
 

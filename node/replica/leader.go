@@ -54,7 +54,7 @@ func (r *Replica) reviewLeadership(own leadership.Conditions) {
 	to, reason := leadership.Decide(leadership.Facts{
 		Transfers: r.succession, Own: own, Peers: peers, Now: r.elapsed(), ElectionTimeout: r.electionTimeout(),
 		Preferred: PreferredLeader(r.cfg.Shard, inZone), OutOfZone: !slices.Contains(inZone, r.cfg.Node),
-		Ready: r.lead.ready, Transferring: r.raft.BasicStatus().LeadTransferee != 0, BlocksSends: r.space == SpaceFull && r.quorumHasSpace(),
+		Ready: r.lead.ready, Transferring: r.raft.BasicStatus().LeadTransferee != 0, BlocksSends: r.space == SpaceFull && !r.needsFullVoters(),
 		SendsSnapshot: slices.ContainsFunc(r.members.Voters, r.wasSentSnapshot) || slices.ContainsFunc(r.members.Learners, r.wasSentSnapshot),
 	})
 	if to == 0 {

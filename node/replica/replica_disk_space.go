@@ -37,10 +37,16 @@ func (r *Replica) isLowOnDisk(p topology.NodeID) bool {
 }
 
 // quorumHasSpace reports whether a quorum of voters is reachable and not low on disk space.
-func (r *Replica) quorumHasSpace() bool {
-	return topology.HasQuorum(r.members.Voters, func(p topology.NodeID) bool {
-		return !r.isLowOnDisk(p) && (p == r.cfg.Node || r.respondsToPings(p))
-	})
+func (r *Replica) quorumHasSpace() bool { return topology.HasQuorum(r.members.Voters, r.hasSpace) }
+
+func (r *Replica) hasSpace(p topology.NodeID) bool {
+	return !r.isLowOnDisk(p) && (p == r.cfg.Node || r.respondsToPings(p))
+}
+
+// needsFullVoters reports whether a leader cannot commit without the voters that lack space. A voter that is receiving a snapshot
+// acknowledges no entries, which can last for minutes.
+func (r *Replica) needsFullVoters() bool {
+	return !topology.HasQuorum(r.members.Voters, func(p topology.NodeID) bool { return r.hasSpace(p) && r.outgoingTo(p) == nil })
 }
 
 // nodeWithoutSpace returns a node whose lack of disk space forces new messages to be rejected, or 0. A leader always needs space itself.
@@ -51,9 +57,10 @@ func (r *Replica) nodeWithoutSpace() topology.NodeID {
 	return r.lowVoter()
 }
 
-// lowVoter returns a voter that is low on disk space if no quorum has space, and otherwise 0.
+// lowVoter returns a voter that is low on disk space if no quorum has space or a full voter is needed, and otherwise 0.
 func (r *Replica) lowVoter() topology.NodeID {
-	if i := slices.IndexFunc(r.members.Voters, r.isLowOnDisk); i >= 0 && !r.quorumHasSpace() {
+	i := slices.IndexFunc(r.members.Voters, r.isLowOnDisk)
+	if i >= 0 && (!r.quorumHasSpace() || (r.anyVoterIsFull() && r.needsFullVoters())) {
 		return r.members.Voters[i]
 	}
 	return 0
