@@ -66,9 +66,9 @@ func (h *Host) Registry(shard topology.ShardID) (*queue.Nodes, error) {
 // IsLeader reports whether a replica leads its shard. Only the leader knows about long polls, empty receives and follower lag.
 func IsLeader(s replica.Status) bool { return s.Leading }
 
-// IsActiveVoter reports whether a replica is a voter that knows its leader, so that its state is at most slightly stale.
+// IsActiveVoter reports whether a replica is a voter that follows its leader, so that its state is at most slightly stale.
 func IsActiveVoter(s replica.Status) bool {
-	return IsMember(s) && s.Leader != 0 && !s.Diverged && slices.Contains(s.Members.Voters, s.Member.Node())
+	return IsMember(s) && s.Leader != 0 && !s.IgnoresLeader && !s.Diverged && slices.Contains(s.Members.Voters, s.Member.Node())
 }
 
 // IsMember reports whether a replica is a member of its shard.

@@ -50,6 +50,7 @@ type Status struct {
 	MissingSpace uint64
 	// BlocksSnapshot means that the replica needs a snapshot, which fits on the disk only in place of its current state.
 	BlocksSnapshot bool
+	IgnoresLeader  bool // the replica stores no entries, because its disk is full
 	Copying        bool // a split is copying one of the queues
 	// Diverged means that a quorum of the voters agrees on a different state checksum. The replica does not lead or serve backups.
 	Diverged bool
@@ -132,7 +133,7 @@ func (r *Replica) BasicStatus() Status {
 		Shard: r.cfg.Shard, Member: r.member, Term: r.lead.term, Leader: r.lead.leader, Leading: r.lead.ready, Last: r.log.Last(),
 		Applied: r.applied.Index, AwaitsSuccessor: r.awaitsSuccessor(), AwaitsUpgrade: r.awaitsUpgrade(),
 		Time: r.machine.Now(), Format: r.applied.Format, Namespace: r.machine.Namespace(),
-		Polls: r.service.polls.Len(), Forwarded: len(r.service.forwards.sent), Drained: r.drained,
+		Polls: r.service.polls.Len(), Forwarded: len(r.service.forwards.sent), Drained: r.drained, IgnoresLeader: r.ignoresLeader(),
 		Asleep: r.isQuiesced(), Copying: r.machine.Copying() != "", Diverged: r.divergence.Diverged(), Failed: r.failed,
 		Crowded: missing > 0, MissingSpace: missing, AwaitsImport: r.machine.AwaitsImport(), Epoch: r.machine.Epoch(),
 		Members: r.members, Removed: r.changes.toldRemoved, Forked: r.divergence.Forked(), BlocksSnapshot: r.blocksSnapshot(),
