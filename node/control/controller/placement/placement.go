@@ -249,8 +249,8 @@ func (v *view) canChange(s Shard) bool {
 func (v *view) repair(s Shard) (Change, bool) {
 	voters, learners := v.all(s.Voters), v.all(s.Learners)
 	for _, m := range learners {
-		if !v.holds(m) { // Keep spares it if it has been promoted meanwhile: the shard may then need it
-			return Change{Kind: replica.RemoveMember, Node: m.ID, Keep: len(voters) + 1}, true
+		if !v.holds(m) { // Keep spares it if it has been promoted meanwhile, also after other learners: the shard may then need it
+			return Change{Kind: replica.RemoveMember, Node: m.ID, Keep: len(voters) + len(learners)}, true
 		}
 	}
 
